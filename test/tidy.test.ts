@@ -38,6 +38,7 @@ const FOLDERS = [
   'config',
   'runtime',
   'metadata',
+  'security',
   'coordinator',
   'controller',
   'client',

@@ -21,6 +21,7 @@ import { ReplicaManager } from '../replication/replica-manager.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Turn } from '../runtime/turn.js'
+import { OWN_SESSION } from '../security/session.js'
 import { type ControlledShutdownParts, waitForControlledShutdown } from './controlled-shutdown.js'
 import { CoordinatorLeadership, coordinatorLocator, type Groups, openGroups } from './coordinators.js'
 import type { NodeDirectories } from './directories.js'
@@ -301,7 +302,7 @@ export class BrokerRole {
       apiVersion: CreateTopics.versions.to,
       correlationId: 0,
       clientId: `broker-${config.node.nodeId}`,
-      clientAddress: '127.0.0.1',
+      session: OWN_SESSION,
     }
     return forwarder.forward(CreateTopics, header, request)
   }

@@ -1,25 +1,23 @@
-import { messageCodec } from '#protocol/codec.js'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
-import { DefaultPrincipalData } from '#protocol/internal/principal-data.js'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Envelope } from '#protocol/messages/envelope.js'
 import { ListPartitionReassignments } from '#protocol/messages/list-partition-reassignments.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
-import { Writer } from '#protocol/writer.js'
 import { METADATA_TOPIC } from '../metadata/metadata-log.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
+import { encodePrincipal } from '../security/principal.js'
+import type { Session } from '../security/session.js'
 import { addressBytes } from './address-bytes.js'
 import type { ControllerChannel } from './controller-channel.js'
 
-/** The header and client address of a forwarded request. */
+/** The header and client of a forwarded request. */
 export interface ForwardedHeader {
   readonly apiVersion: number
   readonly correlationId: number
   readonly clientId: string | null
-  /** The client's address without a port. */
-  readonly clientAddress: string
+  readonly session: Session
 }
 
 export interface ForwarderParts {
@@ -71,12 +69,12 @@ export class Forwarder {
     deadline: Millis = this.deadline(),
   ): Promise<Decoded<R>> {
     const { channel } = this.#parts
-    const { apiVersion: version, correlationId, clientId, clientAddress } = header
+    const { apiVersion: version, correlationId, clientId, session } = header
     const frame = Buffer.concat(encodeRequest(api, { version, correlationId, clientId }, request))
     const enveloped = {
       requestData: frame.subarray(FRAME_SIZE_BYTES),
-      requestPrincipal: anonymous(),
-      clientHostAddress: addressBytes(clientAddress),
+      requestPrincipal: encodePrincipal(session.principal),
+      clientHostAddress: addressBytes(session.clientAddress),
     }
     const { errorCode, responseData } = await channel.call(Envelope, enveloped, deadline)
     if (errorCode !== ErrorCode.NONE || responseData === null) throw envelopeError(errorCode as ErrorCode)
@@ -124,18 +122,4 @@ export class Forwarder {
 /** The error that Kafka returns to the client if the envelope failed. */
 function envelopeError(code: ErrorCode): ApiError {
   return new ApiError(code === ErrorCode.UNSUPPORTED_VERSION ? code : ErrorCode.UNKNOWN_SERVER_ERROR)
-}
-
-let anonymousBytes: Buffer | null = null
-
-/** The principal of a client that has not logged in. */
-function anonymous(): Buffer {
-  if (anonymousBytes === null) {
-    const writer = new Writer()
-    writer.int16(0)
-    const principal = { type: 'User', name: 'ANONYMOUS', tokenAuthenticated: false }
-    messageCodec(DefaultPrincipalData, 0).write(writer, principal)
-    anonymousBytes = Buffer.concat(writer.finish())
-  }
-  return anonymousBytes
 }

@@ -8,10 +8,12 @@ import { oauthOptions } from './broker-options/oauth.js'
 import { quorumOptions } from './broker-options/quorum.js'
 import { quotaOptions } from './broker-options/quota.js'
 import { replicationOptions } from './broker-options/replication.js'
+import { saslOptions } from './broker-options/sasl.js'
 import { securityOptions } from './broker-options/security.js'
 import { serverOptions } from './broker-options/server.js'
 import { shareCoordinatorOptions } from './broker-options/share-coordinator.js'
 import { shareStreamsGroupsOptions } from './broker-options/share-streams-groups.js'
+import { sslOptions } from './broker-options/ssl.js'
 import { throttleOptions } from './broker-options/throttle.js'
 import { tieredOptions } from './broker-options/tiered.js'
 import { transactionOptions } from './broker-options/transaction.js'
@@ -40,6 +42,8 @@ export const brokerOptions = {
   ...metricsOptions,
   ...quotaOptions,
   ...securityOptions,
+  ...sslOptions,
+  ...saslOptions,
   ...oauthOptions,
   ...throttleOptions,
 }

@@ -1,11 +1,9 @@
-import { messageCodec } from '#protocol/codec.js'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { DefaultPrincipalData } from '#protocol/internal/principal-data.js'
 import { Envelope } from '#protocol/messages/envelope.js'
-import { Reader } from '#protocol/reader.js'
 import { addressText } from '../client/address-bytes.js'
 import { handler } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
+import { decodePrincipal, type Principal } from '../security/principal.js'
 
 /** Handles requests that arrive inside an envelope. */
 export interface InnerRequests {
@@ -28,21 +26,20 @@ export const envelope = handler(
   async ({ innerRequests }: { readonly innerRequests: InnerRequests }, request, context) => {
     // Copy the data: byte fields are valid only until the first await.
     const data = Buffer.from(request.requestData)
-    checkPrincipal(request.requestPrincipal)
+    const principal = principalOf(request.requestPrincipal)
     const clientAddress = addressText(request.clientHostAddress)
     if (clientAddress === null) {
       throw new ApiError(ErrorCode.INVALID_REQUEST, 'Failed to parse client address from the envelope')
     }
-    const responseData = await innerRequests.handle(data, { ...context, clientAddress })
+    const session = { ...context.session, principal, clientAddress }
+    const responseData = await innerRequests.handle(data, { ...context, clientAddress, session, isForwarded: true })
     return { responseData, errorCode: ErrorCode.NONE }
   },
 )
 
-function checkPrincipal(bytes: Uint8Array | null): void {
+function principalOf(bytes: Uint8Array | null): Principal {
   try {
-    const reader = new Reader(Buffer.from(bytes ?? []))
-    const version = reader.int16()
-    messageCodec(DefaultPrincipalData, version).read(reader)
+    return decodePrincipal(bytes ?? new Uint8Array())
   } catch (error) {
     throw new ApiError(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE, (error as Error).message)
   }

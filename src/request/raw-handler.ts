@@ -1,4 +1,5 @@
 import type { Api } from '#protocol/schema.js'
+import type { Session } from '../security/session.js'
 import type { RequestContext } from './request-context.js'
 
 /**
@@ -46,6 +47,7 @@ export interface RawRequest {
 export interface Channel {
   readonly id: number
   readonly listenerName: string
+  readonly session: Session
   readonly responses: Responses
   readonly closed: boolean
   /** Calls `forget` once when the connection is closed. The function returned cancels this. */

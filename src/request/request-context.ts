@@ -1,3 +1,5 @@
+import { OWN_SESSION, type Session } from '../security/session.js'
+
 /** The connection id of requests that a node sends to itself. */
 export const OWN_PROCESS = -1
 
@@ -13,6 +15,10 @@ export interface RequestContext {
   readonly listenerKind: 'broker' | 'controller'
   /** The client's address without a port: '127.0.0.1', '::1'. A forwarded request has that of its first client. */
   readonly clientAddress: string
+  /** Who sent the request. A forwarded request has the principal and address of its first client. */
+  readonly session: Session
+  /** The request came inside an Envelope. */
+  readonly isForwarded: boolean
   /** A number that no other connection of this process has had; OWN_PROCESS for a request of this process. */
   readonly connectionId: number
   /**
@@ -35,6 +41,8 @@ export function ownRequestContext(
     listenerName,
     listenerKind,
     clientAddress: '127.0.0.1',
+    session: OWN_SESSION,
+    isForwarded: false,
     connectionId: OWN_PROCESS,
     onClose: () => () => {},
   }

@@ -4,6 +4,7 @@ import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Connection, ConnectionHandler, Millis } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
+import { anonymousSession, type Session } from '../security/session.js'
 import { otherProtocol } from './other-protocol.js'
 import type { BufferWaiter, RequestBuffers } from './request-buffers.js'
 import { type QueuedRequests, ResponseQueue } from './response-queue.js'
@@ -102,6 +103,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   readonly listenerKind: ListenerKind
   readonly transport: Connection
   readonly responses: ResponseQueue
+  session: Session
   /** When bytes were last received or sent, by the coarse clock. */
   lastActive: Millis
   /** When it last made progress; see `checkProgress`. */
@@ -149,6 +151,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.transport = transport
     this.listenerName = listenerName
     this.listenerKind = kind
+    this.session = anonymousSession(transport.remoteAddress)
     this.#host = host
     this.lastActive = host.coarseNow
     this.lastProgress = host.coarseNow

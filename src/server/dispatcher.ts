@@ -351,6 +351,8 @@ class CurrentRequest implements RawRequest {
       listenerName: channel.listenerName,
       listenerKind: channel.listenerKind,
       clientAddress: channel.clientAddress,
+      session: channel.session,
+      isForwarded: false,
       connectionId: channel.id,
       onClose: forget => channel.onceClosed(forget),
     }

@@ -10,12 +10,13 @@ import { Envelope, type EnvelopeRequest } from '#protocol/messages/envelope.js'
 import { Reader } from '#protocol/reader.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { Forwarder } from '#src/client/forwarder.js'
+import { anonymousSession } from '#src/security/session.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 
 const topic = { name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
 const request = { topics: [topic], timeoutMs: 1, validateOnly: false }
-const header = { apiVersion: 6, correlationId: 42, clientId: 'admin', clientAddress: '10.0.0.7' }
+const header = { apiVersion: 6, correlationId: 42, clientId: 'admin', session: anonymousSession('10.0.0.7') }
 
 function begin(errorCode = 0) {
   const clock = new VirtualClock()

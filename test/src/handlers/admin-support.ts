@@ -1,4 +1,5 @@
 /** Calls handlers like the dispatcher does: through the codecs of one version. */
+
 import { requestCodec, responseCodec } from '#protocol/codec.js'
 import { Reader } from '#protocol/reader.js'
 import type { Api, Fields, RequestInputOf, ResponseOutputOf } from '#protocol/schema.js'
@@ -10,6 +11,7 @@ import type { PublishedMetadata } from '#src/metadata/delta.js'
 import { ResourceType } from '#src/metadata/image.js'
 import type { Handler } from '#src/request/handler.js'
 import type { RequestContext } from '#src/request/request-context.js'
+import { anonymousSession } from '#src/security/session.js'
 import { nodeConfig, TestController, type TestControllerOptions } from '../controller/support.js'
 
 export interface CallOptions {
@@ -37,6 +39,8 @@ export async function call<Q extends Fields, R extends Fields, Services>(
     listenerName,
     listenerKind,
     clientAddress: '127.0.0.1',
+    session: anonymousSession('127.0.0.1'),
+    isForwarded: false,
     connectionId: 1,
     onClose: () => () => {},
   }

@@ -6,6 +6,7 @@ import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
 import { brokerHeartbeat } from '#src/handlers/broker-heartbeat.js'
 import { brokerRegistration } from '#src/handlers/broker-registration.js'
 import { OWN_PROCESS, type RequestContext } from '#src/request/request-context.js'
+import { anonymousSession } from '#src/security/session.js'
 import { registration } from '../controller/support.js'
 import { call, TestCluster } from './admin-support.js'
 
@@ -22,6 +23,8 @@ const ownContext: RequestContext = {
   listenerName: 'CONTROLLER',
   listenerKind: 'controller',
   clientAddress: '127.0.0.1',
+  session: anonymousSession('127.0.0.1'),
+  isForwarded: false,
   connectionId: OWN_PROCESS,
   onClose: () => () => {},
 }

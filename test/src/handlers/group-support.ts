@@ -1,4 +1,5 @@
 /** Runs group handlers with a coordinator that writes to a log in memory. Requests and responses are encoded. */
+
 import assert from 'node:assert/strict'
 import { encodeMessage, requestCodec, responseCodec } from '#protocol/codec.js'
 import { Reader } from '#protocol/reader.js'
@@ -8,6 +9,7 @@ import { StateBudget } from '#src/coordinator/state-budget.js'
 import type { TopicLookup } from '#src/handlers/topic-lookup.js'
 import type { Handler } from '#src/request/handler.js'
 import type { RequestContext } from '#src/request/request-context.js'
+import { anonymousSession } from '#src/security/session.js'
 import { CountingRandom, MemoryLog, memoryLogger, VirtualClock } from '../coordinator/support.js'
 
 export const TOPIC_ID = 'aaaaaaaaaaaaaaaaaaaaaA'
@@ -67,6 +69,8 @@ export class GroupWorld {
       listenerName: 'PLAINTEXT',
       listenerKind: 'broker',
       clientAddress: '::1',
+      session: anonymousSession('127.0.0.1'),
+      isForwarded: false,
       connectionId: 1,
       onClose: () => () => {},
     }

@@ -1,0 +1,112 @@
+import { ANY_LIST, boolean, className, list, oneOf, password, string } from '../option.js'
+
+/** Broker options of TLS. */
+export const sslOptions = {
+  'ssl.client.auth': string('none', 'Whether client certificates are required, requested or ignored.', {
+    rule: oneOf(['required', 'requested', 'none']),
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.principal.mapping.rules': string('DEFAULT', 'Rules that shorten the distinguished name of a certificate.', {
+    importance: 'LOW',
+    acts: false,
+  }),
+  'ssl.allow.dn.changes': boolean(false, 'Whether a replaced certificate may change its distinguished name.', {
+    importance: 'LOW',
+    acts: false,
+  }),
+  'ssl.allow.san.changes': boolean(false, 'Whether a replaced certificate may drop alternative names.', {
+    importance: 'LOW',
+    acts: false,
+  }),
+  'ssl.protocol': string('TLSv1.3', 'TLS version for new contexts.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.provider': string(null, 'Security provider for TLS.', { importance: 'MEDIUM', mode: 'per-broker', acts: false }),
+  'ssl.enabled.protocols': list('TLSv1.2,TLSv1.3', 'TLS versions that are accepted.', {
+    rule: ANY_LIST,
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.keystore.type': string('JKS', 'File format of the key store.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.keystore.location': string(null, "File with the broker's key and certificate.", {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.keystore.password': password('Password of the key store.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.key.password': password('Password of the private key.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.keystore.key': password('Private key as PEM text.', { importance: 'MEDIUM', mode: 'per-broker', acts: false }),
+  'ssl.keystore.certificate.chain': password('Certificate chain as PEM text.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.truststore.type': string('JKS', 'File format of the trust store.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.truststore.location': string(null, 'File with the trusted certificates.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.truststore.password': password('Password of the trust store.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.truststore.certificates': password('Trusted certificates as PEM text.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.keymanager.algorithm': string('SunX509', 'Algorithm of the key manager.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.trustmanager.algorithm': string('PKIX', 'Algorithm of the trust manager.', {
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.endpoint.identification.algorithm': string(
+    'https',
+    'How the host name of a peer is checked against its certificate; empty skips the check.',
+    { importance: 'LOW', mode: 'per-broker', acts: false },
+  ),
+  'ssl.secure.random.implementation': string(null, 'Random number generator for TLS.', {
+    importance: 'LOW',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.cipher.suites': list('', 'Cipher suites that are accepted; empty allows every one.', {
+    rule: ANY_LIST,
+    importance: 'MEDIUM',
+    mode: 'per-broker',
+    acts: false,
+  }),
+  'ssl.engine.factory.class': className(null, 'Class that creates TLS engines.', {
+    importance: 'LOW',
+    mode: 'per-broker',
+    acts: false,
+  }),
+}

@@ -1,0 +1,39 @@
+import { messageCodec } from '#protocol/codec.js'
+import { DefaultPrincipalData } from '#protocol/internal/principal-data.js'
+import { Reader } from '#protocol/reader.js'
+import { Writer } from '#protocol/writer.js'
+
+/** The user of a connection. ACLs and quotas name principals. */
+export interface Principal {
+  /** 'User', unless a Kafka broker with a custom principal builder forwarded the request. */
+  readonly type: string
+  readonly name: string
+  /** The client logged in with a delegation token of this user. */
+  readonly tokenAuthenticated: boolean
+}
+
+export function userPrincipal(name: string, tokenAuthenticated = false): Principal {
+  return { type: 'User', name, tokenAuthenticated }
+}
+
+/** The principal of a client without login and without certificate. */
+export const ANONYMOUS: Principal = userPrincipal('ANONYMOUS')
+
+/** 'User:alice', as in ACLs and `super.users`. */
+export function principalText({ type, name }: Pick<Principal, 'type' | 'name'>): string {
+  return `${type}:${name}`
+}
+
+/** A principal as it stands in an Envelope: a version, then the fields. */
+export function encodePrincipal(principal: Principal): Buffer {
+  const writer = new Writer()
+  writer.int16(0)
+  messageCodec(DefaultPrincipalData, 0).write(writer, principal)
+  return Buffer.concat(writer.finish())
+}
+
+/** Throws if the bytes are no principal. */
+export function decodePrincipal(bytes: Uint8Array): Principal {
+  const reader = new Reader(Buffer.from(bytes))
+  return messageCodec(DefaultPrincipalData, reader.int16()).read(reader)
+}
