@@ -187,7 +187,8 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'queue.pause(this.#options.clock.now());',
     put: 'return;',
     nodes: 3,
-    focus: ['--faults', 'kill,break a connection', ...TRANSACTIONS],
+    seed: 18,
+    focus: ['--faults', 'break a connection', ...TRANSACTIONS],
   },
   {
     name: 'accepts transaction markers of an earlier coordinator',
