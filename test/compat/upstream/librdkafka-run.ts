@@ -91,9 +91,14 @@ function split(unit: string): readonly [string, string | undefined] {
 function writeKafkaTools(scratch: string): void {
   const bin = join(scratch, 'bin')
   mkdirSync(bin)
-  const file = join(bin, 'kafka-topics.sh')
-  writeFileSync(file, `#!/bin/bash\nexec bash '${oracleScript}' tool topics "$@"\n`)
-  chmodSync(file, 0o755)
+  const commands = {
+    'kafka-topics.sh': `exec bash '${oracleScript}' tool topics "$@"`,
+    'kafka-run-class.sh': `exec java -cp "$CLASSPATH:$(bash '${oracleScript}' classpath)" "$@"`,
+  }
+  for (const [name, command] of Object.entries(commands)) {
+    writeFileSync(join(bin, name), `#!/bin/bash\n${command}\n`)
+    chmodSync(join(bin, name), 0o755)
+  }
 }
 
 let processes = 0

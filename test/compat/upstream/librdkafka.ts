@@ -16,6 +16,17 @@ const admin = '0081_admin'
 const rebalance = '0113_cooperative_rebalance'
 const latency = '0055_producer_latency'
 const barrier = '0137_barrier_batch_consume'
+const transactions = '0103_transactions'
+/** These create topics by writing to them. */
+const transactionsWithNewTopics = ['do_test_misuse_txn', 'do_test_fenced_txn']
+/** These create topics with three replicas. */
+const transactionsOfNodes = [
+  'do_test_basic_producer_txn',
+  'do_test_consumer_producer_txn',
+  'do_test_empty_txn',
+  'do_test_wmark_isolation_level',
+  'do_test_txn_abort_control_message_leader_epoch',
+]
 
 /**
  * Tests that are split, because only some parts work here or because they take too long. Maps each test to its parts.
@@ -87,6 +98,7 @@ const parts: Readonly<Record<string, readonly string[]>> = {
     'do_test_consume_batch_with_pause_and_resume_same_batch',
     'do_test_consume_batch_control_msgs',
   ],
+  [transactions]: [...transactionsWithNewTopics, ...transactionsOfNodes, 'do_test_fatal_idempo_error_without_kip360'],
 }
 
 /** Tests that take more than a minute, and whose subject shorter ones cover too. */
@@ -106,7 +118,13 @@ const alone: readonly string[] = [
 ].map(part => `${latency}/${part}`)
 
 /** Tests that create topics with three replicas or fetch from the closest replica. */
-const threeNodes: readonly string[] = ['0101_fetch_from_follower', '0107_topic_recreate', '0111_delay_create_topics']
+const threeNodes: readonly string[] = [
+  '0098_consumer_txn',
+  '0101_fetch_from_follower',
+  ...transactionsOfNodes.map(part => `${transactions}/${part}`),
+  '0107_topic_recreate',
+  '0111_delay_create_topics',
+]
 
 /** librdkafka's own tests, built from Debian's source package. */
 export const librdkafkaTests: UpstreamSuite = {
@@ -157,7 +175,7 @@ async function install(isWanted: (unit: string) => boolean): Promise<InstalledSu
     { packages: ['rapidjson-dev'], present: has('/usr/include/rapidjson/schema.h') },
     { packages: ['debian-archive-keyring'], present: has(keyring) },
   ])
-  const directory = await installed('librdkafka-tests', { ...debian, recipe: 1 }, async partial => {
+  const directory = await installed('librdkafka-tests', { ...debian, recipe: 2 }, async partial => {
     await fetchSource(partial)
     await build(join(partial, `librdkafka-${upstreamVersion}`))
   })
@@ -217,5 +235,19 @@ async function build(source: string): Promise<void> {
     [...make, '-C', 'tests', 'build'],
   ]
   for (const step of steps) await runOrThrow('nice', ['-n', '15', ...step], { cwd: source, timeoutMs: 1_800_000 })
+  await compileProducer(join(source, 'tests', 'java'))
   await run('find', [source, '-name', '*.o', '-delete'])
+}
+
+/**
+ * Compiles the Java producer that some tests start. They run `make` before, which would fail: one of the other classes
+ * does not compile with Kafka 4. No test here needs it, and `make` skips classes that exist.
+ */
+async function compileProducer(directory: string): Promise<void> {
+  const { stdout } = await runOrThrow('bash', [oracleScript, 'classpath'])
+  await runOrThrow('javac', ['-cp', stdout.trim(), 'TransactionProducerCli.java', 'IncrementalRebalanceCli.java'], {
+    cwd: directory,
+    timeoutMs: 300_000,
+  })
+  writeFileSync(join(directory, 'Murmur2Cli.class'), '')
 }
