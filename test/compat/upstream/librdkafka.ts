@@ -170,12 +170,13 @@ async function install(isWanted: (unit: string) => boolean): Promise<InstalledSu
       present: () => succeeds('sh', ['-c', 'gcc --version && g++ --version && make -v']),
     },
     { packages: ['libssl-dev'], present: has('/usr/include/openssl/ssl.h') },
+    { packages: ['libcurl4-openssl-dev'], present: () => succeeds('curl-config', ['--version']) },
     { packages: ['zlib1g-dev'], present: has('/usr/include/zlib.h') },
     { packages: ['libzstd-dev'], present: has('/usr/include/zstd.h') },
     { packages: ['rapidjson-dev'], present: has('/usr/include/rapidjson/schema.h') },
     { packages: ['debian-archive-keyring'], present: has(keyring) },
   ])
-  const directory = await installed('librdkafka-tests', { ...debian, recipe: 2 }, async partial => {
+  const directory = await installed('librdkafka-tests', { ...debian, recipe: 3 }, async partial => {
     await fetchSource(partial)
     await build(join(partial, `librdkafka-${upstreamVersion}`))
   })
@@ -226,10 +227,10 @@ async function fetchSource(directory: string): Promise<void> {
 
 async function build(source: string): Promise<void> {
   const make = ['make', `-j${availableParallelism()}`]
-  // Leave out what PLAINTEXT does not need, and use the included copy of lz4.
-  const without = ['--disable-gssapi', '--disable-curl', '--disable-lz4-ext']
+  // Leave out Kerberos, and use the included copy of lz4.
+  const without = ['--disable-gssapi', '--disable-lz4-ext']
   const steps = [
-    ['./configure', ...without],
+    ['./configure', '--enable-curl', '--disable-debug-symbols', ...without],
     [...make, '-C', 'src', 'librdkafka.a', 'librdkafka.so.1'],
     [...make, '-C', 'src-cpp'],
     [...make, '-C', 'tests', 'build'],

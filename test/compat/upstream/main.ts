@@ -30,7 +30,7 @@ that passes there must pass here; it has two attempts. By default, each suite ru
   --render                  only write SCORES.md from the records
   --override NAME=VALUE     set an option of the started broker (repeatable)
   --only A,B                only run these suites
-  --match TEXT              only run units whose name contains TEXT
+  --match TEXT              only run units whose name contains TEXT (repeatable)
   --long                    also run units that take more than a minute
   --jobs N                  run N processes of a suite at a time (the default depends on the suite)
   --install                 only install what the suites need
@@ -57,7 +57,7 @@ export async function upstreamMain(args: readonly string[]): Promise<number> {
       render: { type: 'boolean', default: false },
       override: { type: 'string', multiple: true, default: [] },
       only: { type: 'string' },
-      match: { type: 'string', default: '' },
+      match: { type: 'string', multiple: true, default: [] },
       long: { type: 'boolean', default: false },
       jobs: { type: 'string' },
       install: { type: 'boolean', default: false },

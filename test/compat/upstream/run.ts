@@ -16,8 +16,8 @@ import type { CaseResult, InstalledSuite, UpstreamSuite } from './suite.js'
 export interface RunOptions {
   /** Records the outcomes for this kind of broker; undefined: only compare them. */
   readonly record: BrokerKind | undefined
-  /** Run only units whose name contains this text. */
-  readonly match: string
+  /** Run only units whose name contains one of these texts. Empty: all. */
+  readonly match: readonly string[]
   /** Whether to run units that take more than a minute. */
   readonly long: boolean
   /** The number of concurrent processes; undefined: the default of the suite. */
@@ -95,7 +95,9 @@ export class SuiteRun {
   }
 
   #isWanted(unit: string): boolean {
-    if (reasonLeftOut(this.#record, unit) !== undefined || !unit.includes(this.#options.match)) return false
+    if (reasonLeftOut(this.#record, unit) !== undefined) return false
+    const { match } = this.#options
+    if (match.length > 0 && !match.some(text => unit.includes(text))) return false
     return this.#options.long || !this.#suite.isLong(unit)
   }
 
@@ -179,7 +181,7 @@ export class SuiteRun {
       if (verdict === 'worse') failed.push(`${name}: ${found ?? 'gave no result'}`)
       if (verdict === 'unknown') failed.push(`${name}: neither recorded nor left out`)
     }
-    if (passed === 0 && this.#options.match === '') failed.push('nothing passed')
+    if (passed === 0 && this.#options.match.length === 0) failed.push('nothing passed')
     const named = (name: string) => `${this.#suite.name}: ${name}`
     return {
       suite: this.#suite.name,

@@ -5,6 +5,7 @@ import { compatDirectory, oracleScript } from '../../broker.js'
 import { javaPackages } from '../../cache.js'
 import { describeEnd, run } from '../../process.js'
 import type { Outcome } from '../record.js'
+import { redirects } from '../redirects.js'
 import type { InstalledSuite, UpstreamContext, UpstreamSuite } from '../suite.js'
 
 const runMsMax = 1_800_000
@@ -47,13 +48,13 @@ async function runTests(directory: string, context: UpstreamContext): Promise<vo
     writeDocker(scratch, context.bootstrap)
     const args = ['--ci', '--no-watchman', '--forceExit', '--reporters', 'default', '--json', '--outputFile', results]
     args.push('--maxWorkers', String(context.jobs))
-    args.push('--setupFiles', join(compatDirectory, 'upstream', 'kafkajs', 'ports.cjs'))
+    args.push('--setupFiles', join(compatDirectory, 'upstream', 'ports.cjs'))
     const names = context.leftOut.map(name => name.slice(name.indexOf(': ') + 2))
     if (names.length > 0) args.push('--testNamePattern', `^(?!(?:${names.map(quoted).join('|')})$)`)
     const finished = await run(join('node_modules', '.bin', 'jest'), [...args, '--runTestsByPath', ...context.units], {
       cwd: directory,
       env: {
-        COMPAT_BOOTSTRAP: context.bootstrap,
+        COMPAT_PORTS: JSON.stringify(redirects([9092, 9095, 9098], context.bootstrap)),
         KAFKA_VERSION: '4.4',
         NODE_ENV: 'test',
         KAFKAJS_DEBUG_PROTOCOL_BUFFERS: '1',
