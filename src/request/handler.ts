@@ -1,4 +1,12 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Api, Fields, RequestOf, ResponseOf } from '#protocol/schema.js'
+import type { AclOperation } from '../metadata/acl-codes.js'
+import {
+  ALL_PERMISSIONS,
+  type Authorizer,
+  type AuthorizerServices,
+  type Permissions,
+} from '../security/acl/authorizer.js'
 import type { RequestContext } from './request-context.js'
 
 /** An API and the function that handles its requests. `Services`: the parts of the broker that the function uses. */
@@ -9,19 +17,53 @@ export interface Handler<Services> {
   readonly handle: (services: Services, request: any, context: RequestContext) => any
 }
 
+type Handle<Q extends Fields, R extends Fields, Services> = (
+  services: Services,
+  request: RequestOf<Api<Q, R>>,
+  context: RequestContext,
+  permissions: Permissions,
+) => ResponseOf<Api<Q, R>> | Promise<ResponseOf<Api<Q, R>>>
+
 /**
  * Declares a handler. The function returns the response or a promise of it. An ApiError that it throws becomes the
- * error code of the response (see `errorResponse`), any other error UNKNOWN_SERVER_ERROR.
+ * error code of the response (see `errorResponse`), any other error UNKNOWN_SERVER_ERROR. It checks the client's
+ * `permissions` itself, because each API has its own way to report a denial.
  *
  * Byte fields of `request` are views, valid until the function returns or first awaits. Copy what must stay longer.
  */
 export function handler<Q extends Fields, R extends Fields, Services>(
   api: Api<Q, R>,
-  handle: (
-    services: Services,
-    request: RequestOf<Api<Q, R>>,
-    context: RequestContext,
-  ) => ResponseOf<Api<Q, R>> | Promise<ResponseOf<Api<Q, R>>>,
+  handle: Handle<Q, R, Services>,
 ): Handler<Services> {
-  return { api, handle }
+  return {
+    api,
+    handle: (services, request, context) => handle(services, request, context, permissionsOf(services, api, context)),
+  }
+}
+
+/** Declares the handler of an API whose requests all need one operation on the cluster. */
+export function clusterHandler<Q extends Fields, R extends Fields, Services>(
+  api: Api<Q, R>,
+  operation: AclOperation,
+  handle: Handle<Q, R, Services>,
+): Handler<Services> {
+  return handler(api, (services: Services, request, context, permissions) => {
+    requireCluster(permissions, api, operation)
+    return handle(services, request, context, permissions)
+  })
+}
+
+/** Throws CLUSTER_AUTHORIZATION_FAILED, with a message that names the operation, if it is denied. */
+export function requireCluster(permissions: Permissions, { name }: Pick<Api, 'name'>, operation: AclOperation): void {
+  if (permissions.allows(operation, 'CLUSTER')) return
+  throw new ApiError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, `Request ${name} needs ${operation} permission.`)
+}
+
+/** Every handler uses the service `authorizer`, so none has to declare it. */
+export function authorizerOf(services: unknown): Authorizer | null {
+  return (services as Partial<AuthorizerServices> | undefined)?.authorizer ?? null
+}
+
+export function permissionsOf(services: unknown, { name }: Pick<Api, 'name'>, context: RequestContext): Permissions {
+  return authorizerOf(services)?.permissionsOf(context.session, name) ?? ALL_PERMISSIONS
 }
