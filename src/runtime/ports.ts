@@ -36,6 +36,11 @@ export interface Random {
  */
 export interface ConnectionHandler {
   /**
+   * The TLS handshake of an accepted connection succeeded. Called before the first `onData`. `peerCertificate` is the
+   * client's verified certificate in DER, or null if the client sent none.
+   */
+  onSecure?(peerCertificate: Buffer | null): void
+  /**
    * Bytes arrived: `buffer` from `start` to `end`. All connections share the buffer, so copy bytes that are needed
    * after this call. Return false to stop reading until `connection.resume()`.
    */
@@ -99,7 +104,43 @@ export interface Listener {
 export interface ConnectOptions {
   readonly host: string
   readonly port: number
+  /** Includes the TLS handshake. */
   readonly timeoutMs: Millis
+  /** Makes a TLS connection. `connect` resolves when the server's certificate is verified. */
+  readonly tls?: TlsContext | undefined
+}
+
+export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
+
+/** One side of TLS connections. Keys and certificates are PEM text. */
+export interface TlsSettings {
+  /** Own keys, at most one of each algorithm. A chain starts with the certificate of the key. */
+  readonly identities: readonly { readonly key: string; readonly chain: string }[]
+  /** The peer's chain must lead to one of these certificates. Null for the public authorities. */
+  readonly trusted: readonly string[] | null
+  readonly minVersion: TlsVersion
+  readonly maxVersion: TlsVersion
+  /** OpenSSL's names, the preferred one first. Empty for the defaults. */
+  readonly cipherSuites: readonly string[]
+  /** Whether a server asks for a certificate. A certificate that is not trusted always fails the handshake. */
+  readonly clientAuth: 'required' | 'requested' | 'none'
+  /** Whether a client checks that the server's certificate covers the host. */
+  readonly checksHost: boolean
+}
+
+/** Turns new connections, which were not started, into TLS connections. Afterwards use only the result. */
+export interface TlsContext {
+  /** The handshake begins at `start`, and ends with `onSecure` or `onClose`. The caller limits its time. */
+  accept(connection: Connection): Connection
+  /** Rejects with the reason if the handshake fails. */
+  connect(connection: Connection, host: string, timeoutMs: Millis): Promise<Connection>
+}
+
+export interface TlsEngine {
+  /** OpenSSL's names of the available cipher suites. */
+  readonly cipherSuites: ReadonlySet<string>
+  /** Throws if the settings are not usable, for example because a key is too short. */
+  createContext(settings: TlsSettings): TlsContext
 }
 
 export interface Network {
@@ -111,6 +152,8 @@ export interface Network {
    * it is unknown.
    */
   addressOf(host: string): Promise<string>
+  /** Loads TLS for the connections of this network. Simulated networks have none. */
+  readonly loadTls?: (() => Promise<TlsEngine>) | undefined
 }
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal'

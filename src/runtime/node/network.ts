@@ -8,6 +8,7 @@ import type {
   ListenOptions,
   Millis,
   Network,
+  TlsContext,
 } from '../ports.js'
 import { AskingPace, BusyPoll } from './busy-poll.js'
 import { now, soon, startTimer } from './real-time.js'
@@ -78,8 +79,10 @@ export function createNodeNetwork(options: NodeNetworkOptions = {}): Network {
   const rewrap = options.sharedBuffer ?? true
   return {
     listen: (listen, onConnection) => startListener(listen, shared, rewrap, onConnection),
-    connect: connect => openConnection(connect, shared),
+    connect: connect =>
+      connect.tls === undefined ? openConnection(connect, shared) : openTlsConnection(connect, connect.tls, shared),
     addressOf,
+    loadTls: async () => (await import('./tls.js')).createTlsEngine(NodeConnection.socketOf, rewrap),
   }
 }
 
@@ -161,6 +164,18 @@ function openConnection(options: ConnectOptions, shared: Shared): Promise<Connec
       resolve(connection)
     })
   })
+}
+
+async function openTlsConnection(options: ConnectOptions, tls: TlsContext, shared: Shared): Promise<Connection> {
+  const { host, port, timeoutMs } = options
+  const deadline = now() + timeoutMs
+  const connection = await openConnection(options, shared)
+  try {
+    return await tls.connect(connection, host, Math.max(1, Math.ceil(deadline - now())))
+  } catch (error) {
+    connection.destroy()
+    throw new Error(`cannot connect to ${host}:${port}: ${(error as Error).message}`, { cause: error })
+  }
 }
 
 function reason(error: unknown): string {
@@ -254,6 +269,12 @@ class NodeConnection implements Connection {
       this.#error = error
     })
     socket.on('close', () => this.#onClose())
+  }
+
+  /** The socket of a connection that was not started, for TLS to take over. */
+  static socketOf(connection: Connection): net.Socket {
+    if (!(#socket in connection) || connection.#handler !== null) throw new Error('TLS needs a new TCP connection')
+    return connection.#socket
   }
 
   start(handler: ConnectionHandler): void {

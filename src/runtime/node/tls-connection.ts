@@ -1,0 +1,217 @@
+import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
+import type { Connection, ConnectionHandler } from '../ports.js'
+import { soon } from './real-time.js'
+import { handshakeError, tlsReason } from './tls-errors.js'
+import { type TlsReadBuffers, TlsReader } from './tls-reader.js'
+
+/**
+ * Bytes that are encrypted at once. Node.js encrypts a whole write into a buffer, and keeps that buffer until the
+ * connection closes. Slices bound this memory, and the peer decrypts one slice while the next is encrypted.
+ */
+const SLICE_BYTES = 262144
+
+/** `write` returns false if more bytes are waiting. A write stays counted until the next turn of the event loop. */
+const HIGH_WATER_BYTES = 65536
+
+/** Starts TLS on a socket. Calls `onSecure` if the peer is accepted, and otherwise destroys the result with an error. */
+export type Handshake = (plain: Socket, onSecure: (peerCertificate: Buffer | null) => void) => TLSSocket
+
+/** An entry of the write queue. The last chunk of a write has its `done`. */
+interface Chunk {
+  bytes: Uint8Array
+  done: (() => void) | undefined
+  next: Chunk | null
+}
+
+export class TlsConnection implements Connection {
+  readonly remoteAddress: string
+  readonly remotePort: number
+  readonly localPort: number
+  readonly #plain: Socket
+  readonly #buffers: TlsReadBuffers
+  readonly #handshake: Handshake
+  #socket: TLSSocket | null = null
+  /** Null until the peer is accepted, so that no byte of another peer reaches the handler. */
+  #reader: TlsReader | null = null
+  #handler: ConnectionHandler | null = null
+  #onHandshake: ((error: Error | null) => void) | null = null
+  #error: Error | null = null
+  /** This side has called `end` or `destroy`. */
+  #ends = false
+  #closed = false
+
+  #first: Chunk | null = null
+  #last: Chunk | null = null
+  #bytesWaiting = 0
+  /** The size of the slice that the socket is writing, or -1, and the `done` callbacks that wait for it. */
+  #sliceBytes = -1
+  readonly #sliceDones: (() => void)[] = []
+  #wantsDrain = false
+
+  constructor(addresses: Connection, plain: Socket, buffers: TlsReadBuffers, handshake: Handshake) {
+    this.remoteAddress = addresses.remoteAddress
+    this.remotePort = addresses.remotePort
+    this.localPort = addresses.localPort
+    this.#plain = plain
+    this.#buffers = buffers
+    this.#handshake = handshake
+  }
+
+  start(handler: ConnectionHandler): void {
+    this.#handler = handler
+    if (this.#closed) handler.onClose(this.#error)
+    else if (this.#socket === null) this.shakeHands(null)
+    else this.#reader?.start(handler)
+  }
+
+  /** A client calls this before `start`. */
+  shakeHands(onHandshake: ((error: Error | null) => void) | null): void {
+    this.#onHandshake = onHandshake
+    if (this.#plain.destroyed) {
+      soon(() => this.#onSocketClose())
+      return
+    }
+    const socket = this.#handshake(this.#plain, certificate => this.#onSecure(socket, certificate))
+    this.#socket = socket
+    socket.on('error', (error: Error) => {
+      this.#error ??= this.#reader === null ? handshakeError(error) : new Error(tlsReason(error), { cause: error })
+      socket.destroy()
+    })
+    socket.on('end', () => {
+      if (this.#reader === null) socket.destroy()
+      else this.#buffers.flush()
+    })
+    socket.on('close', () => this.#onSocketClose())
+  }
+
+  #onSecure(socket: TLSSocket, peerCertificate: Buffer | null): void {
+    if (socket.destroyed) return
+    this.#reader = new TlsReader(socket, this.#buffers)
+    if (this.#handler !== null) {
+      this.#reader.start(this.#handler)
+      this.#handler.onSecure?.(peerCertificate)
+    }
+    this.#onHandshake?.(null)
+    this.#writeSlice()
+  }
+
+  resume(): void {
+    this.#reader?.resume()
+  }
+
+  write(chunks: readonly Uint8Array[], done?: () => void): boolean {
+    if (this.#ends || this.#plain.destroyed) {
+      done?.()
+      return false
+    }
+    for (let i = 0; i < chunks.length; i++) {
+      const chunk: Chunk = { bytes: chunks[i]!, done: i === chunks.length - 1 ? done : undefined, next: null }
+      if (this.#last === null) this.#first = chunk
+      else this.#last.next = chunk
+      this.#last = chunk
+      this.#bytesWaiting += chunk.bytes.length
+    }
+    this.#writeSlice()
+    if (this.#bytesWaiting < HIGH_WATER_BYTES) return true
+    this.#wantsDrain = true
+    return false
+  }
+
+  #writeSlice(): void {
+    const socket = this.#socket
+    if (this.#sliceBytes !== -1 || this.#reader === null || socket?.writable !== true) return
+    if (this.#first === null) {
+      if (this.#ends) socket.end()
+      return
+    }
+    this.#sliceBytes = 0
+    socket.cork()
+    for (let isLast = false; !isLast; ) {
+      const bytes = this.#take(SLICE_BYTES - this.#sliceBytes)
+      this.#sliceBytes += bytes.length
+      isLast = this.#first === null || this.#sliceBytes === SLICE_BYTES
+      socket.write(bytes, isLast ? this.#onWritten : undefined)
+    }
+    socket.uncork()
+  }
+
+  /** Removes the first chunk from the queue, or its first `bytesMax` bytes. */
+  #take(bytesMax: number): Uint8Array {
+    const chunk = this.#first!
+    const { bytes } = chunk
+    if (bytes.length > bytesMax) {
+      chunk.bytes = bytes.subarray(bytesMax)
+      return bytes.subarray(0, bytesMax)
+    }
+    if (chunk.done !== undefined) this.#sliceDones.push(chunk.done)
+    this.#first = chunk.next
+    if (this.#first === null) this.#last = null
+    return bytes
+  }
+
+  #onWritten = (error?: Error | null): void => {
+    if (error || this.#plain.destroyed) return
+    this.#bytesWaiting -= this.#sliceBytes
+    this.#releaseSlice()
+    this.#sliceBytes = -1
+    this.#writeSlice()
+    if (this.#wantsDrain && this.#bytesWaiting === 0) {
+      this.#wantsDrain = false
+      this.#handler?.onDrain()
+    }
+  }
+
+  #releaseSlice(): void {
+    for (const done of this.#sliceDones) done()
+    this.#sliceDones.length = 0
+  }
+
+  get bytesWaiting(): number {
+    return this.#bytesWaiting
+  }
+
+  get bytesLeaving(): number {
+    if (this.#sliceBytes === -1) return this.#bytesWaiting
+    // The queue of the TCP handle holds the rest of the encrypted slice, and shrinks while the peer reads.
+    const handle = (this.#plain as unknown as { _handle: { writeQueueSize?: number } | null })._handle
+    return this.#bytesWaiting - Math.max(0, this.#sliceBytes - (handle?.writeQueueSize ?? this.#sliceBytes))
+  }
+
+  end(): void {
+    if (this.#reader === null) this.destroy()
+    this.#ends = true
+    this.#reader?.discard()
+    this.#writeSlice()
+  }
+
+  destroy(): void {
+    this.#ends = true
+    const socket = this.#socket ?? this.#plain
+    socket.destroy()
+    this.#reader?.discard()
+  }
+
+  #onSocketClose(): void {
+    while (this.#first !== null) this.#take(Number.POSITIVE_INFINITY)
+    this.#bytesWaiting = 0
+    this.#sliceBytes = -1
+    this.#releaseSlice()
+    if (this.#reader !== null) {
+      if (this.#error !== null) this.#reader.discard()
+      this.#reader.finish(() => this.#onClose())
+      return
+    }
+    // A health check opens the port and sends nothing. That is not a failed handshake.
+    if (this.#plain.bytesRead === 0 && this.#onHandshake === null) this.#error = null
+    else if (!this.#ends) this.#error ??= handshakeError(null)
+    this.#onHandshake?.(this.#error ?? handshakeError(null))
+    this.#onClose()
+  }
+
+  #onClose(): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.#handler?.onClose(this.#error)
+  }
+}

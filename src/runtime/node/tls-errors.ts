@@ -1,0 +1,36 @@
+/** Reasons for operators, by the codes of Node.js and OpenSSL. The first match counts. */
+const REASONS: readonly (readonly [RegExp, string])[] = [
+  [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTP_REQUEST/, 'the peer does not use TLS; check security.protocol'],
+  [/PEER_DID_NOT_RETURN_A_CERTIFICATE/, 'the client sent no certificate, but ssl.client.auth is required'],
+  [/ALERT_CERTIFICATE_REQUIRED/, 'the server requires a client certificate'],
+  [/ALERT_(UNKNOWN_CA|\w*CERTIFICATE)/, 'the peer does not accept our certificate'],
+  [
+    /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY)|CERT_SIGNATURE/,
+    "the trust store has no issuer of the peer's certificate",
+  ],
+  [/CERT_HAS_EXPIRED/, "the peer's certificate has expired"],
+  [/CERT_NOT_YET_VALID/, "the peer's certificate is not valid yet"],
+  [/INVALID_PURPOSE/, "the key usage of the peer's certificate does not allow this connection"],
+  [
+    /(UNSUPPORTED|UNKNOWN)_PROTOCOL|PROTOCOL_VERSION|VERSION_TOO_LOW/,
+    'no common TLS version; check ssl.enabled.protocols',
+  ],
+  [
+    /NO_SHARED_|NO_SUITABLE_SIGNATURE/,
+    'no common cipher suite that fits the key; check ssl.cipher.suites and the key store',
+  ],
+  [/ECONNRESET|EPIPE/, 'the peer closed the connection'],
+]
+
+/** One line instead of OpenSSL's stack of errors. */
+export function tlsReason(error: Error): string {
+  const { code, reason } = error as { code?: string; reason?: string }
+  const text = REASONS.find(([codes]) => codes.test(code ?? ''))?.[1] ?? reason ?? error.message
+  return code === undefined ? text : `${text} (${code})`
+}
+
+/** `cause` is null if the peer closed the connection without an alert. */
+export function handshakeError(cause: Error | null): Error {
+  const reason = cause === null ? 'the peer closed the connection; it may not accept our certificate' : tlsReason(cause)
+  return new Error(`TLS handshake failed: ${reason}`, { cause })
+}

@@ -1,0 +1,159 @@
+import type { TLSSocket } from 'node:tls'
+import type { ConnectionHandler } from '../ports.js'
+import { soon } from './real-time.js'
+
+/** The most plaintext in one TLS record. */
+const RECORD_BYTES = 16384
+const STAGE_BYTES = 262144
+
+/**
+ * Shared by the TLS connections of one network.
+ *
+ * Node.js reports each record separately. A handler that got them one by one would append and respond for every 16 KiB.
+ * So the records of one connection are staged, and handed over when the stage is full, when another connection reads,
+ * or at the end of this turn of the event loop.
+ */
+export class TlsReadBuffers {
+  /** Receives each decrypted record. Null to use the 'data' event, which allocates a buffer for each. */
+  readonly record: Buffer | null
+  readonly #stage = Buffer.allocUnsafeSlow(STAGE_BYTES)
+  #stagedBytes = 0
+  #owner: TlsReader | null = null
+  #isScheduled = false
+
+  constructor(sharedBuffer: boolean) {
+    this.record = sharedBuffer ? Buffer.allocUnsafeSlow(RECORD_BYTES) : null
+  }
+
+  /** Hands over the staged bytes unless `reader` can add to them. Returns whether the stage is empty. */
+  makeRoom(reader: TlsReader, bytes: number): boolean {
+    if (this.#owner !== reader || this.#stagedBytes + bytes > STAGE_BYTES) this.flush()
+    return this.#owner === null
+  }
+
+  stage(reader: TlsReader, bytes: Buffer, start: number, end: number): void {
+    this.#owner = reader
+    this.#stagedBytes += bytes.copy(this.#stage, this.#stagedBytes, start, end)
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    soon(this.#onTurnEnd)
+  }
+
+  #onTurnEnd = (): void => {
+    this.#isScheduled = false
+    this.flush()
+  }
+
+  flush(): void {
+    const owner = this.#owner
+    const bytes = this.#stagedBytes
+    this.#owner = null
+    this.#stagedBytes = 0
+    owner?.deliver(this.#stage, bytes)
+  }
+}
+
+/** Passes the plaintext of one socket to its handler. */
+export class TlsReader {
+  readonly #socket: TLSSocket
+  readonly #buffers: TlsReadBuffers
+  #handler: ConnectionHandler | null = null
+  #paused = true
+  #resumes = false
+  #discards = false
+  /** Records that arrived while paused: Node.js decrypts the rest of its last read, at most 64 KiB. */
+  readonly #held: Buffer[] = []
+  #onFinished: (() => void) | null = null
+
+  constructor(socket: TLSSocket, buffers: TlsReadBuffers) {
+    this.#socket = socket
+    this.#buffers = buffers
+    const { record } = buffers
+    if (record !== null && readInto(socket, record, length => this.#onRecord(record, length))) return
+    socket.on('data', (chunk: Buffer) => this.#onRecord(chunk, chunk.length))
+  }
+
+  start(handler: ConnectionHandler): void {
+    this.#handler = handler
+    if (this.#held.length === 0) this.#paused = false
+    else this.resume()
+  }
+
+  #onRecord(record: Buffer, end: number): void {
+    const isFirst = this.#buffers.makeRoom(this, end)
+    let at = 0
+    while (at < end && !this.#discards) {
+      if (this.#paused) {
+        this.#held.push(Buffer.from(record.subarray(at, end)))
+        this.#socket.pause()
+        return
+      }
+      const target = isFirst ? (this.#handler!.nextBuffer?.() ?? null) : null
+      if (target === null) {
+        this.#buffers.stage(this, record, at, end)
+        return
+      }
+      const length = record.copy(target, 0, at, end)
+      at += length
+      this.deliver(target, length)
+    }
+  }
+
+  deliver(buffer: Buffer, length: number): void {
+    if (this.#discards || this.#handler!.onData(buffer, 0, length) || this.#discards) return
+    this.#paused = true
+    this.#socket.pause()
+  }
+
+  /** Continues later, because the handler must not be called during its own call. */
+  resume(): void {
+    if (!this.#paused || this.#resumes || this.#handler === null) return
+    this.#resumes = true
+    soon(() => {
+      this.#resumes = false
+      this.#paused = false
+      for (const record of this.#held.splice(0)) this.#onRecord(record, record.length)
+      this.#buffers.flush()
+      if (this.#paused) return
+      this.#socket.resume()
+      this.#finish()
+    })
+  }
+
+  /** The socket is closed. Calls `onFinished` when the handler has all bytes that came before, or wants none. */
+  finish(onFinished: () => void): void {
+    this.#buffers.flush()
+    this.#onFinished = onFinished
+    if (this.#held.length === 0) this.#finish()
+  }
+
+  #finish(): void {
+    const onFinished = this.#onFinished
+    this.#onFinished = null
+    onFinished?.()
+  }
+
+  /** Drops all further input, but reads on to notice the end of the connection. */
+  discard(): void {
+    this.#discards = true
+    this.#held.length = 0
+    this.#socket.resume()
+    if (this.#onFinished !== null) soon(() => this.#finish())
+  }
+}
+
+/**
+ * Does what the option `onread` does, which Node.js ignores for TLS over an existing socket. Returns false if this
+ * Node.js does not support it.
+ */
+function readInto(socket: TLSSocket, buffer: Buffer, onRead: (length: number) => void): boolean {
+  const symbols = Object.getOwnPropertySymbols(socket)
+  const bufferKey = symbols.find(({ description }) => description === 'kBuffer')
+  const callbackKey = symbols.find(({ description }) => description === 'kBufferCb')
+  const inner = socket as unknown as Record<symbol, unknown> & { _handle?: { useUserBuffer?(buffer: Buffer): void } }
+  if (bufferKey === undefined || callbackKey === undefined || inner._handle?.useUserBuffer === undefined) return false
+  inner[bufferKey] = buffer
+  inner[callbackKey] = onRead
+  inner._handle.useUserBuffer(buffer)
+  return true
+}
