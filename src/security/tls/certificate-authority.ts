@@ -1,0 +1,166 @@
+import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto'
+import type { Millis } from '../../runtime/ports.js'
+import { addressBytes, extensionOf, subjectOf, validityOf } from './certificate.js'
+import { encode, encodeOid, sequence, TAG } from './der.js'
+import { keyText, pemText, readPemCertificates, readPemKey } from './pem.js'
+import { DAY_MS, encodeTime } from './validity.js'
+
+const OID = {
+  commonName: '2.5.4.3',
+  subjectKeyId: '2.5.29.14',
+  keyUsage: '2.5.29.15',
+  alternativeNames: '2.5.29.17',
+  basicConstraints: '2.5.29.19',
+  authorityKeyId: '2.5.29.35',
+  extendedKeyUsage: '2.5.29.37',
+  serverAuth: '1.3.6.1.5.5.7.3.1',
+  clientAuth: '1.3.6.1.5.5.7.3.2',
+  ecdsaWithSha256: '1.2.840.10045.4.3.2',
+  rsaWithSha256: '1.2.840.113549.1.1.11',
+}
+const TRUE = encode(TAG.boolean, Buffer.of(0xff))
+/** Key usages as bit strings: the number of unused bits, then the bits. */
+const SIGNS_DATA = encode(TAG.bits, Buffer.of(7, 0x80))
+const SIGNS_CERTIFICATES = encode(TAG.bits, Buffer.of(1, 0x06))
+
+/** Certificates are valid this long before they were made, for peers whose clock is behind. */
+const BACKDATE_MS = DAY_MS
+const NAME_LENGTH_MAX = 64
+const HOST_NAME = /^(?=.{1,253}$)(?![\d.]+$)(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/
+
+export interface Lifetime {
+  /** The wall time. */
+  readonly now: Millis
+  readonly days: number
+}
+
+export interface CertificateRequest extends Lifetime {
+  /** The principal is `User:CN=<name>`. */
+  readonly name: string
+  /** Names and addresses of a node, whose certificate is valid for servers and clients. None for a client. */
+  readonly hosts?: readonly string[]
+}
+
+/** PEM texts. */
+export interface IssuedCertificate {
+  readonly key: string
+  readonly certificate: string
+  /** The certificate, followed by that of the authority. */
+  readonly chain: string
+}
+
+interface Issuer {
+  readonly name: Buffer
+  readonly key: KeyObject
+  readonly keyId: Buffer | null
+  readonly validUntil: Millis
+}
+
+/** Issues certificates with P-256 keys, which take a millisecond to make and which all Kafka clients support. */
+export class CertificateAuthority {
+  /** PEM text for trust stores. */
+  readonly certificate: string
+  readonly #issuer: Issuer
+
+  private constructor(certificate: string, issuer: Issuer) {
+    this.certificate = certificate
+    this.#issuer = issuer
+  }
+
+  static create(lifetime: Lifetime): CertificateAuthority {
+    const { key, publicKey, keyId } = newKey()
+    // Peers look for an issuer by name, so two authorities in one trust store need different names.
+    const name = encodeName(`Ottla CA ${keyId.toString('hex', 0, 4)}`)
+    const issuer = { name, key, keyId, validUntil: lifetime.now + lifetime.days * DAY_MS }
+    const certificate = signCertificate(issuer, name, publicKey, lifetime, [
+      extension(OID.basicConstraints, sequence(TRUE), true),
+      extension(OID.keyUsage, SIGNS_CERTIFICATES, true),
+      extension(OID.subjectKeyId, encode(TAG.octets, keyId)),
+    ])
+    return new CertificateAuthority(certificate, issuer)
+  }
+
+  /** An existing authority with an EC or RSA key. Throws if the texts are not those of one authority. */
+  static fromPem(certificatePem: string, keyPem: string): CertificateAuthority {
+    const key = readPemKey(keyPem, null)
+    const certificate = readPemCertificates(certificatePem).find(candidate => candidate.checkPrivateKey(key))
+    if (certificate === undefined) throw new Error('the certificate does not match the key')
+    if (!certificate.ca) throw new Error('the certificate is not that of a certificate authority')
+    if (key.asymmetricKeyType !== 'ec' && key.asymmetricKeyType !== 'rsa') throw new Error('the key must be EC or RSA')
+    return new CertificateAuthority(certificate.toString(), {
+      name: subjectOf(certificate.raw).encoded,
+      key,
+      keyId: extensionOf(certificate, OID.subjectKeyId)?.content ?? null,
+      validUntil: validityOf(certificate).until,
+    })
+  }
+
+  /** The private key as PEM text. */
+  get key(): string {
+    return keyText(this.#issuer.key)
+  }
+
+  /** A new key and its certificate, which ends no later than the authority. Throws if a name is invalid. */
+  issue(request: CertificateRequest): IssuedCertificate {
+    const { name, hosts = [] } = request
+    const issuer = this.#issuer
+    if (issuer.validUntil <= request.now) throw new Error('the certificate authority has expired')
+    const { key, publicKey, keyId } = newKey()
+    const purposes = hosts.length === 0 ? [OID.clientAuth] : [OID.serverAuth, OID.clientAuth]
+    const certificate = signCertificate(issuer, encodeName(name), publicKey, request, [
+      extension(OID.basicConstraints, sequence(), true),
+      extension(OID.keyUsage, SIGNS_DATA, true),
+      extension(OID.extendedKeyUsage, sequence(...purposes.map(encodeOid))),
+      extension(OID.subjectKeyId, encode(TAG.octets, keyId)),
+      ...(issuer.keyId === null ? [] : [extension(OID.authorityKeyId, sequence(encode(TAG.implicit, issuer.keyId)))]),
+      ...(hosts.length === 0
+        ? []
+        : [extension(OID.alternativeNames, sequence(...[...new Set(hosts)].map(encodeHost)))]),
+    ])
+    return { key: keyText(key), certificate, chain: certificate + this.certificate }
+  }
+}
+
+function newKey(): { key: KeyObject; publicKey: Buffer; keyId: Buffer } {
+  const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const publicKey = pair.publicKey.export({ type: 'spki', format: 'der' })
+  return { key: pair.privateKey, publicKey, keyId: createHash('sha256').update(publicKey).digest().subarray(0, 20) }
+}
+
+function encodeName(name: string): Buffer {
+  if (name === '' || name.length > NAME_LENGTH_MAX) {
+    throw new Error(`the name '${name}' must have 1 to ${NAME_LENGTH_MAX} characters`)
+  }
+  return sequence(encode(TAG.set, sequence(encodeOid(OID.commonName), encode(TAG.utf8, Buffer.from(name)))))
+}
+
+function encodeHost(host: string): Buffer {
+  const address = addressBytes(host.replace(/^\[(.*)\]$/, '$1'))
+  if (address !== null) return encode(TAG.implicit + 7, address)
+  if (!HOST_NAME.test(host)) throw new Error(`'${host}' is not a host name or an IP address`)
+  return encode(TAG.implicit + 2, Buffer.from(host))
+}
+
+function extension(oid: string, value: Buffer, isCritical = false): Buffer {
+  return sequence(encodeOid(oid), ...(isCritical ? [TRUE] : []), encode(TAG.octets, value))
+}
+
+function signCertificate(
+  issuer: Issuer,
+  subject: Buffer,
+  publicKey: Buffer,
+  { now, days }: Lifetime,
+  extensions: readonly Buffer[],
+): string {
+  const algorithm =
+    issuer.key.asymmetricKeyType === 'ec'
+      ? sequence(encodeOid(OID.ecdsaWithSha256))
+      : sequence(encodeOid(OID.rsaWithSha256), encode(TAG.null))
+  const version3 = encode(TAG.explicit, encode(TAG.integer, Buffer.of(2)))
+  const serialNumber = encode(TAG.integer, Buffer.of(1), randomBytes(16))
+  const validity = sequence(encodeTime(now - BACKDATE_MS), encodeTime(Math.min(now + days * DAY_MS, issuer.validUntil)))
+  const extensionList = encode(TAG.explicit + 3, sequence(...extensions))
+  const signed = sequence(version3, serialNumber, algorithm, issuer.name, validity, subject, publicKey, extensionList)
+  const signature = encode(TAG.bits, Buffer.of(0), sign('sha256', signed, issuer.key))
+  return pemText('CERTIFICATE', sequence(signed, algorithm, signature))
+}

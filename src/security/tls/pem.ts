@@ -1,0 +1,63 @@
+import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto'
+import { parseCertificate } from './certificate.js'
+
+/* PEM text. A value of a properties file has spaces or nothing where a file has line breaks. */
+
+interface Block {
+  readonly label: string
+  readonly body: string
+}
+
+function blocksOf(text: string): Block[] {
+  const marks = [...text.matchAll(/-----(BEGIN|END) ([A-Z\d ]{1,40})-----/g)]
+  const blocks: Block[] = []
+  for (let i = 0; i < marks.length; i += 2) {
+    const [begin, end] = [marks[i]!, marks[i + 1]]
+    if (begin[1] !== 'BEGIN' || end?.[1] !== 'END' || end[2] !== begin[2]) {
+      throw new Error(`the PEM block ${begin[2]} is incomplete`)
+    }
+    // Environment variables often hold line breaks as a backslash and a letter.
+    const body = text.slice(begin.index + begin[0].length, end.index).replace(/\\[rn]/g, '\n')
+    blocks.push({ label: begin[2]!, body })
+  }
+  return blocks
+}
+
+export function pemText(label: string, der: Buffer, headers = ''): string {
+  const lines = der.toString('base64').replace(/.{1,64}/g, '$&\n')
+  return `-----BEGIN ${label}-----\n${headers}${lines}-----END ${label}-----\n`
+}
+
+export function keyText(key: KeyObject): string {
+  return key.export({ type: 'pkcs8', format: 'pem' }) as string
+}
+
+/** At least one certificate. Other blocks and text between blocks are ignored. */
+export function readPemCertificates(text: string): X509Certificate[] {
+  const blocks = blocksOf(text).filter(({ label }) => label.endsWith('CERTIFICATE'))
+  if (blocks.length === 0) throw new Error('there is no PEM block CERTIFICATE')
+  return blocks.map(({ body }) => parseCertificate(Buffer.from(body, 'base64')))
+}
+
+/** The headers of a key that is encrypted in OpenSSL's traditional format. */
+const ENCRYPTION = /^\s*Proc-Type: 4,ENCRYPTED\s*(DEK-Info: (?:AES[\w-]+,[\dA-Fa-f]{32}|[\w-]+,[\dA-Fa-f]{16}))/
+
+/** The only private key, in PKCS #8, PKCS #1 or SEC 1. */
+export function readPemKey(text: string, password: string | null): KeyObject {
+  const blocks = blocksOf(text).filter(({ label }) => label.endsWith('PRIVATE KEY'))
+  if (blocks.length !== 1) throw new Error(`expected one PEM block PRIVATE KEY, but found ${blocks.length}`)
+  const { label, body } = blocks[0]!
+  const encryption = ENCRYPTION.exec(body)
+  const isEncrypted = encryption !== null || label.startsWith('ENCRYPTED')
+  if (isEncrypted && password === null) throw new Error('the private key is encrypted, but ssl.key.password is not set')
+  const headers = encryption === null ? '' : `Proc-Type: 4,ENCRYPTED\n${encryption[1]}\n\n`
+  const key = pemText(label, Buffer.from(body.slice(encryption?.[0].length), 'base64'), headers)
+  try {
+    return createPrivateKey({ key, passphrase: password ?? '' })
+  } catch (cause) {
+    throw new Error(isEncrypted ? WRONG_KEY_PASSWORD : 'the private key is damaged', { cause })
+  }
+}
+
+export const WRONG_KEY_PASSWORD =
+  'cannot decrypt the private key: ssl.key.password is wrong, or the key is not encrypted with AES or 3DES'
