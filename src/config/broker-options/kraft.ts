@@ -32,7 +32,7 @@ export const kraftOptions = {
   ),
   'sasl.mechanism.controller.protocol': string('GSSAPI', 'SASL mechanism towards the controllers.', {
     importance: 'HIGH',
-    acts: false,
+    acts: true,
   }),
   'controller.performance.sample.period.ms': long(60_000, 'How often the controller reports its slow events.', {
     rule: atLeast(100),

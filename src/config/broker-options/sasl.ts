@@ -5,17 +5,17 @@ export const saslOptions = {
   'sasl.mechanism.inter.broker.protocol': string('GSSAPI', 'SASL mechanism between brokers.', {
     importance: 'MEDIUM',
     mode: 'per-broker',
-    acts: false,
+    acts: true,
   }),
   'sasl.enabled.mechanisms': list('GSSAPI', 'SASL mechanisms that clients may use.', {
     rule: ANY_LIST,
     importance: 'MEDIUM',
     mode: 'per-broker',
-    acts: false,
+    acts: true,
   }),
   'sasl.server.callback.handler.class': className(null, 'Class that checks SASL credentials.', {
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'sasl.kerberos.principal.to.local.rules': list('DEFAULT', 'Rules that shorten Kerberos principals.', {
     rule: ANY_LIST,
@@ -26,16 +26,16 @@ export const saslOptions = {
   'sasl.jaas.config': password('Login module and credentials for SASL.', {
     importance: 'MEDIUM',
     mode: 'per-broker',
-    acts: false,
+    acts: true,
   }),
   'sasl.client.callback.handler.class': className(null, 'Class that supplies SASL credentials.', {
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
-  'sasl.login.class': className(null, 'Class that performs the SASL login.', { importance: 'MEDIUM', acts: false }),
+  'sasl.login.class': className(null, 'Class that performs the SASL login.', { importance: 'MEDIUM', acts: true }),
   'sasl.login.callback.handler.class': className(null, 'Class that supplies login credentials.', {
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'sasl.kerberos.service.name': string(null, 'Kerberos name under which the brokers run.', {
     importance: 'MEDIUM',

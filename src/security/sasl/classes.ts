@@ -1,0 +1,54 @@
+/** Kafka selects behaviour by Java classes. This broker loads none, but knows what Kafka's own classes do. */
+const SECURITY = 'org.apache.kafka.common.security'
+const OAUTH = `${SECURITY}.oauthbearer`
+
+export const OAuthClass = {
+  signedValidator: `${OAUTH}.OAuthBearerValidatorCallbackHandler`,
+  unsecuredValidator: `${OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`,
+  providerLogin: `${OAUTH}.OAuthBearerLoginCallbackHandler`,
+  unsecuredLogin: `${OAUTH}.internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler`,
+  defaultRetriever: `${OAUTH}.DefaultJwtRetriever`,
+  fileRetriever: `${OAUTH}.FileJwtRetriever`,
+  clientCredentialsRetriever: `${OAUTH}.ClientCredentialsJwtRetriever`,
+  jwtBearerRetriever: `${OAUTH}.JwtBearerJwtRetriever`,
+  defaultJwtValidator: `${OAUTH}.DefaultJwtValidator`,
+  brokerJwtValidator: `${OAUTH}.BrokerJwtValidator`,
+  clientJwtValidator: `${OAUTH}.ClientJwtValidator`,
+} as const
+
+export const CLASS_OPTIONS = [
+  'sasl.server.callback.handler.class',
+  'sasl.client.callback.handler.class',
+  'sasl.login.callback.handler.class',
+  'sasl.login.class',
+] as const
+
+/** The login module of a mechanism, and the classes that each option may name for it. */
+export type MechanismClasses = { readonly module: string } & Record<(typeof CLASS_OPTIONS)[number], readonly string[]>
+
+const DEFAULT_LOGIN = `${SECURITY}.authenticator.DefaultLogin`
+const withPassword = (module: string, serverHandler: string): MechanismClasses => ({
+  module: `${SECURITY}.${module}`,
+  'sasl.server.callback.handler.class': [`${SECURITY}.${serverHandler}`],
+  'sasl.client.callback.handler.class': [`${SECURITY}.authenticator.SaslClientCallbackHandler`],
+  'sasl.login.callback.handler.class': [`${SECURITY}.authenticator.AbstractLogin$DefaultLoginCallbackHandler`],
+  'sasl.login.class': [DEFAULT_LOGIN],
+})
+const scram = withPassword('scram.ScramLoginModule', 'scram.internals.ScramServerCallbackHandler')
+
+/** The supported mechanisms. */
+export const MECHANISM_CLASSES: ReadonlyMap<string, MechanismClasses> = new Map([
+  ['PLAIN', withPassword('plain.PlainLoginModule', 'plain.internals.PlainServerCallbackHandler')],
+  ['SCRAM-SHA-256', scram],
+  ['SCRAM-SHA-512', scram],
+  [
+    'OAUTHBEARER',
+    {
+      module: `${OAUTH}.OAuthBearerLoginModule`,
+      'sasl.server.callback.handler.class': [OAuthClass.signedValidator, OAuthClass.unsecuredValidator],
+      'sasl.client.callback.handler.class': [`${OAUTH}.internals.OAuthBearerSaslClientCallbackHandler`],
+      'sasl.login.callback.handler.class': [OAuthClass.providerLogin, OAuthClass.unsecuredLogin],
+      'sasl.login.class': [`${OAUTH}.internals.OAuthBearerRefreshingLogin`, DEFAULT_LOGIN],
+    },
+  ],
+])

@@ -1,0 +1,68 @@
+import { OAuthClass } from '../classes.js'
+import type { SaslPorts } from '../ports.js'
+import type { SaslSettings } from '../settings.js'
+import { hasAssertion, makeAssertion } from './assertion.js'
+import { parseObject } from './claims.js'
+import { Endpoint, type Form } from './endpoint.js'
+import type { TokenSupply } from './exchange.js'
+import { TokenCache } from './token-cache.js'
+
+const RETRIEVER = 'sasl.oauthbearer.jwt.retriever.class'
+const CREDENTIALS = 'sasl.oauthbearer.client.credentials.client'
+const { defaultRetriever, fileRetriever, clientCredentialsRetriever, jwtBearerRetriever } = OAuthClass
+const { defaultJwtValidator, brokerJwtValidator, clientJwtValidator } = OAuthClass
+
+/**
+ * Tokens from a file or from the token endpoint of a provider, which is not asked before the first login. Rejects with
+ * SaslConfigError.
+ */
+export async function retrievedTokens(
+  settings: SaslSettings,
+  ports: SaslPorts,
+  signal: AbortSignal,
+): Promise<TokenSupply> {
+  settings.oneOf('sasl.oauthbearer.jwt.validator.class', [defaultJwtValidator, brokerJwtValidator, clientJwtValidator])
+  const endpoint = new Endpoint('tokens', settings, ports, signal)
+  if (endpoint.path !== null) {
+    settings.oneOf(RETRIEVER, [defaultRetriever, fileRetriever])
+    const current = async (): Promise<string> => (await endpoint.read()).trim()
+    await current()
+    return { current }
+  }
+  const retriever = settings.oneOf(RETRIEVER, [defaultRetriever, clientCredentialsRetriever, jwtBearerRetriever])
+  const form = (): Promise<Form> => tokenRequest(settings, ports, retriever === jwtBearerRetriever)
+  // Report missing credentials and unreadable keys at start.
+  await form()
+  return new TokenCache(settings, ports, async () => {
+    const response = parseObject(await endpoint.read(form))
+    const token = response?.access_token || response?.id_token
+    if (typeof token !== 'string') throw new Error(`${endpoint.option}: the response contains no access_token`)
+    return token.trim()
+  })
+}
+
+async function tokenRequest(settings: SaslSettings, ports: SaslPorts, isJwtBearer: boolean): Promise<Form> {
+  const setting = (name: string, jaasKey: string) => settings.text(name) ?? (settings.jaas.get(jaasKey)?.trim() || null)
+  const clientId = setting(`${CREDENTIALS}.id`, 'clientId')
+  const headers: Record<string, string> = { 'content-type': 'application/x-www-form-urlencoded' }
+  const fields = new URLSearchParams({ grant_type: 'client_credentials' })
+  if (isJwtBearer) {
+    fields.set('grant_type', 'urn:ietf:params:oauth:grant-type:jwt-bearer')
+    fields.set('assertion', await makeAssertion(settings, ports))
+  } else if (hasAssertion(settings)) {
+    fields.set('client_assertion_type', 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer')
+    fields.set('client_assertion', await makeAssertion(settings, ports))
+    if (clientId !== null) fields.set('client_id', clientId)
+  } else {
+    const secret = setting(`${CREDENTIALS}.secret`, 'clientSecret')
+    if (clientId === null || secret === null) {
+      throw settings.error(`${CREDENTIALS}.${clientId === null ? 'id' : 'secret'}`, 'this option is required')
+    }
+    const isEncoded = settings.text('sasl.oauthbearer.header.urlencode')?.toLowerCase() === 'true'
+    const pair = [clientId, secret].map(part => (isEncoded ? encodeURIComponent(part) : part)).join(':')
+    headers.authorization = `Basic ${Buffer.from(pair).toString('base64')}`
+  }
+  const scope = setting('sasl.oauthbearer.scope', 'scope')
+  if (scope !== null) fields.set('scope', scope)
+  return { headers, body: fields.toString() }
+}

@@ -1,0 +1,33 @@
+/** The computations of RFC 5802, section 3. `transcript` is its AuthMessage. */
+import { createHmac, pbkdf2, randomUUID, timingSafeEqual } from 'node:crypto'
+import { promisify } from 'node:util'
+import { type ScramKeys, type ScramMechanism, scramKeys } from '../../../metadata/scram-keys.js'
+
+export function newNonce(): string {
+  return randomUUID().replaceAll('-', '')
+}
+
+/** Takes milliseconds, so it runs off the event loop. Like Kafka, it does not normalize the password. */
+export async function deriveKeys(
+  mechanism: ScramMechanism,
+  password: string,
+  salt: Uint8Array,
+  iterations: number,
+): Promise<ScramKeys> {
+  return scramKeys(mechanism, await promisify(pbkdf2)(password, salt, iterations, mechanism.bytes, mechanism.hash))
+}
+
+export function signature({ hash }: ScramMechanism, key: Uint8Array, transcript: string): Buffer {
+  return createHmac(hash, key).update(transcript).digest()
+}
+
+/** Turns a client key into its proof, and a proof into its client key. */
+export function mask(mechanism: ScramMechanism, storedKey: Uint8Array, transcript: string, bytes: Buffer): Buffer {
+  const result = signature(mechanism, storedKey, transcript)
+  for (let index = 0; index < result.length; index++) result[index]! ^= bytes[index]!
+  return result
+}
+
+export function isSameSecret(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && timingSafeEqual(a, b)
+}

@@ -1,0 +1,189 @@
+import { fileURLToPath } from 'node:url'
+import type { ConfigMap } from '../../config/layers.js'
+import { type BrokerOptionName, type BrokerValues, brokerOptions } from '../../config/options.js'
+import { parseValue, splitList } from '../../config/values.js'
+import { CLASS_OPTIONS, MECHANISM_CLASSES, type MechanismClasses } from './classes.js'
+import { SaslConfigError } from './config-error.js'
+import { type JaasEntry, parseJaasEntry, parseJaasFile } from './jaas.js'
+import type { SaslPorts } from './ports.js'
+import { readSmallFile } from './small-file.js'
+
+const JAAS_FILE = 'java.security.auth.login.config'
+
+export interface SettingsSource {
+  readonly options: ConfigMap
+  /** The options without dynamic ones. */
+  readonly staticOptions: ConfigMap
+  /** Null for the properties of a client. */
+  readonly listenerName: string | null
+  readonly mechanism: string
+  /** The option that names the mechanism. */
+  readonly mechanismOption: string
+}
+
+/**
+ * The settings of one mechanism on one listener, or of a client. An option is looked up with the prefix
+ * `listener.name.<listener>.<mechanism>.`, then with `listener.name.<listener>.`, then without prefix. All methods throw
+ * SaslConfigError.
+ */
+export class SaslSettings {
+  readonly mechanism: string
+  readonly listenerName: string | null
+  /** The options of the login module. */
+  readonly jaas: ReadonlyMap<string, string>
+  readonly #hasJaas: boolean
+  readonly #source: SettingsSource
+  readonly #ports: SaslPorts
+  readonly #prefixes: readonly string[]
+  readonly #classes: MechanismClasses
+
+  constructor(source: SettingsSource, ports: SaslPorts) {
+    const { mechanism, listenerName } = source
+    this.mechanism = mechanism
+    this.listenerName = listenerName
+    this.#source = source
+    this.#ports = ports
+    const ofListener = `listener.name.${listenerName?.toLowerCase()}.`
+    this.#prefixes = listenerName === null ? [''] : [`${ofListener}${mechanism.toLowerCase()}.`, ofListener, '']
+    const classes = MECHANISM_CLASSES.get(mechanism)
+    if (classes === undefined) throw unsupportedMechanism(source)
+    this.#classes = classes
+    for (const name of CLASS_OPTIONS) {
+      // An option without the mechanism in its name may be meant for another mechanism.
+      const candidates = source.options.has(this.#fullName(name)) ? [classes] : [...MECHANISM_CLASSES.values()]
+      this.oneOf(name, [...new Set(candidates.flatMap(candidate => candidate[name]))])
+    }
+    const entries = this.#loginModules()
+    this.#hasJaas = entries.length > 0
+    // If several modules have an option, the first one counts.
+    this.jaas = new Map(entries.toReversed().flatMap(entry => [...entry.options]))
+  }
+
+  /** The name under which an option is set, or else the name under which to set it. */
+  nameOf(name: string): string {
+    const names = this.#prefixes.map(prefix => prefix + name)
+    return names.find(full => this.#source.options.has(full)) ?? this.#fullName(name)
+  }
+
+  /** The text of an option without its default; null if it is not set or empty. */
+  text(name: string): string | null {
+    return this.#source.options.get(this.nameOf(name))?.trim() || null
+  }
+
+  get<N extends BrokerOptionName>(name: N): BrokerValues[N] {
+    const option = brokerOptions[name]
+    const text = this.text(name) ?? option.defaultText
+    if (text === null) return null as BrokerValues[N]
+    const parsed = parseValue(this.nameOf(name), option, text)
+    if (!parsed.ok) throw new SaslConfigError(parsed.message)
+    return parsed.value as BrokerValues[N]
+  }
+
+  /** The class that an option names; null if it is not set. */
+  oneOf(name: BrokerOptionName, classes: readonly string[]): string | null {
+    const given = this.text(name)
+    if (given === null || classes.includes(given)) return given
+    throw this.error(name, `cannot use the Java class ${given}. Remove the option, or use ${classes.join(' or ')}`)
+  }
+
+  /**
+   * The URL or path in a required option. Kafka requires it to be listed in a system property, so that a client that
+   * may alter options cannot make the broker read from any place. Without that property, static values are allowed.
+   */
+  location(name: BrokerOptionName, kind: 'urls' | 'files'): string {
+    const value = this.text(name)
+    if (value === null) throw this.error(name, 'this option is required')
+    const property = `org.apache.kafka.sasl.oauthbearer.allowed.${kind}`
+    const listed = this.#ports.systemProperties.get(property)
+    const isAllowed =
+      listed === undefined
+        ? this.#source.staticOptions.get(this.nameOf(name))?.trim() === value
+        : splitList(listed.trim()).includes(kind === 'files' ? this.#ports.disk.absolute(value) : value)
+    if (!isAllowed) throw this.error(name, `the value is not allowed. Add it to -D${property} in KAFKA_OPTS`)
+    return value
+  }
+
+  /** The options of the login module that have a prefix, without it. */
+  jaasWithPrefix(prefix: string): ReadonlyMap<string, string> {
+    const options = [...this.jaas].filter(([key]) => key.startsWith(prefix))
+    return new Map(options.map(([key, value]) => [key.slice(prefix.length), value]))
+  }
+
+  requireJaas(): void {
+    if (this.#hasJaas) return
+    const sections = this.#sectionNames.join(' or ')
+    throw this.jaasError(
+      `${this.mechanism} needs a login module. Set this option to "${this.#classes.module} required ...;", ` +
+        `or name a file with the section ${sections} by -D${JAAS_FILE} in KAFKA_OPTS`,
+    )
+  }
+
+  error(name: string, message: string): SaslConfigError {
+    return new SaslConfigError(`${this.nameOf(name)}: ${message}`)
+  }
+
+  jaasError(message: string): SaslConfigError {
+    const option = this.#fullName('sasl.jaas.config')
+    const file = this.#source.options.has(option) ? undefined : this.#ports.systemProperties.get(JAAS_FILE)
+    return new SaslConfigError(`${option}${file === undefined ? '' : ` (or ${file})`}: ${message}`)
+  }
+
+  #fullName(name: string): string {
+    return this.#prefixes[0] + name
+  }
+
+  get #sectionNames(): readonly string[] {
+    if (this.listenerName === null) return ['KafkaClient']
+    return [`${this.listenerName.toLowerCase()}.KafkaServer`, 'KafkaServer']
+  }
+
+  /** The login modules that apply. As in Kafka, a module of another mechanism may give username and password. */
+  #loginModules(): readonly JaasEntry[] {
+    const entries = this.#jaasEntries()
+    const { module } = this.#classes
+    const own = entries.filter(entry => entry.module === module)
+    if (own.length > 0) return own
+    const known = [...MECHANISM_CLASSES.values()].map(classes => classes.module)
+    if (entries.some(entry => !known.includes(entry.module))) {
+      throw this.jaasError(`cannot load this login module. Use ${module} for ${this.mechanism}`)
+    }
+    if (this.mechanism === 'OAUTHBEARER') return []
+    return entries.map(({ options }) => ({
+      module,
+      options: new Map([...options].filter(([key]) => key === 'username' || key === 'password')),
+    }))
+  }
+
+  #jaasEntries(): readonly JaasEntry[] {
+    const { disk, logger, systemProperties } = this.#ports
+    const option = this.#fullName('sasl.jaas.config')
+    const inline = this.#source.options.get(option)
+    if (inline !== undefined) return [parseJaasEntry(inline, option)]
+    const other = this.nameOf('sasl.jaas.config')
+    if (other !== option) logger.warn({}, `option ${other} is ignored, as in Kafka: name it ${option}`)
+    // Java accepts a second '=' and a URL.
+    const file = systemProperties.get(JAAS_FILE)?.replace(/^=/, '')
+    if (file === undefined) return []
+    const path = file.startsWith('file:') ? pathOfUrl(JAAS_FILE, file) : file
+    const sections = parseJaasFile(readSmallFile(disk, JAAS_FILE, path), path, systemProperties)
+    return this.#sectionNames.map(name => sections.get(name) ?? []).find(entries => entries.length > 0) ?? []
+  }
+}
+
+/** The path of the file: URL in an option. */
+export function pathOfUrl(option: string, url: string | URL): string {
+  try {
+    return fileURLToPath(url)
+  } catch {
+    throw new SaslConfigError(`${option}: expected a URL of the form file:///path`)
+  }
+}
+
+function unsupportedMechanism({ mechanism, mechanismOption, listenerName }: SettingsSource): SaslConfigError {
+  const what = mechanism === 'GSSAPI' ? "GSSAPI (Kerberos), which is Kafka's default," : `the mechanism '${mechanism}'`
+  const where = listenerName === null ? '' : ` for listener ${listenerName}`
+  return new SaslConfigError(
+    `${mechanismOption}${where}: ${what} is not supported. ` +
+      `Use ${[...MECHANISM_CLASSES.keys()].join(', ')}, or TLS with client certificates`,
+  )
+}
