@@ -1,0 +1,189 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import type { SecurityProtocol } from '../../config/listeners.js'
+import type { Clock, Logger, Millis, TlsContext, TlsEngine } from '../../runtime/ports.js'
+import { type PrincipalRules, parsePrincipalRules } from './principal-rules.js'
+import { openSslName, settingsOf } from './settings.js'
+import { listenerPrefix, listenerSslValues, type SslValues } from './ssl-values.js'
+import { expiryWarnings, identityWarnings, isTrustedBy, replacementProblem } from './store-checks.js'
+import { readStoreFiles, type StoreDisk, type StoreFiles } from './store-files.js'
+import { matchesKey, openStores, type Stores } from './stores.js'
+import { DAY_MS } from './validity.js'
+
+/** Refused files are tried again this often, because a certificate may have become valid. */
+const RETRY_MS: Millis = 60_000
+
+/** How a node uses a listener name. */
+export interface ListenerUse {
+  readonly name: string
+  readonly protocol: SecurityProtocol
+  /** False for the controller listener of a node that is only a broker. */
+  readonly listens: boolean
+  readonly isInterBroker: boolean
+  readonly advertisedHost: string | null
+}
+
+export interface ListenerTlsPorts {
+  readonly clock: Clock
+  readonly disk: StoreDisk
+  readonly logger: Logger
+  readonly engine: TlsEngine
+}
+
+interface Loaded {
+  readonly values: SslValues
+  readonly version: string
+  readonly stores: Stores
+  readonly rules: PrincipalRules
+  readonly server: TlsContext
+  client: TlsContext | null
+}
+
+/** The stores of one listener name. A reload affects only new connections, and a failed reload changes nothing. */
+export class ListenerTls {
+  readonly #use: ListenerUse
+  readonly #ports: ListenerTlsPorts
+  #loaded: Loaded
+  /** The newest options. They differ from the loaded ones while their stores cannot be loaded. */
+  #values: SslValues
+  #polledVersion = ''
+  #refused = { version: '', retryAt: 0 }
+  #expiryCheckAt: Millis = 0
+
+  constructor(use: ListenerUse, config: BrokerConfig, ports: ListenerTlsPorts) {
+    this.#use = use
+    this.#ports = ports
+    this.#values = listenerSslValues(config, use.name, use.protocol)
+    this.#loaded = this.#load(this.#values, readStoreFiles(this.#values, ports.disk))
+    const ownOption = `${listenerPrefix(use.name)}ssl.client.auth`
+    const isIgnored = use.listens && use.protocol === 'SASL_SSL' && !config.effective.has(ownOption)
+    if (isIgnored && config.get('ssl.client.auth') !== 'none') {
+      this.#warn(`ssl.client.auth does not apply to SASL_SSL listeners; set ${ownOption}`)
+    }
+    this.#warnAboutStores()
+  }
+
+  get server(): TlsContext {
+    return this.#loaded.server
+  }
+
+  get client(): TlsContext {
+    this.#loaded.client ??= this.#contextOf(this.#loaded.values, this.#loaded.stores, 'client')
+    return this.#loaded.client
+  }
+
+  get rules(): PrincipalRules {
+    return this.#loaded.rules
+  }
+
+  /** Throws if the options must not take effect. */
+  checkChange(next: BrokerConfig): void {
+    const { name, protocol } = this.#use
+    const values = listenerSslValues(next, name, protocol)
+    // Setting a location again is Kafka's way to reload a file.
+    const namesFile = ['key', 'trust'].some(kind =>
+      next.brokerConfig.has(`${listenerPrefix(name)}ssl.${kind}store.location`),
+    )
+    if (!namesFile && isSame(values, this.#values)) return
+    const files = readStoreFiles(values, this.#ports.disk)
+    if (files.version !== this.#loaded.version) this.#checkReplacement(this.#load(values, files))
+  }
+
+  onOptions(config: BrokerConfig): void {
+    try {
+      this.#values = listenerSslValues(config, this.#use.name, this.#use.protocol)
+      this.#reload(readStoreFiles(this.#values, this.#ports.disk))
+    } catch (error) {
+      this.#warn(`keeping the current TLS options: ${(error as Error).message}`)
+    }
+  }
+
+  /** Loads changed files when two polls in a row saw the same content, so that their writer has probably finished. */
+  poll(): void {
+    const files = readStoreFiles(this.#values, this.#ports.disk)
+    if (files.version === this.#polledVersion) this.#reload(files)
+    this.#polledVersion = files.version
+    if (this.#ports.clock.now() >= this.#expiryCheckAt) this.#warnAboutExpiry()
+  }
+
+  #reload(files: StoreFiles): void {
+    const { clock, logger } = this.#ports
+    const wasRefused = files.version === this.#refused.version
+    if (files.version === this.#loaded.version || (wasRefused && clock.now() < this.#refused.retryAt)) return
+    try {
+      const next = this.#load(this.#values, files)
+      // New options were checked when they were set. After a restart they may be many changes ahead of the static ones.
+      if (isSame(next.values, this.#loaded.values) || !next.stores.identities.every(matchesKey))
+        this.#checkReplacement(next)
+      this.#loaded = next
+    } catch (error) {
+      this.#refused = { version: files.version, retryAt: clock.now() + RETRY_MS }
+      if (!wasRefused) this.#warn(`keeping the current TLS stores: ${(error as Error).message}`)
+      return
+    }
+    this.#refused = { version: '', retryAt: 0 }
+    const { serialNumber, validTo } = this.#loaded.stores.identities[0]?.chain[0] ?? {}
+    logger.info({ listener: this.#use.name, serialNumber, validTo }, 'reloaded the TLS stores')
+    this.#warnAboutStores()
+  }
+
+  #load(values: SslValues, files: StoreFiles): Loaded {
+    const stores = openStores(values, files.read)
+    const server = this.#contextOf(values, stores, 'server')
+    if (this.#use.listens && stores.identities.length === 0) {
+      throw new Error('TLS needs a key store; set ssl.keystore.location (`ottla certificates` creates one)')
+    }
+    // Throws now, and not in a later poll, if a date cannot be read.
+    expiryWarnings(stores, this.#ports.clock.wallTime())
+    const rules = parsePrincipalRules(values['ssl.principal.mapping.rules'])
+    return { values, version: files.version, stores, rules, server, client: null }
+  }
+
+  #contextOf(values: SslValues, stores: Stores, side: 'server' | 'client'): TlsContext {
+    const { engine } = this.#ports
+    return engine.createContext(settingsOf(values, stores, side, engine.cipherSuites))
+  }
+
+  #checkReplacement({ stores, values }: Loaded): void {
+    const current = this.#loaded.stores
+    const problem = replacementProblem(current, stores, values, this.#ports.clock.wallTime())
+    if (problem !== null) throw new Error(problem)
+    // Other brokers probably have the current stores. Stores that do not work may be replaced by any.
+    if (!this.#use.isInterBroker || !isTrustedBy(current, current)) return
+    if (!isTrustedBy(stores, current)) {
+      throw new Error(
+        'the current trust store does not accept the new certificate; first add its authority on all nodes',
+      )
+    }
+    if (!isTrustedBy(current, stores)) {
+      throw new Error('the new trust store does not accept the current certificate; first replace it on all nodes')
+    }
+  }
+
+  #warnAboutStores(): void {
+    const { stores, values } = this.#loaded
+    for (const warning of identityWarnings(stores, this.#use.advertisedHost)) this.#warn(warning)
+    if (this.#use.isInterBroker && !isTrustedBy(stores, stores)) {
+      this.#warn('the trust store does not accept the own certificate, so brokers with these stores refuse each other')
+    }
+    if (this.#use.listens && values['ssl.client.auth'] !== 'none' && stores.trusted === null) {
+      this.#warn('ssl.client.auth without a trust store accepts certificates of all public authorities')
+    }
+    const missing = values['ssl.cipher.suites'].filter(name => !this.#ports.engine.cipherSuites.has(openSslName(name)))
+    if (missing.length > 0) this.#warn(`these entries of ssl.cipher.suites are not available: ${missing.join(', ')}`)
+    this.#warnAboutExpiry()
+  }
+
+  #warnAboutExpiry(): void {
+    const { clock } = this.#ports
+    this.#expiryCheckAt = clock.now() + DAY_MS
+    for (const warning of expiryWarnings(this.#loaded.stores, clock.wallTime())) this.#warn(warning)
+  }
+
+  #warn(message: string): void {
+    this.#ports.logger.warn({ listener: this.#use.name }, message)
+  }
+}
+
+function isSame(a: SslValues, b: SslValues): boolean {
+  return JSON.stringify(a) === JSON.stringify(b)
+}

@@ -1,0 +1,120 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { readMap, securityProtocolOf } from '../../config/listeners.js'
+import type { Clock, Logger, Millis, Network, Timer, TlsContext } from '../../runtime/ports.js'
+import { ANONYMOUS, type Principal, userPrincipal } from '../principal.js'
+import { subjectOf } from './certificate.js'
+import { distinguishedName } from './distinguished-name.js'
+import { ListenerTls, type ListenerUse } from './listener-tls.js'
+import type { StoreDisk } from './store-files.js'
+
+const POLL_MS: Millis = 1000
+
+export interface NodeTlsPorts {
+  readonly clock: Clock
+  readonly network: Network
+  readonly disk: StoreDisk
+  readonly logger: Logger
+}
+
+/** Opens the stores of all TLS listeners that the node serves or connects to. Rejects with a message for the user. */
+export async function openNodeTls(config: BrokerConfig, ports: NodeTlsPorts): Promise<NodeTls> {
+  const { clock, network, disk, logger } = ports
+  if (network.loadTls === undefined) throw new Error('this network does not support TLS')
+  const engine = await network.loadTls()
+  const listeners = new Map<string, ListenerTls>()
+  for (const use of tlsUsesOf(config)) {
+    try {
+      listeners.set(use.name, new ListenerTls(use, config, { clock, disk, logger, engine }))
+    } catch (cause) {
+      throw new Error(`listener ${use.name}: ${(cause as Error).message}`, { cause })
+    }
+  }
+  return new NodeTls(listeners, clock)
+}
+
+function tlsUsesOf(config: BrokerConfig): ListenerUse[] {
+  const { node } = config
+  const advertised = [...node.advertisedListeners, ...node.advertisedControllerListeners]
+  const protocols = readMap(
+    'listener.security.protocol.map',
+    config.get('listener.security.protocol.map').toUpperCase(),
+  )
+  return [...(protocols.ok ? protocols.value : [])].flatMap(([name, protocolName]) => {
+    const protocol = securityProtocolOf(protocolName)
+    const listens = node.listeners.some(listener => listener.name === name)
+    if (protocol !== 'SSL' && protocol !== 'SASL_SSL') return []
+    if (!listens && name !== node.controllerListenerNames[0]?.toUpperCase()) return []
+    const isInterBroker = node.roles.broker && name === node.interBrokerListenerName
+    const advertisedHost = advertised.find(listener => listener.name === name)?.host ?? null
+    return {
+      name,
+      protocol,
+      listens,
+      isInterBroker,
+      advertisedHost: advertisedHost === '0.0.0.0' ? null : advertisedHost,
+    }
+  })
+}
+
+/** The TLS of one node. Ask for a context for each new connection, because a reload replaces it. */
+export class NodeTls {
+  readonly #listeners: ReadonlyMap<string, ListenerTls>
+  readonly #clock: Clock
+  #timer: Timer
+
+  constructor(listeners: ReadonlyMap<string, ListenerTls>, clock: Clock) {
+    this.#listeners = listeners
+    this.#clock = clock
+    this.#timer = this.#pollLater()
+  }
+
+  server(listenerName: string): TlsContext {
+    return this.#listener(listenerName).server
+  }
+
+  /** For connections to the listener of this name on other nodes. */
+  client(listenerName: string): TlsContext {
+    return this.#listener(listenerName).client
+  }
+
+  /** The principal of a verified certificate. Throws if no mapping rule applies. */
+  principalOf(listenerName: string, certificate: Buffer | null): Principal {
+    if (certificate === null) return ANONYMOUS
+    const subject = distinguishedName(subjectOf(certificate))
+    const name = this.#listener(listenerName).rules(subject)
+    if (name === null) throw new Error(`no rule of ssl.principal.mapping.rules applies to ${subject}`)
+    return userPrincipal(name)
+  }
+
+  /** The error for the client that proposes these options, or null. */
+  checkChange(next: BrokerConfig): string | null {
+    try {
+      for (const listener of this.#listeners.values()) listener.checkChange(next)
+      return null
+    } catch (error) {
+      const refusal = `org.apache.kafka.common.config.ConfigException: ${(error as Error).message}`
+      return `Validation of dynamic config update of SSLFactory failed: ${refusal}`
+    }
+  }
+
+  onOptions(config: BrokerConfig): void {
+    for (const listener of this.#listeners.values()) listener.onOptions(config)
+  }
+
+  close(): void {
+    this.#timer.cancel()
+  }
+
+  #listener(name: string): ListenerTls {
+    const listener = this.#listeners.get(name.toUpperCase())
+    if (listener === undefined) throw new Error(`listener ${name} has no TLS settings on this node`)
+    return listener
+  }
+
+  #pollLater(): Timer {
+    return this.#clock.at(this.#clock.now() + POLL_MS, () => {
+      this.#timer = this.#pollLater()
+      for (const listener of this.#listeners.values()) listener.poll()
+    })
+  }
+}

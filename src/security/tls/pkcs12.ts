@@ -1,0 +1,90 @@
+import { createPrivateKey, type KeyObject } from 'node:crypto'
+import { chainOf, parseCertificate } from './certificate.js'
+import { childOf, childrenOf, type Element, octetsOf, oidOf, readElement } from './der.js'
+import { WRONG_KEY_PASSWORD } from './pem.js'
+import { decrypt, verifyMac } from './pkcs12-ciphers.js'
+import type { KeyEntry, Store } from './stores.js'
+
+/*
+ * PKCS #12 (RFC 7292). The option `pfx` of Node.js cannot replace this module: it refuses trust stores and the files of
+ * Java 8, and it trusts the authorities in a key store.
+ */
+const OID = {
+  data: '1.2.840.113549.1.7.1',
+  keyBag: '1.2.840.113549.1.12.10.1.1',
+  encryptedKeyBag: '1.2.840.113549.1.12.10.1.2',
+  certificateBag: '1.2.840.113549.1.12.10.1.3',
+  alias: '1.2.840.113549.1.9.20',
+  keyId: '1.2.840.113549.1.9.21',
+  trustedByJava: '2.16.840.1.113894.746875.1.1',
+}
+
+interface Bag {
+  readonly type: string
+  readonly value: Element
+  readonly alias: string | null
+  /** Connects a key with its certificate. */
+  readonly keyId: string | null
+  readonly isTrusted: boolean
+}
+
+/** Without a password the MAC is not verified, as in Java. */
+export function readPkcs12(bytes: Buffer, password: string | null): Store {
+  const [, outer, macData] = childrenOf(readElement(bytes))
+  const content = octetsOf(contentOf(outer))
+  if (macData !== undefined && password !== null) verifyMac(macData, content, password)
+  const bags = childrenOf(readElement(content)).flatMap(part => bagsOf(part, password))
+  const certificates = bags
+    .filter(({ type }) => type === OID.certificateBag)
+    .map(bag => ({ ...bag, certificate: parseCertificate(octetsOf(contentOf(bag.value))) }))
+  const all = certificates.map(({ certificate }) => certificate)
+  const keys = bags
+    .filter(({ type }) => type === OID.keyBag || type === OID.encryptedKeyBag)
+    .map((bag): KeyEntry => {
+      const own = certificates.find(({ keyId, alias }) =>
+        bag.keyId === null ? alias === bag.alias : keyId === bag.keyId,
+      )
+      if (own === undefined) throw new Error('a private key has no certificate')
+      return { alias: bag.alias ?? '1', chain: chainOf(own.certificate, all), unlock: secret => unlock(bag, secret) }
+    })
+  const marked = certificates.filter(({ isTrusted }) => isTrusted).map(({ certificate }) => certificate)
+  // `openssl pkcs12 -nokeys` does not mark certificates, but such a file can only be meant as a trust store.
+  return { keys, trusted: keys.length + marked.length === 0 ? all : marked }
+}
+
+/** The value in a pair of type and value. */
+function contentOf(pair: Element | undefined): Element {
+  return childOf(childOf(pair, 1), 0)
+}
+
+function bagsOf(part: Element, password: string | null): Bag[] {
+  const content = contentOf(part)
+  if (oidOf(childOf(part, 0)) === OID.data) return childrenOf(readElement(octetsOf(content))).map(bagOf)
+  if (password === null) throw new Error('the certificates are encrypted, but the password of the store is not set')
+  const encrypted = childOf(content, 1)
+  return childrenOf(readElement(decrypt(childOf(encrypted, 1), octetsOf(childOf(encrypted, 2)), password))).map(bagOf)
+}
+
+function bagOf(element: Element): Bag {
+  const [type, , list] = childrenOf(element)
+  const pairs = list === undefined ? [] : childrenOf(list)
+  const attributes = new Map(pairs.map(pair => [oidOf(childOf(pair, 0)), childrenOf(childOf(pair, 1))[0]?.content]))
+  const alias = attributes.get(OID.alias)
+  return {
+    type: oidOf(type),
+    value: contentOf(element),
+    alias: alias === undefined ? null : new TextDecoder('utf-16be').decode(alias),
+    keyId: attributes.get(OID.keyId)?.toString('hex') ?? null,
+    isTrusted: attributes.has(OID.trustedByJava),
+  }
+}
+
+function unlock({ type, value }: Bag, password: string | null): KeyObject {
+  try {
+    const key =
+      type === OID.keyBag ? value.encoded : decrypt(childOf(value, 0), octetsOf(childOf(value, 1)), password ?? '')
+    return createPrivateKey({ key, format: 'der', type: 'pkcs8' })
+  } catch (cause) {
+    throw new Error(WRONG_KEY_PASSWORD, { cause })
+  }
+}

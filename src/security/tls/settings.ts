@@ -1,0 +1,86 @@
+import type { TlsSettings, TlsVersion } from '../../runtime/ports.js'
+import { keyText } from './pem.js'
+import type { SslValues } from './ssl-values.js'
+import { type Identity, matchesKey, type Stores } from './stores.js'
+
+const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3']
+/** Many configurations still list these versions. Java has disabled them too. */
+const OLD_VERSIONS = ['TLSv1.1', 'TLSv1', 'SSLv3', 'SSLv2Hello']
+
+/** Options that select Java code, with the values that mean what OpenSSL does. */
+const STANDARD_VALUES = {
+  'ssl.engine.factory.class': ['org.apache.kafka.common.security.ssl.DefaultSslEngineFactory'],
+  'ssl.provider': ['SunJSSE'],
+  'ssl.keymanager.algorithm': ['SunX509', 'NewSunX509', 'PKIX'],
+  'ssl.trustmanager.algorithm': ['PKIX', 'SunPKIX', 'SunX509', 'X509', 'X.509'],
+  'ssl.endpoint.identification.algorithm': ['https', 'ldaps', 'ldap'],
+  'ssl.protocol': ['TLSv1.3', 'TLSv1.2', 'TLS', 'SSL'],
+} as const
+
+/**
+ * Translates Kafka's options. Throws for a value that cannot take effect. Cipher suites that are not `available` are
+ * left out.
+ */
+export function settingsOf(
+  values: SslValues,
+  stores: Stores,
+  side: 'server' | 'client',
+  available: ReadonlySet<string> | null,
+): TlsSettings {
+  checkStandardValues(values)
+  const listed = values['ssl.cipher.suites']
+  const cipherSuites = listed.map(openSslName).filter(name => available?.has(name) ?? true)
+  const versions = versionsOf(values, side).filter(
+    version => listed.length === 0 || cipherSuites.some(name => name.startsWith('TLS_') === (version === 'TLSv1.3')),
+  )
+  if (versions.length === 0) {
+    throw new Error('ssl.cipher.suites has no available suite for the versions in ssl.enabled.protocols')
+  }
+  return {
+    identities: usedIdentities(stores).map(({ key, chain }) => ({ key: keyText(key), chain: chain.join('') })),
+    trusted: stores.trusted?.map(String) ?? null,
+    minVersion: versions[0]!,
+    maxVersion: versions.at(-1)!,
+    cipherSuites,
+    clientAuth: values['ssl.client.auth'] as TlsSettings['clientAuth'],
+    checksHost: values['ssl.endpoint.identification.algorithm'] !== '',
+  }
+}
+
+/** The first working key of each algorithm. */
+export function usedIdentities({ identities }: Stores): Identity[] {
+  const working = identities.filter(matchesKey)
+  const algorithms = working.map(({ key }) => key.asymmetricKeyType)
+  return working.filter(({ key }, index) => algorithms.indexOf(key.asymmetricKeyType) === index)
+}
+
+function checkStandardValues(values: SslValues): void {
+  for (const [name, allowed] of Object.entries(STANDARD_VALUES)) {
+    const value = values[name as keyof typeof STANDARD_VALUES] ?? ''
+    if (value === '' || allowed.some(known => known.toLowerCase() === value.toLowerCase())) continue
+    throw new Error(`${name}=${value} is not supported; remove the option, or set it to ${allowed[0]}`)
+  }
+}
+
+function versionsOf(values: SslValues, side: 'server' | 'client'): TlsVersion[] {
+  const listed = values['ssl.enabled.protocols']
+  const versions = VERSIONS.filter(version => listed.length === 0 || listed.includes(version))
+  if (versions.length === 0 || listed.some(name => ![...VERSIONS, ...OLD_VERSIONS].includes(name))) {
+    throw new Error(`ssl.enabled.protocols=${listed} is not supported; use TLSv1.2, TLSv1.3 or both`)
+  }
+  // In Java, ssl.protocol limits only clients.
+  return side === 'client' && values['ssl.protocol'].toLowerCase() === 'tlsv1.2' ? versions.slice(0, 1) : versions
+}
+
+/** OpenSSL's name for the standard name of a cipher suite, which Java uses. They are equal in TLS 1.3. */
+export function openSslName(name: string): string {
+  if (!/^(TLS|SSL)_\w+$/.test(name)) {
+    throw new Error(`ssl.cipher.suites: '${name}' is not a standard name such as TLS_AES_256_GCM_SHA384`)
+  }
+  if (/^TLS_(AES|CHACHA20)_/.test(name)) return name
+  return name
+    .slice('TLS_'.length)
+    .replace(/^RSA_WITH_|WITH_|CBC_|(?<=POLY1305)_SHA256/g, '')
+    .replace('AES_', 'AES')
+    .replaceAll('_', '-')
+}

@@ -1,0 +1,38 @@
+import { type BrokerConfig, brokerValuesOf } from '../../config/broker-config.js'
+import { sslOptions } from '../../config/broker-options/ssl.js'
+import type { SecurityProtocol } from '../../config/listeners.js'
+import type { BrokerValues } from '../../config/options.js'
+import { parseValue } from '../../config/values.js'
+
+/** The ssl.* options of one listener or client. */
+export type SslValues = Pick<BrokerValues, keyof typeof sslOptions>
+
+/** Throws for an invalid value: the default in its place could switch a protection off. */
+export function sslValuesOf(textOf: (name: string) => string | undefined): SslValues {
+  const defaults = brokerValuesOf(new Map())
+  const entries = Object.entries(sslOptions).map(([name, option]) => {
+    const text = textOf(name)
+    if (text === undefined) return [name, defaults[name as keyof SslValues]]
+    const parsed = parseValue(name, option, text)
+    if (!parsed.ok) throw new Error(parsed.message)
+    return [name, parsed.value]
+  })
+  return Object.fromEntries(entries)
+}
+
+export function listenerPrefix(listenerName: string): string {
+  return `listener.name.${listenerName.toLowerCase()}.`
+}
+
+export function listenerSslValues(
+  { effective }: BrokerConfig,
+  listenerName: string,
+  protocol: SecurityProtocol,
+): SslValues {
+  return sslValuesOf(name => {
+    const own = effective.get(listenerPrefix(listenerName) + name)
+    if (name !== 'ssl.client.auth') return own ?? effective.get(name)
+    // As in Kafka, a SASL_SSL listener asks for certificates only if its own option says so.
+    return own?.toLowerCase() ?? (protocol === 'SASL_SSL' ? undefined : effective.get(name))
+  })
+}

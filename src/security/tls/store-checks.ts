@@ -1,0 +1,95 @@
+import type { X509Certificate } from 'node:crypto'
+import type { Millis } from '../../runtime/ports.js'
+import { chainOf, coversHost, isIssuedBy, subjectOf, validityOf } from './certificate.js'
+import { distinguishedName } from './distinguished-name.js'
+import { usedIdentities } from './settings.js'
+import type { SslValues } from './ssl-values.js'
+import { type Identity, matchesKey, type Stores } from './stores.js'
+import { DAY_MS } from './validity.js'
+
+/** A certificate expires soon if less than this, and less than a quarter of its lifetime, is left. */
+const SOON_MS = 30 * DAY_MS
+
+function nameOf({ raw }: X509Certificate): string {
+  return distinguishedName(subjectOf(raw))
+}
+
+function invalidity(certificate: X509Certificate, now: Millis): string | null {
+  const { from, until } = validityOf(certificate)
+  if (now < from) return `the certificate ${nameOf(certificate)} is not valid before ${certificate.validFrom}`
+  return now > until ? `the certificate ${nameOf(certificate)} expired on ${certificate.validTo}` : null
+}
+
+function mismatch(identity: Identity): string | null {
+  return matchesKey(identity) ? null : `the certificate ${nameOf(identity.chain[0]!)} does not match its private key`
+}
+
+/** Warnings about the dates of the own certificates and their issuers. */
+export function expiryWarnings(stores: Stores, now: Millis): string[] {
+  return usedIdentities(stores)
+    .flatMap(({ chain }) => chainOf(chain[0]!, [...(stores.trusted ?? []), ...chain]))
+    .flatMap(certificate => {
+      const { from, until } = validityOf(certificate)
+      const isSoon = until - now < Math.min(SOON_MS, (until - from) / 4)
+      const soon = `the certificate ${nameOf(certificate)} expires soon, on ${certificate.validTo}`
+      return invalidity(certificate, now) ?? (isSoon ? soon : [])
+    })
+}
+
+/** Warnings about certificates that peers will refuse. */
+export function identityWarnings({ identities }: Stores, advertisedHost: string | null): string[] {
+  return identities.flatMap(identity => {
+    const certificate = identity.chain[0]!
+    const problem = mismatch(identity)
+    if (problem !== null) return `${problem}; TLS handshakes fail until the key store is replaced`
+    if (advertisedHost === null || coversHost(certificate, advertisedHost)) return []
+    const names = certificate.subjectAltName ?? 'no alternative names'
+    return `the certificate ${nameOf(certificate)} (${names}) does not cover the advertised host ${advertisedHost}`
+  })
+}
+
+/** Predicts whether a peer with the trust store of `peer` accepts the keys of `own`. Handshakes do not rely on it. */
+export function isTrustedBy(own: Stores, { trusted }: Stores): boolean {
+  if (trusted === null) return true
+  return usedIdentities(own).every(({ chain }) =>
+    chainOf(chain[0]!, chain).some(link =>
+      trusted.some(anchor => anchor.raw.equals(link.raw) || isIssuedBy(link, anchor)),
+    ),
+  )
+}
+
+/** Why `next` must not replace `current` on a running node, or null. The messages in capitals are Kafka's. */
+export function replacementProblem(current: Stores, next: Stores, values: SslValues, now: Millis): string | null {
+  if (current.identities.length === 0 && next.identities.length > 0) {
+    return 'Cannot add SSL keystore to an existing listener for which no keystore was configured.'
+  }
+  if (current.identities.length > 0 && next.identities.length === 0) {
+    return 'Cannot remove the SSL keystore from an existing listener for which a keystore was configured.'
+  }
+  if (current.trusted === null && next.trusted !== null) {
+    return 'Cannot add SSL truststore to an existing listener for which no truststore was configured.'
+  }
+  const [before, after] = [usedIdentities(current), usedIdentities(next)]
+  const added = after.filter(({ chain }) => !before.some(old => old.chain[0]!.raw.equals(chain[0]!.raw)))
+  const problems = [
+    ...next.identities.map(mismatch),
+    ...added.map(({ chain }) => invalidity(chain[0]!, now)),
+    ...added.map(identity => {
+      const old = before.find(({ key }) => key.asymmetricKeyType === identity.key.asymmetricKeyType) ?? before[0]
+      return old === undefined ? null : nameProblem(old, identity, values)
+    }),
+  ]
+  return problems.find(problem => problem !== null) ?? null
+}
+
+function nameProblem(old: Identity, next: Identity, values: SslValues): string | null {
+  const both = (field: string, textOf: (identity: Identity) => string): string =>
+    ` existing={alias=${old.alias}, ${field}=${textOf(old)}}, new={alias=${next.alias}, ${field}=${textOf(next)}}`
+  const subject = ({ chain }: Identity) => nameOf(chain[0]!)
+  if (!values['ssl.allow.dn.changes'] && subject(old).toLowerCase() !== subject(next).toLowerCase()) {
+    return `Keystore DistinguishedName does not match: ${both('DN', subject)}`
+  }
+  const names = ({ chain }: Identity) => chain[0]!.subjectAltName?.split(', ') ?? []
+  if (values['ssl.allow.san.changes'] || names(old).every(name => names(next).includes(name))) return null
+  return `Keystore SubjectAltNames do not match: ${both('SAN', identity => `[${names(identity).join(', ')}]`)}`
+}

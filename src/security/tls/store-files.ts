@@ -1,0 +1,47 @@
+import { createHash } from 'node:crypto'
+import type { Disk } from '#storage/disk.js'
+import type { SslValues } from './ssl-values.js'
+import type { ReadFile } from './stores.js'
+
+/** Java's store of all public authorities has 200 KiB. */
+const FILE_BYTES_MAX = 4 * 1024 * 1024
+
+export type StoreDisk = Pick<Disk, 'fileSize' | 'readFile'>
+
+/** The files of a key store and a trust store at one moment. */
+export interface StoreFiles {
+  /** Changes with the options and the content. Modification times miss swapped links and copies that keep the time. */
+  readonly version: string
+  readonly read: ReadFile
+}
+
+export function readStoreFiles(values: SslValues, disk: StoreDisk): StoreFiles {
+  const contents = new Map<string, Buffer | Error>()
+  const hash = createHash('sha256').update(JSON.stringify(values))
+  for (const path of [values['ssl.keystore.location'], values['ssl.truststore.location']]) {
+    if (path === null) continue
+    const content = contentOf(path, disk)
+    contents.set(path, content)
+    hash.update(Buffer.isBuffer(content) ? content : content.message).update(path)
+  }
+  return {
+    version: hash.digest('hex'),
+    read: path => {
+      const content = contents.get(path)
+      if (!Buffer.isBuffer(content)) throw content
+      return content
+    },
+  }
+}
+
+function contentOf(path: string, disk: StoreDisk): Buffer | Error {
+  try {
+    const size = disk.fileSize(path)
+    if (size < 0) return new Error('the file does not exist')
+    // Devices and pipes have size 0, and reading them might never end.
+    if (size === 0) return new Error('the file is empty')
+    return size > FILE_BYTES_MAX ? new Error(`the file is larger than ${FILE_BYTES_MAX} bytes`) : disk.readFile(path)
+  } catch (error) {
+    return error as Error
+  }
+}

@@ -1,0 +1,115 @@
+import type { KeyObject, X509Certificate } from 'node:crypto'
+import { decodeText } from '../../config/text-file.js'
+import { TAG } from './der.js'
+import { JKS_MAGIC, readJks } from './jks.js'
+import { readPemCertificates, readPemKey } from './pem.js'
+import { readPkcs12 } from './pkcs12.js'
+import type { SslValues } from './ssl-values.js'
+
+export interface KeyEntry {
+  readonly alias: string
+  /** Starts with the certificate of the key. */
+  readonly chain: readonly X509Certificate[]
+  unlock(password: string | null): KeyObject
+}
+
+/** The content of a JKS or PKCS12 file. */
+export interface Store {
+  readonly keys: readonly KeyEntry[]
+  readonly trusted: readonly X509Certificate[]
+}
+
+export interface Identity {
+  readonly alias: string
+  readonly key: KeyObject
+  readonly chain: readonly X509Certificate[]
+}
+
+export interface Stores {
+  /** Empty without a key store. */
+  readonly identities: readonly Identity[]
+  /** Null without a trust store. */
+  readonly trusted: readonly X509Certificate[] | null
+}
+
+export type ReadFile = (path: string) => Buffer
+
+/** Reads the key store and the trust store. Errors name the option, and contain no secret. */
+export function openStores(values: SslValues, readFile: ReadFile): Stores {
+  return { identities: openKeyStore(values, readFile), trusted: openTrustStore(values, readFile) }
+}
+
+export function matchesKey({ chain, key }: Identity): boolean {
+  return chain[0]!.checkPrivateKey(key)
+}
+
+function loading<T>(what: string, load: () => T): T {
+  try {
+    return load()
+  } catch (cause) {
+    throw new Error(`cannot load ${what}: ${(cause as Error).message}`, { cause })
+  }
+}
+
+/** The common options of both stores. Refuses the combinations that Kafka refuses. */
+function sourceOf(values: SslValues, store: 'ssl.keystore' | 'ssl.truststore', inline: keyof SslValues) {
+  const type = values[`${store}.type`].toUpperCase()
+  const path = values[`${store}.location`]
+  const password = values[`${store}.password`]
+  if (values[inline] !== null && type !== 'PEM') throw new Error(`${inline} needs ${store}.type=PEM`)
+  if (values[inline] !== null && path !== null) throw new Error(`set either ${inline} or ${store}.location, not both`)
+  if (password !== null && type === 'PEM') throw new Error(`${store}.password cannot be used with ${store}.type=PEM`)
+  if (password !== null && path === null) throw new Error(`${store}.password is set, but ${store}.location is not`)
+  if (path !== null && !['PEM', 'PKCS12', 'JKS'].includes(type)) {
+    throw new Error(`${store}.type=${type} is not supported; use PEM, PKCS12 or JKS`)
+  }
+  return { isPem: type === 'PEM', path, password }
+}
+
+function openKeyStore(values: SslValues, readFile: ReadFile): Identity[] {
+  const { isPem, path, password } = sourceOf(values, 'ssl.keystore', 'ssl.keystore.key')
+  const { 'ssl.keystore.key': key, 'ssl.keystore.certificate.chain': chain, 'ssl.key.password': keyPassword } = values
+  if (key !== null && chain !== null) {
+    return loading('ssl.keystore.key and ssl.keystore.certificate.chain', () => [pemIdentity(key, chain, keyPassword)])
+  }
+  if (key !== chain) throw new Error('ssl.keystore.key and ssl.keystore.certificate.chain must be set together')
+  if (path === null) return []
+  return loading(`ssl.keystore.location ${path}`, () => {
+    const bytes = readFile(path)
+    if (isPem) return [pemIdentity(decodeText(bytes), decodeText(bytes), keyPassword)]
+    const read = readerOf(bytes, 'ssl.keystore.type')
+    if (password === null) throw new Error('ssl.keystore.password is not set')
+    const { keys } = read(bytes, password)
+    if (keys.length === 0) throw new Error('the store contains no private key')
+    return keys.map(entry => ({ alias: entry.alias, chain: entry.chain, key: entry.unlock(keyPassword ?? password) }))
+  })
+}
+
+function pemIdentity(keyPem: string, chainPem: string, password: string | null): Identity {
+  const key = readPemKey(keyPem, password)
+  const certificates = readPemCertificates(chainPem)
+  const own = certificates.find(certificate => certificate.checkPrivateKey(key)) ?? certificates[0]!
+  return { alias: 'kafka', key, chain: [own, ...certificates.filter(other => other !== own)] }
+}
+
+function openTrustStore(values: SslValues, readFile: ReadFile): X509Certificate[] | null {
+  const { isPem, path, password } = sourceOf(values, 'ssl.truststore', 'ssl.truststore.certificates')
+  const inline = values['ssl.truststore.certificates']
+  if (inline !== null) return loading('ssl.truststore.certificates', () => readPemCertificates(inline))
+  if (path === null) return null
+  return loading(`ssl.truststore.location ${path}`, () => {
+    const bytes = readFile(path)
+    if (isPem) return readPemCertificates(decodeText(bytes))
+    const { keys, trusted } = readerOf(bytes, 'ssl.truststore.type')(bytes, password)
+    // Java also trusts the certificate of each key, but not the rest of its chain.
+    return [...trusted, ...keys.map(({ chain }) => chain[0]!)]
+  })
+}
+
+/** Java reads both formats with either type. */
+function readerOf(bytes: Buffer, typeOption: string): (bytes: Buffer, password: string | null) => Store {
+  if (bytes.toString('hex', 0, 4) === JKS_MAGIC) return readJks
+  if (bytes[0] === TAG.sequence) return readPkcs12
+  const isPem = decodeText(bytes).includes('-----BEGIN ')
+  throw new Error(isPem ? `the file is PEM; set ${typeOption}=PEM` : 'the file is neither JKS nor PKCS12')
+}
