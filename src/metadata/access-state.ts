@@ -1,3 +1,4 @@
+import { AclIndex } from './acl-index.js'
 import type {
   AclEntry,
   AclsImage,
@@ -37,6 +38,7 @@ export class ProducerIdsState implements ProducerIdsImage {
 
 /** Access control entries, built by replaying records. */
 export class AclsState implements AclsImage {
+  readonly index = new AclIndex()
   readonly #entries = new Map<string, AclEntry>()
   #changed = false
 
@@ -47,12 +49,12 @@ export class AclsState implements AclsImage {
   replayAccessControlEntry(record: MetadataRecordValues['AccessControlEntryRecord']): void {
     const { id, resourceType, resourceName, patternType, principal, host, operation, permissionType } = record
     const entry = { id, resourceType, resourceName, patternType, principal, host, operation, permissionType }
-    this.#entries.set(id, entry)
+    this.#set(entry)
     this.#changed = true
   }
 
   replayRemoveAccessControlEntry({ id }: MetadataRecordValues['RemoveAccessControlEntryRecord']): void {
-    if (!this.#entries.delete(id)) throw new Error(`RemoveAccessControlEntryRecord for ${id}, which does not exist`)
+    if (!this.#delete(id)) throw new Error(`RemoveAccessControlEntryRecord for ${id}, which does not exist`)
     this.#changed = true
   }
 
@@ -64,7 +66,20 @@ export class AclsState implements AclsImage {
 
   copyFrom(other: AclsImage): void {
     this.#entries.clear()
-    for (const [id, entry] of other.entries) this.#entries.set(id, entry)
+    this.index.clear()
+    for (const entry of other.entries.values()) this.#set(entry)
+  }
+
+  #set(entry: AclEntry): void {
+    this.#delete(entry.id)
+    this.#entries.set(entry.id, entry)
+    this.index.add(entry)
+  }
+
+  #delete(id: string): boolean {
+    const entry = this.#entries.get(id)
+    if (entry !== undefined) this.index.remove(entry)
+    return this.#entries.delete(id)
   }
 }
 

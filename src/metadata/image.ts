@@ -1,3 +1,5 @@
+import type { AclLookup } from './acl-index.js'
+
 /**
  * The cluster metadata at one offset of the metadata log. These interfaces are read-only views; metadata-state.ts
  * implements them by replaying records.
@@ -183,6 +185,8 @@ export interface AclEntry {
 
 export interface AclsImage {
   readonly entries: ReadonlyMap<string, AclEntry>
+  /** Always the same object. */
+  readonly index: AclLookup
 }
 
 export interface ScramCredential {

@@ -18,6 +18,7 @@ const firstLevels = {
   directoryAssignment: 17,
   eligibleLeaderReplicas: 23,
   cordonedDirectories: 30,
+  aclAddressRanges: 32,
   controllerUnregistration: 33,
 } as const
 

@@ -52,14 +52,29 @@ export const serverOptions = {
     mode: 'cluster-wide',
     acts: false,
   }),
-  'authorizer.class.name': string('', 'Class that authorizes requests; empty allows everything.', {
-    importance: 'LOW',
-    acts: false,
+  'authorizer.class.name': string(
+    '',
+    'org.apache.kafka.metadata.authorizer.StandardAuthorizer checks ACLs; empty allows everything.',
+    {
+      importance: 'LOW',
+      acts: true,
+    },
+  ),
+  // In Kafka, the next two are options of the authorizer, so DescribeConfigs lists them only if they are set.
+  'super.users': string('', 'Principals that need no ACLs, separated by semicolons: User:admin;User:broker.', {
+    importance: 'MEDIUM',
+    internal: true,
+    acts: true,
+  }),
+  'allow.everyone.if.no.acl.found': string('false', 'If true, everyone may use resources that no ACL applies to.', {
+    importance: 'MEDIUM',
+    internal: true,
+    acts: true,
   }),
   'early.start.listeners': list(
     null,
-    'Listeners that open before the authorizer is ready; by default those of the controller.',
-    { rule: ANY_LIST, importance: 'HIGH', acts: false },
+    'Controller listeners that serve super users before the ACLs are loaded; by default all of them.',
+    { rule: ANY_LIST, importance: 'HIGH', acts: true },
   ),
   'broker.rack': string(null, 'Rack of this broker, for clients and replica placement.', {
     importance: 'MEDIUM',

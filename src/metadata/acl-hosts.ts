@@ -1,0 +1,81 @@
+/** The hosts of ACLs: '*', an address, or a range of addresses in CIDR notation (KIP-1276). */
+
+/** The addresses that begin with the same `length` bits as `bits`. */
+export interface AddressRange {
+  /** 32 or 128 binary digits. */
+  readonly bits: string
+  readonly length: number
+}
+
+const IPV4_BITS = 32
+const IPV6_BITS = 128
+const IPV4 = /^\d{1,3}(\.\d{1,3}){3}$/
+/** How IPv6 addresses begin that stand for an IPv4 address. */
+const MAPPED_IPV4 = '0'.repeat(80) + '1'.repeat(16)
+
+/** The range, or Kafka's reason why the text is none. */
+export function parseRange(text: string): AddressRange | string {
+  const unreadable = `Could not parse [${text}]`
+  const slash = text.indexOf('/')
+  if (slash === -1) return unreadable
+  const address = text.slice(0, slash)
+  const lengthText = text.slice(slash + 1)
+  const length = Number(lengthText)
+  if (text.includes(':')) {
+    if (!/^[+-]?\d{1,9}$/.test(lengthText)) return unreadable
+    if (length < 0 || length > IPV6_BITS) return `Prefix length [${length}] must be between 0 and ${IPV6_BITS}`
+    const bits = addressBits(address.replace(/^\[(.*)\]$/, '$1'))
+    return bits?.length === IPV6_BITS ? { bits, length } : `Could not parse [${address}]`
+  }
+  if (!IPV4.test(address) || !/^\d{1,2}$/.test(lengthText)) return unreadable
+  const tooLarge = address.split('.').find(part => Number(part) > 255)
+  if (tooLarge !== undefined) return `Value [${tooLarge}] not in range [0,255]`
+  if (length > IPV4_BITS) return `Value [${length}] not in range [0,${IPV4_BITS}]`
+  return { bits: ipv4Bits(address)!, length }
+}
+
+/** The same text for all ways to write a range. No valid host has it. */
+export function rangeKey({ bits, length }: AddressRange): string {
+  return `${bits.length}/${bits.slice(0, length)}`
+}
+
+/** The binary digits of an address; null if the text is none. */
+export function addressBits(text: string): string | null {
+  if (!text.includes(':')) return ipv4Bits(text)
+  const bits = ipv6Bits(text.split('%')[0]!)
+  return bits?.startsWith(MAPPED_IPV4) ? bits.slice(MAPPED_IPV4.length) : bits
+}
+
+/** An address as Java writes it. The host of an ACL must have exactly this form: '0:0:0:0:0:0:0:1', not '::1'. */
+export function hostText(bits: string): string {
+  const numbers = (part: RegExp) => bits.match(part)!.map(digits => Number.parseInt(digits, 2))
+  if (bits.length === IPV4_BITS) return numbers(/.{8}/g).join('.')
+  return numbers(/.{16}/g)
+    .map(group => group.toString(16))
+    .join(':')
+}
+
+function ipv4Bits(text: string): string | null {
+  if (!IPV4.test(text)) return null
+  const parts = text.split('.').map(Number)
+  return parts.some(part => part > 255) ? null : parts.map(part => part.toString(2).padStart(8, '0')).join('')
+}
+
+function ipv6Bits(text: string): string | null {
+  const [head = '', tail, ...more] = text.split('::')
+  const left = groupBits(head, tail === undefined)
+  const right = groupBits(tail ?? '', true)
+  if (left === null || right === null || more.length > 0) return null
+  const gap = IPV6_BITS - left.length - right.length
+  return (tail === undefined ? gap === 0 : gap > 0) ? left + '0'.repeat(gap) + right : null
+}
+
+/** `isEnd`: the last group may be an IPv4 address. */
+function groupBits(text: string, isEnd: boolean): string | null {
+  const groups = text === '' ? [] : text.split(':')
+  const bits = groups.map((group, i) => {
+    if (/^[0-9a-f]{1,4}$/i.test(group)) return Number.parseInt(group, 16).toString(2).padStart(16, '0')
+    return isEnd && i === groups.length - 1 ? ipv4Bits(group) : null
+  })
+  return bits.includes(null) ? null : bits.join('')
+}

@@ -1,0 +1,22 @@
+import type { AclResourceType } from '../../metadata/acl-codes.js'
+import { ResourceType } from '../../metadata/image.js'
+import { DENIALS, type Denial, type Permissions } from './authorizer.js'
+
+const NAMED_TYPES: ReadonlyMap<number, AclResourceType> = new Map([
+  [ResourceType.TOPIC, 'TOPIC'],
+  [ResourceType.GROUP, 'GROUP'],
+])
+
+/**
+ * The error if a client may not read or change the options of a resource; null if it may. All resources except topics
+ * and groups belong to the cluster.
+ */
+export function configDenial(
+  permissions: Permissions,
+  operation: 'DESCRIBE_CONFIGS' | 'ALTER_CONFIGS',
+  { resourceType, resourceName }: { readonly resourceType: number; readonly resourceName: string },
+): Denial | null {
+  const type = NAMED_TYPES.get(resourceType)
+  if (type === undefined) return permissions.allows(operation, 'CLUSTER') ? null : DENIALS.CLUSTER
+  return permissions.allows(operation, type, resourceName) ? null : DENIALS[type]
+}

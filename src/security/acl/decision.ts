@@ -1,0 +1,61 @@
+import { AclOperation, PatternType, PermissionType, WILDCARD } from '../../metadata/acl-codes.js'
+import type { AclLookup, PatternAcls } from '../../metadata/acl-index.js'
+import type { AclEntry } from '../../metadata/image.js'
+import { operationBits } from './authorizer.js'
+
+/** What decided a check: an ACL, or a rule with its name in Kafka's authorizer log. */
+export type Rule = AclEntry | 'SuperUser' | 'DefaultAllow' | 'DefaultDeny'
+
+export function isAllowing(rule: Rule): boolean {
+  return typeof rule === 'string' ? rule !== 'DefaultDeny' : rule.permissionType === PermissionType.ALLOW
+}
+
+/** An ACL that allows one of the listed operations also allows this one. An ACL that denies implies nothing. */
+const IMPLIED_BY: ReadonlyMap<number, number> = new Map([
+  [AclOperation.DESCRIBE, operationBits('READ', 'WRITE', 'DELETE', 'ALTER')],
+  [AclOperation.DESCRIBE_CONFIGS, operationBits('ALTER_CONFIGS')],
+])
+
+/** An ACL that denies the operation, otherwise one that allows it, otherwise null. */
+export function decidingAcl(
+  patterns: readonly PatternAcls[],
+  subjects: readonly string[],
+  operation: number,
+): AclEntry | null {
+  const implying = IMPLIED_BY.get(operation) ?? 0
+  let allowing: AclEntry | null = null
+  for (const pattern of patterns) {
+    for (const subject of subjects) {
+      for (const acl of pattern.get(subject) ?? []) {
+        const isNamed = acl.operation === operation || acl.operation === AclOperation.ALL
+        if (isNamed && !isAllowing(acl)) return acl
+        if (isAllowing(acl) && (isNamed || (implying & (2 ** acl.operation)) !== 0)) allowing = acl
+      }
+    }
+  }
+  return allowing
+}
+
+/** An ACL that allows the operation on some resource for which no other ACL denies it; null if there is none. */
+export function usableGrant(
+  index: AclLookup,
+  subjects: readonly string[],
+  operation: number,
+  resourceType: number,
+): AclEntry | null {
+  for (const subject of subjects) {
+    for (const named of [operation, AclOperation.ALL]) {
+      for (const grant of index.grants(resourceType, named, subject)) {
+        if (isAllowing(decidingAcl(coveringPatterns(index, grant), subjects, operation) ?? 'DefaultDeny')) return grant
+      }
+    }
+  }
+  return null
+}
+
+/** The patterns that apply to all resources of an ACL. */
+function coveringPatterns(index: AclLookup, { resourceType, patternType, resourceName }: AclEntry): PatternAcls[] {
+  if (patternType === PatternType.PREFIXED) return index.patternsForPrefix(resourceType, resourceName)
+  if (resourceName === WILDCARD) return index.patternsForPrefix(resourceType, '')
+  return index.patternsFor(resourceType, resourceName)
+}
