@@ -2,16 +2,13 @@ import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { AllocateProducerIds } from '#protocol/messages/allocate-producer-ids.js'
 import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
 import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
-import { CreateTopics, type CreateTopicsRequest, type CreateTopicsResponse } from '#protocol/messages/create-topics.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import type { ControllerChannel, LocalRequests } from '../client/controller-channel.js'
 import type { Forwarder } from '../client/forwarder.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { createTopics } from '../controller/create-topics.js'
 import { TopicMaker } from '../controller/internal-topics.js'
 import { StateBudget } from '../coordinator/state-budget.js'
-import { WatchedController } from '../handlers/watched-controller.js'
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
@@ -21,7 +18,7 @@ import { ReplicaManager } from '../replication/replica-manager.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Turn } from '../runtime/turn.js'
-import { OWN_SESSION } from '../security/session.js'
+import type { Authorizer } from '../security/acl/authorizer.js'
 import { type ControlledShutdownParts, waitForControlledShutdown } from './controlled-shutdown.js'
 import { CoordinatorLeadership, coordinatorLocator, type Groups, openGroups } from './coordinators.js'
 import type { NodeDirectories } from './directories.js'
@@ -32,6 +29,7 @@ import type { BrokerPorts } from './ports.js'
 import { RegisteredGate } from './registered-gate.js'
 import { LiveReplicationConfig } from './replication-config.js'
 import { directoryIdOf, previousBrokerEpoch, topicLookup } from './support.js'
+import { TopicRequests } from './topic-requests.js'
 import { Transactions } from './transactions.js'
 
 /** Timeout of controlled shutdown, ms. */
@@ -58,8 +56,9 @@ export interface BrokerRoleParts {
   /** For other requests. */
   readonly controllerChannel: ControllerChannel
   readonly forwarder: Forwarder
+  readonly authorizer?: Authorizer | null
   /** The controller in this process. It is never active on a node without the role controller. */
-  readonly controller: ControllerRequests
+  readonly controller?: ControllerRequests
   /** Handles requests of this broker to itself. */
   readonly ownRequests: LocalRequests
   readonly leaving: ControlledShutdownParts
@@ -106,8 +105,10 @@ export class BrokerRole {
     this.#coordinators = new CoordinatorLeadership(this.groups, this.transactions.coordinator, wallTime)
     this.replicas = this.#makeReplicas(options)
     this.lifecycle = this.#makeLifecycle()
+    const { forwarder, controllerChannel: channel, publisher } = parts
+    const topicRequests = new TopicRequests({ forwarder, channel, publisher, clock: ports.clock, logger: ports.logger })
     this.#topicMaker = new TopicMaker({
-      create: request => this.#createTopics(request),
+      create: (request, client) => topicRequests.send(request, client),
       image: this.#image,
       config: options,
       timeoutMs: parts.config.get('request.timeout.ms'),
@@ -237,6 +238,7 @@ export class BrokerRole {
       config: new LiveReplicationConfig(options),
       configOf: topic => dynamic.ofTopic(topic),
       verifier: this.transactions.verifier,
+      authorizer: this.#parts.authorizer ?? null,
       cluster: {
         network,
         controller: replicationChannel,
@@ -284,26 +286,5 @@ export class BrokerRole {
       registrationTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
       onFault: fail,
     })
-  }
-
-  /** Sends CreateTopics to the active controller. Resolves when the published metadata has the topics. */
-  async #createTopics(request: CreateTopicsRequest): Promise<CreateTopicsResponse> {
-    const { forwarder, controller, config } = this.#parts
-    if (forwarder.isLocal) {
-      const watched = new WatchedController(controller)
-      try {
-        const { timeoutMs } = request
-        return await watched.run(createTopics(request), { timeoutMs, untilPublished: true })
-      } catch (error) {
-        if (!watched.wasLost) throw error
-      }
-    }
-    const header = {
-      apiVersion: CreateTopics.versions.to,
-      correlationId: 0,
-      clientId: `broker-${config.node.nodeId}`,
-      session: OWN_SESSION,
-    }
-    return forwarder.forward(CreateTopics, header, request)
   }
 }

@@ -15,6 +15,8 @@ import {
 import type { OptionScope } from '../config/option.js'
 import { ResourceType } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { ALL_PERMISSIONS, type Permissions } from '../security/acl/authorizer.js'
+import { configDenial } from '../security/acl/config-resources.js'
 import { isElrEnabled } from './cluster-view.js'
 import {
   type Command,
@@ -54,8 +56,9 @@ export function incrementalAlterConfigs(
   resources: readonly Resource<ConfigOperation>[],
   validateOnly: boolean,
   asked: AskedNode = 'broker',
+  permissions: Permissions = ALL_PERMISSIONS,
 ): Command<AlterResult> {
-  return alter(resources, validateOnly, asked, alterIncrementally)
+  return alter(resources, validateOnly, asked, permissions, alterIncrementally)
 }
 
 /** AlterConfigs: replaces all options of a resource. */
@@ -63,14 +66,16 @@ export function legacyAlterConfigs(
   resources: readonly Resource<NamedValue>[],
   validateOnly: boolean,
   asked: AskedNode = 'broker',
+  permissions: Permissions = ALL_PERMISSIONS,
 ): Command<AlterResult> {
-  return alter(resources, validateOnly, asked, alterLegacy)
+  return alter(resources, validateOnly, asked, permissions, alterLegacy)
 }
 
 function alter<Entry extends NamedValue>(
   resources: readonly Resource<Entry>[],
   validateOnly: boolean,
   asked: AskedNode,
+  permissions: Permissions,
   apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
 ): Command<AlterResult> {
   return context => {
@@ -81,7 +86,7 @@ function alter<Entry extends NamedValue>(
       const { resourceType, resourceName } = resource
       const error =
         counts.get(keyOf(resource)) === 1
-          ? alterOne(context, resource, asked, apply, records)
+          ? (configDenial(permissions, 'ALTER_CONFIGS', resource) ?? alterOne(context, resource, asked, apply, records))
           : itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
       return { ...error, resourceType, resourceName }
     })

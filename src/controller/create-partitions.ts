@@ -4,6 +4,7 @@ import { inHashOrder } from '../config/java-text.js'
 import type { TopicImage } from '../metadata/image.js'
 import { partitionRecord } from '../metadata/image-to-records.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { ALL_PERMISSIONS, type Permissions, splitAllowed } from '../security/acl/authorizer.js'
 import {
   type Command,
   type ControllerContext,
@@ -24,7 +25,10 @@ type RequestTopic = CreatePartitionsRequest['topics'][number]
  * Adds partitions to topics; `count` is the new total. Errors for duplicate names come first. As in Kafka, the results
  * are in the order of a hash table.
  */
-export function createPartitions(request: CreatePartitionsRequest): Command<CreatePartitionsResponse> {
+export function createPartitions(
+  request: CreatePartitionsRequest,
+  permissions: Permissions = ALL_PERMISSIONS,
+): Command<CreatePartitionsResponse> {
   return context => {
     const byName = new Map<string, RequestTopic>()
     const duplicates = new Set<string>()
@@ -33,13 +37,15 @@ export function createPartitions(request: CreatePartitionsRequest): Command<Crea
       byName.set(topic.name, topic)
     }
     const names = inHashOrder([...byName.keys()].filter(name => !duplicates.has(name)))
-    const topics = names.map(name => byName.get(name)!)
+    const { allowed, denied } = splitAllowed(names, name => permissions.allows('ALTER', 'TOPIC', name))
+    const topics = allowed.map(name => byName.get(name)!)
     checkCount(context, topics)
     const records: MetadataRecord[] = []
     const results = inHashOrder([...duplicates]).map(name => ({
       name,
       ...itemError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'),
     }))
+    for (const name of denied) results.push({ name, ...itemError(ErrorCode.TOPIC_AUTHORIZATION_FAILED) })
     for (const topic of topics) results.push({ name: topic.name, ...addTo(context, topic, records) })
     if (records.length > USER_RECORDS_MAX) {
       throw new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')

@@ -3,10 +3,12 @@ import type { CreateTopicsRequest, CreateTopicsResponse } from '#protocol/messag
 import { ZERO_UUID } from '#protocol/schema.js'
 import { configsOfNewTopic } from '../config/alter.js'
 import { describeCreatedTopic } from '../config/describe.js'
+import { inHashOrder } from '../config/java-text.js'
 import type { ConfigMap } from '../config/layers.js'
 import { type PartitionImage, ResourceType } from '../metadata/image.js'
 import { partitionRecord } from '../metadata/image-to-records.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { ALL_PERMISSIONS, type Permissions, splitAllowed } from '../security/acl/authorizer.js'
 import { clearElrRecords } from './alter-configs.js'
 import { isElrEnabled } from './cluster-view.js'
 import { type Command, type ControllerContext, USER_PARTITIONS_MAX, USER_RECORDS_MAX } from './command.js'
@@ -20,6 +22,14 @@ type ResponseTopic = CreateTopicsResponse['topics'][number]
 /** Users cannot create this topic: the metadata log exists outside the metadata. */
 const metadataTopic = '__cluster_metadata'
 
+/** Replaces the description of a new topic for a client that may not see it. */
+const UNDESCRIBED = {
+  topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  numPartitions: -1,
+  replicationFactor: -1,
+  configs: [],
+}
+
 interface NewTopic {
   readonly records: readonly MetadataRecord[]
   readonly response: ResponseTopic
@@ -27,18 +37,22 @@ interface NewTopic {
 
 /**
  * Creates topics, each of which succeeds or fails alone. The results are in the order of the request; errors for
- * duplicate names and for the metadata topic come last.
+ * duplicate names, the metadata topic and missing permissions come last.
  */
-export function createTopics(request: CreateTopicsRequest): Command<CreateTopicsResponse> {
+export function createTopics(
+  request: CreateTopicsRequest,
+  permissions: Permissions = ALL_PERMISSIONS,
+): Command<CreateTopicsResponse> {
   return context => {
-    const { valid, refused } = splitRequest(request.topics)
+    const { valid, refused } = splitRequest(request.topics, permissions)
     checkPartitionCount(context, valid)
     const records: MetadataRecord[] = []
     const topics = valid.map(topic => {
       try {
         const created = createTopic(context, topic)
         records.push(...created.records)
-        return created.response
+        const mayDescribe = permissions.allowsQuietly('DESCRIBE_CONFIGS', 'TOPIC', topic.name)
+        return mayDescribe ? created.response : { ...created.response, ...UNDESCRIBED }
       } catch (error) {
         if (error instanceof ApiError) return failedTopic(topic.name, error.code, error.message)
         throw error
@@ -79,7 +93,10 @@ function checkPartitionCount({ config }: ControllerContext, topics: readonly Req
   }
 }
 
-function splitRequest(topics: readonly RequestTopic[]): { valid: RequestTopic[]; refused: ResponseTopic[] } {
+function splitRequest(
+  topics: readonly RequestTopic[],
+  permissions: Permissions,
+): { valid: RequestTopic[]; refused: ResponseTopic[] } {
   const counts = new Map<string, number>()
   for (const { name } of topics) counts.set(name, (counts.get(name) ?? 0) + 1)
   const refused: ResponseTopic[] = []
@@ -90,7 +107,14 @@ function splitRequest(topics: readonly RequestTopic[]): { valid: RequestTopic[];
       refused.push(failedTopic(name, ErrorCode.INVALID_REQUEST, message))
     }
   }
-  const valid = topics.filter(({ name }) => counts.get(name) === 1 && name !== metadataTopic)
+  const mayCreateAll = permissions.allowsQuietly('CREATE', 'CLUSTER')
+  const { allowed: valid, denied } = splitAllowed(
+    topics.filter(({ name }) => counts.get(name) === 1 && name !== metadataTopic),
+    ({ name }) => mayCreateAll || permissions.allows('CREATE', 'TOPIC', name),
+  )
+  for (const name of inHashOrder(denied.map(topic => topic.name))) {
+    refused.push(failedTopic(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED, 'Authorization failed.'))
+  }
   return { valid, refused }
 }
 

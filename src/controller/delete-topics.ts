@@ -2,6 +2,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { DeleteTopicsRequest, DeleteTopicsResponse } from '#protocol/messages/delete-topics.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { ALL_PERMISSIONS, DENIALS, type Permissions } from '../security/acl/authorizer.js'
 import { type Command, USER_RECORDS_MAX } from './command.js'
 
 type Response = NonNullable<DeleteTopicsResponse['responses']>[number]
@@ -11,8 +12,12 @@ const unknownId = 'This server does not host this topic ID.'
 
 /**
  * Deletes topics by name or by id. Each succeeds or fails alone. A topic that the request names twice is not deleted.
+ * A client that may not describe a topic learns neither its name, nor its id, nor whether a name exists.
  */
-export function deleteTopics(request: DeleteTopicsRequest): Command<DeleteTopicsResponse> {
+export function deleteTopics(
+  request: DeleteTopicsRequest,
+  permissions: Permissions = ALL_PERMISSIONS,
+): Command<DeleteTopicsResponse> {
   return ({ image }) => {
     const responses: Response[] = []
     const refuse = (name: string | null, topicId: string, errorCode: ErrorCode, errorMessage: string): void => {
@@ -21,15 +26,22 @@ export function deleteTopics(request: DeleteTopicsRequest): Command<DeleteTopics
     const { names, ids, twiceNamed, twiceGiven } = gather(request, refuse)
     for (const name of twiceNamed) refuse(name, ZERO_UUID, ErrorCode.INVALID_REQUEST, 'Duplicate topic name.')
     for (const id of twiceGiven) refuse(null, id, ErrorCode.INVALID_REQUEST, 'Duplicate topic id.')
+    const mayDeleteAll = permissions.allowsQuietly('DELETE', 'CLUSTER')
+    const may = (operation: 'DESCRIBE' | 'DELETE', name: string): boolean =>
+      mayDeleteAll || permissions.allows(operation, 'TOPIC', name)
+    const deny = (name: string | null, topicId: string) => responses.push({ name, topicId, ...DENIALS.TOPIC })
     const doomed = new Map<string, string>()
     for (const id of ids) {
       const topic = image.topics.byId(id)
       if (topic === undefined) refuse(null, id, ErrorCode.UNKNOWN_TOPIC_ID, unknownId)
-      else doomed.set(id, topic.name)
+      else if (may('DELETE', topic.name)) doomed.set(id, topic.name)
+      else deny(may('DESCRIBE', topic.name) ? topic.name : null, id)
     }
     for (const name of names) {
       const topic = image.topics.byName(name)
-      if (topic === undefined) refuse(name, ZERO_UUID, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, unknownName)
+      if (!may('DESCRIBE', name)) deny(name, ZERO_UUID)
+      else if (topic === undefined) refuse(name, ZERO_UUID, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, unknownName)
+      else if (!may('DELETE', name)) deny(name, ZERO_UUID)
       else if (doomed.has(topic.id) || twiceGiven.has(topic.id)) {
         doomed.delete(topic.id)
         const message = 'The provided topic name maps to an ID that was already supplied.'

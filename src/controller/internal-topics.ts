@@ -2,6 +2,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { CreateTopicsRequest, CreateTopicsResponse } from '#protocol/messages/create-topics.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { MetadataImage } from '../metadata/image.js'
+import type { RequestContext } from '../request/request-context.js'
 import type { Millis } from '../runtime/ports.js'
 
 type NewTopic = CreateTopicsRequest['topics'][number]
@@ -81,9 +82,12 @@ function entries(configs: Readonly<Record<string, string | number>>): NewTopic['
   return Object.entries(configs).map(([name, value]) => ({ name, value: String(value) }))
 }
 
+/** The client for which topics are created. It needs the permission, and its quota applies. */
+export type TopicClient = Pick<RequestContext, 'session' | 'clientId' | 'correlationId'>
+
 export interface TopicMakerParts {
-  /** Sends the request to the active controller; resolves when this node's image has the topics. */
-  readonly create: (request: CreateTopicsRequest) => Promise<CreateTopicsResponse>
+  /** Sends the request to the active controller, as this broker for null; resolves when the image has the topics. */
+  readonly create: (request: CreateTopicsRequest, client: TopicClient | null) => Promise<CreateTopicsResponse>
   readonly image: () => MetadataImage
   readonly config: () => BrokerConfig
   /** How long to wait for the controller. */
@@ -106,20 +110,20 @@ export class TopicMaker {
    */
   ensureInternalTopic(name: string): Promise<void> {
     if (this.#parts.image().topics.byName(name) !== undefined) return Promise.resolve()
-    return this.#make([internalTopic(name, this.#parts.config())]).get(name)!
+    return this.#make([internalTopic(name, this.#parts.config())], null).get(name)!
   }
 
   /**
    * Creates the topics that a client asked about (`auto.create.topics.enable`) with one request. Each promise settles
    * like that of `ensureInternalTopic`.
    */
-  autoCreate(names: readonly string[]): ReadonlyMap<string, Promise<void>> {
+  autoCreate(names: readonly string[], client: TopicClient): ReadonlyMap<string, Promise<void>> {
     const config = this.#parts.config()
     const topicOf = (name: string) => (INTERNAL_TOPICS.includes(name) ? internalTopic : userTopic)(name, config)
-    return this.#make(names.map(topicOf))
+    return this.#make(names.map(topicOf), client)
   }
 
-  #make(topics: readonly NewTopic[]): ReadonlyMap<string, Promise<void>> {
+  #make(topics: readonly NewTopic[], client: TopicClient | null): ReadonlyMap<string, Promise<void>> {
     const made = new Map<string, Promise<void>>()
     const missing = topics.filter(({ name }) => {
       const underway = this.#underway.get(name)
@@ -127,7 +131,7 @@ export class TopicMaker {
       return underway === undefined
     })
     if (missing.length === 0) return made
-    const response = this.#ask(missing).then(
+    const response = this.#ask(missing, client).then(
       ({ topics: results }) => new Map(results.map(topic => [topic.name, topic])),
     )
     for (const { name } of missing) {
@@ -138,9 +142,9 @@ export class TopicMaker {
     return made
   }
 
-  #ask(topics: readonly NewTopic[]): Promise<CreateTopicsResponse> {
+  #ask(topics: readonly NewTopic[], client: TopicClient | null): Promise<CreateTopicsResponse> {
     const { create, timeoutMs } = this.#parts
-    return create({ topics: [...topics], timeoutMs, validateOnly: false })
+    return create({ topics: [...topics], timeoutMs, validateOnly: false }, client)
   }
 }
 

@@ -14,11 +14,14 @@ export interface AddOffsetsToTxnServices {
  * AddOffsetsToTxn 0-4.
  * Behaviour: adds the group's partition of `__consumer_offsets` to the transaction. Clients with transaction version 2
  *            send only TxnOffsetCommit.
+ * Needs:     WRITE on the transactional id, READ on the group.
  * Versions:  1 throttling, 2 PRODUCER_FENCED (KIP-588), 3 flexible, 4 TRANSACTION_ABORTABLE (KIP-890).
  */
 export const addOffsetsToTxn = handler(
   AddOffsetsToTxn,
-  async ({ groups, transactions }: AddOffsetsToTxnServices, request, { apiVersion }) => {
+  async ({ groups, transactions }: AddOffsetsToTxnServices, request, { apiVersion }, permissions) => {
+    permissions.require('WRITE', 'TRANSACTIONAL_ID', request.transactionalId)
+    permissions.require('READ', 'GROUP', request.groupId)
     const { transactionalId, producerId, producerEpoch, groupId } = request
     const topics = [{ name: GROUP_TOPIC, partitions: [groups.partitionOf(groupId)] }]
     const added = { transactionalId, producerId, producerEpoch, topics, transactionVersion: 0 }

@@ -8,7 +8,7 @@ import { hashMapOrder, javaHash } from '../coordinator/java-order.js'
 import type { TopicPartitions } from '../coordinator/transaction/marker-order.js'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
 import { isInternalTopic } from '../replication/topic-index.js'
-import { handler } from '../request/handler.js'
+import { handler, requireCluster } from '../request/handler.js'
 import { fencedErrorFor } from './fenced-error.js'
 import type { TopicLookup } from './topic-lookup.js'
 
@@ -22,23 +22,26 @@ export interface AddPartitionsToTxnServices {
 
 /** The first version for brokers. Producers use the earlier ones. */
 const FOR_BROKERS_FROM = 4
+const NO_TOPICS: ReadonlySet<string> = new Set()
 
 /**
  * AddPartitionsToTxn 0-5.
  * Behaviour: adds partitions to a transaction, all or none: if one does not exist, the others have
  *            OPERATION_NOT_ATTEMPTED. Producers cannot add partitions of internal topics. With VerifyOnly, returns
  *            whether they belong to the open transaction.
+ * Needs:     WRITE on the transactional id and the topics; from version 4, CLUSTER_ACTION on the cluster instead.
  * Versions:  1 throttling, 2 PRODUCER_FENCED (KIP-588), 3 flexible, 4 several transactions, from the leaders of the
  *            partitions, 5 TRANSACTION_ABORTABLE (KIP-890).
  */
 export const addPartitionsToTxn = handler(
   AddPartitionsToTxn,
-  async (services: AddPartitionsToTxnServices, request, { apiVersion }) => {
+  async (services: AddPartitionsToTxnServices, request, { apiVersion }, permissions) => {
     if (apiVersion >= FOR_BROKERS_FROM) {
+      requireCluster(permissions, AddPartitionsToTxn, 'CLUSTER_ACTION')
       const isBatched = request.transactions.length > 1
       const results = request.transactions.map(async transaction => ({
         transactionalId: transaction.transactionalId,
-        topicResults: await resultsOf(services, transaction, apiVersion, isBatched),
+        topicResults: await resultsOf(services, transaction, apiVersion, NO_TOPICS, isBatched),
       }))
       return { errorCode: ErrorCode.NONE, resultsByTransaction: await Promise.all(results) }
     }
@@ -49,7 +52,10 @@ export const addPartitionsToTxn = handler(
       verifyOnly: false,
       topics: request.v3AndBelowTopics,
     }
-    return { resultsByTopicV3AndBelow: await resultsOf(services, transaction, apiVersion) }
+    permissions.require('WRITE', 'TRANSACTIONAL_ID', transaction.transactionalId)
+    const names = transaction.topics.map(({ name }) => name)
+    const denied = new Set(names.filter(name => isInternalTopic(name) || !permissions.allows('WRITE', 'TOPIC', name)))
+    return { resultsByTopicV3AndBelow: await resultsOf(services, transaction, apiVersion, denied) }
   },
 )
 
@@ -57,10 +63,11 @@ async function resultsOf(
   { topics: lookup, transactions }: AddPartitionsToTxnServices,
   { topics: named, verifyOnly, ...identity }: Transaction,
   apiVersion: number,
+  denied: ReadonlySet<string>,
   isBatched = false,
 ): Promise<TopicResults> {
   const errorOf = (name: string, partition: number): ErrorCode => {
-    if (apiVersion < FOR_BROKERS_FROM && isInternalTopic(name)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    if (denied.has(name)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
     return lookup.hasPartition(name, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   }
   if (named.some(({ name, partitions }) => partitions.some(partition => errorOf(name, partition) !== ErrorCode.NONE))) {

@@ -1,14 +1,15 @@
 import { AddRaftVoter } from '#protocol/messages/add-raft-voter.js'
 import { answerAddVoter } from '../raft/wire-requests.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './quorum-services.js'
 
 /**
  * AddRaftVoter 0-1.
  * Behaviour: the quorum leader adds a caught-up controller to the voters. Requires kraft.version 1; one change of the
  *            voters at a time.
+ * Needs:     ALTER on the cluster.
  * Versions:  1 optional response before the change is committed (KIP-1186).
  */
-export const addRaftVoter = handler(AddRaftVoter, (services: QuorumServices, request, context) =>
+export const addRaftVoter = clusterHandler(AddRaftVoter, 'ALTER', (services: QuorumServices, request, context) =>
   answerAddVoter(askerOf(services), request, sourceOf(services, context)),
 )

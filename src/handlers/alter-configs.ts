@@ -3,6 +3,7 @@ import { alterLegacy } from '../config/alter.js'
 import { legacyAlterConfigs } from '../controller/alter-configs.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { handler } from '../request/handler.js'
+import type { Permissions } from '../security/acl/authorizer.js'
 import type { SplitRequest } from './forwarded.js'
 import { type OwnOptionsServices, splitOptions } from './own-options.js'
 
@@ -12,15 +13,24 @@ import { type OwnOptionsServices, splitOptions } from './own-options.js'
  *            subscriptions; options that the request omits are deleted. They are in effect when the response arrives.
  *            Each resource succeeds or fails alone. A resource that the request names twice fails (Kafka never responds
  *            then).
+ * Needs:     ALTER_CONFIGS on the topic or group, and on the cluster for other resources.
  * Versions:  2 flexible.
  */
 export const alterConfigs = handler(
   AlterConfigs,
-  ({ controller }: { readonly controller: ControllerRequests }, { resources, validateOnly }, { listenerKind }) =>
-    controller.run(legacyAlterConfigs(resources, validateOnly, listenerKind), { untilPublished: true }),
+  (
+    { controller }: { readonly controller: ControllerRequests },
+    { resources, validateOnly },
+    { listenerKind },
+    permissions,
+  ) => controller.run(legacyAlterConfigs(resources, validateOnly, listenerKind, permissions), { untilPublished: true }),
 )
 
 /** Sends all resources to the controller, after this broker has validated changes of its own options. */
-export function splitLegacy(request: AlterConfigsRequest, services: OwnOptionsServices): SplitRequest {
-  return splitOptions(request, services, alterLegacy, () => false)
+export function splitLegacy(
+  request: AlterConfigsRequest,
+  services: OwnOptionsServices,
+  permissions: Permissions,
+): SplitRequest {
+  return splitOptions(request, services, permissions, alterLegacy, () => false)
 }

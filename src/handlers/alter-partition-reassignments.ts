@@ -6,16 +6,18 @@ import {
 } from '#protocol/messages/alter-partition-reassignments.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { alterPartitionReassignments as alterPartitionReassignmentsCommand } from '../controller/reassignment.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 
 /**
  * AlterPartitionReassignments 0-1.
  * Behaviour: the controller starts, changes or (replicas null) cancels the reassignment of partitions. A reassignment
  *            completes when all new replicas are in sync.
+ * Needs:     ALTER on the cluster.
  * Versions:  1 the client can forbid a change of the replication factor.
  */
-export const alterPartitionReassignments = handler(
+export const alterPartitionReassignments = clusterHandler(
   AlterPartitionReassignments,
+  'ALTER',
   async ({ controller }: { readonly controller: ControllerRequests }, request) => {
     try {
       const options = { timeoutMs: request.timeoutMs, untilPublished: true }

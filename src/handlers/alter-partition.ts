@@ -1,7 +1,7 @@
 import { AlterPartition } from '#protocol/messages/alter-partition.js'
 import { alterPartition as alterPartitionCommand } from '../controller/alter-partition.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 
 /**
  * AlterPartition 2-3.
@@ -9,10 +9,12 @@ import { handler } from '../request/handler.js'
  *            tells its leader what to do: give up the proposal (INELIGIBLE_REPLICA), wait for metadata
  *            (FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION, NEW_LEADER_ELECTED) or find the active controller
  *            (NOT_CONTROLLER).
+ * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  3 broker epochs of the ISR members.
  */
-export const alterPartition = handler(
+export const alterPartition = clusterHandler(
   AlterPartition,
+  'CLUSTER_ACTION',
   ({ controller }: { readonly controller: ControllerRequests }, request, { apiVersion }) =>
     controller.run(alterPartitionCommand(request, apiVersion)),
 )

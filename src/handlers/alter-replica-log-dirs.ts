@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { AlterReplicaLogDirs, type AlterReplicaLogDirsRequest } from '#protocol/messages/alter-replica-log-dirs.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 
 /** The longest folder name. The folder of a future replica also contains a uuid and a suffix. */
 const FOLDER_NAME_MAX = 255
@@ -13,10 +13,12 @@ const FUTURE_SUFFIX = 40
  * Behaviour: starts to move replicas of this broker to another log directory, given by its absolute path.
  *            DescribeLogDirs shows the progress. LOG_DIR_NOT_FOUND for a directory that is not in `log.dirs`. If the
  *            request names a replica twice, the last directory wins.
+ * Needs:     ALTER on the cluster.
  * Versions:  2 flexible.
  */
-export const alterReplicaLogDirs = handler(
+export const alterReplicaLogDirs = clusterHandler(
   AlterReplicaLogDirs,
+  'ALTER',
   ({ replicas }: { readonly replicas: ReplicaManager }, { dirs }) => {
     const results = [...pathsByTopic(dirs)].map(([topicName, paths]) => ({
       topicName,

@@ -26,6 +26,7 @@ const FEATURES_FROM_ZERO_FROM = 4
  * ApiVersions 0-5.
  * Behaviour: returns the APIs of this kind of listener, and the features. The dispatcher responds to unknown versions.
  *            REBOOTSTRAP_REQUIRED if the client expected another cluster or node (KIP-1242).
+ * Needs:     nothing.
  * Versions:  1 throttling, 3 flexible, client software, features, 4 features whose range starts at 0, 5 cluster and
  *            node.
  */

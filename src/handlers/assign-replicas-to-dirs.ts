@@ -1,14 +1,16 @@
 import { AssignReplicasToDirs } from '#protocol/messages/assign-replicas-to-dirs.js'
 import { assignReplicasToDirs as assignReplicasToDirsCommand } from '../controller/assign-replicas-to-dirs.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 
 /**
  * AssignReplicasToDirs 0.
  * Behaviour: a broker tells the controller in which log directories its replicas are (KIP-858).
+ * Needs:     CLUSTER_ACTION on the cluster.
  */
-export const assignReplicasToDirs = handler(
+export const assignReplicasToDirs = clusterHandler(
   AssignReplicasToDirs,
+  'CLUSTER_ACTION',
   ({ controller }: { readonly controller: ControllerRequests }, request) =>
     controller.run(assignReplicasToDirsCommand(request)),
 )

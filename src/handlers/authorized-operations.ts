@@ -1,11 +1,10 @@
-/**
- * Bit fields of authorized operations: bit n is the AclOperation with code n. Without an authorizer, all operations of
- * a resource type are allowed.
- */
+import type { Permissions } from '../security/acl/authorizer.js'
 
-/** The request does not ask for authorized operations. */
+/** The value of a field of authorized operations if the request does not ask for them. */
 export const NOT_ASKED = -2147483648
-/** CREATE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE. */
-export const CLUSTER_OPERATIONS = 8096
-/** READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS. */
-export const TOPIC_OPERATIONS = 3576
+
+/** The authorized operations on the cluster. A client that may not describe the cluster learns of none. */
+export function clusterOperations(permissions: Permissions, isAsked: boolean): number {
+  if (!isAsked) return NOT_ASKED
+  return permissions.allows('DESCRIBE', 'CLUSTER') ? permissions.operations('CLUSTER') : 0
+}

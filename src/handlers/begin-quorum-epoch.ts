@@ -1,13 +1,17 @@
 import { BeginQuorumEpoch } from '#protocol/messages/begin-quorum-epoch.js'
 import { answerBeginQuorumEpoch } from '../raft/wire-requests.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './quorum-services.js'
 
 /**
  * BeginQuorumEpoch 0-1.
  * Behaviour: a new quorum leader announces itself to the voters, which then follow it.
+ * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 flexible, directory ids and endpoints of the leader (KIP-853).
  */
-export const beginQuorumEpoch = handler(BeginQuorumEpoch, (services: QuorumServices, request, context) =>
-  answerBeginQuorumEpoch(askerOf(services), request, sourceOf(services, context)),
+export const beginQuorumEpoch = clusterHandler(
+  BeginQuorumEpoch,
+  'CLUSTER_ACTION',
+  (services: QuorumServices, request, context) =>
+    answerBeginQuorumEpoch(askerOf(services), request, sourceOf(services, context)),
 )

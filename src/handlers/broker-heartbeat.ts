@@ -1,7 +1,7 @@
 import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
 import { processHeartbeat } from '../controller/broker-heartbeat.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { OWN_PROCESS, type RequestContext } from '../request/request-context.js'
 
 /** Learns on which connections broker heartbeats arrive. */
@@ -21,10 +21,12 @@ export interface BrokerHeartbeatServices {
  * BrokerHeartbeat 0-2.
  * Behaviour: a broker reports to the controller that it is alive, how much metadata it has replayed, and whether it
  *            wants to be unfenced, to be fenced or to stop. STALE_BROKER_EPOCH if it is not registered with this epoch.
+ * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 failed log directories, 2 cordoned log directories.
  */
-export const brokerHeartbeat = handler(
+export const brokerHeartbeat = clusterHandler(
   BrokerHeartbeat,
+  'CLUSTER_ACTION',
   async ({ controller, heartbeatWatch }: BrokerHeartbeatServices, request, context) => {
     const isThisProcess = context.connectionId === OWN_PROCESS
     // A broker in this process must find the new state in its image when the response arrives.

@@ -1,6 +1,6 @@
 import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
 import { registerBroker } from '../controller/register-broker.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { OWN_PROCESS } from '../request/request-context.js'
 import type { BrokerHeartbeatServices } from './broker-heartbeat.js'
 
@@ -8,11 +8,13 @@ import type { BrokerHeartbeatServices } from './broker-heartbeat.js'
  * BrokerRegistration 0-4.
  * Behaviour: a broker registers its endpoints, supported features and log directories with the controller and receives
  *            its broker epoch. DUPLICATE_BROKER_REGISTRATION while another process with the same id is alive.
+ * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 migration from ZooKeeper (refused), 2 log directories, 3 the previous broker epoch, which proves a clean
  *            shutdown, 4 features whose range starts at 0.
  */
-export const brokerRegistration = handler(
+export const brokerRegistration = clusterHandler(
   BrokerRegistration,
+  'CLUSTER_ACTION',
   async ({ controller, heartbeatWatch }: BrokerHeartbeatServices, request, { connectionId }) => {
     await heartbeatWatch?.registering?.(request.brokerId, request.incarnationId)
     // A broker in this process must find its registration in its image when the response arrives.

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import type { Permissions } from '../security/acl/authorizer.js'
 import { PartitionResults } from './partition-results.js'
 import type { TopicLookup } from './topic-lookup.js'
 
@@ -10,13 +11,14 @@ interface CommittedTopic<Partition> {
 }
 
 /**
- * The topics of an OffsetCommit or TxnOffsetCommit: `known` has the partitions that exist, with names and ids, and
- * `results` the errors of the others. `usesIds`: the request has topic ids instead of names.
+ * The topics of an OffsetCommit or TxnOffsetCommit: `known` has the partitions that exist and that the client may read,
+ * with names and ids, and `results` the errors of the others. `usesIds`: the request has topic ids instead of names.
  */
 export function committedPartitions<Partition extends { readonly partitionIndex: number }>(
   topics: readonly CommittedTopic<Partition>[],
   lookup: TopicLookup,
   usesIds: boolean,
+  permissions: Permissions,
 ): { readonly known: readonly CommittedTopic<Partition>[]; readonly results: PartitionResults } {
   const results = new PartitionResults(usesIds)
   const known: CommittedTopic<Partition>[] = []
@@ -25,8 +27,8 @@ export function committedPartitions<Partition extends { readonly partitionIndex:
     const topicId = usesIds ? givenId : (lookup.topicIdOf(name) ?? ZERO_UUID)
     const refuse = ({ partitionIndex }: Partition, errorCode: ErrorCode) =>
       results.add(name, topicId, [{ partitionIndex, errorCode }])
-    if (usesIds ? name === '' : topicId === ZERO_UUID) {
-      const errorCode = usesIds ? ErrorCode.UNKNOWN_TOPIC_ID : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    const errorCode = usesIds && name === '' ? ErrorCode.UNKNOWN_TOPIC_ID : topicError(name, topicId, permissions)
+    if (errorCode !== ErrorCode.NONE) {
       results.add(name, topicId, [])
       for (const partition of partitions) refuse(partition, errorCode)
       continue
@@ -38,4 +40,9 @@ export function committedPartitions<Partition extends { readonly partitionIndex:
     if (existing.length > 0) known.push({ name, topicId, partitions: existing })
   }
   return { known, results }
+}
+
+function topicError(name: string, topicId: string, permissions: Permissions): ErrorCode {
+  if (!permissions.allows('READ', 'TOPIC', name)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  return topicId === ZERO_UUID ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NONE
 }

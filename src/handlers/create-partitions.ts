@@ -7,10 +7,14 @@ import { handler } from '../request/handler.js'
  * CreatePartitions 0-3.
  * Behaviour: the controller adds partitions to topics; the count is the new total. This broker serves the new
  *            partitions when the response arrives.
+ * Needs:     ALTER on the topic.
  * Versions:  2 flexible, 3 quotas.
  */
 export const createPartitions = handler(
   CreatePartitions,
-  ({ controller }: { readonly controller: ControllerRequests }, request) =>
-    controller.run(createPartitionsCommand(request), { timeoutMs: request.timeoutMs, untilPublished: true }),
+  ({ controller }: { readonly controller: ControllerRequests }, request, _context, permissions) =>
+    controller.run(createPartitionsCommand(request, permissions), {
+      timeoutMs: request.timeoutMs,
+      untilPublished: true,
+    }),
 )

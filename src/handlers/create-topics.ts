@@ -7,11 +7,12 @@ import { handler } from '../request/handler.js'
  * CreateTopics 2-7.
  * Behaviour: the controller creates topics, each of which succeeds or fails alone. This broker serves the new topics
  *            when the response arrives, so the client can produce at once.
+ * Needs:     CREATE on the cluster or the topic. DESCRIBE_CONFIGS on the topic to get its options in the response.
  * Versions:  4 defaults for -1 partitions and replicas (here in all versions), 5 flexible, partitions, replication
  *            factor and options of the new topic, 6 quotas, 7 topic id.
  */
 export const createTopics = handler(
   CreateTopics,
-  ({ controller }: { readonly controller: ControllerRequests }, request) =>
-    controller.run(createTopicsCommand(request), { timeoutMs: request.timeoutMs, untilPublished: true }),
+  ({ controller }: { readonly controller: ControllerRequests }, request, _context, permissions) =>
+    controller.run(createTopicsCommand(request, permissions), { timeoutMs: request.timeoutMs, untilPublished: true }),
 )

@@ -13,11 +13,12 @@ type PartitionRequest = DeleteRecordsRequest['topics'][number]['partitions'][num
  *            watermark when all live replicas have followed. Refused for internal topics and with
  *            cleanup.policy=compact. If the request names a partition twice, the last offset wins. Topics without
  *            partitions are not in the response.
+ * Needs:     DELETE on the topic.
  * Versions:  1 throttling, 2 flexible.
  */
 export const deleteRecords = handler(
   DeleteRecords,
-  async ({ replicas }: { readonly replicas: ReplicaManager }, { topics, timeoutMs }) => {
+  async ({ replicas }: { readonly replicas: ReplicaManager }, { topics, timeoutMs }, _context, permissions) => {
     const byTopic = new Map<string, Map<number, PartitionRequest>>()
     for (const { name, partitions } of topics) {
       if (partitions.length === 0) continue
@@ -27,11 +28,17 @@ export const deleteRecords = handler(
     }
     const responses = [...byTopic].map(async ([name, partitions]) => ({
       name,
-      partitions: await Promise.all([...partitions.values()].map(each => deleteFrom(replicas, name, each, timeoutMs))),
+      partitions: permissions.allows('DELETE', 'TOPIC', name)
+        ? await Promise.all([...partitions.values()].map(each => deleteFrom(replicas, name, each, timeoutMs)))
+        : [...partitions.keys()].map(denied),
     }))
     return { topics: await Promise.all(responses) }
   },
 )
+
+function denied(partitionIndex: number) {
+  return { partitionIndex, lowWatermark: -1, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }
+}
 
 async function deleteFrom(
   replicas: ReplicaManager,

@@ -16,17 +16,18 @@ export interface DeleteTopicsServices {
  * Behaviour: the controller deletes topics, each of which succeeds or fails alone; the response has no particular
  *            order. This broker no longer serves the topics when it arrives. `delete.topic.enable=false` forbids all
  *            deletions.
+ * Needs:     DELETE on the cluster or the topic.
  * Versions:  3 TOPIC_DELETION_DISABLED (before: INVALID_REQUEST), 4 flexible, 5 error messages, 6 topic ids.
  */
 export const deleteTopics = handler(
   DeleteTopics,
-  async ({ controller, config }: DeleteTopicsServices, request, { apiVersion }) => {
+  async ({ controller, config }: DeleteTopicsServices, request, { apiVersion }, permissions) => {
     if (!config().get('delete.topic.enable')) {
       return failed(request, apiVersion < 3 ? ErrorCode.INVALID_REQUEST : ErrorCode.TOPIC_DELETION_DISABLED)
     }
     try {
       const options = { timeoutMs: request.timeoutMs, untilPublished: true }
-      return await controller.run(deleteTopicsCommand(request), options)
+      return await controller.run(deleteTopicsCommand(request, permissions), options)
     } catch (error) {
       if (error instanceof ApiError) return failed(request, error.code)
       throw error

@@ -1,9 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster, type DescribeClusterResponse } from '#protocol/messages/describe-cluster.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
-import { handler } from '../request/handler.js'
+import { handler, requireCluster } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
-import { CLUSTER_OPERATIONS, NOT_ASKED } from './authorized-operations.js'
+import { clusterOperations } from './authorized-operations.js'
 import { controllerForClients, endpointOf } from './cluster-endpoints.js'
 
 export interface DescribeClusterServices {
@@ -23,11 +23,13 @@ const typeNames: Readonly<Record<number, string>> = { 1: 'BROKER', 2: 'CONTROLLE
  * Behaviour: returns the nodes of the cluster: brokers on a broker listener, controllers on a controller listener, and
  *            MISMATCHED_ENDPOINT_TYPE if the client asks for the other kind. A broker names any broker as controller. A
  *            controller names the active one and waits for a running election.
+ * Needs:     nothing on a broker listener, ALTER on the cluster on a controller listener.
  * Versions:  1 endpoint type, 2 optionally fenced brokers.
  */
 export const describeCluster = handler(
   DescribeCluster,
-  async (services: DescribeClusterServices, request, { listenerKind, listenerName, onClose }) => {
+  async (services: DescribeClusterServices, request, { listenerKind, listenerName, onClose }, permissions) => {
+    if (listenerKind === 'controller') requireCluster(permissions, DescribeCluster, 'ALTER')
     const { brokerId, clusterId, metadata, knownController } = services
     const { endpointType, includeFencedBrokers } = request
     const own = listenerKind === 'broker' ? EndpointType.BROKER : EndpointType.CONTROLLER
@@ -62,7 +64,7 @@ export const describeCluster = handler(
       clusterId,
       controllerId: isBroker ? controllerForClients(cluster, listenerName, brokerId) : activeController,
       brokers,
-      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? CLUSTER_OPERATIONS : NOT_ASKED,
+      clusterAuthorizedOperations: clusterOperations(permissions, request.includeClusterAuthorizedOperations),
     }
   },
 )

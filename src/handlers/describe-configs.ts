@@ -20,6 +20,7 @@ import { topicNameProblem } from '../controller/topic-name.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import { ResourceType } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
+import { configDenial } from '../security/acl/config-resources.js'
 import type { BrokerLoggers } from './broker-loggers.js'
 import { RepeatedItems } from './repeated-items.js'
 
@@ -53,35 +54,53 @@ const MALFORMED =
  *            subscriptions and loggers, with the source of each value. A list of keys selects options. Secrets are
  *            null. An unknown resource type makes the whole request invalid. A resource that the request names twice
  *            has two results (see `RepeatedItems` for the limit).
+ * Needs:     DESCRIBE_CONFIGS on the topic or group, and on the cluster for other resources.
  * Versions:  1 sources and synonyms, 3 types and documentation, 4 flexible.
  */
-export const describeConfigs = handler(DescribeConfigs, (services: DescribeConfigsServices, request) => {
-  const { resources, includeSynonyms, includeDocumentation } = request
-  if (resources.some(({ resourceType }) => !resourceTypes.includes(resourceType))) {
-    throw new ApiError(ErrorCode.INVALID_REQUEST, MALFORMED)
-  }
-  const { configs } = services.metadata.image
-  const repeated = new RepeatedItems()
-  const described = new Map<string, Map<string, Result>>()
-  let unset = 0
-  const results = resources.map(resource => {
-    const { resourceType, resourceName } = resource
-    const needNotExist = resourceType === ResourceType.GROUP || resourceType === ResourceType.CLIENT_METRICS
-    if (needNotExist && configs.of(resourceType, resourceName).size === 0 && ++unset > UNSET_RESOURCES_MAX) {
-      return { errorCode: ErrorCode.POLICY_VIOLATION, errorMessage: TOO_MANY, resourceType, resourceName, configs: [] }
+export const describeConfigs = handler(
+  DescribeConfigs,
+  (services: DescribeConfigsServices, request, _context, permissions) => {
+    const { resources, includeSynonyms, includeDocumentation } = request
+    if (resources.some(({ resourceType }) => !resourceTypes.includes(resourceType))) {
+      throw new ApiError(ErrorCode.INVALID_REQUEST, MALFORMED)
     }
-    const name = `${resourceType}:${resourceName}`
-    const known = described.get(name) ?? new Map<string, Result>()
-    described.set(name, known)
-    const { configurationKeys: keys } = resource
-    const keyList = JSON.stringify(keys ?? [])
-    const result = known.get(keyList) ?? describe(services, resource, { keys, includeSynonyms, includeDocumentation })
-    if (known.size > 0) repeated.add(result)
-    known.set(keyList, result)
-    return result
-  })
-  return { throttleTimeMs: 0, results }
-})
+    const { configs } = services.metadata.image
+    const repeated = new RepeatedItems()
+    const described = new Map<string, Map<string, Result>>()
+    let unset = 0
+    const allowed: Resource[] = []
+    const denied: Result[] = []
+    for (const resource of resources) {
+      const { resourceType, resourceName } = resource
+      const denial = configDenial(permissions, 'DESCRIBE_CONFIGS', resource)
+      if (denial === null) allowed.push(resource)
+      else denied.push({ ...denial, resourceType, resourceName, configs: [] })
+    }
+    const results = allowed.map(resource => {
+      const { resourceType, resourceName } = resource
+      const needNotExist = resourceType === ResourceType.GROUP || resourceType === ResourceType.CLIENT_METRICS
+      if (needNotExist && configs.of(resourceType, resourceName).size === 0 && ++unset > UNSET_RESOURCES_MAX) {
+        return {
+          errorCode: ErrorCode.POLICY_VIOLATION,
+          errorMessage: TOO_MANY,
+          resourceType,
+          resourceName,
+          configs: [],
+        }
+      }
+      const name = `${resourceType}:${resourceName}`
+      const known = described.get(name) ?? new Map<string, Result>()
+      described.set(name, known)
+      const { configurationKeys: keys } = resource
+      const keyList = JSON.stringify(keys ?? [])
+      const result = known.get(keyList) ?? describe(services, resource, { keys, includeSynonyms, includeDocumentation })
+      if (known.size > 0) repeated.add(result)
+      known.set(keyList, result)
+      return result
+    })
+    return { throttleTimeMs: 0, results: [...results, ...denied] }
+  },
+)
 
 function describe(services: DescribeConfigsServices, resource: Resource, question: DescribeQuestion): Result {
   const { metadata, config, brokerId, loggers } = services

@@ -2,24 +2,32 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DescribeGroups } from '#protocol/messages/describe-groups.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
+import { splitAllowed } from '../security/acl/authorizer.js'
+import { NOT_ASKED } from './authorized-operations.js'
 import { RepeatedItems } from './repeated-items.js'
 
-/** READ, DELETE, DESCRIBE, DESCRIBE_CONFIGS and ALTER_CONFIGS: all operations on a group, since there are no ACLs. */
-const GROUP_OPERATIONS = (1 << 3) | (1 << 6) | (1 << 8) | (1 << 10) | (1 << 11)
-/** The request does not ask for authorized operations. */
-const NOT_REQUESTED = -2147483648
+const DENIED = {
+  errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  missing: null,
+  groupState: '',
+  protocolType: '',
+  protocolData: '',
+  members: [],
+}
 
 /**
  * DescribeGroups 0-6.
  * Behaviour: describes classic groups; any other group is Dead. Members have subscriptions only while the group is
  *            stable. A group that the request names twice is described twice (see `RepeatedItems` for the limit).
+ * Needs:     DESCRIBE on the group.
  * Versions:  1 throttle time, 3 authorized operations (KIP-430), 4 static members (KIP-345), 5 flexible,
  *            6 GROUP_ID_NOT_FOUND with a message for a missing group (KIP-1043; before: no error).
  */
 export const describeGroups = handler(
   DescribeGroups,
-  async ({ groups }: { readonly groups: GroupCoordinator }, request, { apiVersion }) => {
-    const described = await groups.describe(request.groups)
+  async ({ groups }: { readonly groups: GroupCoordinator }, request, { apiVersion }, permissions) => {
+    const { allowed, denied } = splitAllowed(request.groups, id => permissions.allows('DESCRIBE', 'GROUP', id))
+    const described = [...denied.map(groupId => ({ groupId, ...DENIED })), ...(await groups.describe(allowed))]
     const repeated = new RepeatedItems()
     const known = new Set<string>()
     return {
@@ -34,7 +42,7 @@ export const describeGroups = handler(
           ...rest,
           errorCode,
           errorMessage: isNotFound ? missing : null,
-          authorizedOperations: hasOperations ? GROUP_OPERATIONS : NOT_REQUESTED,
+          authorizedOperations: hasOperations ? permissions.operations('GROUP', group.groupId) : NOT_ASKED,
         }
       }),
     }

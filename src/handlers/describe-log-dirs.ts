@@ -5,7 +5,7 @@ import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import type { Partition } from '../replication/partition.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 
 export interface DescribeLogDirsServices {
   readonly replicas: ReplicaManager
@@ -22,12 +22,17 @@ interface DescribedPartition {
  * DescribeLogDirs 1-5.
  * Behaviour: returns the log directories of this broker by absolute path, with all replicas or the requested ones. A
  *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory.
+ * Needs:     DESCRIBE on the cluster.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
  */
-export const describeLogDirs = handler(DescribeLogDirs, ({ replicas }: DescribeLogDirsServices, { topics }) => {
-  const isWanted = filterOf(topics)
-  return { results: replicas.directories.map(directory => describe(replicas, directory, isWanted)) }
-})
+export const describeLogDirs = clusterHandler(
+  DescribeLogDirs,
+  'DESCRIBE',
+  ({ replicas }: DescribeLogDirsServices, { topics }) => {
+    const isWanted = filterOf(topics)
+    return { results: replicas.directories.map(directory => describe(replicas, directory, isWanted)) }
+  },
+)
 
 type Filter = (topic: string, partition: number) => boolean
 

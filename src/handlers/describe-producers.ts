@@ -4,6 +4,7 @@ import { topicNameProblem } from '../controller/topic-name.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
+import { DENIALS } from '../security/acl/authorizer.js'
 import { RepeatedItems } from './repeated-items.js'
 
 export interface DescribeProducersServices {
@@ -19,26 +20,34 @@ const NO_SUCH_TOPIC = 'This server does not host this topic-partition.'
  * Behaviour: returns the producers that a replica on this broker knows, with sequence number, time and open
  *            transaction. Followers respond too. A partition that the request names twice has two results (see
  *            `RepeatedItems` for the limit).
+ * Needs:     READ on the topic.
  */
-export const describeProducers = handler(DescribeProducers, ({ replicas }: DescribeProducersServices, { topics }) => {
-  const repeated = new RepeatedItems()
-  const described = new Map<string, Map<number, PartitionResponse>>()
-  return {
-    topics: topics.map(({ name, partitionIndexes }) => {
-      const problem = topicNameProblem(name)
-      const known = described.get(name) ?? new Map<number, PartitionResponse>()
-      described.set(name, known)
-      const partitions = partitionIndexes.map(partitionIndex => {
-        const before = known.get(partitionIndex)
-        if (before !== undefined) repeated.add(before)
-        const partition = before ?? describe(replicas, name, partitionIndex, problem)
-        known.set(partitionIndex, partition)
-        return partition
-      })
-      return { name, partitions }
-    }),
-  }
-})
+export const describeProducers = handler(
+  DescribeProducers,
+  ({ replicas }: DescribeProducersServices, { topics }, _context, permissions) => {
+    const repeated = new RepeatedItems()
+    const described = new Map<string, Map<number, PartitionResponse>>()
+    return {
+      topics: topics.map(({ name, partitionIndexes }) => {
+        const problem = topicNameProblem(name)
+        if (problem === null && !permissions.allows('READ', 'TOPIC', name)) {
+          const { errorCode, errorMessage } = DENIALS.TOPIC
+          return { name, partitions: partitionIndexes.map(index => failed(index, errorCode, errorMessage)) }
+        }
+        const known = described.get(name) ?? new Map<number, PartitionResponse>()
+        described.set(name, known)
+        const partitions = partitionIndexes.map(partitionIndex => {
+          const before = known.get(partitionIndex)
+          if (before !== undefined) repeated.add(before)
+          const partition = before ?? describe(replicas, name, partitionIndex, problem)
+          known.set(partitionIndex, partition)
+          return partition
+        })
+        return { name, partitions }
+      }),
+    }
+  },
+)
 
 function describe(
   replicas: ReplicaManager,

@@ -3,7 +3,7 @@ import {
   type DescribeQuorumRequest,
   type DescribeQuorumResponse,
 } from '#protocol/messages/describe-quorum.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 
 /** What this handler uses of the metadata quorum (see raft/driver.ts). */
 export interface QuorumView {
@@ -15,8 +15,11 @@ export interface QuorumView {
  * Behaviour: the quorum leader returns the state of voters and observers; other nodes return NOT_LEADER_OR_FOLLOWER.
  *            The only partition is partition 0 of `__cluster_metadata`. An observer disappears after five minutes
  *            without a fetch.
+ * Needs:     DESCRIBE on the cluster.
  * Versions:  1 times of fetches (KIP-836), 2 directory ids, endpoints of the voters and error messages (KIP-853).
  */
-export const describeQuorum = handler(DescribeQuorum, ({ quorum }: { readonly quorum: QuorumView }, request) =>
-  quorum.describeQuorum(request),
+export const describeQuorum = clusterHandler(
+  DescribeQuorum,
+  'DESCRIBE',
+  ({ quorum }: { readonly quorum: QuorumView }, request) => quorum.describeQuorum(request),
 )

@@ -11,7 +11,7 @@ import { topicNameProblem } from '../controller/topic-name.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import type { ClusterImage, PartitionImage, TopicsImage } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
-import { TOPIC_OPERATIONS } from './authorized-operations.js'
+import { NOT_ASKED } from './authorized-operations.js'
 import { leaderFor, offlineReplicas } from './cluster-endpoints.js'
 
 export interface DescribeTopicPartitionsServices {
@@ -28,17 +28,22 @@ type Cursor = NonNullable<DescribeTopicPartitionsResponse['nextCursor']>
  *            `max.request.partition.size.limit` allow, and ends with a cursor for the next page. The topic of a
  *            requested cursor must be one of the requested topics. An empty list requests all topics. Always returns
  *            authorized operations.
+ * Needs:     DESCRIBE on the topic. A request for all topics omits the others.
  */
 export const describeTopicPartitions = handler(
   DescribeTopicPartitions,
-  ({ metadata, config }: DescribeTopicPartitionsServices, request, { listenerName }) => {
+  ({ metadata, config }: DescribeTopicPartitionsServices, request, { listenerName }, permissions) => {
     const { topics: image, cluster } = metadata.image
     const { cursor } = request
     const limit = Math.min(config().get('max.request.partition.size.limit'), request.responsePartitionLimit)
     let left = Math.max(1, limit)
     const topics: ResponseTopic[] = []
     let nextCursor: Cursor | null = null
-    for (const name of namesOf(image, request)) {
+    const names = namesOf(image, request)
+    const isForAll = request.topics.length === 0
+    const denied = new Set(isForAll ? [] : names.filter(name => !permissions.allows('DESCRIBE', 'TOPIC', name)))
+    for (const name of names) {
+      if (isForAll ? !permissions.allowsQuietly('DESCRIBE', 'TOPIC', name) : denied.has(name)) continue
       if (left === 0) {
         nextCursor = { topicName: name, partitionIndex: 0 }
         break
@@ -46,7 +51,7 @@ export const describeTopicPartitions = handler(
       const topic = image.byName(name)
       if (topic === undefined) {
         // A request for all topics ignores one that was deleted in the meantime.
-        if (request.topics.length > 0) topics.push(missing(name))
+        if (!isForAll) topics.push(missing(name))
         continue
       }
       const from = cursor?.topicName === name ? cursor.partitionIndex : 0
@@ -61,12 +66,16 @@ export const describeTopicPartitions = handler(
         break
       }
     }
-    return { throttleTimeMs: 0, topics, nextCursor }
+    const results = [
+      ...topics.map(topic => ({ ...topic, topicAuthorizedOperations: permissions.operations('TOPIC', topic.name!) })),
+      ...[...denied].map(name => ({ ...described(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED), isInternal: false })),
+    ]
+    return { throttleTimeMs: 0, topics: results, nextCursor }
   },
 )
 
 /** The names of the requested topics, from the cursor on. */
-function namesOf(image: TopicsImage, { topics, cursor }: DescribeTopicPartitionsRequest): Iterable<string> {
+function namesOf(image: TopicsImage, { topics, cursor }: DescribeTopicPartitionsRequest): readonly string[] {
   const start = cursor?.topicName ?? ''
   const names = topics.length === 0 ? image.sortedNames() : [...new Set(topics.map(topic => topic.name))].sort()
   if (cursor !== null) {
@@ -105,7 +114,7 @@ function described(name: string, errorCode: ErrorCode): ResponseTopic {
     topicId: ZERO_UUID,
     isInternal: INTERNAL_TOPICS.includes(name),
     partitions: [],
-    topicAuthorizedOperations: TOPIC_OPERATIONS,
+    topicAuthorizedOperations: NOT_ASKED,
   }
 }
 

@@ -2,16 +2,18 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ElectLeaders, type ElectLeadersRequest, type ElectLeadersResponse } from '#protocol/messages/elect-leaders.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { electLeaders as electLeadersCommand } from '../controller/elect-leaders.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 
 /**
  * ElectLeaders 0-2.
  * Behaviour: the controller elects preferred leaders, or unclean leaders for partitions without a leader. A request for
  *            all partitions omits those that need no election from the response.
+ * Needs:     ALTER on the cluster.
  * Versions:  1 unclean elections, top-level error code, 2 flexible.
  */
-export const electLeaders = handler(
+export const electLeaders = clusterHandler(
   ElectLeaders,
+  'ALTER',
   async ({ controller }: { readonly controller: ControllerRequests }, request) => {
     try {
       const options = { timeoutMs: request.timeoutMs, untilPublished: true }

@@ -1,13 +1,17 @@
 import { EndQuorumEpoch } from '#protocol/messages/end-quorum-epoch.js'
 import { answerEndQuorumEpoch } from '../raft/wire-requests.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './quorum-services.js'
 
 /**
  * EndQuorumEpoch 0-1.
  * Behaviour: a resigning quorum leader tells the voters, with the preferred order of its successors.
+ * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 flexible, candidates with directory ids, endpoints of the leader (KIP-853).
  */
-export const endQuorumEpoch = handler(EndQuorumEpoch, (services: QuorumServices, request, context) =>
-  answerEndQuorumEpoch(askerOf(services), request, sourceOf(services, context)),
+export const endQuorumEpoch = clusterHandler(
+  EndQuorumEpoch,
+  'CLUSTER_ACTION',
+  (services: QuorumServices, request, context) =>
+    answerEndQuorumEpoch(askerOf(services), request, sourceOf(services, context)),
 )

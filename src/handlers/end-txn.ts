@@ -6,12 +6,19 @@ import { fencedErrorFor } from './fenced-error.js'
 /**
  * EndTxn 0-5.
  * Behaviour: commits or aborts the transaction. Responds when the decision is durable; the markers follow.
+ * Needs:     WRITE on the transactional id.
  * Versions:  1 throttling, 2 PRODUCER_FENCED (KIP-588), 3 flexible, 4 TRANSACTION_ABORTABLE, 5 transaction version 2:
  *            the response has the producer's identity for the next transaction (KIP-890).
  */
 export const endTxn = handler(
   EndTxn,
-  async ({ transactions }: { readonly transactions: Pick<TransactionCoordinator, 'end'> }, request, { apiVersion }) => {
+  async (
+    { transactions }: { readonly transactions: Pick<TransactionCoordinator, 'end'> },
+    request,
+    { apiVersion },
+    permissions,
+  ) => {
+    permissions.require('WRITE', 'TRANSACTIONAL_ID', request.transactionalId)
     const { transactionalId, producerId, producerEpoch, committed: isCommit } = request
     const transactionVersion = apiVersion >= 5 ? 2 : 0
     const end = { transactionalId, producerId, producerEpoch, isCommit, transactionVersion }

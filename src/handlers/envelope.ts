@@ -1,7 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { Envelope } from '#protocol/messages/envelope.js'
 import { addressText } from '../client/address-bytes.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
 import { decodePrincipal, type Principal } from '../security/principal.js'
 
@@ -20,9 +20,11 @@ export interface InnerRequests {
  * Behaviour: a broker forwards a client's request to the controller, with the client's principal and address. The inner
  *            response has the client's version. NOT_CONTROLLER is the error of the envelope, so that the broker finds
  *            the active controller and the client notices nothing.
+ * Needs:     CLUSTER_ACTION on the cluster.
  */
-export const envelope = handler(
+export const envelope = clusterHandler(
   Envelope,
+  'CLUSTER_ACTION',
   async ({ innerRequests }: { readonly innerRequests: InnerRequests }, request, context) => {
     // Copy the data: byte fields are valid only until the first await.
     const data = Buffer.from(request.requestData)

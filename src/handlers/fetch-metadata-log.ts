@@ -1,6 +1,6 @@
 import { Fetch } from '#protocol/messages/fetch.js'
 import { answerFetch } from '../raft/wire-requests.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { patientAskerOf, type QuorumServices, sourceOf } from './quorum-services.js'
 
 /**
@@ -8,9 +8,10 @@ import { patientAskerOf, type QuorumServices, sourceOf } from './quorum-services
  * Behaviour: returns the metadata log to voters and observers, including uncommitted records; or the offset to which a
  *            diverging log must be truncated; or the snapshot to fetch. Other nodes than the leader name the leader. A
  *            fetch without new records waits.
+ * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  12 the epoch of the last record, 13 topic ids, 15 the replica as a tagged field, 17 its directory id
  *            (KIP-853), 18 its high watermark (KIP-1166).
  */
-export const fetchMetadataLog = handler(Fetch, (services: QuorumServices, request, context) =>
+export const fetchMetadataLog = clusterHandler(Fetch, 'CLUSTER_ACTION', (services: QuorumServices, request, context) =>
   answerFetch(patientAskerOf(services, context), request, context.apiVersion, sourceOf(services, context)),
 )

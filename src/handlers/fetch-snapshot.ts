@@ -1,14 +1,18 @@
 import { FetchSnapshot } from '#protocol/messages/fetch-snapshot.js'
 import { answerFetchSnapshot } from '../raft/wire-requests.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './quorum-services.js'
 
 /**
  * FetchSnapshot 0-1.
  * Behaviour: the quorum leader returns part of a snapshot of the metadata log, for a replica that is too far behind to
  *            read the log. The snapshot that formatting creates is not available.
+ * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 directory id of the replica and endpoints of the leader (KIP-853).
  */
-export const fetchSnapshot = handler(FetchSnapshot, (services: QuorumServices, request, context) =>
-  answerFetchSnapshot(askerOf(services), request, sourceOf(services, context)),
+export const fetchSnapshot = clusterHandler(
+  FetchSnapshot,
+  'CLUSTER_ACTION',
+  (services: QuorumServices, request, context) =>
+    answerFetchSnapshot(askerOf(services), request, sourceOf(services, context)),
 )

@@ -2,6 +2,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { partitionOf } from '../coordinator/java-order.js'
 import { handler } from '../request/handler.js'
+import { DENIALS } from '../security/acl/authorizer.js'
 
 /** The address of a broker for clients of a listener. */
 export interface BrokerEndpoint {
@@ -30,6 +31,8 @@ export interface CoordinatorLocator {
 
 const NOWHERE: BrokerEndpoint = { nodeId: -1, host: '', port: -1 }
 const SHARE = 2
+/** By key type. */
+const RESOURCE_TYPES = ['GROUP', 'TRANSACTIONAL_ID'] as const
 
 interface Found extends BrokerEndpoint {
   readonly errorCode: ErrorCode
@@ -55,19 +58,28 @@ const UNAVAILABLE: Found = {
  *            exist, creates it and waits for its leaders; Kafka returns COORDINATOR_NOT_AVAILABLE and the client
  *            retries. INVALID_REQUEST for a key type without a coordinator, so that clients give up and show the
  *            message.
+ * Needs:     DESCRIBE on the group or transactional id; CLUSTER_ACTION on the cluster for share partitions.
  * Versions:  1 key type, throttle time, error message, 3 flexible, 4 several keys (KIP-699), 6 share groups (KIP-932).
  */
 export const findCoordinator = handler(
   FindCoordinator,
-  async ({ coordinators }: { readonly coordinators: CoordinatorLocator }, request, context) => {
+  async ({ coordinators }: { readonly coordinators: CoordinatorLocator }, request, context, permissions) => {
     const { apiVersion, listenerName } = context
     const { keyType } = request
     const isBatch = apiVersion >= 4
     const isTooEarly = keyType === SHARE && apiVersion < 6
     const topic = isTooEarly ? null : coordinators.topicOf(keyType)
-    if (topic !== null && (!isBatch || request.coordinatorKeys.length > 0)) await ensured(coordinators, topic)
-    const find = (key: string) =>
-      topic === null ? refusal(keyType, isTooEarly) : locate(coordinators, topic, key, listenerName)
+    const keys = isBatch ? request.coordinatorKeys : [request.key]
+    if (keyType === SHARE && !isTooEarly && keys.length > 0 && !permissions.allows('CLUSTER_ACTION', 'CLUSTER')) {
+      throw new ApiError(DENIALS.CLUSTER.errorCode, DENIALS.CLUSTER.errorMessage)
+    }
+    const type = RESOURCE_TYPES[keyType]
+    const denied = new Set(type === undefined ? [] : keys.filter(key => !permissions.allows('DESCRIBE', type, key)))
+    if (topic !== null && keys.some(key => !denied.has(key))) await ensured(coordinators, topic)
+    const find = (key: string): Found => {
+      if (denied.has(key)) return { ...NOWHERE, ...DENIALS[type!] }
+      return topic === null ? refusal(keyType, isTooEarly) : locate(coordinators, topic, key, listenerName)
+    }
     if (!isBatch) return find(request.key)
     const found = request.coordinatorKeys.map(key => ({ key, ...find(key) }))
     // In a batch, Kafka has a message only for unknown key types.

@@ -1,7 +1,8 @@
 import type { Api } from '#protocol/schema.js'
 import type { Forwarder } from '../client/forwarder.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import type { Handler } from '../request/handler.js'
+import { type Handler, permissionsOf } from '../request/handler.js'
+import type { Permissions } from '../security/acl/authorizer.js'
 import { WatchedController } from './watched-controller.js'
 
 /** What a broker needs to forward requests to the active controller. */
@@ -28,7 +29,7 @@ export interface SplitRequest {
 export function forwarded<Services, SplitServices = unknown>(
   inner: Handler<Services>,
   // biome-ignore lint/suspicious/noExplicitAny: a request of any API
-  split?: (request: any, services: SplitServices) => SplitRequest,
+  split?: (request: any, services: SplitServices, permissions: Permissions) => SplitRequest,
 ): Handler<Services & SplitServices & ForwardingServices> {
   const api: Api = inner.api
   return {
@@ -51,7 +52,7 @@ export function forwarded<Services, SplitServices = unknown>(
         }
       }
       if (split === undefined) return forwarder.forward(api, context, request, deadline)
-      const { forController, forThisNode, merge } = split(request, services)
+      const { forController, forThisNode, merge } = split(request, services, permissionsOf(services, api, context))
       const remote = forController === null ? null : await forwarder.forward(api, context, forController, deadline)
       const local = forThisNode === null ? null : await inner.handle(services, forThisNode, context)
       return merge(remote, local)

@@ -5,9 +5,14 @@ import { handler } from '../request/handler.js'
 /**
  * Heartbeat 0-4.
  * Behaviour: keeps a group member alive. REBALANCE_IN_PROGRESS asks the member to join again.
+ * Needs:     READ on the group.
  * Versions:  1 throttle time, 3 static members (KIP-345), 4 flexible.
  */
-export const heartbeat = handler(Heartbeat, async ({ groups }: { readonly groups: GroupCoordinator }, request) => {
-  const { groupId, generationId, memberId, groupInstanceId } = request
-  return { errorCode: await groups.heartbeat({ groupId, generationId, memberId, groupInstanceId }) }
-})
+export const heartbeat = handler(
+  Heartbeat,
+  async ({ groups }: { readonly groups: GroupCoordinator }, request, _context, permissions) => {
+    permissions.require('READ', 'GROUP', request.groupId)
+    const { groupId, generationId, memberId, groupInstanceId } = request
+    return { errorCode: await groups.heartbeat({ groupId, generationId, memberId, groupInstanceId }) }
+  },
+)

@@ -3,15 +3,17 @@ import {
   IncrementalAlterConfigs,
   type IncrementalAlterConfigsRequest,
 } from '#protocol/messages/incremental-alter-configs.js'
+import type { ListenerKind } from '#protocol/schema.js'
 import { alterIncrementally, DUPLICATE_RESOURCE } from '../config/alter.js'
 import {
   type AlterResponse,
   incrementalAlterConfigs as incrementalAlterConfigsCommand,
 } from '../controller/alter-configs.js'
-import { NO_ERROR } from '../controller/command.js'
+import { type ItemError, itemError, NO_ERROR } from '../controller/command.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { ResourceType } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
+import { DENIALS, type Permissions } from '../security/acl/authorizer.js'
 import { applyLoggerOperations, type BrokerLoggers, loggerProblem } from './broker-loggers.js'
 import type { SplitRequest } from './forwarded.js'
 import { type OwnOptionsServices, splitOptions } from './own-options.js'
@@ -28,27 +30,35 @@ export interface IncrementalAlterConfigsServices {
  *            cluster, groups and client metrics subscriptions. They are in effect when the response arrives. This node
  *            sets the levels of its loggers itself, until the process ends. Each resource succeeds or fails alone. A
  *            resource that the request names twice fails.
+ * Needs:     ALTER_CONFIGS on the topic or group, and on the cluster for other resources. Loggers on a controller
+ *            listener need CLUSTER_ACTION instead.
  * Versions:  1 flexible.
  */
 export const incrementalAlterConfigs = handler(
   IncrementalAlterConfigs,
-  async ({ brokerId, controller, loggers }: IncrementalAlterConfigsServices, request, { listenerKind }) => {
+  async (
+    { brokerId, controller, loggers }: IncrementalAlterConfigsServices,
+    request,
+    { listenerKind },
+    permissions,
+  ) => {
     const { resources, validateOnly } = request
     const forController = resources.filter(resource => !isLogger(resource))
     const results = new Map<unknown, AlterResponse>()
     if (forController.length > 0) {
-      const command = incrementalAlterConfigsCommand(forController, validateOnly, listenerKind)
+      const command = incrementalAlterConfigsCommand(forController, validateOnly, listenerKind, permissions)
       const { responses } = await controller.run(command, { untilPublished: true })
       for (const [i, resource] of forController.entries()) results.set(resource, responses[i]!)
     }
     const loggerResources = resources.filter(isLogger)
+    const counts = new Map<string, number>()
+    for (const { resourceName } of loggerResources) counts.set(resourceName, (counts.get(resourceName) ?? 0) + 1)
     for (const resource of loggerResources) {
       const { resourceType, resourceName, configs } = resource
-      const twins = loggerResources.filter(other => other.resourceName === resourceName)
       const problem =
-        twins.length > 1
+        counts.get(resourceName)! > 1
           ? { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: DUPLICATE_RESOURCE }
-          : loggerProblem(loggers, brokerId, resourceName, configs)
+          : (loggerDenial(permissions, listenerKind) ?? loggerProblem(loggers, brokerId, resourceName, configs))
       if (problem === null && !validateOnly) applyLoggerOperations(loggers, configs)
       results.set(resource, { ...(problem ?? NO_ERROR), resourceType, resourceName })
     }
@@ -56,12 +66,21 @@ export const incrementalAlterConfigs = handler(
   },
 )
 
+function loggerDenial(permissions: Permissions, listenerKind: ListenerKind): ItemError | null {
+  if (listenerKind === 'controller') return permissions.allows('CLUSTER_ACTION', 'CLUSTER') ? null : DENIALS.CLUSTER
+  return permissions.allows('ALTER_CONFIGS', 'CLUSTER') ? null : itemError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+}
+
 type Resource = IncrementalAlterConfigsRequest['resources'][number]
 
 const isLogger = ({ resourceType }: Pick<Resource, 'resourceType'>): boolean =>
   resourceType === ResourceType.BROKER_LOGGER
 
 /** This broker handles its loggers itself. Everything else goes to the controller. */
-export function splitIncremental(request: IncrementalAlterConfigsRequest, services: OwnOptionsServices): SplitRequest {
-  return splitOptions(request, services, alterIncrementally, isLogger)
+export function splitIncremental(
+  request: IncrementalAlterConfigsRequest,
+  services: OwnOptionsServices,
+  permissions: Permissions,
+): SplitRequest {
+  return splitOptions(request, services, permissions, alterIncrementally, isLogger)
 }

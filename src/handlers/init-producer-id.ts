@@ -17,13 +17,21 @@ const PRODUCER_FENCED_FROM = 4
  * InitProducerId 0-5, and 6 with `unstable.api.versions.enable`.
  * Behaviour: an idempotent producer always receives a new id with epoch 0. A transactional one receives the id of its
  *            transactional id with a higher epoch, which fences its predecessors.
+ * Needs:     WRITE on the transactional id, and TWO_PHASE_COMMIT to use that. Without a transactional id:
+ *            IDEMPOTENT_WRITE on the cluster, or WRITE on any topic.
  * Versions:  2 flexible, 3 current id and epoch of the producer (KIP-360), 4 PRODUCER_FENCED, 5 TRANSACTION_ABORTABLE,
  *            6 two-phase commit (KIP-939).
  */
 export const initProducerId = handler(
   InitProducerId,
-  async ({ producerIds, transactions }: InitProducerIdServices, request, { apiVersion }) => {
+  async ({ producerIds, transactions }: InitProducerIdServices, request, { apiVersion }, permissions) => {
     const { transactionalId, producerId, producerEpoch } = request
+    if (transactionalId !== null) {
+      permissions.require('WRITE', 'TRANSACTIONAL_ID', transactionalId)
+      if (request.enable2Pc) permissions.require('TWO_PHASE_COMMIT', 'TRANSACTIONAL_ID', transactionalId)
+    } else if (!permissions.allowsQuietly('IDEMPOTENT_WRITE', 'CLUSTER') && !permissions.allowsSome('WRITE', 'TOPIC')) {
+      return failed(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    }
     if ((producerId === -1) !== (producerEpoch === -1)) return failed(ErrorCode.INVALID_REQUEST)
     if (transactionalId === null) return idempotent(producerIds)
     const { errorCode, ...identity } = await transactions.initProducerId({

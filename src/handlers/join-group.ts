@@ -7,13 +7,15 @@ import { handler } from '../request/handler.js'
  * JoinGroup 0-9.
  * Behaviour: waits until all members of the group have joined or the rebalance timeout expires. Only the group leader
  *            receives the list of members.
+ * Needs:     READ on the group.
  * Versions:  1 rebalance timeout (before: the session timeout), 2 throttle time, 4 MEMBER_ID_REQUIRED (KIP-394), 5
  *            static members (KIP-345), 6 flexible, 7 protocol type and nullable protocol name in the response, 8 reason
  *            (KIP-800), 9 SkipAssignment (KIP-814).
  */
 export const joinGroup = handler(
   JoinGroup,
-  async ({ groups }: { readonly groups: GroupCoordinator }, request, context) => {
+  async ({ groups }: { readonly groups: GroupCoordinator }, request, context, permissions) => {
+    permissions.require('READ', 'GROUP', request.groupId)
     const { apiVersion } = context
     const joined = await groups.join({
       groupId: request.groupId,

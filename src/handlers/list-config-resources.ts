@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ListConfigResources } from '#protocol/messages/list-config-resources.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import { type MetadataImage, ResourceType } from '../metadata/image.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { endpointOf } from './cluster-endpoints.js'
 import { inOrderOfHash } from './response-order.js'
 
@@ -20,10 +20,12 @@ const typesInOrder: readonly number[] = [
  * Behaviour: lists the resources that DescribeConfigs can describe: groups and client metrics subscriptions with
  *            options, all registered brokers and their loggers, even if the broker is fenced, and all topics.
  *            UNSUPPORTED_VERSION for an unknown resource type.
+ * Needs:     DESCRIBE_CONFIGS on the cluster.
  * Versions:  0 client metrics subscriptions only, 1 requested types; an empty list requests all.
  */
-export const listConfigResources = handler(
+export const listConfigResources = clusterHandler(
   ListConfigResources,
+  'DESCRIBE_CONFIGS',
   ({ metadata }: { readonly metadata: PublishedMetadata }, request, { apiVersion, listenerName }) => {
     const asked = apiVersion === 0 ? [ResourceType.CLIENT_METRICS] : request.resourceTypes
     if (asked.some(type => !typesInOrder.includes(type))) {

@@ -4,6 +4,7 @@ import { type FoundOffset, findOffset } from '../replication/offset-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
+import { splitAllowed } from '../security/acl/authorizer.js'
 
 const CONSUMER = -1
 const DEBUGGING_CONSUMER = -2
@@ -31,18 +32,22 @@ type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][numbe
  *            client may read it, -2 the log start offset, -3 the record with the greatest timestamp, -4 the local log
  *            start offset, -5 and -6 offsets of tiered storage. If there is no such record, the offset is -1 without an
  *            error.
+ * Needs:     DESCRIBE on the topic.
  * Versions:  2 isolation, 4 leader epochs, 5 OFFSET_NOT_AVAILABLE, 6 flexible, 7 -3, 8 -4, 9 -5, 10 timeout, 11 -6.
  */
 export const listOffsets = handler(
   ListOffsets,
-  async ({ replicas }: { readonly replicas: ReplicaManager }, request, { apiVersion }) => {
+  async ({ replicas }: { readonly replicas: ReplicaManager }, request, { apiVersion }, permissions) => {
     const { isolationLevel } = request
     if (isolationLevel !== READ_UNCOMMITTED && isolationLevel !== READ_COMMITTED) {
       // Kafka has no error code for this.
       throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, `unknown isolation level ${isolationLevel}`)
     }
+    const { allowed, denied } = splitAllowed(request.topics, ({ name }) =>
+      permissions.allows('DESCRIBE', 'TOPIC', name),
+    )
     const topics = []
-    for (const [name, partitions] of byTopic(request.topics)) {
+    for (const [name, partitions] of byTopic(allowed)) {
       const responses = []
       for (const [partitionIndex, partition] of partitions) {
         const response =
@@ -52,6 +57,10 @@ export const listOffsets = handler(
         responses.push({ partitionIndex, ...response })
       }
       topics.push({ name, partitions: responses })
+    }
+    for (const { name, partitions } of denied) {
+      const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+      topics.push({ name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })) })
     }
     return { topics }
   },

@@ -9,7 +9,8 @@ import type { PublishedMetadata } from '../metadata/delta.js'
 import type { BrokerRegistration, ClusterImage, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
-import { CLUSTER_OPERATIONS, NOT_ASKED, TOPIC_OPERATIONS } from './authorized-operations.js'
+import { type Permissions, splitAllowed } from '../security/acl/authorizer.js'
+import { clusterOperations, NOT_ASKED } from './authorized-operations.js'
 import {
   controllerForClients,
   endpointOf,
@@ -30,26 +31,31 @@ export interface MetadataServices {
 
 type ResponseTopic = MetadataResponse['topics'][number]
 
+const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+
 /**
  * Metadata 0-13.
  * Behaviour: returns the brokers of the listener, and the requested topics (by name or id) or all, with leaders,
  *            replicas and ISR. An unknown name is created if broker and client allow it, and the response contains the
  *            new topic (Kafka returns UNKNOWN_TOPIC_OR_PARTITION and the client retries). Any broker can be named as
  *            controller. If all brokers are fenced, the response contains this one: see `brokersFor`.
+ * Needs:     DESCRIBE on the topic; a request for all topics omits the others. Auto-creation needs CREATE on the
+ *            cluster or the topic.
  * Versions:  0 empty list = all topics, REPLICA_NOT_AVAILABLE for offline replicas, 1 null = all topics, racks,
  *            internal flag, 2 cluster id, 3 throttle time, 4 the client allows auto-creation, 5 offline replicas, 6
  *            LISTENER_NOT_FOUND, 7 leader epochs, 8 authorized operations (of the cluster up to 10), 9 flexible, 10
  *            topic ids in responses, 12 in requests, 13 top-level error code.
  */
-export const metadata = handler(Metadata, async (services: MetadataServices, request, context) => {
+export const metadata = handler(Metadata, async (services: MetadataServices, request, context, permissions) => {
   const { brokerId, clusterId, metadata: published } = services
   const { apiVersion, listenerName } = context
   checkTopics(request, apiVersion)
   const wanted = request.topics === null || (apiVersion === 0 && request.topics.length === 0) ? null : request.topics
-  const topics = await topicsOf(services, request, wanted, context)
+  const topics = await topicsOf(services, request, wanted, context, permissions)
   if (request.includeTopicAuthorizedOperations) {
     for (const topic of topics) {
-      if (topic.errorCode !== ErrorCode.UNKNOWN_TOPIC_ID) topic.topicAuthorizedOperations = TOPIC_OPERATIONS
+      if (topic.name === null || topic.errorCode === DENIED) continue
+      topic.topicAuthorizedOperations = permissions.operations('TOPIC', topic.name)
     }
   }
   // Use the latest image: creating a topic takes time.
@@ -64,7 +70,7 @@ export const metadata = handler(Metadata, async (services: MetadataServices, req
     clusterId,
     controllerId: controllerForClients(cluster, listenerName, brokerId),
     topics,
-    clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? CLUSTER_OPERATIONS : NOT_ASKED,
+    clusterAuthorizedOperations: clusterOperations(permissions, request.includeClusterAuthorizedOperations),
     errorCode: ErrorCode.NONE,
   }
 })
@@ -101,39 +107,53 @@ async function topicsOf(
   services: MetadataServices,
   request: MetadataRequest,
   wanted: MetadataRequest['topics'],
-  { apiVersion, listenerName }: RequestContext,
+  context: RequestContext,
+  permissions: Permissions,
 ): Promise<Mutable<ResponseTopic>[]> {
+  const { apiVersion, listenerName } = context
   const { image } = services.metadata
   const describe = (topic: TopicImage): ResponseTopic => topicResponse(image.cluster, topic, listenerName, apiVersion)
-  if (wanted === null) return topicsInOrder(image).map(describe)
+  if (wanted === null) {
+    return topicsInOrder(image)
+      .filter(({ name }) => permissions.allowsQuietly('DESCRIBE', 'TOPIC', name))
+      .map(describe)
+  }
   const ids = new Set(wanted.map(topic => topic.topicId).filter(id => id !== ZERO_UUID))
   // If the request contains any topic id, names are ignored.
-  if (ids.size > 0) return byId(image, ids, describe)
+  if (ids.size > 0) return byId(image, ids, describe, permissions)
   const found: ResponseTopic[] = []
   const missing: string[] = []
+  const hidden: ResponseTopic[] = []
   for (const name of inOrderOfScalaSet(wanted.map(topic => topic.name!))) {
     const topic = image.topics.byName(name)
-    if (topic === undefined) missing.push(name)
+    if (!permissions.allows('DESCRIBE', 'TOPIC', name)) hidden.push({ ...failure(name, DENIED), isInternal: false })
+    else if (topic === undefined) missing.push(name)
     else found.push(describe(topic))
   }
-  if (missing.length === 0) return found
+  if (missing.length === 0) return [...found, ...hidden]
   const mayCreate = request.allowAutoTopicCreation && services.config().get('auto.create.topics.enable')
-  return [...found, ...(await missingTopics(services, inHashOrder(missing), mayCreate, listenerName, apiVersion))]
+  const needsEach = mayCreate && !permissions.allowsQuietly('CREATE', 'CLUSTER')
+  const { allowed, denied } = splitAllowed(missing, name => !needsEach || permissions.allows('CREATE', 'TOPIC', name))
+  const others = await missingTopics(services, inHashOrder(allowed), mayCreate, context)
+  return [...found, ...others, ...denied.map(name => failure(name, DENIED)), ...hidden]
 }
 
 function byId(
   image: MetadataImage,
   ids: ReadonlySet<string>,
   describe: (topic: TopicImage) => ResponseTopic,
+  permissions: Permissions,
 ): ResponseTopic[] {
   const found: ResponseTopic[] = []
   const unknown: ResponseTopic[] = []
+  const hidden: ResponseTopic[] = []
   for (const id of ids) {
     const topic = image.topics.byId(id)
     if (topic === undefined) unknown.push({ ...failure(null, ErrorCode.UNKNOWN_TOPIC_ID), topicId: id })
-    else found.push(describe(topic))
+    else if (permissions.allows('DESCRIBE', 'TOPIC', topic.name)) found.push(describe(topic))
+    else hidden.push({ ...failure(null, DENIED), topicId: id })
   }
-  return [...unknown, ...found]
+  return [...unknown, ...found, ...hidden]
 }
 
 /** The responses for unknown names, after an attempt to create them if that is allowed. */
@@ -141,9 +161,9 @@ async function missingTopics(
   services: MetadataServices,
   names: readonly string[],
   mayCreate: boolean,
-  listenerName: string,
-  apiVersion: number,
+  context: RequestContext,
 ): Promise<ResponseTopic[]> {
+  const { apiVersion, listenerName } = context
   const isLegal = (name: string): boolean => topicNameProblem(name) === null
   if (!mayCreate) {
     return names.map(name =>
@@ -153,7 +173,7 @@ async function missingTopics(
   const legal: string[] = []
   const illegal: string[] = []
   for (const name of names) (isLegal(name) ? legal : illegal).push(name)
-  const made = services.topicMaker.autoCreate(legal)
+  const made = services.topicMaker.autoCreate(legal, context)
   const responses = legal.map(async name => {
     const errorCode = await made.get(name)!.then(() => ErrorCode.NONE, creationError)
     const { image } = services.metadata

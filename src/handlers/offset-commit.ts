@@ -9,6 +9,7 @@ import type { TopicLookup } from './topic-lookup.js'
  * OffsetCommit 2-10.
  * Behaviour: stores offsets of a group. Unknown partitions fail alone and come first in the response; the others are
  *            stored together or not at all.
+ * Needs:     READ on the group and the topic.
  * Versions:  3 throttle time, 5 no retention time, 6 leader epoch, 7 static members (KIP-345), 8 flexible,
  *            9 GROUP_ID_NOT_FOUND for an unknown group (before: ILLEGAL_GENERATION), 10 topic ids instead of names.
  */
@@ -18,8 +19,10 @@ export const offsetCommit = handler(
     { groups, topics }: { readonly groups: GroupCoordinator; readonly topics: TopicLookup },
     request,
     { apiVersion },
+    permissions,
   ) => {
-    const { known, results } = committedPartitions(request.topics, topics, apiVersion >= 10)
+    permissions.require('READ', 'GROUP', request.groupId)
+    const { known, results } = committedPartitions(request.topics, topics, apiVersion >= 10, permissions)
     if (known.length === 0) return { topics: results.topics }
     const committed = await groups.commit({
       groupId: request.groupId,

@@ -10,13 +10,26 @@ import type { TopicLookup } from './topic-lookup.js'
 /**
  * OffsetDelete 0.
  * Behaviour: deletes offsets of existing topics to which no member of the group subscribes (KIP-496).
+ * Needs:     DELETE on the group, READ on the topic.
  */
 export const offsetDelete = handler(
   OffsetDelete,
-  async ({ groups, topics }: { readonly groups: GroupCoordinator; readonly topics: TopicLookup }, request) => {
+  async (
+    { groups, topics }: { readonly groups: GroupCoordinator; readonly topics: TopicLookup },
+    request,
+    _context,
+    permissions,
+  ) => {
+    permissions.require('DELETE', 'GROUP', request.groupId)
     const results = new PartitionResults(false)
     const accepted: DeleteOffsetsCommand['topics'][number][] = []
     for (const { name, partitions } of request.topics) {
+      if (!permissions.allows('READ', 'TOPIC', name)) {
+        const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+        const denied = partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode }))
+        results.add(name, ZERO_UUID, denied)
+        continue
+      }
       const known: number[] = []
       if (topics.topicIdOf(name) === undefined) results.add(name, ZERO_UUID, [])
       for (const { partitionIndex } of partitions) {

@@ -4,6 +4,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import type { FetchResponse } from '../coordinator/group/group-commands.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
+import type { Permissions } from '../security/acl/authorizer.js'
 import { RepeatedItems } from './repeated-items.js'
 import type { TopicLookup } from './topic-lookup.js'
 
@@ -25,22 +26,26 @@ export interface OffsetFetchServices {
  * OffsetFetch 1-10.
  * Behaviour: returns committed offsets. A partition without one, like an unknown group, has offset -1 and no error. A
  *            group or partition that the request names twice is returned twice (see `RepeatedItems` for the limit).
+ * Needs:     DESCRIBE on the group and the topic. A request for all topics omits the others.
  * Versions:  2 null topics for all, an error for the whole response (before: the same in every partition), 3 throttle
  *            time, 5 leader epoch, 6 flexible, 7 requireStable (KIP-447), 8 several groups (KIP-709), 9 member id and
  *            epoch (KIP-848; ignored for classic groups), 10 topic ids instead of names.
  */
-export const offsetFetch = handler(OffsetFetch, async (services: OffsetFetchServices, request, { apiVersion }) => {
-  const { requireStable } = request
-  if (apiVersion >= 8) {
-    const usesIds = apiVersion >= 10
-    return { groups: await fetchGroups(services, request.groups, { requireStable, usesIds }) }
-  }
-  const topics = request.topics?.map(topic => ({ ...topic, topicId: ZERO_UUID })) ?? null
-  const asked = [{ groupId: request.groupId, topics }]
-  const [fetched] = await fetchGroups(services, asked, { requireStable, usesIds: false })
-  if (apiVersion >= 2 || fetched!.errorCode === ErrorCode.NONE) return fetched!
-  return { topics: (topics ?? []).map(topic => refusedTopic(topic, fetched!.errorCode, '')) }
-})
+export const offsetFetch = handler(
+  OffsetFetch,
+  async (services: OffsetFetchServices, request, { apiVersion }, permissions) => {
+    const { requireStable } = request
+    if (apiVersion >= 8) {
+      const usesIds = apiVersion >= 10
+      return { groups: await fetchGroups(services, request.groups, { requireStable, usesIds, permissions }) }
+    }
+    const topics = request.topics?.map(topic => ({ ...topic, topicId: ZERO_UUID })) ?? null
+    const asked = [{ groupId: request.groupId, topics }]
+    const [fetched] = await fetchGroups(services, asked, { requireStable, usesIds: false, permissions })
+    if (apiVersion >= 2 || fetched!.errorCode === ErrorCode.NONE) return fetched!
+    return { topics: (topics ?? []).map(topic => refusedTopic(topic, fetched!.errorCode, '')) }
+  },
+)
 
 interface AskedGroup {
   readonly groupId: string
@@ -51,6 +56,7 @@ interface AskedGroup {
 interface FetchOptions {
   readonly requireStable: boolean
   readonly usesIds: boolean
+  readonly permissions: Permissions
 }
 
 /** Fetches each group in the order of the request. Requests for all offsets of the same group share one result. */
@@ -106,24 +112,29 @@ function refusedTopic(
 async function fetchGroup(
   { groups, topics: lookup }: OffsetFetchServices,
   { groupId, topics: asked }: AskedGroup,
-  { requireStable, usesIds }: FetchOptions,
+  { requireStable, usesIds, permissions }: FetchOptions,
 ): Promise<FetchedGroup> {
+  if (!permissions.allows('DESCRIBE', 'GROUP', groupId)) {
+    return { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, topics: [] }
+  }
   const refused: FetchedTopic[] = []
   const known: AskedTopic[] = []
   for (const topic of asked ?? []) {
     const name = usesIds ? lookup.topicNameOf(topic.topicId) : topic.name
     if (name === undefined) refused.push(refusedTopic(topic, ErrorCode.UNKNOWN_TOPIC_ID, ''))
-    else known.push({ ...topic, name })
+    else if (permissions.allows('DESCRIBE', 'TOPIC', name)) known.push({ ...topic, name })
+    else refused.push(refusedTopic(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, ''))
   }
   const fetched = await groups.fetch({ groupId, topics: asked === null ? null : known, requireStable })
   if (fetched.errorCode !== ErrorCode.NONE) return { errorCode: fetched.errorCode, topics: [] }
   if (asked !== null) return { errorCode: ErrorCode.NONE, topics: [...fetched.topics, ...refused] }
+  const visible = fetched.topics.filter(({ name }) => permissions.allowsQuietly('DESCRIBE', 'TOPIC', name))
   // A deleted topic has no id, so a response with topic ids leaves it out.
   const topics = usesIds
-    ? fetched.topics.flatMap(topic => {
+    ? visible.flatMap(topic => {
         const topicId = lookup.topicIdOf(topic.name)
         return topicId === undefined ? [] : [{ ...topic, topicId }]
       })
-    : fetched.topics
+    : visible
   return { errorCode: ErrorCode.NONE, topics }
 }

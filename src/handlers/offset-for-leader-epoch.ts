@@ -3,17 +3,24 @@ import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
+import { splitAllowed } from '../security/acl/authorizer.js'
 
 /**
  * OffsetForLeaderEpoch 2-4.
  * Behaviour: returns the end offset of the requested epoch, or of the largest smaller one; -1 and -1 if it is unknown.
  *            Followers and consumers use it to detect that the log was truncated.
+ * Needs:     CLUSTER_ACTION on the cluster, or DESCRIBE on the topic.
  * Versions:  3 replica id, 4 flexible.
  */
 export const offsetForLeaderEpoch = handler(
   OffsetForLeaderEpoch,
-  ({ replicas }: { readonly replicas: ReplicaManager }, { topics }) => ({
-    topics: topics.map(({ topic, partitions }) => ({
+  ({ replicas }: { readonly replicas: ReplicaManager }, { topics }, _context, permissions) => {
+    const isBroker = permissions.allowsQuietly('CLUSTER_ACTION', 'CLUSTER')
+    const { allowed, denied } = splitAllowed(
+      topics,
+      ({ topic }) => isBroker || permissions.allows('DESCRIBE', 'TOPIC', topic),
+    )
+    const results = allowed.map(({ topic, partitions }) => ({
       topic,
       partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch }) => {
         try {
@@ -26,6 +33,11 @@ export const offsetForLeaderEpoch = handler(
           return { errorCode: errorCodeOf(error), partition, leaderEpoch: -1, endOffset: -1 }
         }
       }),
-    })),
-  }),
+    }))
+    const refusals = denied.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(({ partition }) => ({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, partition })),
+    }))
+    return { topics: [...results, ...refusals] }
+  },
 )

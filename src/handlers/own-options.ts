@@ -6,6 +6,7 @@ import { isElrEnabled } from '../controller/cluster-view.js'
 import { type ItemError, itemError } from '../controller/command.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import { ResourceType } from '../metadata/image.js'
+import { DENIALS, type Permissions } from '../security/acl/authorizer.js'
 import type { SplitRequest } from './forwarded.js'
 
 /** What a broker needs to validate changes of its own options. */
@@ -38,6 +39,7 @@ interface AlterResult {
 export function splitOptions<Entry>(
   request: AlterRequest<Entry>,
   services: OwnOptionsServices,
+  permissions: Permissions,
   apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
   isForThisNode: (resource: Resource<Entry>) => boolean,
 ): SplitRequest {
@@ -48,7 +50,7 @@ export function splitOptions<Entry>(
   for (const resource of resources) {
     const problem =
       counts.get(keyOf(resource)) === 1
-        ? ownOptionsProblem(services, resource, apply)
+        ? ownOptionsProblem(services, permissions, resource, apply)
         : itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
     if (problem !== null) refused.set(resource, problem)
   }
@@ -60,12 +62,11 @@ export function splitOptions<Entry>(
     forController: part(false),
     forThisNode: part(true),
     merge: (fromController, fromThisNode) => {
-      // Use iterators: removing the first element of a long array again and again takes minutes.
-      const remote = responsesOf(fromController)
-      const local = responsesOf(fromThisNode)
+      // A Kafka controller responds in another order, with denied resources first.
+      const results = new Map([fromController, fromThisNode].flatMap(responsesOf).map(each => [keyOf(each), each]))
       const responses = resources.map(resource => {
         const problem = refused.get(resource)
-        if (problem === undefined) return (isForThisNode(resource) ? local : remote).next().value!
+        if (problem === undefined) return results.get(keyOf(resource))!
         return { ...problem, resourceType: resource.resourceType, resourceName: resource.resourceName }
       })
       return { throttleTimeMs: 0, responses }
@@ -73,21 +74,24 @@ export function splitOptions<Entry>(
   }
 }
 
-function responsesOf(result: object | null): Iterator<AlterResponse, undefined> {
-  return ((result as AlterResult | null)?.responses ?? []).values()
+function responsesOf(result: object | null): readonly AlterResponse[] {
+  return (result as AlterResult | null)?.responses ?? []
 }
 
-function keyOf({ resourceType, resourceName }: Resource<unknown>): string {
+function keyOf({ resourceType, resourceName }: Omit<Resource<unknown>, 'configs'>): string {
   return `${resourceType}:${resourceName}`
 }
 
 /** The error if a change of this broker's or the cluster-wide options is invalid here; null if it is valid. */
 function ownOptionsProblem<Entry>(
   { metadata, config }: OwnOptionsServices,
+  permissions: Permissions,
   { resourceType, resourceName, configs }: Resource<Entry>,
   apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
 ): ItemError | null {
   if (resourceType !== ResourceType.BROKER) return null
+  // Validation would tell a client without permission about the options and files of this broker.
+  if (!permissions.allows('ALTER_CONFIGS', 'CLUSTER')) return DENIALS.CLUSTER
   const { image } = metadata
   const target: AlterTarget = {
     scope: 'broker',

@@ -1,13 +1,14 @@
 import { RemoveRaftVoter } from '#protocol/messages/remove-raft-voter.js'
 import { answerRemoveVoter } from '../raft/wire-requests.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './quorum-services.js'
 
 /**
  * RemoveRaftVoter 0.
  * Behaviour: the quorum leader removes a controller from the voters. If it removes itself, it resigns when the change
  *            is committed.
+ * Needs:     ALTER on the cluster.
  */
-export const removeRaftVoter = handler(RemoveRaftVoter, (services: QuorumServices, request, context) =>
+export const removeRaftVoter = clusterHandler(RemoveRaftVoter, 'ALTER', (services: QuorumServices, request, context) =>
   answerRemoveVoter(askerOf(services), request, sourceOf(services, context)),
 )

@@ -27,6 +27,7 @@ export interface TxnOffsetCommitServices {
  * TxnOffsetCommit 0-6.
  * Behaviour: stores offsets of a group as part of a transaction, which is verified first, as for Produce. They count
  *            when the transaction is committed. Unknown partitions fail alone, as in OffsetCommit.
+ * Needs:     WRITE on the transactional id, READ on the group and the topic.
  * Versions:  2 leader epoch, COORDINATOR_LOAD_IN_PROGRESS (before: COORDINATOR_NOT_AVAILABLE), 3 flexible, member and
  *            generation (KIP-447), 4 TRANSACTION_ABORTABLE (before: INVALID_TXN_STATE), 5 adds the partition of the
  *            group to the transaction (KIP-890), 6 topic ids instead of names, GROUP_ID_NOT_FOUND for an unknown group
@@ -34,8 +35,11 @@ export interface TxnOffsetCommitServices {
  */
 export const txnOffsetCommit = handler(
   TxnOffsetCommit,
-  async (services: TxnOffsetCommitServices, request, { apiVersion }) => {
-    const { known, results } = committedPartitions(request.topics, services.topics, apiVersion >= TOPIC_IDS_FROM)
+  async (services: TxnOffsetCommitServices, request, { apiVersion }, permissions) => {
+    permissions.require('WRITE', 'TRANSACTIONAL_ID', request.transactionalId)
+    permissions.require('READ', 'GROUP', request.groupId)
+    const usesIds = apiVersion >= TOPIC_IDS_FROM
+    const { known, results } = committedPartitions(request.topics, services.topics, usesIds, permissions)
     if (known.length === 0) return { topics: results.topics }
     const { groupId, memberId, groupInstanceId, producerId, producerEpoch, generationIdOrMemberEpoch } = request
     const { errorCode, guard } = await verify(services, request, apiVersion)

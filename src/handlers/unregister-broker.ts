@@ -2,15 +2,17 @@ import { ErrorCode } from '#protocol/errors.js'
 import { UnregisterBroker } from '#protocol/messages/unregister-broker.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { unregisterBroker as unregisterBrokerCommand } from '../controller/register-broker.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 
 /**
  * UnregisterBroker 0.
  * Behaviour: the controller removes a broker for good. BROKER_ID_NOT_REGISTERED for an unknown one. If the broker is
  *            alive, it registers again.
+ * Needs:     ALTER on the cluster.
  */
-export const unregisterBroker = handler(
+export const unregisterBroker = clusterHandler(
   UnregisterBroker,
+  'ALTER',
   async ({ controller }: { readonly controller: ControllerRequests }, request) => {
     await controller.run(unregisterBrokerCommand(request.brokerId), { untilPublished: true })
     return { errorCode: ErrorCode.NONE, errorMessage: '' }

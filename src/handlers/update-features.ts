@@ -2,7 +2,7 @@ import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { updateFeatures as updateFeaturesCommand } from '../controller/update-features.js'
 import { KRAFT_VERSION } from '../metadata/supported-features.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 
 export interface UpdateFeaturesServices {
   readonly controller: ControllerRequests
@@ -14,10 +14,12 @@ export interface UpdateFeaturesServices {
  * UpdateFeatures 0-2.
  * Behaviour: the controller changes finalized feature levels, all or none. As in Kafka, the timeout and the
  *            `allowDowngrade` of version 0 are ignored.
+ * Needs:     ALTER on the cluster.
  * Versions:  1 upgrade types, validate only, 2 no results of single features.
  */
-export const updateFeatures = handler(
+export const updateFeatures = clusterHandler(
   UpdateFeatures,
+  'ALTER',
   async ({ controller, upgradeKRaftVersion }: UpdateFeaturesServices, request) => {
     if (request.featureUpdates.some(({ feature }) => feature === KRAFT_VERSION)) {
       // The quorum may refuse a new kraft.version, so ask it before anything changes.

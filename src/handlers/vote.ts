@@ -1,14 +1,15 @@
 import { Vote } from '#protocol/messages/vote.js'
 import { answerVote } from '../raft/wire-requests.js'
-import { handler } from '../request/handler.js'
+import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './quorum-services.js'
 
 /**
  * Vote 0-2.
  * Behaviour: a candidate requests this node's vote for an epoch, or asks whether it would get it (pre-vote). A granted
  *            vote is on disk before the response.
+ * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 directory ids and endpoints of the leader (KIP-853), 2 pre-votes (KIP-996).
  */
-export const vote = handler(Vote, (services: QuorumServices, request, context) =>
+export const vote = clusterHandler(Vote, 'CLUSTER_ACTION', (services: QuorumServices, request, context) =>
   answerVote(askerOf(services), request, sourceOf(services, context)),
 )

@@ -39,13 +39,18 @@ const TIMEOUT_SHARE = 0.5
  * WriteTxnMarkers 1-2.
  * Behaviour: appends a marker to each partition and responds when all are committed, or when the time is up. The group
  *            coordinator writes those for `__consumer_offsets`. Several markers of one producer have one result.
+ * Needs:     CLUSTER_ACTION on the cluster, or ALTER for administrators who abort a transaction.
  * Versions:  2 transaction version (KIP-1228).
  */
-export const writeTxnMarkers = handler(WriteTxnMarkers, (services: WriteTxnMarkersServices, { markers }) => {
-  const appends = new MarkerAppends(services)
-  const appending = inSlices(appends.run(markers), { clock: services.clock, sliceMs: SLICE_MS, isOver: () => false })
-  return appending instanceof Promise ? appending.then(() => appends.response()) : appends.response()
-})
+export const writeTxnMarkers = handler(
+  WriteTxnMarkers,
+  (services: WriteTxnMarkersServices, { markers }, _context, permissions) => {
+    if (!permissions.allowsQuietly('ALTER', 'CLUSTER')) permissions.require('CLUSTER_ACTION', 'CLUSTER')
+    const appends = new MarkerAppends(services)
+    const appending = inSlices(appends.run(markers), { clock: services.clock, sliceMs: SLICE_MS, isOver: () => false })
+    return appending instanceof Promise ? appending.then(() => appends.response()) : appends.response()
+  },
+)
 
 /** The marker of one partition. */
 class MarkerAppend implements OffsetWaiter {

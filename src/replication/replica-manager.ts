@@ -11,6 +11,7 @@ import { ParkingPlace } from '../runtime/parked.js'
 import type { Clock, Logger, Millis, Random } from '../runtime/ports.js'
 import { inSlices } from '../runtime/slices.js'
 import type { Turn } from '../runtime/turn.js'
+import type { Authorizer } from '../security/acl/authorizer.js'
 import { BackgroundCleaner } from './background-cleaner.js'
 import { type BrokerView, brokerViewOf } from './broker-view.js'
 import type { ClusterLink } from './cluster-link.js'
@@ -25,6 +26,7 @@ import { Housekeeping } from './housekeeping.js'
 import type { LeaderHint } from './leader-hint.js'
 import type { Partition, PartitionHost } from './partition.js'
 import type { PartitionConfig } from './partition-config.js'
+import { fetchChecksOf, produceChecksOf } from './permission-checks.js'
 import { GatheredAppends } from './produce/gathered-appends.js'
 import { ProduceHandler } from './produce/produce-handler.js'
 import { NO_TRANSACTIONS } from './produce/transaction-verification.js'
@@ -50,6 +52,8 @@ export interface ReplicaManagerOptions {
   readonly configOf: (topic: string) => PartitionConfig
   /** Asks transaction coordinators. Without it, transactional records are rejected. */
   readonly verifier?: PartitionVerifier
+  /** Checks Produce and Fetch requests. Without it, all are allowed. */
+  readonly authorizer?: Authorizer | null
   /** Connects to the other brokers and the controller; null or missing without other brokers. */
   readonly cluster?: ClusterLink | null
   /** This broker became leader of a partition, also again in a new epoch, or stopped being leader. */
@@ -147,6 +151,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       leaderHint: (topic, partition, listenerName) => this.leaderHint(topic, partition, listenerName),
       verifier,
       retry: config,
+      checks: produceChecksOf(this.#options.authorizer ?? null),
     })
   }
 
@@ -161,6 +166,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       clock,
       logger,
       maxBytes: () => config.fetchMaxBytes,
+      checks: fetchChecksOf(this.#options.authorizer ?? null),
       leaderHint: (topic, partition, listenerName) => this.leaderHint(topic, partition, listenerName),
       onFollowerFetch: (asked, parameters) => this.#onFollowerFetch(asked, parameters),
       image: () => this.#image,

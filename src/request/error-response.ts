@@ -240,19 +240,38 @@ const SHAPES: Readonly<Record<number, Shape>> = {
   // DeleteGroups
   42: (q, { code }) => ({ results: q.groupsNames.map((groupId: string) => ({ groupId, errorCode: code })) }),
   // ElectLeaders
-  43: (q, { code, message, version }) => ({
+  43: (q, { code, message }) => ({
     errorCode: code,
-    replicaElectionResults:
-      version >= 1
-        ? []
-        : (q.topicPartitions ?? []).map((t: Items) => ({
-            topic: t.topic,
-            partitionResult: t.partitions.map((partitionId: number) => ({
-              partitionId,
-              errorCode: code,
-              errorMessage: message,
-            })),
-          })),
+    replicaElectionResults: (q.topicPartitions ?? []).map((t: Items) => ({
+      topic: t.topic,
+      partitionResult: t.partitions.map((partitionId: number) => ({
+        partitionId,
+        errorCode: code,
+        errorMessage: message,
+      })),
+    })),
+  }),
+  // AlterPartitionReassignments
+  45: (q, { code, message }) => ({
+    errorCode: code,
+    errorMessage: message,
+    responses: q.topics.map((t: Items) => ({
+      name: t.name,
+      partitions: t.partitions.map((p: Items) => ({
+        partitionIndex: p.partitionIndex,
+        errorCode: code,
+        errorMessage: message,
+      })),
+    })),
+  }),
+  // ListPartitionReassignments
+  46: (q, { code, message }) => ({
+    errorCode: code,
+    errorMessage: message,
+    topics: (q.topics ?? []).map((t: Items) => ({
+      name: t.name,
+      partitions: t.partitionIndexes.map((partitionIndex: number) => ({ partitionIndex })),
+    })),
   }),
   // AlterClientQuotas
   49: (q, { code, message }) => ({

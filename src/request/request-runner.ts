@@ -1,7 +1,9 @@
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
+import type { PublishedWait } from '../metadata/publisher.js'
 import type { Logger } from '../runtime/ports.js'
 import type { ServedApi } from './api-table.js'
 import { errorResponse } from './error-response.js'
+import { authorizerOf } from './handler.js'
 import type { RequestContext } from './request-context.js'
 
 /** Counts the requests whose handler failed. */
@@ -38,7 +40,11 @@ export class RequestRunner {
       return this.#failure(api, body, context, error)
     }
     try {
-      const response = handler.handle(services, body, context)
+      const wait = authorizerOf(services)?.beginWait(context.session, context.listenerName) ?? null
+      const response =
+        wait === null
+          ? handler.handle(services, body, context)
+          : untilLoaded(wait, context).then(() => handler.handle(services, body, context))
       return response instanceof Promise ? response.catch(onError) : response
     } catch (error) {
       return onError(error)
@@ -56,4 +62,15 @@ export class RequestRunner {
     this.#logger.error({ err: error, api: api.name, version, client }, `unexpected error in ${api.name}`)
     return errorResponse(api, version, body, ErrorCode.UNKNOWN_SERVER_ERROR, null)
   }
+}
+
+/** Waits for the ACLs. Rejects if the connection is closed or the node stops first. */
+function untilLoaded(wait: PublishedWait, { onClose }: RequestContext): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const giveUp = (): void => {
+      wait.cancel()
+      reject(new ApiError(ErrorCode.BROKER_NOT_AVAILABLE))
+    }
+    wait.reached.finally(onClose(giveUp)).then(resolve, giveUp)
+  })
 }

@@ -1,14 +1,16 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { LogError } from '#storage/log-error.js'
+import { CLUSTER_NAME } from '../../metadata/acl-codes.js'
 import type { MetadataImage } from '../../metadata/image.js'
-import type { RawRequest } from '../../request/raw-handler.js'
+import type { Channel, RawRequest } from '../../request/raw-handler.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Logger } from '../../runtime/ports.js'
 import type { LeaderHint } from '../leader-hint.js'
 import type { Partition } from '../partition.js'
+import type { FetchChecks } from '../permission-checks.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import { errorCodeOf } from '../replication-error.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
@@ -18,7 +20,7 @@ import type { FetchPartition } from './fetch-partition.js'
 import { locateRecords, partOf, presenceCode, readBound } from './fetch-reading.js'
 import { type FetchRequestData, readFetchRequest } from './fetch-request.js'
 import { FetchResponse, type RecordPiece } from './fetch-response.js'
-import type { FetchContext, FetchSessions } from './fetch-session.js'
+import { type FetchContext, type FetchSessions, withoutRepeats } from './fetch-session.js'
 import { LeaderThrottle } from './leader-throttle.js'
 import { PreferredReplicas } from './preferred-replicas.js'
 import { ReadAhead } from './read-ahead.js'
@@ -54,6 +56,7 @@ export interface FetchHandlerOptions {
   readonly onFollowerFetch: (asked: FetchPartition, parameters: FetchParameters) => void
   readonly image: () => MetadataImage | null
   readonly nodeId: number
+  readonly checks: FetchChecks | null
   readonly config: ReplicationConfig
 }
 
@@ -90,16 +93,22 @@ export class FetchHandler {
 
   /** Throws ProtocolError if the request is malformed. */
   handle(raw: RawRequest): void {
-    const { topics, sessions, clock } = this.#options
+    const { topics, sessions, clock, checks } = this.#options
     const { apiVersion: version } = raw
     const request = readFetchRequest(raw.buffer, raw.start, raw.end, version, topics)
     if (request.isolationLevel !== READ_UNCOMMITTED && request.isolationLevel !== READ_COMMITTED) {
       this.#refuse(raw, request)
       return
     }
-    const context = sessions.open(request, version >= TOPIC_IDS_FROM, clock.now())
+    const { session } = raw.channel
+    const isFollower = request.replicaId >= 0
+    if (isFollower && checks !== null && !checks.cluster.allows(session, CLUSTER_NAME)) {
+      this.#denyFollower(raw, request)
+      return
+    }
+    const context = sessions.open(request, version >= TOPIC_IDS_FROM, clock.now(), session.principal)
     const operation = this.#operation(raw, request, context)
-    if (!isConsumer(request.replicaId)) raw.channel.expectReplication?.()
+    if (isFollower) raw.channel.expectReplication?.()
     this.#readAll(operation)
     this.#updateFollower(operation)
     if (this.#canRespond(operation, request.maxWaitMs)) {
@@ -113,12 +122,22 @@ export class FetchHandler {
   /** Responds to an unknown isolation level with an error, as Kafka does. */
   #refuse(raw: RawRequest, request: FetchRequestData): void {
     const partitions = raw.apiVersion >= TOPIC_IDS_FROM ? [] : request.partitions
+    this.#failAll(raw, ErrorCode.UNKNOWN_SERVER_ERROR, partitions, ErrorCode.UNKNOWN_SERVER_ERROR)
+  }
+
+  /** The client gets no fetch session, because those of followers can evict those of consumers. */
+  #denyFollower(raw: RawRequest, { sessionEpoch, partitions }: FetchRequestData): void {
+    if (sessionEpoch > 0) this.#failAll(raw, ErrorCode.FETCH_SESSION_ID_NOT_FOUND, [], ErrorCode.NONE)
+    else this.#failAll(raw, ErrorCode.NONE, withoutRepeats(partitions), ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+  }
+
+  #failAll(raw: RawRequest, errorCode: ErrorCode, partitions: FetchPartition[], partitionCode: ErrorCode): void {
     for (const partition of partitions) {
-      partition.fail(ErrorCode.UNKNOWN_SERVER_ERROR)
+      partition.fail(partitionCode)
       partition.abortedTransactions = []
     }
     const { apiVersion: version, correlationId } = raw
-    const head = { version, correlationId, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, sessionId: 0 }
+    const head = { version, correlationId, errorCode, sessionId: 0 }
     const response = new FetchResponse(this.#options.pool, head, partitions)
     this.#send(response, chunks => raw.channel.responses.send(chunks, () => this.#release(response)))
   }
@@ -136,7 +155,8 @@ export class FetchHandler {
       minBytes: Math.min(minBytes, bytesMax),
       maxBytes: bytesMax,
     }
-    const { known, unknown } = this.#sortAll(context.kind === 'error' ? [] : context.partitions, raw.apiVersion)
+    const partitions = context.kind === 'error' ? [] : context.partitions
+    const { known, unknown } = this.#sortAll(partitions, raw.apiVersion, raw.channel, parameters)
     const deadline = clock.now() + request.maxWaitMs
     const wire = { version: raw.apiVersion, correlationId: raw.correlationId, deadline }
     return new FetchOperation(this, raw.channel, wire, parameters, context, known, unknown)
@@ -145,36 +165,45 @@ export class FetchHandler {
   #sortAll(
     partitions: Iterable<FetchPartition>,
     version: number,
+    channel: Channel,
+    parameters: FetchParameters,
   ): { known: FetchPartition[]; unknown: FetchPartition[] } {
     const known: FetchPartition[] = []
     const unknown: FetchPartition[] = []
-    for (const partition of partitions) this.#sort(partition, version, known, unknown)
+    for (const partition of partitions) {
+      this.#lookUp(partition)
+      partition.followerSession?.attach(partition, partition.topic?.hosted[partition.index])
+      const isDenied = this.#isDenied(partition, version, channel, parameters)
+      const code = isDenied ? ErrorCode.TOPIC_AUTHORIZATION_FAILED : presenceCode(partition)
+      if (code === ErrorCode.NONE) {
+        known.push(partition)
+        continue
+      }
+      // Topic names can also be empty.
+      const isUnnamed = code === ErrorCode.UNKNOWN_TOPIC_ID && version < TOPIC_IDS_FROM
+      partition.fail(isUnnamed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : code)
+      // Kafka sends an empty list, not null, for unknown partitions.
+      partition.abortedTransactions = []
+      unknown.push(partition)
+    }
     return { known, unknown }
   }
 
   /** Updates the partitions of a follower's fetch to those that changed meanwhile. */
   #refresh(operation: FetchOperation): void {
-    const { followerSession } = operation
+    const { followerSession, version, channel, parameters } = operation
     if (followerSession === null) return
-    const { known, unknown } = this.#sortAll(followerSession.unsettled, operation.version)
+    const { known, unknown } = this.#sortAll(followerSession.unsettled, version, channel, parameters)
     operation.partitions = known
     operation.unknown = unknown
   }
 
-  #sort(partition: FetchPartition, version: number, known: FetchPartition[], unknown: FetchPartition[]): void {
-    this.#lookUp(partition)
-    partition.followerSession?.attach(partition, partition.topic?.hosted[partition.index])
-    const code = presenceCode(partition)
-    if (code === ErrorCode.NONE) {
-      known.push(partition)
-      return
-    }
-    // Topic names can also be empty.
-    const isUnnamed = code === ErrorCode.UNKNOWN_TOPIC_ID && version < TOPIC_IDS_FROM
-    partition.fail(isUnnamed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : code)
-    // Kafka sends an empty list, not null, for unknown partitions.
-    partition.abortedTransactions = []
-    unknown.push(partition)
+  #isDenied(asked: FetchPartition, version: number, channel: Channel, { replicaId }: FetchParameters): boolean {
+    const { checks } = this.#options
+    if (checks === null) return false
+    if (replicaId >= 0) return !checks.cluster.allows(channel.session, CLUSTER_NAME)
+    const isUnknownId = asked.topic === undefined && version >= TOPIC_IDS_FROM
+    return !isUnknownId && !checks.topic.allows(channel.session, asked.topicName)
   }
 
   /** A session can outlive a topic, or contain a topic that is created later. */
@@ -196,7 +225,10 @@ export class FetchHandler {
     for (const asked of operation.partitions) {
       this.#lookUp(asked)
       const partition = asked.topic?.hosted[asked.index]
-      if (partition === undefined) {
+      // The client may have lost the permission while its fetch was waiting.
+      if (operation.response !== null && this.#isDenied(asked, operation.version, operation.channel, parameters)) {
+        asked.fail(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+      } else if (partition === undefined) {
         asked.fail(asked.topic === undefined ? presenceCode(asked) : absenceCode(asked.topic, asked.index))
       } else this.#read(operation, asked, partition, left, minOneBatch)
       if (asked.bytes > 0) minOneBatch = false

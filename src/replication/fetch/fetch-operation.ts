@@ -27,7 +27,7 @@ export class FetchOperation implements Parkable {
   readonly context: FetchContext
   /** Partitions to read, in the order in which they share the size limit. */
   partitions: readonly FetchPartition[]
-  /** Partitions that do not exist. They are last in the response. */
+  /** Partitions that do not exist, or that the client may not read. They are last in the response. */
   unknown: readonly FetchPartition[]
   readonly channel: Channel
   /** The place of a delayed response in the connection's queue. */

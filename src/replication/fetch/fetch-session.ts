@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { Millis, Random } from '../../runtime/ports.js'
+import { ANONYMOUS, type Principal } from '../../security/principal.js'
 import type { FetchPartition } from './fetch-partition.js'
 import type { FetchRequestData, ForgottenPartition } from './fetch-request.js'
 import { FollowerFetchSession } from './follower-fetch-session.js'
@@ -19,6 +20,8 @@ const CACHED_PARTITIONS_MAX = 500_000
 /** The partitions that a client fetches repeatedly, so that its requests contain only changes. */
 export interface FetchSession {
   readonly id: number
+  /** Other users cannot use or close the session. Its responses would tell them the names of its topics. */
+  readonly owner: Principal
   /** Sessions of followers are privileged: those of consumers cannot evict them. */
   readonly isPrivileged: boolean
   readonly usesTopicIds: boolean
@@ -43,6 +46,7 @@ export type FetchContext =
       readonly usesTopicIds: boolean
       /** -1 for consumers. */
       readonly replicaId: number
+      readonly owner: Principal
     }
   | {
       readonly kind: 'incremental'
@@ -87,18 +91,25 @@ export class FetchSessions {
   }
 
   /** Finds the partitions of a request. An incremental request updates its session. */
-  open(request: FetchRequestData, usesTopicIds: boolean, now: Millis): FetchContext {
+  open(request: FetchRequestData, usesTopicIds: boolean, now: Millis, owner = ANONYMOUS): FetchContext {
     const { sessionId, sessionEpoch } = request
-    if (sessionEpoch !== INITIAL_EPOCH && sessionEpoch !== FINAL_EPOCH) return this.#proceed(request, usesTopicIds, now)
-    const session = this.#byId.get(sessionId)
+    const found = this.#byId.get(sessionId)
+    const session = found?.owner.name === owner.name && found.owner.type === owner.type ? found : undefined
+    if (sessionEpoch !== INITIAL_EPOCH && sessionEpoch !== FINAL_EPOCH) {
+      return this.#proceed(session, request, usesTopicIds, now)
+    }
     if (session !== undefined) this.#remove(session)
     const partitions = withoutRepeats(request.partitions)
     if (sessionEpoch === FINAL_EPOCH) return { kind: 'sessionless', partitions }
-    return { kind: 'full', partitions, usesTopicIds, replicaId: request.replicaId }
+    return { kind: 'full', partitions, usesTopicIds, replicaId: request.replicaId, owner }
   }
 
-  #proceed(request: FetchRequestData, usesTopicIds: boolean, now: Millis): FetchContext {
-    const session = this.#byId.get(request.sessionId)
+  #proceed(
+    session: FetchSession | undefined,
+    request: FetchRequestData,
+    usesTopicIds: boolean,
+    now: Millis,
+  ): FetchContext {
     if (session === undefined) return { kind: 'error', errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND }
     if (session.epoch !== request.sessionEpoch)
       return { kind: 'error', errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH }
@@ -167,12 +178,8 @@ export class FetchSessions {
   }
 
   /** Returns the id of the new session, or 0 if the cache is full. */
-  #create(
-    context: { readonly usesTopicIds: boolean; readonly replicaId: number },
-    results: readonly FetchPartition[],
-    now: Millis,
-  ): number {
-    const { usesTopicIds, replicaId } = context
+  #create(context: FetchContext & { readonly kind: 'full' }, results: readonly FetchPartition[], now: Millis): number {
+    const { usesTopicIds, replicaId, owner } = context
     const isFollower = replicaId >= 0
     if (isFollower) this.#removeStale(now)
     const size = results.length
@@ -192,6 +199,7 @@ export class FetchSessions {
     }
     this.#byId.set(id, {
       id,
+      owner,
       isPrivileged: isFollower,
       usesTopicIds,
       createdAt: now,

@@ -12,6 +12,7 @@ import { inSlices } from '../../runtime/slices.js'
 import type { Turn } from '../../runtime/turn.js'
 import type { LeaderHint } from '../leader-hint.js'
 import type { Partition } from '../partition.js'
+import type { ProduceChecks } from '../permission-checks.js'
 import { errorCodeOf, isExpectedError } from '../replication-error.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
 import { DelayedProduce } from './delayed-produce.js'
@@ -45,6 +46,7 @@ export interface ProduceHandlerOptions {
   readonly leaderHint: (topic: HostedTopic, partition: number, listenerName: string) => LeaderHint | null
   readonly verifier: PartitionVerifier
   readonly retry: VerificationRetry
+  readonly checks: ProduceChecks | null
 }
 
 /**
@@ -59,6 +61,8 @@ export class ProduceHandler {
   /** The partition of each result and the offset after its records. Null after an error. */
   #partitions: (Partition | null)[] = []
   #ends: number[] = []
+  /** The positions of the request's topics to which the client may not write; null if there are none. */
+  #denied: Set<number> | null = null
   #hasErrors = false
   #mustWait = false
   /** The batch that was appended last is too large to be checked at once: it was not appended yet. */
@@ -82,6 +86,7 @@ export class ProduceHandler {
     this.#hasErrors = false
     this.#mustWait = false
     this.#verification = null
+    this.#denied = null
     if (!this.#rejectsWhole(raw)) {
       const nowMs = this.#wallTime()
       if (!this.#beginVerification(nowMs)) return this.#continueLater(raw, -1)
@@ -109,6 +114,7 @@ export class ProduceHandler {
     ;[rest.#partitions, this.#partitions] = [this.#partitions, rest.#partitions]
     ;[rest.#ends, this.#ends] = [this.#ends, rest.#ends]
     rest.#hasErrors = this.#hasErrors
+    rest.#denied = this.#denied
     rest.#mustWait = this.#mustWait
     rest.#verification = this.#verification
     this.#isLarge = false
@@ -204,7 +210,12 @@ export class ProduceHandler {
       return true
     }
     if (!hasTransactional) return false
-    if (request.transactionalIdBytes >= 0) return this.#rejectsTransaction(raw)
+    const { transactionalIdAt: idAt, transactionalIdBytes: idBytes } = request
+    const id = idBytes < 0 ? null : raw.buffer.utf8Slice(idAt, idAt + idBytes)
+    const { checks } = this.#options
+    if (id !== null && (checks === null || checks.transactionalId.allows(raw.channel.session, id))) {
+      return this.#rejectsTransaction(raw, id)
+    }
     this.#failAll(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, null)
     return true
   }
@@ -215,7 +226,7 @@ export class ProduceHandler {
   }
 
   /** Finds the transactional batches. All of them must have the same producer. */
-  #rejectsTransaction(raw: RawRequest): boolean {
+  #rejectsTransaction(raw: RawRequest, transactionalId: string): boolean {
     const request = this.#request
     const { buffer, apiVersion } = raw
     const batches: TransactionalBatch[] = []
@@ -236,8 +247,6 @@ export class ProduceHandler {
       const partition = request.partitionIndex[i]!
       batches.push({ position: i, topic: topic!, partition, baseSequence: batch.baseSequence(buffer, at) })
     }
-    const idAt = request.transactionalIdAt
-    const transactionalId = buffer.utf8Slice(idAt, idAt + request.transactionalIdBytes)
     this.#verification = new TransactionVerification(transactionalId, producer, apiVersion, batches)
     return false
   }
@@ -292,9 +301,28 @@ export class ProduceHandler {
     return partition.isLeader ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
-  /** The error code for an unknown partition or malformed records, else NONE. */
+  /** A denial lasts for the request, so that a batch whose transaction was not verified is never appended. */
+  #isDenied(raw: RawRequest, i: number, topic: HostedTopic | undefined, checks: ProduceChecks): boolean {
+    const request = this.#request
+    const position = request.partitionTopic[i]!
+    if (this.#denied?.has(position)) return true
+    let name = topic?.name
+    if (name === undefined) {
+      // An unknown id has no name to check. An unknown name can be long, so decode it only for its first partition.
+      if (raw.apiVersion >= TOPIC_IDS_FROM || i !== request.topicFirst[position]) return false
+      const at = request.topicAt[position]!
+      name = raw.buffer.utf8Slice(at, at + request.topicBytes[position]!)
+    }
+    if (checks.topic.allows(raw.channel.session, name)) return false
+    this.#denied = (this.#denied ?? new Set<number>()).add(position)
+    return true
+  }
+
+  /** The error code for a missing permission, an unknown partition or malformed records, else NONE. */
   #requestErrorOf(raw: RawRequest, i: number, topic: HostedTopic | undefined): ErrorCode {
     const { partitionIndex, recordsAt, recordsBytes } = this.#request
+    const { checks } = this.#options
+    if (checks !== null && this.#isDenied(raw, i, topic, checks)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
     if (topic === undefined) {
       return raw.apiVersion >= TOPIC_IDS_FROM ? ErrorCode.UNKNOWN_TOPIC_ID : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     }

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTopics } from '#src/controller/create-topics.js'
 import { internalTopic, TopicMaker } from '#src/controller/internal-topics.js'
+import { anonymousSession } from '#src/security/session.js'
 import { nodeConfig, TestController } from './support.js'
+
+const client = { session: anonymousSession('127.0.0.1'), clientId: 'test', correlationId: 1 }
 
 function begin(options: Readonly<Record<string, string>> = {}, controllerOptions = options, brokers = [1]) {
   const controller = new TestController({ options: controllerOptions })
@@ -87,7 +90,7 @@ test('after a failure, the next call tries to create the topic again', async () 
 
 test('topics for clients are created with one request, and each succeeds or fails alone', async () => {
   const { world, maker, controller } = begin({ 'offsets.topic.replication.factor': '1' })
-  const made = maker.autoCreate(['a', 'a b', '__consumer_offsets'])
+  const made = maker.autoCreate(['a', 'a b', '__consumer_offsets'], client)
   await made.get('a')
   await assert.rejects(made.get('a b')!, { code: 17 })
   await made.get('__consumer_offsets')
@@ -97,7 +100,7 @@ test('topics for clients are created with one request, and each succeeds or fail
 test('an auto-created topic has the partitions and replicas of the broker that creates it', async () => {
   const broker = { 'num.partitions': '4', 'default.replication.factor': '3' }
   const { maker, controller } = begin(broker, {}, [1, 2, 3])
-  await maker.autoCreate(['t']).get('t')
+  await maker.autoCreate(['t'], client).get('t')
   const { partitions } = controller.image.topics.byName('t')!
   assert.deepEqual(
     partitions.map(({ replicas }) => replicas.length),
@@ -107,7 +110,7 @@ test('an auto-created topic has the partitions and replicas of the broker that c
 
 test('an auto-created topic has the defaults of the controller where the broker sets none', async () => {
   const { maker, controller } = begin({}, { 'num.partitions': '2', 'default.replication.factor': '3' }, [1, 2, 3])
-  await maker.autoCreate(['t']).get('t')
+  await maker.autoCreate(['t'], client).get('t')
   const { partitions } = controller.image.topics.byName('t')!
   assert.deepEqual(
     partitions.map(({ replicas }) => replicas.length),

@@ -1,0 +1,30 @@
+/** The permissions that Produce and Fetch need. There are no checks without an authorizer. */
+import type { Authorizer, RepeatedCheck } from '../security/acl/authorizer.js'
+
+export interface ProduceChecks {
+  readonly topic: RepeatedCheck
+  readonly transactionalId: RepeatedCheck
+}
+
+export interface FetchChecks {
+  /** For consumers. */
+  readonly topic: RepeatedCheck
+  /** For followers. */
+  readonly cluster: RepeatedCheck
+}
+
+export function produceChecksOf(authorizer: Authorizer | null): ProduceChecks | null {
+  if (authorizer === null) return null
+  return {
+    topic: authorizer.repeatedCheck('Produce', 'WRITE', 'TOPIC'),
+    transactionalId: authorizer.repeatedCheck('Produce', 'WRITE', 'TRANSACTIONAL_ID'),
+  }
+}
+
+export function fetchChecksOf(authorizer: Authorizer | null): FetchChecks | null {
+  if (authorizer === null) return null
+  return {
+    topic: authorizer.repeatedCheck('Fetch', 'READ', 'TOPIC'),
+    cluster: authorizer.repeatedCheck('Fetch', 'CLUSTER_ACTION', 'CLUSTER'),
+  }
+}
