@@ -23,10 +23,11 @@ function pause(ms: number, signal: AbortSignal): Promise<void> {
 async function request(asked: WebRequest): Promise<WebResponse> {
   const { url, headers, body, signal, bytesMax } = asked
   const client = url.protocol === 'https:' ? await import('node:https') : await import('node:http')
+  const tls = asked.tls === null ? { rejectUnauthorized: true } : (await import('./tls.js')).tlsOptionsOf(asked.tls)
   let cancelTimer = (): void => {}
   return new Promise<WebResponse>((resolve, reject) => {
     const method = body === null ? 'GET' : 'POST'
-    const sent = client.request(url, { ...asked.tls, method, headers, signal, agent: false })
+    const sent = client.request(url, { ...tls, method, headers, signal, agent: false })
     const fail = (error: Error): void => {
       reject(error)
       sent.destroy()

@@ -1,13 +1,13 @@
 import type { Disk } from '#storage/disk.js'
-import type { Clock, Logger, Millis, Random } from '../../runtime/ports.js'
+import type { Clock, Logger, Millis, Random, TlsSettings } from '../../runtime/ports.js'
 
 export interface WebRequest {
   readonly url: URL
   readonly headers: Readonly<Record<string, string>>
   /** The body of a POST; null for a GET. */
   readonly body: string | null
-  /** Trusted certificates, and the own certificate and key, as PEM. By default, the CAs of Node.js are trusted. */
-  readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string }
+  /** Null for the defaults of Node.js. */
+  readonly tls: TlsSettings | null
   readonly connectTimeoutMs: Millis
   /** From the connection to the end of the response. */
   readonly readTimeoutMs: Millis

@@ -1,5 +1,6 @@
 import { decodeText } from '../../../config/text-file.js'
-import type { Millis } from '../../../runtime/ports.js'
+import type { Millis, TlsSettings } from '../../../runtime/ports.js'
+import { clientTlsSettings } from '../../tls/client-settings.js'
 import { quoted } from '../login-steps.js'
 import type { SaslPorts, WebRequest } from '../ports.js'
 import { pathOfUrl, type SaslSettings } from '../settings.js'
@@ -44,7 +45,7 @@ export class Endpoint {
     this.#backoffMsMax = settings.get(`${names.backoff}.max.ms`)
     this.#request = {
       url,
-      tls: {},
+      tls: url.protocol === 'https:' ? tlsOf(settings, ports) : null,
       connectTimeoutMs: settings.get('sasl.login.connect.timeout.ms') || TIMEOUT_MS,
       readTimeoutMs: settings.get('sasl.login.read.timeout.ms') || TIMEOUT_MS,
       bytesMax: RESPONSE_BYTES_MAX,
@@ -83,5 +84,15 @@ export class Endpoint {
       const { message, code } = error as NodeJS.ErrnoException
       return { problem: message || String(code), isRetriable: true }
     }
+  }
+}
+
+/** As in Kafka, the `ssl.*` options for the provider are options of the login module. */
+function tlsOf(settings: SaslSettings, { disk }: SaslPorts): TlsSettings | null {
+  if (settings.jaasWithPrefix('ssl.').size === 0) return null
+  try {
+    return clientTlsSettings(settings.jaas, path => disk.readFile(path))
+  } catch (error) {
+    throw settings.jaasError((error as Error).message)
   }
 }

@@ -75,7 +75,8 @@ export class ScramAccounts {
       this.#tokenKeys.set(token, keys)
     }
     const principal = { ...splitPrincipal(token.owner), tokenAuthenticated: true }
-    return { keys: await keys, principal, expiresAt: token.expirationTimestamp, refusal: null }
+    const expiresAt = Number.isFinite(token.expirationTimestamp) ? token.expirationTimestamp : null
+    return { keys: await keys, principal, expiresAt, refusal: null }
   }
 
   get #hasCaughtUp(): boolean {
