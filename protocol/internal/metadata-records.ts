@@ -8,6 +8,7 @@ import {
   int16,
   int32,
   int64,
+  int64Unbounded,
   message,
   string,
   struct,
@@ -145,8 +146,8 @@ export const DelegationTokenRecord = message({
     requester: string,
     renewers: array(string),
     issueTimestamp: int64,
-    maxTimestamp: int64,
-    expirationTimestamp: int64,
+    maxTimestamp: int64Unbounded,
+    expirationTimestamp: int64Unbounded,
     tokenId: string,
   },
 })

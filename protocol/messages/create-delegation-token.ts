@@ -1,4 +1,16 @@
-import { api, array, bytes, int16, int32, int64, type RequestOf, type ResponseOf, string, struct } from '../schema.js'
+import {
+  api,
+  array,
+  bytes,
+  int16,
+  int32,
+  int64,
+  int64Unbounded,
+  type RequestOf,
+  type ResponseOf,
+  string,
+  struct,
+} from '../schema.js'
 
 /** Creates a delegation token. */
 export const CreateDelegationToken = api({
@@ -11,7 +23,7 @@ export const CreateDelegationToken = api({
     ownerPrincipalType: string.nullable().versions('3+'),
     ownerPrincipalName: string.nullable().versions('3+'),
     renewers: array(struct({ principalType: string, principalName: string })),
-    maxLifetimeMs: int64,
+    maxLifetimeMs: int64Unbounded,
   },
   response: {
     errorCode: int16,
@@ -20,8 +32,8 @@ export const CreateDelegationToken = api({
     tokenRequesterPrincipalType: string.versions('3+'),
     tokenRequesterPrincipalName: string.versions('3+'),
     issueTimestampMs: int64,
-    expiryTimestampMs: int64,
-    maxTimestampMs: int64,
+    expiryTimestampMs: int64Unbounded,
+    maxTimestampMs: int64Unbounded,
     tokenId: string,
     hmac: bytes,
     throttleTimeMs: int32.default(0),

@@ -1,4 +1,16 @@
-import { api, array, bytes, int16, int32, int64, type RequestOf, type ResponseOf, string, struct } from '../schema.js'
+import {
+  api,
+  array,
+  bytes,
+  int16,
+  int32,
+  int64,
+  int64Unbounded,
+  type RequestOf,
+  type ResponseOf,
+  string,
+  struct,
+} from '../schema.js'
 
 /** Lists delegation tokens. */
 export const DescribeDelegationToken = api({
@@ -17,8 +29,8 @@ export const DescribeDelegationToken = api({
         tokenRequesterPrincipalType: string.versions('3+'),
         tokenRequesterPrincipalName: string.versions('3+'),
         issueTimestamp: int64,
-        expiryTimestamp: int64,
-        maxTimestamp: int64,
+        expiryTimestamp: int64Unbounded,
+        maxTimestamp: int64Unbounded,
         tokenId: string,
         hmac: bytes,
         renewers: array(struct({ principalType: string, principalName: string })),

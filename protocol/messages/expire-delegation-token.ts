@@ -1,4 +1,4 @@
-import { api, bytes, int16, int32, int64, type RequestOf, type ResponseOf } from '../schema.js'
+import { api, bytes, int16, int32, int64Unbounded, type RequestOf, type ResponseOf } from '../schema.js'
 
 /** Ends a delegation token. */
 export const ExpireDelegationToken = api({
@@ -7,8 +7,8 @@ export const ExpireDelegationToken = api({
   versions: '1-2',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: { hmac: bytes, expiryTimePeriodMs: int64 },
-  response: { errorCode: int16, expiryTimestampMs: int64, throttleTimeMs: int32.default(0) },
+  request: { hmac: bytes, expiryTimePeriodMs: int64Unbounded },
+  response: { errorCode: int16, expiryTimestampMs: int64Unbounded, throttleTimeMs: int32.default(0) },
 })
 
 export interface ExpireDelegationTokenRequest extends RequestOf<typeof ExpireDelegationToken> {}

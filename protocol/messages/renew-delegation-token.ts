@@ -1,4 +1,4 @@
-import { api, bytes, int16, int32, int64, type RequestOf, type ResponseOf } from '../schema.js'
+import { api, bytes, int16, int32, int64Unbounded, type RequestOf, type ResponseOf } from '../schema.js'
 
 /** Extends the expiry time of a delegation token. */
 export const RenewDelegationToken = api({
@@ -7,8 +7,8 @@ export const RenewDelegationToken = api({
   versions: '1-2',
   flexible: '2+',
   listeners: ['broker', 'controller'],
-  request: { hmac: bytes, renewPeriodMs: int64 },
-  response: { errorCode: int16, expiryTimestampMs: int64, throttleTimeMs: int32.default(0) },
+  request: { hmac: bytes, renewPeriodMs: int64Unbounded },
+  response: { errorCode: int16, expiryTimestampMs: int64Unbounded, throttleTimeMs: int32.default(0) },
 })
 
 export interface RenewDelegationTokenRequest extends RequestOf<typeof RenewDelegationToken> {}

@@ -2,10 +2,12 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import { ResourceType } from '../metadata/image.js'
 import type { MetadataState } from '../metadata/metadata-state.js'
 import type { MetadataRecord } from '../metadata/record.js'
-import type { Millis, Random } from '../runtime/ports.js'
+import type { Clock, Millis, Random } from '../runtime/ports.js'
+import { tokenSecretOf } from '../security/delegation-token.js'
 import { fenceBroker } from './broker-changes.js'
 import { BrokerSessions } from './broker-sessions.js'
 import type { Command, ControllerContext, ControllerIdentity, Outcome } from './command.js'
+import { sweepTokens } from './delegation-tokens.js'
 import { balanceLeaders, electUncleanLeaders } from './elect-leaders.js'
 
 /**
@@ -22,6 +24,8 @@ export interface ControllerParts {
   readonly state: MetadataState
   readonly kraftVersion: () => number
   readonly random: Random
+  /** Delegation tokens expire by wall time. */
+  readonly clock: Pick<Clock, 'wallTime'>
 }
 
 /**
@@ -40,6 +44,7 @@ export class Controller {
   #balanceAt: Millis
   #uncleanAt: Millis
   #idleAt: Millis
+  #sweepAt: Millis
 
   constructor(parts: ControllerParts, now: Millis) {
     this.#parts = parts
@@ -50,6 +55,7 @@ export class Controller {
     this.#balanceAt = now + this.#balanceIntervalMs
     this.#uncleanAt = now + this.#config.get('unclean.leader.election.interval.ms')
     this.#idleAt = now + this.#idleIntervalMs
+    this.#sweepAt = now + this.#sweepIntervalMs
   }
 
   get state(): MetadataState {
@@ -82,6 +88,7 @@ export class Controller {
       this.#balanceAt,
       this.#uncleanAt,
       this.#idleAt,
+      this.#sweepAt,
     )
   }
 
@@ -110,6 +117,14 @@ export class Controller {
     if (now >= this.#uncleanAt) {
       this.#uncleanAt = now + this.#config.get('unclean.leader.election.interval.ms')
       return electUncleanLeaders
+    }
+    if (now >= this.#sweepAt) {
+      this.#sweepAt = now + this.#sweepIntervalMs
+      return context => {
+        const outcome = sweepTokens(context, this.#parts.clock.wallTime())
+        if (outcome.response) this.#sweepAt = now
+        return outcome
+      }
     }
     if (now >= this.#idleAt) {
       this.#idleAt = now + this.#idleIntervalMs
@@ -145,6 +160,11 @@ export class Controller {
   get #balanceIntervalMs(): Millis {
     if (!this.#config.get('auto.leader.rebalance.enable')) return Number.POSITIVE_INFINITY
     return this.#config.get('leader.imbalance.check.interval.seconds') * 1000
+  }
+
+  get #sweepIntervalMs(): Millis {
+    if (tokenSecretOf(this.#config) === null) return Number.POSITIVE_INFINITY
+    return this.#config.get('delegation.token.expiry.check.interval.ms')
   }
 
   get #idleIntervalMs(): Millis {

@@ -153,7 +153,7 @@ export class TestController {
     state.takeDelta()
     this.follower.takeDelta()
     const parts = { identity: identity(), staticConfig: nodeConfig(options), state, kraftVersion: () => 0, random }
-    this.controller = new Controller(parts, this.now)
+    this.controller = new Controller({ ...parts, clock: { wallTime: () => this.now } }, this.now)
   }
 
   get image(): MetadataState {
