@@ -14,7 +14,7 @@ const SLICE_BYTES = 262144
 /** `write` returns false if more bytes are waiting. A write stays counted until the next turn of the event loop. */
 const HIGH_WATER_BYTES = 65536
 
-/** Starts TLS on a socket. Calls `onSecure` if the peer is accepted, and otherwise destroys the result with an error. */
+/** Starts TLS on a socket. Calls `onSecure` if the peer is accepted, or else destroys the result with an error. */
 export type Handshake = (plain: Socket, onSecure: (peerCertificate: Buffer | null) => void) => TLSSocket
 
 /** An entry of the write queue. The last chunk of a write has its `done`. */

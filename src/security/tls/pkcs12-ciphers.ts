@@ -4,7 +4,7 @@ import rc2 from 'node-forge/lib/rc2.js'
 import util from 'node-forge/lib/util.js'
 import { childOf, childrenOf, type Element, integerOf, octetsOf, oidOf, TAG } from './der.js'
 
-/* The password protection of PKCS #12. node-forge supplies what Node.js lacks: the key derivation of PKCS #12 and RC2. */
+/* The password protection of PKCS #12. node-forge supplies what Node.js lacks: its key derivation and RC2. */
 
 /** Deriving a key blocks the event loop. keytool uses 10,000 to 100,000 iterations. */
 const ITERATIONS_MAX = 1_000_000
