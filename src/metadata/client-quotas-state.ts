@@ -10,9 +10,13 @@ export class ClientQuotasState implements ClientQuotasImage {
     return this.#byEntity.values()
   }
 
+  of(entity: readonly QuotaEntityPart[]): ClientQuotaEntry | undefined {
+    return this.#byEntity.get(quotaEntityKey(entity))
+  }
+
   replayClientQuota({ entity, key, value, remove }: MetadataRecordValues['ClientQuotaRecord']): void {
     const parts = entity.map(({ entityType, entityName }) => ({ entityType, entityName }))
-    const entityKey = keyOf(parts)
+    const entityKey = quotaEntityKey(parts)
     const before = this.#byEntity.get(entityKey)
     const quotas = new Map(before?.quotas)
     if (remove) quotas.delete(key)
@@ -30,11 +34,11 @@ export class ClientQuotasState implements ClientQuotasImage {
 
   copyFrom(other: ClientQuotasImage): void {
     this.#byEntity.clear()
-    for (const entry of other.all()) this.#byEntity.set(keyOf(entry.entity), entry)
+    for (const entry of other.all()) this.#byEntity.set(quotaEntityKey(entry.entity), entry)
   }
 }
 
 /** The same key for the same parts in any order. */
-function keyOf(parts: readonly QuotaEntityPart[]): string {
+export function quotaEntityKey(parts: readonly QuotaEntityPart[]): string {
   return JSON.stringify(parts.map(part => [part.entityType, part.entityName]).sort((a, b) => (a[0]! < b[0]! ? -1 : 1)))
 }

@@ -165,6 +165,7 @@ export interface ClientQuotaEntry {
 
 export interface ClientQuotasImage {
   all(): IterableIterator<ClientQuotaEntry>
+  of(entity: readonly QuotaEntityPart[]): ClientQuotaEntry | undefined
 }
 
 export interface ProducerIdsImage {

@@ -1,0 +1,112 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
+import type { ClientQuotasImage, MetadataImage, QuotaEntityPart } from '../../metadata/image.js'
+import type { Clock } from '../../runtime/ports.js'
+import { OWN_SESSION, type Session } from '../session.js'
+import { Meters } from './meters.js'
+import { type MutationQuota, mutationQuota, NO_MUTATION_QUOTA, TokenBucket } from './mutation-quota.js'
+import { type Meter, Rate, type Windows } from './rate.js'
+
+export type RateName = 'producer_byte_rate' | 'consumer_byte_rate' | 'request_percentage'
+
+/** A limit, and the meter of all clients that share it. */
+export interface Quota<M extends Meter = Rate> {
+  readonly perSecond: number
+  readonly meter: M
+}
+
+/** Who sent a request. */
+export interface QuotaClient {
+  readonly session: Session
+  readonly clientId: string | null
+}
+
+export interface QuotaServices {
+  readonly quotas?: ClientQuotas
+}
+
+type Match = 'name' | 'default' | 'absent'
+
+/** The entities that can apply to a client, as user and client id. The first one that has a quota decides. */
+const PRECEDENCE: readonly (readonly [user: Match, clientId: Match])[] = [
+  ['name', 'name'],
+  ['name', 'default'],
+  ['name', 'absent'],
+  ['default', 'name'],
+  ['default', 'default'],
+  ['default', 'absent'],
+  ['absent', 'name'],
+  ['absent', 'default'],
+]
+
+/** Clients whose ids differ only after this many characters share a meter. */
+const METERED_ID_LENGTH_MAX = 512
+
+export function quotaWindows(config: BrokerConfig): Windows {
+  return { count: config.get('quota.window.num'), lengthMs: config.get('quota.window.size.seconds') * 1000 }
+}
+
+/** The quotas of users and client ids on this node. */
+export class ClientQuotas implements MetadataSubscriber {
+  readonly name = 'client quotas'
+  readonly windows: Windows
+  /** False while the cluster has no quota, so that requests skip all of this. */
+  hasAny = false
+  /** Changes when earlier results of `rateOf` become invalid. */
+  version = 0
+  readonly #clock: Clock
+  readonly #rates: Readonly<Record<RateName, Meters<Rate>>>
+  readonly #buckets: Meters<TokenBucket>
+  #image: ClientQuotasImage | null = null
+
+  constructor(config: BrokerConfig, clock: Clock) {
+    this.#clock = clock
+    this.windows = quotaWindows(config)
+    const onDropped = (): void => void this.version++
+    const rates = (): Meters<Rate> => new Meters(() => new Rate(this.windows), onDropped)
+    this.#rates = { producer_byte_rate: rates(), consumer_byte_rate: rates(), request_percentage: rates() }
+    const count = config.get('controller.quota.window.num')
+    const lengthMs = config.get('controller.quota.window.size.seconds') * 1000
+    this.#buckets = new Meters(() => new TokenBucket({ count, lengthMs }))
+  }
+
+  onMetadata(delta: MetadataDelta, { clientQuotas }: MetadataImage): void {
+    this.#image = clientQuotas
+    if (!delta.clientQuotasChanged) return
+    this.hasAny = clientQuotas.all().next().done !== true
+    this.version++
+  }
+
+  rateOf(name: RateName, client: QuotaClient): Quota | null {
+    return this.#find(name, this.#rates[name], client)
+  }
+
+  /** `isStrict`: the version of the request has the error THROTTLING_QUOTA_EXCEEDED. */
+  mutationsOf(client: QuotaClient, isStrict: boolean): MutationQuota {
+    const quota = this.#find('controller_mutation_rate', this.#buckets, client)
+    return quota === null ? NO_MUTATION_QUOTA : mutationQuota(quota.meter, quota.perSecond, isStrict)
+  }
+
+  #find<M extends Meter>(name: string, meters: Meters<M>, client: QuotaClient): Quota<M> | null {
+    if (!this.hasAny || client.session === OWN_SESSION) return null
+    const user = client.session.principal.name
+    const clientId = client.clientId ?? ''
+    for (const [byUser, byId] of PRECEDENCE) {
+      // As in Kafka, the default client id does not stand for a missing one.
+      if (byId !== 'absent' && clientId === '') continue
+      const entity = [...partOf('user', byUser, user), ...partOf('client-id', byId, clientId)]
+      const perSecond = this.#image?.of(entity)?.quotas.get(name)
+      if (perSecond === undefined) continue
+      if (!Number.isFinite(perSecond)) return null
+      // A default gives each user or client id a quota of its own.
+      const meteredId = byId === 'absent' ? null : clientId.slice(0, METERED_ID_LENGTH_MAX)
+      const key = JSON.stringify([byUser === 'absent' ? null : user, meteredId])
+      return { perSecond, meter: meters.of(key, JSON.stringify(entity), this.#clock.now()) }
+    }
+    return null
+  }
+}
+
+function partOf(entityType: string, match: Match, name: string): QuotaEntityPart[] {
+  return match === 'absent' ? [] : [{ entityType, entityName: match === 'name' ? name : null }]
+}

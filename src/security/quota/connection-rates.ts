@@ -1,0 +1,100 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import type { Clock, Logger, Millis, Network } from '../../runtime/ports.js'
+import { quotaWindows } from './client-quotas.js'
+import { Meters } from './meters.js'
+import { Rate, type Windows } from './rate.js'
+
+/** The default of `max.connection.creation.rate`. */
+const UNLIMITED = 2 ** 31 - 1
+
+export interface ConnectionRatesParts {
+  readonly config: () => BrokerConfig
+  readonly clock: Clock
+  readonly network: Pick<Network, 'addressOf'>
+  readonly logger: Logger
+}
+
+/** Limits new connections per second: of an address, of a listener and of the node (KIP-612). */
+export class ConnectionRates implements MetadataSubscriber {
+  readonly name = 'connection rates'
+  readonly #parts: ConnectionRatesParts
+  readonly #windows: Windows
+  readonly #ofAddresses: Meters<Rate>
+  readonly #ofListeners = new Map<string, Rate>()
+  /** `connection_creation_rate` by address. The key of the default is null. */
+  #limits: ReadonlyMap<string | null, number> = new Map()
+  /** The address of each host that has a quota; null if it has none. */
+  #addresses: ReadonlyMap<string, Promise<string | null>> = new Map()
+
+  constructor(parts: ConnectionRatesParts) {
+    this.#parts = parts
+    this.#windows = quotaWindows(parts.config())
+    this.#ofAddresses = new Meters(() => new Rate(this.#windows))
+  }
+
+  onMetadata(delta: MetadataDelta, image: MetadataImage): void {
+    if (!delta.clientQuotasChanged) return
+    const limits = new Map<string | null, number>()
+    const addresses = new Map<string, Promise<string | null>>()
+    for (const { entity, quotas } of image.clientQuotas.all()) {
+      const perSecond = quotas.get('connection_creation_rate')
+      if (perSecond === undefined) continue
+      const host = entity[0]?.entityName ?? null
+      limits.set(host, perSecond)
+      if (host === null) continue
+      const resolving = this.#addresses.get(host) ?? this.#resolve(host)
+      addresses.set(host, resolving)
+      void resolving.then(address => address !== null && limits.set(address, perSecond))
+    }
+    this.#limits = limits
+    this.#addresses = addresses
+  }
+
+  #resolve(host: string): Promise<string | null> {
+    return this.#parts.network.addressOf(host).catch((error: Error) => {
+      this.#parts.logger.warn({ host, error: error.message }, 'cannot apply connection_creation_rate: unknown host')
+      return null
+    })
+  }
+
+  /** Counts a connection and returns 0, or returns how long to keep it unread before it is closed. */
+  takeForAddress(address: string): Millis {
+    const perSecond = this.#limits.get(address) ?? this.#limits.get(null)
+    if (perSecond === undefined) return 0
+    const now = this.#parts.clock.now()
+    return this.#take([[this.#ofAddresses.of(address, '', now), perSecond]], now)
+  }
+
+  /**
+   * Counts a connection and returns 0, or returns how long it must wait before the next attempt. `pool` names the
+   * listeners that share the limit of the node; it is null for the listener between brokers.
+   */
+  takeForListener(listener: string, pool: string | null): Millis {
+    const config = this.#parts.config()
+    const option = 'max.connection.creation.rate'
+    const hasOwn = config.effective.has(`listener.name.${listener.toLowerCase()}.${option}`)
+    const limits: [Rate, number][] = []
+    if (hasOwn) limits.push([this.#rateOf(listener), config.getForListener(listener, option)])
+    if (pool !== null && config.get(option) < UNLIMITED) limits.push([this.#rateOf(pool), config.get(option)])
+    return this.#take(limits, this.#parts.clock.now())
+  }
+
+  #rateOf(name: string): Rate {
+    const rate = this.#ofListeners.get(name) ?? new Rate(this.#windows)
+    this.#ofListeners.set(name, rate)
+    return rate
+  }
+
+  #take(limits: readonly (readonly [Rate, number])[], now: Millis): Millis {
+    const { lengthMs } = this.#windows
+    // Kafka delays a connection by at most one window, so even a limit of 0 allows one connection per window.
+    const waits = limits.map(([rate, perSecond]) =>
+      rate.isIdle(now) ? 0 : rate.throttleMs(Math.max(perSecond, 1000 / lengthMs), now, 1),
+    )
+    const waitMs = Math.min(lengthMs, Math.max(0, ...waits))
+    if (waitMs === 0) for (const [rate] of limits) rate.record(1, now)
+    return waitMs
+  }
+}

@@ -1,0 +1,62 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { Millis } from '../../runtime/ports.js'
+import { type Meter, THROTTLE_MS_MAX, type Windows } from './rate.js'
+
+/** `controller_mutation_rate`, as one request sees it. */
+export interface MutationQuota {
+  /** Counts created or deleted partitions. Throws THROTTLING_QUOTA_EXCEEDED if they must wait. */
+  take(partitions: number, now: Millis): void
+  /** For the response. */
+  readonly throttleMs: Millis
+}
+
+export const NO_MUTATION_QUOTA: MutationQuota = { take: () => {}, throttleMs: 0 }
+
+/** A bucket that fills at the rate of its quota and holds the tokens of all windows. It can be overdrawn. */
+export class TokenBucket implements Meter {
+  readonly #capacityMs: Millis
+  #perSecond = 1
+  /** Tokens that were missing at `#at`. */
+  #missing = 0
+  #at: Millis = 0
+
+  constructor({ count, lengthMs }: Windows) {
+    this.#capacityMs = count * lengthMs
+  }
+
+  /** Takes tokens, and returns the time until the bucket is no longer overdrawn. */
+  take(tokens: number, perSecond: number, now: Millis): Millis {
+    this.#missing = this.#missingAt(now) + tokens
+    this.#perSecond = perSecond
+    this.#at = now
+    const overdrawnMs = (this.#missing * 1000) / perSecond - this.#capacityMs
+    return overdrawnMs > 0 ? Math.min(THROTTLE_MS_MAX, Math.round(overdrawnMs)) : 0
+  }
+
+  isIdle(now: Millis): boolean {
+    return this.#missingAt(now) === 0
+  }
+
+  #missingAt(now: Millis): number {
+    return Math.max(0, this.#missing - (this.#perSecond * Math.max(0, now - this.#at)) / 1000)
+  }
+}
+
+/**
+ * A strict quota refuses mutations while the bucket is overdrawn. Old request versions have no error for that, so
+ * their mutations succeed and the client is only throttled (KIP-599).
+ */
+export function mutationQuota(bucket: TokenBucket, perSecond: number, isStrict: boolean): MutationQuota {
+  const quota = {
+    throttleMs: 0,
+    take(partitions: number, now: Millis): void {
+      quota.throttleMs = bucket.take(isStrict ? 0 : partitions, perSecond, now)
+      if (!isStrict) return
+      if (quota.throttleMs > 0) {
+        throw new ApiError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, 'The throttling quota has been exceeded.')
+      }
+      bucket.take(partitions, perSecond, now)
+    },
+  }
+  return quota
+}

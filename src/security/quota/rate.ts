@@ -1,0 +1,75 @@
+import type { Millis } from '../../runtime/ports.js'
+
+/** `quota.window.num` and `quota.window.size.seconds`. */
+export interface Windows {
+  readonly count: number
+  readonly lengthMs: Millis
+}
+
+/** What a quota remembers of one client. */
+export interface Meter {
+  /** Whether a new meter would behave the same, so that this one can be dropped. */
+  isIdle(now: Millis): boolean
+}
+
+interface Sample {
+  readonly startedAt: Millis
+  lastAt: Millis
+  amount: number
+}
+
+/** The largest throttle time that a response can carry. */
+export const THROTTLE_MS_MAX: Millis = 2 ** 31 - 1
+
+/** Measures an amount per second over the last windows, with the same results as Kafka's rates. */
+export class Rate implements Meter {
+  readonly #windows: Windows
+  /** Oldest first. A sample begins with its first amount. */
+  readonly #samples: Sample[] = []
+  #total = 0
+
+  constructor(windows: Windows) {
+    this.#windows = windows
+  }
+
+  record(amount: number, now: Millis): void {
+    const latest = this.#samples.at(-1)
+    if (latest !== undefined && now - latest.startedAt < this.#windows.lengthMs) {
+      latest.amount += amount
+      latest.lastAt = now
+    } else {
+      this.#expire(now)
+      this.#samples.push({ startedAt: now, lastAt: now, amount })
+    }
+    this.#total += amount
+  }
+
+  /** The amount that an idle client may use at once. */
+  burst(perSecond: number): number {
+    return (perSecond * (this.#windows.count - 1) * this.#windows.lengthMs) / 1000
+  }
+
+  /** The pause that brings the rate down to `perSecond`, if `more` were recorded too. */
+  throttleMs(perSecond: number, now: Millis, more = 0): Millis {
+    if (this.#total + more <= this.burst(perSecond)) return 0
+    this.#expire(now)
+    const { count, lengthMs } = this.#windows
+    const age = now - (this.#samples[0]?.startedAt ?? now)
+    // All windows but the current one count in full, even before the first amount.
+    const measuredMs = Math.max(age, (count - 1) * lengthMs + (age % lengthMs), 1)
+    const neededMs = ((this.#total + more) * 1000) / perSecond
+    return neededMs > measuredMs ? Math.min(THROTTLE_MS_MAX, Math.round(neededMs - measuredMs)) : 0
+  }
+
+  isIdle(now: Millis): boolean {
+    this.#expire(now)
+    return this.#samples.length === 0
+  }
+
+  #expire(now: Millis): void {
+    const samples = this.#samples
+    const keptMs = this.#windows.count * this.#windows.lengthMs
+    while (samples.length > 0 && now - samples[0]!.lastAt >= keptMs) this.#total -= samples.shift()!.amount
+    if (samples.length === 0) this.#total = 0
+  }
+}

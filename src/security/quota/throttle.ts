@@ -1,0 +1,98 @@
+import type { Clock, Millis } from '../../runtime/ports.js'
+import type { ClientQuotas, Quota, QuotaClient } from './client-quotas.js'
+
+/** A connection that can stop starting requests for a while. */
+export interface ThrottledConnection {
+  mute(durationMs: Millis): void
+}
+
+/** One millisecond of work in a second is 0.1 in `request_percentage`. */
+const PERCENT_PER_MS = 0.1
+
+/**
+ * Applies the quotas of one client to its connection (KIP-219): the response tells the throttle time at once, and the
+ * connection starts no request for that long. The methods that return a throttle time also mute the connection.
+ */
+export class Throttle {
+  /** When the current request began. The dispatcher sets it, so that Produce need not read the clock. */
+  requestAt: Millis = 0
+  /** The largest Fetch response that the quota allows. */
+  readonly fetchBytesMax: number
+  readonly #quotas: ClientQuotas
+  readonly #version: number
+  readonly #clientId: Buffer
+  readonly #connection: ThrottledConnection
+  readonly #clock: Clock
+  readonly #produce: Quota | null
+  readonly #fetch: Quota | null
+  readonly #work: Quota | null
+
+  constructor(quotas: ClientQuotas, client: QuotaClient, connection: ThrottledConnection, clock: Clock) {
+    this.#quotas = quotas
+    this.#clientId = Buffer.from(client.clientId ?? '')
+    this.#connection = connection
+    this.#clock = clock
+    this.#produce = quotas.rateOf('producer_byte_rate', client)
+    this.#fetch = quotas.rateOf('consumer_byte_rate', client)
+    this.#work = quotas.rateOf('request_percentage', client)
+    this.#version = quotas.version
+    this.fetchBytesMax = this.#fetch === null ? Infinity : Math.floor(this.#fetch.meter.burst(this.#fetch.perSecond))
+  }
+
+  /** Whether this object is still right for a request whose client id is `buffer[at, at + bytes)`. */
+  appliesTo(buffer: Buffer, at: number, bytes: number): boolean {
+    const clientId = this.#clientId
+    if (this.#version !== this.#quotas.version || clientId.length !== Math.max(bytes, 0)) return false
+    for (let i = 0; i < bytes; i++) {
+      if (buffer[at + i] !== clientId[i]) return false
+    }
+    return true
+  }
+
+  get limitsWork(): boolean {
+    return this.#work !== null
+  }
+
+  /** Counts time that the event loop spent for this client. */
+  recordWork(from: Millis, to: Millis): void {
+    this.#work?.meter.record((to - from) * PERCENT_PER_MS, to)
+  }
+
+  /** For any request but Produce and Fetch. */
+  onRequest(): Millis {
+    return this.#work === null ? 0 : this.#mute(this.#workThrottleMs(this.#clock.now()))
+  }
+
+  /** The records are accepted, whatever this returns. */
+  onProduce(bytes: number, hasResponse: boolean): Millis {
+    const now = this.requestAt
+    const workMs = hasResponse ? this.#workThrottleMs(now) : 0
+    if (this.#produce === null) return this.#mute(workMs)
+    const { meter, perSecond } = this.#produce
+    meter.record(bytes, now)
+    return this.#mute(Math.max(workMs, meter.throttleMs(perSecond, now)))
+  }
+
+  /** If this returns a throttle time, the response must be empty, and its bytes were not counted. */
+  onFetch(bytes: number): Millis {
+    const now = this.#clock.now()
+    const workMs = this.#workThrottleMs(now)
+    if (this.#fetch === null) return this.#mute(workMs)
+    const { meter, perSecond } = this.#fetch
+    // A batch that is larger than the quota of all windows goes to an idle client. Kafka never sends it.
+    const throttleMs = Math.max(workMs, meter.isIdle(now) ? 0 : meter.throttleMs(perSecond, now, bytes))
+    if (throttleMs === 0 && bytes > 0) meter.record(bytes, now)
+    return this.#mute(throttleMs)
+  }
+
+  /** At most one window, because a garbage collection can make any request look expensive. */
+  #workThrottleMs(now: Millis): Millis {
+    const work = this.#work
+    return work === null ? 0 : Math.min(this.#quotas.windows.lengthMs, work.meter.throttleMs(work.perSecond, now))
+  }
+
+  #mute(throttleMs: Millis): Millis {
+    if (throttleMs > 0) this.#connection.mute(throttleMs)
+    return throttleMs
+  }
+}
