@@ -18,8 +18,12 @@ rmSync(dir, { recursive: true, force: true })
 
 /** Packages with native code or WebAssembly. All others become part of the scripts. */
 const external = ['@node-rs/crc32', 'fs-native-extensions', '@bokuweb/zstd-wasm']
-/** All that a running broker uses is one script: calls from script to script are slower than those within one. */
-const brokerModules = /dist\/(protocol|storage)\/|dist\/src\/(?!cli\/|testing\/|index\.|main\.)/
+/**
+ * All that every broker uses is one script: calls from script to script are slower than those within one. TLS and SASL
+ * are loaded only by the nodes that use them.
+ */
+const brokerModules =
+  /dist\/(protocol|storage)\/|dist\/src\/(?!cli\/|testing\/|index\.|main\.|security\/(tls|sasl)\/|runtime\/node\/tls)/
 
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {

@@ -1,3 +1,4 @@
+import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { type BoundListener, NodeIdentity } from './broker/identity.js'
 import { Node } from './broker/node.js'
 import { NodeLogger } from './broker/node-logger.js'
@@ -21,6 +22,10 @@ export interface Broker {
   stop(): Promise<void>
   /** Closes connections and files without a shutdown, like a crash. */
   abandon(): void
+  /** Sends a request to the active controller, with the permissions of this node. Only after `start`. */
+  callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
+  /** Waits until this node has all committed metadata, or for `request.timeout.ms`. Only after `start`. */
+  catchUp(): Promise<void>
   /** Resolves with the error if the node cannot continue. The node does not stop by itself. */
   readonly failed: Promise<Error>
   readonly nodeId: number
@@ -67,6 +72,8 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
       await Promise.race([running.start(), Promise.race([failed, ended]).then(error => Promise.reject(error))])
       isServing = true
     },
+    callController: (api, request) => running!.callController(api, request),
+    catchUp: () => running!.catchUp(),
     leave: () => {
       isServing = false
       return running?.leave() ?? Promise.resolve()

@@ -1,4 +1,4 @@
-import { isConnectionRefused } from '../client/versioned-peer.js'
+import { isNotListening } from '../client/dialer.js'
 import type { HeartbeatWatch } from '../handlers/broker-heartbeat.js'
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.js'
 import type { RequestContext } from '../request/request-context.js'
@@ -166,12 +166,6 @@ export class DeadBrokers implements HeartbeatWatch {
     const endpoint = endpoints[0]
     if (endpoint === undefined) return false
     const { host, port } = endpoint
-    try {
-      const connection = await this.#parts.network.connect({ host, port, timeoutMs: CONNECT_MS_MAX })
-      connection.destroy()
-      return false
-    } catch (error) {
-      return isConnectionRefused(error)
-    }
+    return await isNotListening(this.#parts.network, { host, port, timeoutMs: CONNECT_MS_MAX })
   }
 }

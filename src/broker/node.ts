@@ -1,4 +1,5 @@
 import { areCompressionsAtHand, loadCompression } from '#protocol/records/compression.js'
+import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { type ControllerPlace, QuorumControllerChannel } from '../client/controller-channel.js'
@@ -16,6 +17,10 @@ import type { RequestContext } from '../request/request-context.js'
 import { BufferPool } from '../runtime/buffer-pool.js'
 import { MemoryBudget } from '../runtime/memory-budget.js'
 import { Turn } from '../runtime/turn.js'
+import type { Authorizer } from '../security/acl/authorizer.js'
+import { createAuthorizer } from '../security/acl/standard-authorizer.js'
+import { ClientQuotas } from '../security/quota/client-quotas.js'
+import { ConnectionRates } from '../security/quota/connection-rates.js'
 import { HandledRequests } from '../server/inner-requests.js'
 import type { Server } from '../server/server.js'
 import { AddressOverrides } from './address-overrides.js'
@@ -30,6 +35,7 @@ import { knownController } from './known-controller.js'
 import { LocalController } from './local-controller.js'
 import type { BrokerPorts } from './ports.js'
 import { openQuorum } from './quorum.js'
+import { NodeSecurity } from './security.js'
 import { closedLimitsOf, limitsOf, listen, type NodeServices, openServer } from './serving.js'
 import { advertisedVersions, noController, snapshotOf, upgradeKRaftVersion } from './support.js'
 
@@ -47,16 +53,21 @@ export class Node {
   readonly #fail: (error: Error) => void
   readonly #directories: NodeDirectories
   readonly #publisher: MetadataPublisher
+  readonly #authorizer: Authorizer | null
   readonly #dynamic: DynamicConfig
   readonly #quorum: RaftDriver
   readonly #controller: ControllerRole | null
   readonly #broker: BrokerRole | null
   readonly #channels: QuorumControllerChannel[] = []
+  readonly #controllerChannel: QuorumControllerChannel
   readonly #forwarder: Forwarder
   readonly #requests: HandledRequests<NodeServices>
   readonly #services: NodeServices
   readonly #server: Server
   readonly #overrides: AddressOverrides
+  readonly #security: NodeSecurity
+  readonly #quotas: ClientQuotas
+  readonly #rates: ConnectionRates
   readonly #turn = new Turn()
   readonly #pool = new BufferPool()
   readonly #budget: MemoryBudget
@@ -74,9 +85,14 @@ export class Node {
     this.#directories = openDirectories(config, ports, (directory, error) => this.#onDirectoryFailure(directory, error))
     this.clusterId = this.#directories.clusterId
     this.#publisher = new MetadataPublisher(fail, { waitsToCatchUp: true })
+    this.#authorizer = createAuthorizer(config, this.#publisher, ports)
     this.#dynamic = new DynamicConfig(config, ports.logger, () => this.#onOptions())
+    this.#security = new NodeSecurity(config, ports)
+    this.#quotas = new ClientQuotas(config, ports.clock)
+    this.#rates = new ConnectionRates({ ...ports, config: this.#options })
     try {
-      this.#quorum = openQuorum(config, ports, this.#directories, () => identity.controllerListeners, fail)
+      const quorumPorts = { ...ports, network: this.#security.toControllers }
+      this.#quorum = openQuorum(config, quorumPorts, this.#directories, () => identity.controllerListeners, fail)
     } catch (error) {
       for (const directory of this.#directories.all) directory.abandon()
       throw error
@@ -85,6 +101,7 @@ export class Node {
     this.#controller = this.#makeController(incarnationId)
     this.#requests = this.#makeRequests()
     const controllerChannel = this.#makeChannel('controller')
+    this.#controllerChannel = controllerChannel
     this.#forwarder = this.#makeForwarder()
     this.#broker = this.#makeBroker(incarnationId, controllerChannel)
     this.#services = this.#makeServices()
@@ -99,9 +116,10 @@ export class Node {
   async start(): Promise<void> {
     // Load zstd during the start, so that the first batch does not wait for it. Embedded brokers load it when needed.
     const zstd = areCompressionsAtHand() ? null : loadCompression('zstd').catch(error => this.#warnOfZstd(error))
+    await this.#security.open({ image: this.#image, stored: () => this.#quorum })
     await this.#overrides.update(this.#config)
     this.#server.updateLimits(closedLimitsOf(this.#config, this.#overrides))
-    await listen(this.#server, this.#config, this.#identity)
+    await listen(this.#server, this.#config, this.#identity, this.#security)
     this.#quorum.register(this.#publisher)
     if (this.#controller !== null) this.#quorum.register(this.#controller.driver)
     this.#quorum.register({
@@ -125,6 +143,14 @@ export class Node {
 
   get activeControllerId(): number {
     return this.#quorum.leaderPlace.leaderId
+  }
+
+  callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+    return this.#controllerChannel.call(api, request, this.#forwarder.deadline())
+  }
+
+  catchUp(): Promise<void> {
+    return this.#forwarder.catchUp(this.#forwarder.deadline())
   }
 
   leave(): Promise<void> {
@@ -155,6 +181,7 @@ export class Node {
     }
     for (const channel of this.#channels) channel.close()
     await this.#server.close()
+    this.#security.close()
     this.#publisher.close()
     await this.#broker?.closeReplicas()
     await this.#closeDirectories()
@@ -164,6 +191,7 @@ export class Node {
     this.#quorum.abandon()
     for (const channel of this.#channels) channel.close()
     void this.#server.close()
+    this.#security.close()
     this.#controller?.close()
     this.#publisher.close()
     this.#broker?.abandon()
@@ -184,6 +212,7 @@ export class Node {
   }
 
   #onOptions(): void {
+    this.#security.onOptions(this.#options())
     // Until the broker is ready, all clients wait.
     if (this.#isOpen) void this.#updateLimits()
   }
@@ -270,11 +299,11 @@ export class Node {
 
   /** Opens a separate connection to the active controller, so that slow requests do not delay others. */
   #makeChannel(purpose: string): QuorumControllerChannel {
-    const { network, clock, logger } = this.#ports
+    const { clock, logger } = this.#ports
     const channel = new QuorumControllerChannel({
       find: this.#findController,
       local: new LocalController(this.#controller?.driver ?? noController, this.#requests, DIRECT_CALL_MS_MAX),
-      network,
+      network: this.#security.toControllers,
       clock,
       logger,
       clientId: `${purpose}-${this.#config.node.nodeId}`,
@@ -302,7 +331,7 @@ export class Node {
     if (!this.#config.node.roles.broker) return null
     return new BrokerRole({
       config: this.#config,
-      ports: this.#ports,
+      ports: { ...this.#ports, network: this.#security.toBrokers },
       identity: this.#identity,
       directories: this.#directories,
       clusterId: this.clusterId,
@@ -316,7 +345,7 @@ export class Node {
       replicationChannel: this.#makeChannel('replication'),
       controllerChannel,
       forwarder: this.#forwarder,
-      controller: this.#controller?.driver ?? noController,
+      authorizer: this.#authorizer,
       ownRequests: this.#makeOwnRequests(),
       leaving: this.#shutdownParts,
       fail: this.#fail,
@@ -332,7 +361,14 @@ export class Node {
       },
     }
     const registrar = this.#controller === null ? [] : [this.#controller.registerBy(channel)]
-    const subscribers = [features, this.#dynamic, ...(this.#broker?.subscribers ?? []), ...registrar]
+    const subscribers = [
+      features,
+      this.#dynamic,
+      this.#quotas,
+      this.#rates,
+      ...(this.#broker?.subscribers ?? []),
+      ...registrar,
+    ]
     for (const subscriber of subscribers) this.#publisher.subscribe(subscriber)
   }
 
@@ -353,7 +389,11 @@ export class Node {
       quorum: this.#quorum,
       advertised: advertisedVersions(this.#image, this.#quorum, unstableVersions, this.clusterId),
       upgradeKRaftVersion: upgradeKRaftVersion(this.#quorum),
+      quotas: this.#quotas,
+      clock: this.#ports.clock,
+      resolver: this.#ports.network,
       forwarder: this.#forwarder,
+      authorizer: this.#authorizer,
       innerRequests: this.#requests,
       ...(deadBrokers === null ? {} : { heartbeatWatch: deadBrokers }),
     }
@@ -369,6 +409,8 @@ export class Node {
       budget: this.#budget,
       config: this.#config,
       overrides: this.#overrides,
+      quotas: this.#quotas,
+      rates: this.#rates,
       writeGathered: () => this.#broker?.replicas.appends.write(),
       services: this.#services,
     })

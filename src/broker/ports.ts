@@ -1,6 +1,7 @@
 import type { Disk } from '#storage/disk.js'
 import type { BrokerLoggers } from '../handlers/broker-loggers.js'
 import type { Clock, Logger, Network, Random } from '../runtime/ports.js'
+import type { Web } from '../security/sasl/ports.js'
 
 /** Everything outside the broker that it uses. */
 export interface BrokerPorts {
@@ -9,6 +10,10 @@ export interface BrokerPorts {
   readonly network: Network
   readonly disk: Disk
   readonly logger: Logger
+  /** Requests to an OAuth provider. Only nodes with SASL need it. */
+  readonly web?: Web
+  /** The -D flags of `KAFKA_OPTS`. */
+  readonly systemProperties?: ReadonlyMap<string, string>
   /** The log levels that admin tools read and set. */
   readonly loggers: BrokerLoggers
   /** The name of this machine. Listeners without a host advertise it. */

@@ -4,11 +4,14 @@ import { type ControllerServices, controllerHandlers } from '../handlers/control
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Turn } from '../runtime/turn.js'
+import type { ClientQuotas } from '../security/quota/client-quotas.js'
+import type { ConnectionRates } from '../security/quota/connection-rates.js'
 import { Dispatcher } from '../server/dispatcher.js'
 import { Server, type ServerLimits } from '../server/server.js'
 import type { AddressOverrides } from './address-overrides.js'
 import type { NodeIdentity } from './identity.js'
 import type { BrokerPorts } from './ports.js'
+import type { NodeSecurity } from './security.js'
 
 /** Requests in progress per connection, and the memory that they may keep. */
 const IN_FLIGHT_REQUESTS_MAX = 1000
@@ -27,6 +30,8 @@ export interface ServingParts {
   readonly services: NodeServices
   readonly config: BrokerConfig
   readonly overrides: AddressOverrides
+  readonly quotas: ClientQuotas
+  readonly rates: ConnectionRates
   readonly writeGathered: () => void
 }
 
@@ -56,6 +61,7 @@ export function openServer(parts: ServingParts): Server {
     clock,
     logger: logger.child({ component: 'server' }),
     unstableVersions: config.get('unstable.api.versions.enable'),
+    quotas: parts.quotas,
     writeGathered: parts.writeGathered,
   })
   const limits = closedLimitsOf(config, parts.overrides)
@@ -68,16 +74,24 @@ export function openServer(parts: ServingParts): Server {
     budget,
     frames,
     limits,
+    rates: parts.rates,
   })
 }
 
 /** Opens all listeners of the node. */
-export async function listen(server: Server, config: BrokerConfig, identity: NodeIdentity): Promise<void> {
+export async function listen(
+  server: Server,
+  config: BrokerConfig,
+  identity: NodeIdentity,
+  nodeSecurity: NodeSecurity,
+): Promise<void> {
   const { listeners, brokerListeners } = config.node
   const backlog = config.get('socket.listen.backlog.size')
-  for (const { name, host, port } of listeners) {
+  for (const endpoint of listeners) {
+    const { name, host, port } = endpoint
+    const security = nodeSecurity.ofListener(endpoint)
     const kind = brokerListeners.some(listener => listener.name === name) ? 'broker' : 'controller'
-    identity.bound(name, await server.listen({ name, kind, host: host ?? '', port, backlog }))
+    identity.bound(name, await server.listen({ name, kind, host: host ?? '', port, backlog, security }))
   }
 }
 

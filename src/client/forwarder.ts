@@ -79,12 +79,12 @@ export class Forwarder {
     const { errorCode, responseData } = await channel.call(Envelope, enveloped, deadline)
     if (errorCode !== ErrorCode.NONE || responseData === null) throw envelopeError(errorCode as ErrorCode)
     const { response } = decodeResponse(api, version, Buffer.from(responseData))
-    if (!READ_ONLY_KEYS.has(api.key)) await this.#catchUp(deadline)
+    if (!READ_ONLY_KEYS.has(api.key)) await this.catchUp(deadline)
     return response
   }
 
   /** Waits until this node has the current committed metadata. The request has succeeded even if this fails. */
-  async #catchUp(deadline: Millis): Promise<void> {
+  async catchUp(deadline: Millis): Promise<void> {
     const { clock, logger, waitFor } = this.#parts
     let timer: Timer | null = null
     try {
@@ -110,7 +110,8 @@ export class Forwarder {
     const { channel, clock } = this.#parts
     const request = { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] }
     for (;;) {
-      const { topics } = await channel.call(DescribeQuorum, request, deadline)
+      const { errorCode, topics } = await channel.call(DescribeQuorum, request, deadline)
+      if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) throw new ApiError(errorCode)
       const partition = topics[0]?.partitions[0]
       if (partition?.errorCode === ErrorCode.NONE && partition.highWatermark >= 0) return partition.highWatermark
       if (clock.now() >= deadline) throw new ApiError(ErrorCode.REQUEST_TIMED_OUT)

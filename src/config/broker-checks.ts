@@ -1,3 +1,4 @@
+import { authorizerProblems } from './authorizer.js'
 import { retentionMsOf, rollJitterMsOf, rollMsOf } from './durations.js'
 import { readMap } from './listeners.js'
 import type { BrokerOptionName, BrokerValues } from './options.js'
@@ -12,6 +13,7 @@ export function checkBrokerValues(values: BrokerValues): readonly Problem[] {
     ...replicationProblems(values),
     ...connectionProblems(values),
     ...directoryProblems(values),
+    ...authorizerProblems(values),
   ]
 }
 

@@ -1,7 +1,7 @@
 import { checkBrokerValues } from './broker-checks.js'
 import { retentionMsOf, rollJitterMsOf, rollMsOf } from './durations.js'
 import { type ConfigMap, EMPTY_CONFIG, overlay, usableLayer } from './layers.js'
-import type { Endpoint } from './listeners.js'
+import type { Endpoint, SecurityProtocol } from './listeners.js'
 import type { OptionValue } from './option.js'
 import { type BrokerOptionName, type BrokerValues, brokerOptionOf, brokerOptions } from './options.js'
 import { clientMessage } from './problem.js'
@@ -26,6 +26,8 @@ export interface NodeConfig {
   readonly advertisedListeners: readonly Endpoint[]
   /** The addresses that a controller registers. */
   readonly advertisedControllerListeners: readonly Endpoint[]
+  /** By listener name, also for listeners that only other nodes have. */
+  readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>
   readonly interBrokerListenerName: string
   /** This node uses the first one to reach controllers. */
   readonly controllerListenerNames: readonly string[]

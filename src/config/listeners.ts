@@ -4,8 +4,13 @@ import { splitList } from './values.js'
 export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
 export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number]
 
-/** The security protocols that this broker supports. */
-export const SERVED_SECURITY_PROTOCOLS: readonly SecurityProtocol[] = ['PLAINTEXT']
+export function usesTls(protocol: SecurityProtocol): boolean {
+  return protocol === 'SSL' || protocol === 'SASL_SSL'
+}
+
+export function usesSasl(protocol: SecurityProtocol): boolean {
+  return protocol === 'SASL_PLAINTEXT' || protocol === 'SASL_SSL'
+}
 
 /** One entry of `listeners` or `advertised.listeners`. */
 export interface Endpoint {

@@ -116,5 +116,7 @@ export function brokerOptionOf(name: string): AnyOption | null {
     const option = findOption('broker', synonym)
     if (option !== null) return option
   }
-  return null
+  // Any option of SASL can be set for one mechanism.
+  const ofMechanism = /^[^.]+\.(sasl\..*)$/.exec(listenerBaseName(name) ?? '')
+  return ofMechanism === null ? null : findOption('broker', ofMechanism[1]!)
 }

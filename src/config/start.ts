@@ -1,13 +1,7 @@
 import { checkBrokerValues, logDirsOf } from './broker-checks.js'
 import { BrokerConfig, brokerValuesOf, type NodeConfig, type QuorumVoter } from './broker-config.js'
 import type { ConfigMap } from './layers.js'
-import {
-  type Endpoint,
-  readEndpoints,
-  readSecurityProtocolMap,
-  SERVED_SECURITY_PROTOCOLS,
-  type SecurityProtocol,
-} from './listeners.js'
+import { type Endpoint, readEndpoints, readSecurityProtocolMap, type SecurityProtocol } from './listeners.js'
 import { type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } from './options.js'
 import { describeProblem, type Problem, problem, requirement } from './problem.js'
 import { type HostPort, parseHostPort, parseValue } from './values.js'
@@ -80,6 +74,8 @@ function withNodeIdSynonyms(given: ConfigMap): ConfigMap {
   return both
 }
 
+const NO_CLASSES = " Ottla cannot load Java classes; it knows only the names of Kafka's own."
+
 /** Errors for invalid values and missing required options. */
 function valueProblems(staticConfig: ConfigMap): readonly Problem[] {
   const found: Problem[] = []
@@ -95,7 +91,13 @@ function valueProblems(staticConfig: ConfigMap): readonly Problem[] {
     const parsed = option === null ? null : parseValue(listenerBaseName(name) ?? name, option, text)
     if (parsed === null || parsed.ok) continue
     const secret = option?.type === 'PASSWORD'
-    found.push(problem(name, secret ? '[hidden]' : text, parsed.message))
+    found.push(
+      problem(
+        name,
+        secret ? '[hidden]' : text,
+        option?.type === 'CLASS' ? parsed.message + NO_CLASSES : parsed.message,
+      ),
+    )
   }
   return found
 }
@@ -131,6 +133,7 @@ export function readNode(values: BrokerValues, given: ConfigMap): ReadNode {
     controllerListeners: addresses.listeners.filter(isControllers),
     advertisedListeners: addresses.advertised.filter(endpoint => !isControllers(endpoint)),
     advertisedControllerListeners: advertisedControllers(values, addresses, voters),
+    securityProtocols: addresses.protocols,
     interBrokerListenerName: interBroker.name,
     controllerListenerNames: controllerNames,
     quorumVoters: voters,
@@ -330,20 +333,13 @@ function advertisedProblems(node: NodeConfig, values: BrokerValues): readonly Pr
 }
 
 /** Errors for unreachable addresses and unsupported security protocols. */
-function reachabilityProblems(node: NodeConfig, addresses: Addresses): readonly Problem[] {
+function reachabilityProblems(node: NodeConfig, _addresses: Addresses): readonly Problem[] {
   const found: Problem[] = []
   const told = [...node.advertisedListeners, ...node.advertisedControllerListeners]
   const unroutable = told.find(endpoint => endpoint.host === '0.0.0.0')
   if (unroutable !== undefined) {
     const message = 'advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. Use a routable IP address.'
     found.push(requirement('advertised.listeners', `${unroutable.name}://0.0.0.0:${unroutable.port}`, message))
-  }
-  for (const endpoint of addresses.listeners) {
-    if (SERVED_SECURITY_PROTOCOLS.includes(endpoint.securityProtocol)) continue
-    const message =
-      `listener ${endpoint.name} uses ${endpoint.securityProtocol}, which is not supported yet; ` +
-      `supported: ${SERVED_SECURITY_PROTOCOLS.join(', ')}`
-    found.push(problem('listeners', `${endpoint.name}://${endpoint.host ?? ''}:${endpoint.port}`, message))
   }
   return found
 }

@@ -75,8 +75,6 @@ function isServedPart(name: string, text: string): boolean {
       return true
     case 'group.coordinator.rebalance.protocols':
       return text === 'classic'
-    case 'security.inter.broker.protocol':
-      return text === 'PLAINTEXT'
     default:
       return false
   }

@@ -5,6 +5,7 @@ import type { TopicImage } from '../metadata/image.js'
 import { partitionRecord } from '../metadata/image-to-records.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { ALL_PERMISSIONS, type Permissions, splitAllowed } from '../security/acl/authorizer.js'
+import { type MutationQuota, NO_MUTATION_QUOTA } from '../security/quota/mutation-quota.js'
 import {
   type Command,
   type ControllerContext,
@@ -28,6 +29,7 @@ type RequestTopic = CreatePartitionsRequest['topics'][number]
 export function createPartitions(
   request: CreatePartitionsRequest,
   permissions: Permissions = ALL_PERMISSIONS,
+  quota: MutationQuota = NO_MUTATION_QUOTA,
 ): Command<CreatePartitionsResponse> {
   return context => {
     const byName = new Map<string, RequestTopic>()
@@ -46,11 +48,11 @@ export function createPartitions(
       ...itemError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'),
     }))
     for (const name of denied) results.push({ name, ...itemError(ErrorCode.TOPIC_AUTHORIZATION_FAILED) })
-    for (const topic of topics) results.push({ name: topic.name, ...addTo(context, topic, records) })
+    for (const topic of topics) results.push({ name: topic.name, ...addTo(context, topic, records, quota) })
     if (records.length > USER_RECORDS_MAX) {
       throw new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
     }
-    return { records: request.validateOnly ? [] : records, response: { throttleTimeMs: 0, results } }
+    return { records: request.validateOnly ? [] : records, response: { throttleTimeMs: quota.throttleMs, results } }
   }
 }
 
@@ -66,11 +68,16 @@ function checkCount({ image }: ControllerContext, topics: readonly RequestTopic[
   }
 }
 
-function addTo(context: ControllerContext, request: RequestTopic, records: MetadataRecord[]): ItemError {
+function addTo(
+  context: ControllerContext,
+  request: RequestTopic,
+  records: MetadataRecord[],
+  quota: MutationQuota,
+): ItemError {
   const topic = context.image.topics.byName(request.name)
   if (topic === undefined) return itemError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   try {
-    records.push(...newPartitions(context, topic, request))
+    records.push(...newPartitions(context, topic, request, quota))
     return NO_ERROR
   } catch (error) {
     if (error instanceof ApiError) return itemErrorOf(error)
@@ -78,7 +85,12 @@ function addTo(context: ControllerContext, request: RequestTopic, records: Metad
   }
 }
 
-function newPartitions(context: ControllerContext, topic: TopicImage, request: RequestTopic): MetadataRecord[] {
+function newPartitions(
+  context: ControllerContext,
+  topic: TopicImage,
+  request: RequestTopic,
+  quota: MutationQuota,
+): MetadataRecord[] {
   const { cluster, features } = context.image
   const present = topic.partitions.length
   const { name, count, assignments } = request
@@ -97,6 +109,7 @@ function newPartitions(context: ControllerContext, topic: TopicImage, request: R
         'specified.',
     )
   }
+  quota.take(additional, context.now)
   const factor = topic.partitions[0]!.replicas.length
   const placements =
     assignments === null

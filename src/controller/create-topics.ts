@@ -9,6 +9,7 @@ import { type PartitionImage, ResourceType } from '../metadata/image.js'
 import { partitionRecord } from '../metadata/image-to-records.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { ALL_PERMISSIONS, type Permissions, splitAllowed } from '../security/acl/authorizer.js'
+import { type MutationQuota, NO_MUTATION_QUOTA } from '../security/quota/mutation-quota.js'
 import { clearElrRecords } from './alter-configs.js'
 import { isElrEnabled } from './cluster-view.js'
 import { type Command, type ControllerContext, USER_PARTITIONS_MAX, USER_RECORDS_MAX } from './command.js'
@@ -42,6 +43,7 @@ interface NewTopic {
 export function createTopics(
   request: CreateTopicsRequest,
   permissions: Permissions = ALL_PERMISSIONS,
+  quota: MutationQuota = NO_MUTATION_QUOTA,
 ): Command<CreateTopicsResponse> {
   return context => {
     const { valid, refused } = splitRequest(request.topics, permissions)
@@ -49,7 +51,7 @@ export function createTopics(
     const records: MetadataRecord[] = []
     const topics = valid.map(topic => {
       try {
-        const created = createTopic(context, topic)
+        const created = createTopic(context, topic, quota)
         records.push(...created.records)
         const mayDescribe = permissions.allowsQuietly('DESCRIBE_CONFIGS', 'TOPIC', topic.name)
         return mayDescribe ? created.response : { ...created.response, ...UNDESCRIBED }
@@ -63,7 +65,7 @@ export function createTopics(
     }
     return {
       records: request.validateOnly ? [] : records,
-      response: { throttleTimeMs: 0, topics: [...topics, ...refused] },
+      response: { throttleTimeMs: quota.throttleMs, topics: [...topics, ...refused] },
     }
   }
 }
@@ -118,13 +120,14 @@ function splitRequest(
   return { valid, refused }
 }
 
-function createTopic(context: ControllerContext, topic: RequestTopic): NewTopic {
+function createTopic(context: ControllerContext, topic: RequestTopic, quota: MutationQuota): NewTopic {
   const { image, config, random } = context
   const { name } = topic
   checkName(context, name)
   const altered = configsOfNewTopic(config, topic.configs)
   if (!altered.ok) throw new ApiError(ErrorCode[altered.error.name], altered.error.message ?? '')
   const partitions = topic.assignments.length > 0 ? assigned(context, topic) : placed(context, topic)
+  quota.take(partitions.length, context.now)
   const topicId = random.uuid()
   const { metadataVersion } = image.features
   const records: MetadataRecord[] = [{ type: 'TopicRecord', version: 0, value: { name, topicId } }]

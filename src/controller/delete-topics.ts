@@ -3,7 +3,8 @@ import type { DeleteTopicsRequest, DeleteTopicsResponse } from '#protocol/messag
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { ALL_PERMISSIONS, DENIALS, type Permissions } from '../security/acl/authorizer.js'
-import { type Command, USER_RECORDS_MAX } from './command.js'
+import { type MutationQuota, NO_MUTATION_QUOTA } from '../security/quota/mutation-quota.js'
+import { type Command, itemErrorOf, USER_RECORDS_MAX } from './command.js'
 
 type Response = NonNullable<DeleteTopicsResponse['responses']>[number]
 
@@ -17,8 +18,9 @@ const unknownId = 'This server does not host this topic ID.'
 export function deleteTopics(
   request: DeleteTopicsRequest,
   permissions: Permissions = ALL_PERMISSIONS,
+  quota: MutationQuota = NO_MUTATION_QUOTA,
 ): Command<DeleteTopicsResponse> {
-  return ({ image }) => {
+  return ({ image, now }) => {
     const responses: Response[] = []
     const refuse = (name: string | null, topicId: string, errorCode: ErrorCode, errorMessage: string): void => {
       responses.push({ name, topicId, errorCode, errorMessage })
@@ -53,10 +55,16 @@ export function deleteTopics(
     }
     const records: MetadataRecord[] = []
     for (const [topicId, name] of doomed) {
-      records.push({ type: 'RemoveTopicRecord', version: 0, value: { topicId } })
-      responses.push({ name, topicId, errorCode: ErrorCode.NONE, errorMessage: null })
+      try {
+        quota.take(image.topics.byId(topicId)!.partitions.length, now)
+        records.push({ type: 'RemoveTopicRecord', version: 0, value: { topicId } })
+        responses.push({ name, topicId, errorCode: ErrorCode.NONE, errorMessage: null })
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error
+        responses.push({ name, topicId, ...itemErrorOf(error) })
+      }
     }
-    return { records, response: { throttleTimeMs: 0, responses } }
+    return { records, response: { throttleTimeMs: quota.throttleMs, responses } }
   }
 }
 

@@ -1,27 +1,38 @@
 /** The APIs of broker listeners. */
+
 import type { ServicesOf } from '../request/api-table.js'
 import { addOffsetsToTxn } from './add-offsets-to-txn.js'
 import { addPartitionsToTxn } from './add-partitions-to-txn.js'
 import { addRaftVoter } from './add-raft-voter.js'
+import { alterClientQuotas } from './alter-client-quotas.js'
 import { alterConfigs, splitLegacy } from './alter-configs.js'
 import { alterPartitionReassignments } from './alter-partition-reassignments.js'
 import { alterReplicaLogDirs } from './alter-replica-log-dirs.js'
+import { forwardedAlterUserScramCredentials } from './alter-user-scram-credentials.js'
 import { apiVersions } from './api-versions.js'
+import { createAcls } from './create-acls.js'
+import { createDelegationToken } from './create-delegation-token.js'
 import { createPartitions } from './create-partitions.js'
 import { createTopics } from './create-topics.js'
+import { deleteAcls } from './delete-acls.js'
 import { deleteGroups } from './delete-groups.js'
 import { deleteRecords } from './delete-records.js'
 import { deleteTopics } from './delete-topics.js'
+import { describeAcls } from './describe-acls.js'
+import { describeClientQuotas } from './describe-client-quotas.js'
 import { describeCluster } from './describe-cluster.js'
 import { describeConfigs } from './describe-configs.js'
+import { describeDelegationToken } from './describe-delegation-token.js'
 import { describeGroups } from './describe-groups.js'
 import { describeLogDirs } from './describe-log-dirs.js'
 import { describeProducers } from './describe-producers.js'
 import { describeQuorum } from './describe-quorum.js'
 import { describeTopicPartitions } from './describe-topic-partitions.js'
 import { describeTransactions } from './describe-transactions.js'
+import { describeUserScramCredentials } from './describe-user-scram-credentials.js'
 import { electLeaders } from './elect-leaders.js'
 import { endTxn } from './end-txn.js'
+import { expireDelegationToken } from './expire-delegation-token.js'
 import { fetch } from './fetch.js'
 import { findCoordinator } from './find-coordinator.js'
 import { forwarded } from './forwarded.js'
@@ -42,7 +53,11 @@ import { offsetFetch } from './offset-fetch.js'
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.js'
 import { produce } from './produce.js'
 import { removeRaftVoter } from './remove-raft-voter.js'
+import { renewDelegationToken } from './renew-delegation-token.js'
+import { saslAuthenticate } from './sasl-authenticate.js'
+import { saslHandshake } from './sasl-handshake.js'
 import { syncGroup } from './sync-group.js'
+import { forwardedTokenRequest } from './token-requests.js'
 import { txnOffsetCommit } from './txn-offset-commit.js'
 import { unregisterBroker } from './unregister-broker.js'
 import { unregisterController } from './unregister-controller.js'
@@ -63,6 +78,8 @@ export const brokerHandlers = [
   syncGroup,
   describeGroups,
   listGroups,
+  saslHandshake,
+  saslAuthenticate,
   apiVersions,
   forwarded(createTopics),
   forwarded(deleteTopics),
@@ -74,6 +91,9 @@ export const brokerHandlers = [
   endTxn,
   writeTxnMarkers,
   txnOffsetCommit,
+  describeAcls,
+  forwarded(createAcls),
+  forwarded(deleteAcls),
   describeConfigs,
   forwarded(alterConfigs, splitLegacy),
   alterReplicaLogDirs,
@@ -85,6 +105,14 @@ export const brokerHandlers = [
   forwarded(alterPartitionReassignments),
   forwarded(listPartitionReassignments),
   offsetDelete,
+  describeClientQuotas,
+  forwarded(alterClientQuotas),
+  describeUserScramCredentials,
+  forwardedAlterUserScramCredentials,
+  describeDelegationToken,
+  forwardedTokenRequest(createDelegationToken),
+  forwardedTokenRequest(renewDelegationToken),
+  forwardedTokenRequest(expireDelegationToken),
   forwarded(describeQuorum),
   forwarded(updateFeatures),
   describeCluster,

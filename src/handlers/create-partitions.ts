@@ -2,6 +2,7 @@ import { CreatePartitions } from '#protocol/messages/create-partitions.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { createPartitions as createPartitionsCommand } from '../controller/create-partitions.js'
 import { handler } from '../request/handler.js'
+import type { QuotaServices } from '../security/quota/client-quotas.js'
 
 /**
  * CreatePartitions 0-3.
@@ -12,9 +13,17 @@ import { handler } from '../request/handler.js'
  */
 export const createPartitions = handler(
   CreatePartitions,
-  ({ controller }: { readonly controller: ControllerRequests }, request, _context, permissions) =>
-    controller.run(createPartitionsCommand(request, permissions), {
-      timeoutMs: request.timeoutMs,
-      untilPublished: true,
-    }),
+  (
+    { controller, quotas }: QuotaServices & { readonly controller: ControllerRequests },
+    request,
+    context,
+    permissions,
+  ) =>
+    controller.run(
+      createPartitionsCommand(request, permissions, quotas?.mutationsOf(context, context.apiVersion >= 3)),
+      {
+        timeoutMs: request.timeoutMs,
+        untilPublished: true,
+      },
+    ),
 )

@@ -2,6 +2,7 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { createTopics as createTopicsCommand } from '../controller/create-topics.js'
 import { handler } from '../request/handler.js'
+import type { QuotaServices } from '../security/quota/client-quotas.js'
 
 /**
  * CreateTopics 2-7.
@@ -13,6 +14,14 @@ import { handler } from '../request/handler.js'
  */
 export const createTopics = handler(
   CreateTopics,
-  ({ controller }: { readonly controller: ControllerRequests }, request, _context, permissions) =>
-    controller.run(createTopicsCommand(request, permissions), { timeoutMs: request.timeoutMs, untilPublished: true }),
+  (
+    { controller, quotas }: QuotaServices & { readonly controller: ControllerRequests },
+    request,
+    context,
+    permissions,
+  ) =>
+    controller.run(createTopicsCommand(request, permissions, quotas?.mutationsOf(context, context.apiVersion >= 6)), {
+      timeoutMs: request.timeoutMs,
+      untilPublished: true,
+    }),
 )

@@ -5,8 +5,9 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { deleteTopics as deleteTopicsCommand } from '../controller/delete-topics.js'
 import { handler } from '../request/handler.js'
+import type { QuotaServices } from '../security/quota/client-quotas.js'
 
-export interface DeleteTopicsServices {
+export interface DeleteTopicsServices extends QuotaServices {
   readonly controller: ControllerRequests
   readonly config: () => BrokerConfig
 }
@@ -21,13 +22,16 @@ export interface DeleteTopicsServices {
  */
 export const deleteTopics = handler(
   DeleteTopics,
-  async ({ controller, config }: DeleteTopicsServices, request, { apiVersion }, permissions) => {
+  async ({ controller, config, quotas }: DeleteTopicsServices, request, context, permissions) => {
     if (!config().get('delete.topic.enable')) {
-      return failed(request, apiVersion < 3 ? ErrorCode.INVALID_REQUEST : ErrorCode.TOPIC_DELETION_DISABLED)
+      return failed(request, context.apiVersion < 3 ? ErrorCode.INVALID_REQUEST : ErrorCode.TOPIC_DELETION_DISABLED)
     }
     try {
       const options = { timeoutMs: request.timeoutMs, untilPublished: true }
-      return await controller.run(deleteTopicsCommand(request, permissions), options)
+      return await controller.run(
+        deleteTopicsCommand(request, permissions, quotas?.mutationsOf(context, context.apiVersion >= 5)),
+        options,
+      )
     } catch (error) {
       if (error instanceof ApiError) return failed(request, error.code)
       throw error

@@ -7,7 +7,7 @@ import { splitPrincipal, tokenHmac, tokenSecretOf } from '../security/delegation
 import { principalText } from '../security/principal.js'
 import { mayManageTokens } from './token-requests.js'
 
-interface Services {
+export interface Services {
   readonly metadata: { readonly image: MetadataImage }
   readonly config: () => BrokerConfig
 }

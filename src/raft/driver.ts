@@ -32,6 +32,7 @@ import { Refusals } from './refusals.js'
 import { SnapshotReceiver } from './snapshot-receiver.js'
 import type { SnapshotStore } from './snapshot-store.js'
 import { type SnapshotLimits, Snapshotter } from './snapshotter.js'
+import { storedRecords } from './stored-records.js'
 import { sendCall, type WireContext } from './wire-calls.js'
 import { type Ask, answerDescribeQuorum, type ResultWithBytes } from './wire-requests.js'
 
@@ -188,6 +189,10 @@ export class RaftDriver implements MetadataLog {
 
   bootstrapRecords(): MetadataRecord[] {
     return readBootstrapRecords(this.#options.disk, this.#options.log.directoryPath)
+  }
+
+  storedRecords(): Iterable<MetadataRecord> {
+    return storedRecords(this.#options.log, this.#snapshots)
   }
 
   setSnapshotSource(source: SnapshotSource): void {

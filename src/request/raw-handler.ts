@@ -1,4 +1,5 @@
 import type { Api } from '#protocol/schema.js'
+import type { Throttle } from '../security/quota/throttle.js'
 import type { Session } from '../security/session.js'
 import type { RequestContext } from './request-context.js'
 
@@ -48,6 +49,8 @@ export interface Channel {
   readonly id: number
   readonly listenerName: string
   readonly session: Session
+  /** The client's quotas; null if the cluster has none. */
+  readonly throttle: Throttle | null
   readonly responses: Responses
   readonly closed: boolean
   /** Calls `forget` once when the connection is closed. The function returned cancels this. */

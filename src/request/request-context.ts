@@ -1,4 +1,5 @@
 import { OWN_SESSION, type Session } from '../security/session.js'
+import type { Login } from '../server/login.js'
 
 /** The connection id of requests that a node sends to itself. */
 export const OWN_PROCESS = -1
@@ -17,6 +18,8 @@ export interface RequestContext {
   readonly clientAddress: string
   /** Who sent the request. A forwarded request has the principal and address of its first client. */
   readonly session: Session
+  /** Only connections of a listener with SASL have one. */
+  readonly login?: Login | null
   /** The request came inside an Envelope. */
   readonly isForwarded: boolean
   /** A number that no other connection of this process has had; OWN_PROCESS for a request of this process. */

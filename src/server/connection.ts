@@ -2,9 +2,12 @@ import type { ListenerKind } from '#protocol/schema.js'
 import type { RequestOrder } from '../request/raw-handler.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
-import type { Connection, ConnectionHandler, Millis } from '../runtime/ports.js'
+import type { Clock, Connection, ConnectionHandler, Millis, Timer } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
+import type { Throttle } from '../security/quota/throttle.js'
 import { anonymousSession, type Session } from '../security/session.js'
+import type { Gate } from './gate.js'
+import type { Login } from './login.js'
 import { otherProtocol } from './other-protocol.js'
 import type { BufferWaiter, RequestBuffers } from './request-buffers.js'
 import { type QueuedRequests, ResponseQueue } from './response-queue.js'
@@ -34,6 +37,7 @@ export interface ConnectionHost {
   readonly buffers: RequestBuffers
   readonly queued: QueuedRequests
   readonly turn: Turn
+  readonly clock: Clock
   readonly frames: FrameHandler
   /** A small buffer for reads, shared by all connections. */
   readonly peekBuffer: Buffer
@@ -104,6 +108,11 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   readonly transport: Connection
   readonly responses: ResponseQueue
   session: Session
+  /** Set until the TLS handshake and the first login are complete. */
+  gate: Gate | null = null
+  /** Null on listeners without SASL. */
+  login: Login | null = null
+  throttle: Throttle | null = null
   /** When bytes were last received or sent, by the coarse clock. */
   lastActive: Millis
   /** When it last made progress; see `checkProgress`. */
@@ -140,6 +149,9 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** Nothing more is read. Responses to earlier requests are still sent. */
   #refused = false
   #isFollower = false
+  /** Set while a quota keeps new requests from starting. */
+  #unmute: Timer | null = null
+  #mutedUntil: Millis = 0
   /** Unsent bytes at the last check, and bytes received or sent since the last progress. */
   #bytesLeaving = 0
   #movedBytes = 0
@@ -163,8 +175,29 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     return this.transport.expectRequest?.() ?? false
   }
 
+  get isFollower(): boolean {
+    return this.#isFollower
+  }
+
   expectReplication(): void {
     this.#isFollower = true
+  }
+
+  /** Starts no new request for a while, and takes no buffer for one. Requests in progress continue. */
+  mute(durationMs: Millis): void {
+    const { clock } = this.#host
+    const until = clock.now() + durationMs
+    if (this.closed || until <= this.#mutedUntil) return
+    this.#mutedUntil = until
+    this.#unmute?.cancel()
+    this.#unmute = clock.at(until, () => {
+      this.#unmute = null
+      this.#resumeLater()
+    })
+  }
+
+  onSecure(peerCertificate: Buffer | null): void {
+    this.gate?.onSecure(this, peerCertificate)
   }
 
   get clientAddress(): string {
@@ -276,6 +309,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   #forget(): void {
     this.closed = true
+    this.#unmute?.cancel()
     const { budget, buffers, pool } = this.#host
     budget.forget(this)
     buffers.forget(this)
@@ -306,6 +340,10 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     }
     while (!this.closed && !this.#refused) {
       if (this.#frameSize === -1) {
+        if (this.#unmute !== null && at < end) {
+          this.#hold(buffer, at, end)
+          return
+        }
         at = this.#readSize(buffer, at, end)
         if (this.#frameSize === -1) return
       }
@@ -356,13 +394,15 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       this.#sizeSoFar = 0
       this.#sizeBytes = 0
     }
-    const { requestBytesMax } = this.#host.limits
-    if (size < 0 || size > requestBytesMax) {
-      const why = `a request of ${size} bytes was announced; socket.request.max.bytes is ${requestBytesMax}`
-      this.#refuse(why, otherProtocol(size))
+    const { gate } = this
+    const bytesMax = gate === null ? this.#host.limits.requestBytesMax : gate.messageBytesMax
+    if (size < 0 || size > bytesMax) {
+      const option = gate === null ? 'socket.request.max.bytes' : 'sasl.server.max.receive.size'
+      this.#refuse(`a request of ${size} bytes was announced; ${option} is ${bytesMax}`, otherProtocol(size))
       return at
     }
-    this.#frameSize = size
+    gate?.charge(this, size)
+    if (!this.closed) this.#frameSize = size
     return at
   }
 
@@ -460,6 +500,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.#host.budget.take(held.length - this.#held.length)
     this.#held = held
     this.#heldAt = 0
+    this.gate?.charge(this, end - at)
   }
 
   #resumeLater(): void {
@@ -502,6 +543,12 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   #refuse(why: string, protocol: string | null): void {
     if (this.closed || this.#refused) return
     this.#host.onRefused(this, why, protocol)
+    this.closeAfterResponses()
+  }
+
+  /** Reads no more requests, and closes the connection when the responses to earlier ones are sent. */
+  closeAfterResponses(): void {
+    if (this.closed || this.#refused) return
     this.#refused = true
     this.#paused = true
     const { budget, buffers } = this.#host

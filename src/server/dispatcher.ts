@@ -1,22 +1,32 @@
 import { requestCodec, responseCodec } from '#protocol/codec.js'
 import { ErrorCode } from '#protocol/errors.js'
 import { ProtocolError } from '#protocol/protocol-error.js'
-import { isSoundText, Reader } from '#protocol/reader.js'
+import { Reader } from '#protocol/reader.js'
 import type { ListenerKind } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import { type AnyHandler, type ServedApi, servedApis } from '../request/api-table.js'
 import { errorResponse } from '../request/error-response.js'
-import type { RawHandler, RawRequest, RequestOrder, Response } from '../request/raw-handler.js'
-import type { RequestContext } from '../request/request-context.js'
+import type { RawHandler, RequestOrder, Response } from '../request/raw-handler.js'
 import { RequestRunner } from '../request/request-runner.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
+import type { ClientQuotas } from '../security/quota/client-quotas.js'
+import { Throttle } from '../security/quota/throttle.js'
 import type { FrameHandler, ServerConnection } from './connection.js'
+import { CurrentRequest } from './current-request.js'
+import type { Login } from './login.js'
 import { type ApiCounters, newCounters } from './request-metrics.js'
 import type { ResponseObserver } from './response-queue.js'
 
 const PRODUCE_KEY = 0
 const API_VERSIONS_KEY = 18
+const ADD_PARTITIONS_TO_TXN_KEY = 24
+const WRITE_TXN_MARKERS_KEY = 27
+/** Only brokers send AddPartitionsToTxn in this version or later. */
+const VERIFICATION_FROM = 4
+
+/** A larger request in the middle of a login is not even decoded. */
+const UNEXPECTED_BYTES_MAX = 4096
 
 /** Array elements in one request: each becomes an object, and most of them add to the response. */
 const ELEMENTS_MAX = 500_000
@@ -34,6 +44,7 @@ export interface DispatcherOptions<Services> {
   /** `unstable.api.versions.enable`. */
   readonly unstableVersions: boolean
   readonly turn: Turn
+  readonly quotas?: ClientQuotas
   /**
    * Writes the records gathered in this turn. Called before every request except Produce, so that a request sees the
    * effects of earlier ones on its connection.
@@ -65,6 +76,7 @@ export class Dispatcher<Services> implements FrameHandler {
   readonly #request = new CurrentRequest()
   readonly #writeGathered: () => void
   readonly #turn: Turn
+  readonly #quotas: ClientQuotas | null
   /** When the current turn began, the number of that turn, and the APIs that had responses in it. */
   #startedAt: Millis = 0
   #startedIn = -1
@@ -77,6 +89,7 @@ export class Dispatcher<Services> implements FrameHandler {
     this.#runner = new RequestRunner(options.logger)
     this.#writeGathered = options.writeGathered
     this.#turn = options.turn
+    this.#quotas = options.quotas ?? null
     const entries = (kind: ListenerKind): (Entry<Services> | undefined)[] =>
       servedApis(options[kind], kind, options.unstableVersions).map(served => served && this.#entry(served))
     this.#entries = { broker: entries('broker'), controller: entries('controller') }
@@ -103,6 +116,11 @@ export class Dispatcher<Services> implements FrameHandler {
   }
 
   onFrame(connection: ServerConnection, buffer: Buffer, start: number, end: number): void {
+    const { login } = connection
+    if (login?.expectsBareMessage) {
+      void respondToBareMessage(connection, login, Buffer.from(buffer.subarray(start, end)))
+      return
+    }
     if (end - start < 10) {
       connection.refuse(`a request of ${end - start} bytes is too short for its header`)
       return
@@ -119,8 +137,9 @@ export class Dispatcher<Services> implements FrameHandler {
       connection.refuse(`the client id of a request (${entry.api.name}) is invalid`)
       return
     }
+    const refusal = login === null ? null : login.refusalOf(entry.api, this.#turnStart())
     if (version < entry.versionMin || version > entry.versionMax) {
-      if (apiKey === API_VERSIONS_KEY) this.#respondToUnknownApiVersions(entry, request)
+      if (apiKey === API_VERSIONS_KEY && refusal === null) this.#respondToUnknownApiVersions(entry, request)
       else connection.refuse(`${entry.api.name} version ${version} is not served`)
       return
     }
@@ -128,7 +147,48 @@ export class Dispatcher<Services> implements FrameHandler {
       connection.refuse(`cannot read the header of a request (${entry.api.name} ${version})`)
       return
     }
+    if (refusal !== null) this.#refuseWithoutLogin(entry, request, refusal)
+    else if (this.#quotas?.hasAny === true) this.#runWithQuotas(entry, request, this.#quotas)
+    else {
+      connection.throttle = null
+      this.#run(entry, request)
+    }
+  }
+
+  /** Closes the connection. As in Kafka, only a request in the middle of a login gets a response first. */
+  #refuseWithoutLogin(entry: Entry<Services>, request: CurrentRequest, why: string): void {
+    const { channel, apiVersion, correlationId } = request
+    const login = channel.login!
+    if (!login.isExchanging || request.end - request.start > UNEXPECTED_BYTES_MAX) {
+      channel.refuse(why)
+      return
+    }
+    const body = this.#decode(entry, request)
+    if (body === undefined) return
+    const type = entry.api.name.replace(/\B[A-Z]/g, '_$&').toUpperCase()
+    const text = `Unexpected Kafka request of type ${type} during SASL authentication.`
+    const message = errorResponse(entry.api, apiVersion, body, ErrorCode.ILLEGAL_SASL_STATE, text)
+    const response = channel.responses.defer('serial', 0)
+    void login
+      .fail(why)
+      .then(() => this.#respond(entry, { apiVersion, correlationId, channel }, body, message, response))
+  }
+
+  #runWithQuotas(entry: Entry<Services>, request: CurrentRequest, quotas: ClientQuotas): void {
+    const { channel } = request
+    // Before its login, a client has no quota of its own. A muted connection to a controller would stop a whole broker.
+    if (channel.gate !== null || channel.listenerKind === 'controller') {
+      this.#run(entry, request)
+      return
+    }
+    if (channel.throttle?.appliesTo(request.buffer, request.clientIdAt, request.clientIdBytes) !== true) {
+      channel.throttle = new Throttle(quotas, request.context(), channel, this.#clock)
+    }
+    const { throttle } = channel
+    const isTimed = throttle.limitsWork && !channel.isFollower && !isBetweenBrokers(entry, request)
+    throttle.requestAt = isTimed ? this.#clock.now() : this.#turnStart()
     this.#run(entry, request)
+    if (isTimed) throttle.recordWork(throttle.requestAt, this.#clock.now())
   }
 
   #run(entry: Entry<Services>, request: CurrentRequest): void {
@@ -192,6 +252,8 @@ export class Dispatcher<Services> implements FrameHandler {
     const outcome = this.#runner.run(entry, this.#services, body, request.context(), entry.counters)
     const facts = { apiVersion, correlationId, channel }
     if (!(outcome instanceof Promise)) {
+      if (entry.api.key === API_VERSIONS_KEY && !(outcome as { errorCode?: number }).errorCode)
+        channel.login?.onVersions()
       const chunks = this.#encode(entry, facts, body, outcome)
       if (chunks !== null) responses.send(chunks)
       return
@@ -233,7 +295,7 @@ export class Dispatcher<Services> implements FrameHandler {
   #encode(entry: Entry<Services>, facts: Facts, body: unknown, message: object): readonly Uint8Array[] | null {
     const { apiVersion: version, correlationId, channel } = facts
     try {
-      return encodeResponse(entry, version, correlationId, message)
+      return encodeResponse(entry, version, correlationId, throttled(entry, facts, message))
     } catch (error) {
       entry.counters.errors++
       this.#logger.error({ err: error, api: entry.api.name, version }, 'cannot encode a response')
@@ -260,6 +322,32 @@ export class Dispatcher<Services> implements FrameHandler {
     const fields = { err: error, api: entry.api.name, version, client: channel.clientAddress }
     this.#logger.error(fields, `unexpected error in ${entry.api.name}`)
   }
+}
+
+/** Requests that no quota delays, because the transactions of all clients wait for them. */
+function isBetweenBrokers({ api }: Pick<ServedApi<unknown>, 'api'>, { apiVersion }: Facts): boolean {
+  return api.key === WRITE_TXN_MARKERS_KEY || (api.key === ADD_PARTITIONS_TO_TXN_KEY && apiVersion >= VERIFICATION_FROM)
+}
+
+/** Adds the throttle time of the request quota to a response, which may have one of the controller, and mutes. */
+function throttled(entry: Pick<ServedApi<unknown>, 'api'>, facts: Facts, message: object): object {
+  const { channel } = facts
+  if (channel.throttle === null || isBetweenBrokers(entry, facts)) return message
+  const { throttleTimeMs: ofController = 0 } = message as { throttleTimeMs?: number }
+  if (ofController > 0) channel.mute(ofController)
+  const throttleTimeMs = channel.throttle.onRequest()
+  return throttleTimeMs > ofController ? { ...message, throttleTimeMs } : message
+}
+
+/** A message of a login after SaslHandshake 0. A failure has no response. */
+async function respondToBareMessage({ responses }: ServerConnection, login: Login, message: Buffer): Promise<void> {
+  responses.observer = null
+  const response = responses.defer('serial', 0)
+  const { errorCode, authBytes } = await login.authenticate(message)
+  if (errorCode !== ErrorCode.NONE) return response.sendNothing()
+  const frame = Buffer.concat([Buffer.alloc(4), authBytes])
+  frame.writeInt32BE(authBytes.length)
+  response.send([frame])
 }
 
 function count(counters: ApiCounters, responses: number, elapsed: Millis): void {
@@ -294,67 +382,4 @@ function encodeResponse<Services>(
   first[2] = size >> 8
   first[3] = size
   return chunks
-}
-
-/** The request that is being handled. All requests share this object, so that the data path creates none. */
-class CurrentRequest implements RawRequest {
-  buffer: Buffer = Buffer.alloc(0)
-  start = 0
-  end = 0
-  apiVersion = 0
-  correlationId = 0
-  clientIdAt = 0
-  clientIdBytes = -1
-  channel!: ServerConnection
-
-  /** Reads the header up to the client id. Returns false if that is longer than the request or not UTF-8. */
-  begin(channel: ServerConnection, buffer: Buffer, start: number, end: number): boolean {
-    this.channel = channel
-    this.buffer = buffer
-    this.end = end
-    this.apiVersion = (buffer[start + 2]! << 8) | buffer[start + 3]!
-    this.correlationId =
-      (buffer[start + 4]! << 24) | (buffer[start + 5]! << 16) | (buffer[start + 6]! << 8) | buffer[start + 7]!
-    const bytes = ((buffer[start + 8]! << 24) | (buffer[start + 9]! << 16)) >> 16
-    this.clientIdAt = start + 10
-    this.clientIdBytes = bytes
-    this.start = this.clientIdAt + Math.max(bytes, 0)
-    return bytes >= -1 && this.start <= end && isSoundText(buffer, this.clientIdAt, this.start)
-  }
-
-  /** Skips the tagged fields at the end of a flexible header. Returns false if they are longer than the request. */
-  skipTaggedFields(): boolean {
-    if (this.start < this.end && this.buffer[this.start] === 0) {
-      this.start++
-      return true
-    }
-    try {
-      const reader = new Reader(this.buffer, this.start, this.end)
-      for (let left = reader.unsignedVarint(); left > 0; left--) {
-        reader.unsignedVarint()
-        reader.take(reader.unsignedVarint())
-      }
-      this.start = reader.position
-      return true
-    } catch {
-      // The caller closes the connection and logs the reason.
-      return false
-    }
-  }
-
-  context(): RequestContext {
-    const { apiVersion, correlationId, channel, clientIdAt, clientIdBytes } = this
-    return {
-      apiVersion,
-      correlationId,
-      clientId: clientIdBytes < 0 ? null : this.buffer.utf8Slice(clientIdAt, clientIdAt + clientIdBytes),
-      listenerName: channel.listenerName,
-      listenerKind: channel.listenerKind,
-      clientAddress: channel.clientAddress,
-      session: channel.session,
-      isForwarded: false,
-      connectionId: channel.id,
-      onClose: forget => channel.onceClosed(forget),
-    }
-  }
 }

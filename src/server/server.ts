@@ -1,8 +1,10 @@
 import type { ListenerKind } from '#protocol/schema.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
+import { OnceLog } from '../runtime/once-log.js'
 import type { Clock, Connection, Listener, Logger, Millis, Network, Timer } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
+import type { ConnectionRates } from '../security/quota/connection-rates.js'
 import {
   type ConnectionHost,
   type ConnectionLimits,
@@ -16,6 +18,7 @@ import {
   ConnectionCounts,
   type CountedConnection,
 } from './connection-counts.js'
+import { Gate, type ListenerSecurity } from './gate.js'
 import { RateLimitedLog } from './rate-limited-log.js'
 import { RequestBuffers } from './request-buffers.js'
 
@@ -38,6 +41,7 @@ export interface ServerOptions {
   readonly budget: MemoryBudget
   readonly frames: FrameHandler
   readonly limits: ServerLimits
+  readonly rates?: ConnectionRates
 }
 
 export interface ListenerOptions {
@@ -49,6 +53,8 @@ export interface ListenerOptions {
   readonly port: number
   /** `socket.listen.backlog.size`. */
   readonly backlog: number
+  /** Null for PLAINTEXT. */
+  readonly security?: ListenerSecurity | null
 }
 
 /** Counts connections, and why they were closed. */
@@ -66,7 +72,7 @@ export interface ConnectionCounters {
   closedBad: number
 }
 
-/** An accepted connection that waits for a place under `max.connections`. */
+/** An accepted connection that waits because of `max.connections` or `max.connection.creation.rate`. */
 interface WaitingConnection {
   readonly transport: Connection
   readonly options: ListenerOptions
@@ -81,8 +87,6 @@ const SWEEP_MS_MIN = 50
 const STALLED_MS = 10_000
 /** Either lane of the request buffers may use this part of the memory budget, on top of it. */
 const REQUEST_BUFFERS_SHARE = 1 / 2
-/** Addresses that are remembered because the log has a warning of their protocol. */
-const WARNED_CLIENTS_MAX = 1000
 /** Log lines about refused connections, per second. */
 const REFUSALS_PER_SECOND = 5
 
@@ -91,6 +95,7 @@ export class Server implements ConnectionHost {
   readonly pool: BufferPool
   readonly budget: MemoryBudget
   readonly buffers: RequestBuffers
+  readonly clock: Clock
   readonly queued = { count: 0 }
   readonly turn: Turn
   readonly frames: FrameHandler
@@ -107,10 +112,15 @@ export class Server implements ConnectionHost {
   }
   #limits: ServerLimits
   readonly #network: Network
-  readonly #clock: Clock
   readonly #logger: Logger
   readonly #refusals: RateLimitedLog
-  readonly #warnedOfProtocol = new Set<string>()
+  readonly #mistakes: OnceLog
+  readonly #rates: ConnectionRates | null
+  /** By the name of the listener. */
+  readonly #gates = new Map<string, Gate>()
+  /** Connections over `connection_creation_rate`, and the timers that close them. */
+  readonly #throttled = new Map<Connection, Timer>()
+  #rateTimer: Timer | null = null
   #listeners: { readonly kind: ListenerKind; readonly listener: Listener }[] = []
   readonly #connections = new Set<ServerConnection>()
   readonly #counts = new ConnectionCounts()
@@ -127,7 +137,7 @@ export class Server implements ConnectionHost {
 
   constructor(options: ServerOptions) {
     this.#network = options.network
-    this.#clock = options.clock
+    this.clock = options.clock
     this.#logger = options.logger
     this.turn = options.turn
     this.pool = options.pool
@@ -137,6 +147,8 @@ export class Server implements ConnectionHost {
     this.frames = options.frames
     this.#limits = options.limits
     this.#refusals = new RateLimitedLog(options.clock, options.logger, REFUSALS_PER_SECOND)
+    this.#mistakes = new OnceLog(options.clock, (fields, message) => this.#refusals.warn(fields, message))
+    this.#rates = options.rates ?? null
     this.turn.add('response', () => this.#sendResponses())
     this.turn.add('input', () => this.#resumeConnections())
     this.#sweepLater()
@@ -158,7 +170,8 @@ export class Server implements ConnectionHost {
 
   /** Opens a listener; resolves with its port. */
   async listen(options: ListenerOptions): Promise<number> {
-    const { name, host, port, backlog } = options
+    const { name, host, port, backlog, security = null } = options
+    if (security !== null) this.#gates.set(name, new Gate(security, this.clock, this.#mistakes))
     const onAcceptError = (error: Error): void => {
       this.#refusals.error({ listener: name, error: error.message }, 'cannot accept a connection')
     }
@@ -191,6 +204,8 @@ export class Server implements ConnectionHost {
   async close(): Promise<void> {
     this.#closing = true
     this.#sweepTimer?.cancel()
+    this.#rateTimer?.cancel()
+    for (const transport of this.#throttled.keys()) this.#closeThrottled(transport)
     const listeners = this.#listeners.splice(0)
     await Promise.all(listeners.map(({ listener }) => listener.close()))
     for (const { transport } of this.#waiting) transport.destroy()
@@ -205,7 +220,10 @@ export class Server implements ConnectionHost {
       return
     }
     const counted = countedOf(transport, options)
-    if (this.#counts.hasPlace(counted, this.#limits) && this.#limits.closedTo !== options.kind) {
+    const throttleMs = this.#rates?.takeForAddress(counted.address) ?? 0
+    if (throttleMs > 0) {
+      this.#throttle(transport, throttleMs)
+    } else if (this.#takePlace(transport, options)) {
       this.#admit(transport, options)
     } else if (!this.#counts.mayHave(counted, this.#limits)) {
       this.#refuseByIp(transport)
@@ -220,6 +238,35 @@ export class Server implements ConnectionHost {
       )
       transport.destroy()
     }
+  }
+
+  /** Whether a connection may start now. If so, it counts for `max.connection.creation.rate`. */
+  #takePlace(transport: Connection, options: ListenerOptions): boolean {
+    const { name, kind } = options
+    const limits = this.#limits
+    if (limits.closedTo === kind || !this.#counts.hasPlace(countedOf(transport, options), limits)) return false
+    const waitMs = this.#rates?.takeForListener(name, name === limits.protectedListener ? null : kind) ?? 0
+    if (waitMs === 0) return true
+    this.#rateTimer ??= this.clock.at(this.clock.now() + waitMs, () => {
+      this.#rateTimer = null
+      this.#admitWaiting()
+    })
+    return false
+  }
+
+  /** Closes a connection after a delay, so that its client does not try again at once. */
+  #throttle(transport: Connection, throttleMs: Millis): void {
+    const client = transport.remoteAddress
+    this.#mistakes.warn({ client }, `closing new connections of client ${client}: connection_creation_rate is reached`)
+    const close = (): void => this.#closeThrottled(transport)
+    if (this.#throttled.size >= WAITING_MAX) close()
+    else this.#throttled.set(transport, this.clock.at(this.clock.now() + throttleMs, close))
+  }
+
+  #closeThrottled(transport: Connection): void {
+    this.#throttled.get(transport)?.cancel()
+    this.#throttled.delete(transport)
+    transport.destroy()
   }
 
   #refuseByIp(transport: Connection): void {
@@ -237,22 +284,23 @@ export class Server implements ConnectionHost {
       this.#refuseByIp(transport)
       return
     }
-    const connection = new ServerConnection(this.#nextId++, transport, options.name, options.kind, this)
+    const gate = this.#gates.get(options.name)
+    const secured = gate?.transportOf(transport) ?? transport
+    const connection = new ServerConnection(this.#nextId++, secured, options.name, options.kind, this)
+    gate?.enter(connection)
     this.#connections.add(connection)
     this.#counts.add(counted)
     this.counters.open = this.#connections.size
-    transport.start(connection)
+    secured.start(connection)
     this.#closeExcess(options.kind)
   }
 
   #admitWaiting(): void {
     if (this.#waiting.length === 0) return
-    const { closedTo } = this.#limits
     const left: WaitingConnection[] = []
     for (const one of this.#waiting.splice(0)) {
       const { transport, options } = one
-      const hasPlace = this.#counts.hasPlace(countedOf(transport, options), this.#limits)
-      if (hasPlace && options.kind !== closedTo && !this.#closing) this.#admit(transport, options)
+      if (!this.#closing && this.#takePlace(transport, options)) this.#admit(transport, options)
       else left.push(one)
     }
     this.#waiting.unshift(...left)
@@ -354,25 +402,27 @@ export class Server implements ConnectionHost {
   onRefused(connection: ServerConnection, why: string, protocol: string | null): void {
     this.counters.closedBad++
     const { clientAddress: client, listenerName: listener } = connection
-    if (protocol === null) this.#refusals.info({ client, listener }, `closed a connection: ${why}`)
-    else this.#warnOfProtocol(client, listener, protocol)
+    if (protocol !== null) this.#warnOfProtocol(connection, protocol)
+    else if (connection.gate !== null) connection.gate.logFailure(connection, why)
+    else this.#refusals.info({ client, listener }, `closed a connection: ${why}`)
   }
 
-  /** Logs one warning per client address, because such clients usually try again and again. */
-  #warnOfProtocol(client: string, listener: string, protocol: string): void {
-    const warned = this.#warnedOfProtocol
-    if (warned.has(client)) return
-    const advice = protocol === 'TLS' ? 'set security.protocol=PLAINTEXT in the client' : 'check the port'
-    const text = `client ${client} speaks ${protocol}, but listener ${listener} speaks Kafka without TLS: ${advice}`
-    if (!this.#refusals.warn({ client, listener }, text)) return
-    warned.add(client)
-    if (warned.size > WARNED_CLIENTS_MAX) for (const oldest of warned) return void warned.delete(oldest)
+  #warnOfProtocol(
+    { clientAddress: client, listenerName: listener, session }: ServerConnection,
+    protocol: string,
+  ): void {
+    const { securityProtocol } = session
+    const advice = protocol === 'TLS' ? `set security.protocol=${securityProtocol} in the client` : 'check the port'
+    const own = `Kafka ${securityProtocol.endsWith('SSL') ? 'with' : 'without'} TLS`
+    const text = `client ${client} speaks ${protocol}, but listener ${listener} speaks ${own}: ${advice}`
+    this.#mistakes.warn({ client, listener }, text)
   }
 
   onClosed(connection: ServerConnection, error: Error | null): void {
     if (!this.#connections.delete(connection)) return
     this.counters.open = this.#connections.size
     const { listenerKind: kind, listenerName: listener, clientAddress: address } = connection
+    connection.gate?.onClosed(connection, error)
     this.#counts.remove({ kind, listener, address })
     if (error !== null) this.#logger.debug({ client: address, err: error }, 'a connection failed')
     this.#admitWaiting()
@@ -382,13 +432,13 @@ export class Server implements ConnectionHost {
     const { idleMs } = this.#limits
     const interval = Math.min(SWEEP_MS_MAX, Math.max(SWEEP_MS_MIN, idleMs / 4))
     // Rounded up: a connection counts as active at the end of the interval, so none is closed too early.
-    this.coarseNow = this.#clock.now() + interval
-    this.#sweepTimer = this.#clock.at(this.coarseNow, () => this.#sweep())
+    this.coarseNow = this.clock.now() + interval
+    this.#sweepTimer = this.clock.at(this.coarseNow, () => this.#sweep())
   }
 
   /** Closes idle connections and, while memory is short, those that hold some and make no progress. */
   #sweep(): void {
-    const now = this.#clock.now()
+    const now = this.clock.now()
     const idleBefore = now - this.#limits.idleMs
     for (const connection of this.#connections) {
       connection.checkProgress()

@@ -48,6 +48,10 @@ export class HeldListeners implements Network {
 
   connect: Network['connect'] = options => this.#network.connect(options)
 
+  get loadTls(): Network['loadTls'] {
+    return this.#network.loadTls
+  }
+
   addressOf: Network['addressOf'] = host => this.#network.addressOf(host)
 
   /** Closes these reserved ports, or all, unless a node has taken them over. */

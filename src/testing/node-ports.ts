@@ -3,10 +3,12 @@ import { hostname } from 'node:os'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
 import { nodeDisk } from '#storage/node-disk.js'
 import type { BrokerPorts } from '../broker/ports.js'
+import { systemPropertiesOf } from '../config/system-properties.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { memoryShares } from '../runtime/node/memory.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
 import { createNodeRandom } from '../runtime/node/random.js'
+import { createNodeWeb } from '../runtime/node/web.js'
 import { isInTestRunner } from './test-runner.js'
 
 /** The ports of an embedded broker. `keepAlive`: the argument of `startBroker` and `startCluster`. */
@@ -17,6 +19,8 @@ export function embeddedPorts(keepAlive: boolean | undefined): Omit<BrokerPorts,
     random: createNodeRandom(),
     network: createNodeNetwork({ keepAlive: keepAlive ?? !isInTestRunner() }),
     disk: nodeDisk(),
+    web: createNodeWeb(),
+    systemProperties: systemPropertiesOf(process.env.KAFKA_OPTS),
     loggers: { levels: () => new Map([['root', 'INFO']]), setLevel: () => {} },
     hostname: hostname(),
     ...memoryShares(),

@@ -19,7 +19,7 @@ export const networkOptions = {
   'listener.security.protocol.map': string(
     'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT',
     'Security protocol of each listener name, as NAME:PROTOCOL.',
-    { importance: 'LOW', mode: 'per-broker', acts: 'partly', note: 'PLAINTEXT only; taken at start' },
+    { importance: 'LOW', mode: 'per-broker', acts: 'partly', note: 'taken at start' },
   ),
   'socket.send.buffer.bytes': int(102_400, 'Send buffer of accepted sockets; -1 leaves it to the operating system.', {
     importance: 'HIGH',
@@ -65,7 +65,7 @@ export const networkOptions = {
     rule: atLeast(0),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: false,
+    acts: true,
   }),
   'connections.max.idle.ms': long(600_000, 'Idle time after which a connection is closed; negative means never.', {
     importance: 'MEDIUM',
@@ -74,7 +74,7 @@ export const networkOptions = {
   'connection.failed.authentication.delay.ms': int(
     100,
     'Delay before a connection is closed that failed to authenticate.',
-    { rule: atLeast(0), importance: 'LOW', acts: false },
+    { rule: atLeast(0), importance: 'LOW', acts: true },
   ),
   'queued.max.requests': int(
     500,

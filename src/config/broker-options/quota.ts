@@ -2,7 +2,7 @@ import { atLeast, className, int } from '../option.js'
 
 /** Broker options of quotas. */
 export const quotaOptions = {
-  'quota.window.num': int(11, 'Samples kept for client quotas.', { rule: atLeast(1), importance: 'LOW', acts: false }),
+  'quota.window.num': int(11, 'Samples kept for client quotas.', { rule: atLeast(1), importance: 'LOW', acts: true }),
   'replication.quota.window.num': int(11, 'Samples kept for replication quotas.', {
     rule: atLeast(1),
     importance: 'LOW',
@@ -16,12 +16,12 @@ export const quotaOptions = {
   'controller.quota.window.num': int(11, 'Samples kept for controller mutation quotas.', {
     rule: atLeast(1),
     importance: 'LOW',
-    acts: false,
+    acts: true,
   }),
   'quota.window.size.seconds': int(1, 'Length of one sample of client quotas.', {
     rule: atLeast(1),
     importance: 'LOW',
-    acts: false,
+    acts: true,
   }),
   'replication.quota.window.size.seconds': int(1, 'Length of one sample of replication quotas.', {
     rule: atLeast(1),
@@ -36,7 +36,7 @@ export const quotaOptions = {
   'controller.quota.window.size.seconds': int(1, 'Length of one sample of controller mutation quotas.', {
     rule: atLeast(1),
     importance: 'LOW',
-    acts: false,
+    acts: true,
   }),
   'client.quota.callback.class': className(null, 'Class that computes client quotas.', {
     importance: 'LOW',

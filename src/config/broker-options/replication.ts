@@ -93,8 +93,7 @@ export const replicationOptions = {
     {
       rule: oneOf(['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']),
       importance: 'MEDIUM',
-      acts: 'partly',
-      note: 'PLAINTEXT only',
+      acts: true,
     },
   ),
   'inter.broker.listener.name': string(null, 'Listener that brokers use among themselves.', {

@@ -4,11 +4,11 @@ import { className, int, long, string } from '../option.js'
 export const securityOptions = {
   'connections.max.reauth.ms': long(0, 'Age at which a SASL connection must authenticate again; 0 means never.', {
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'sasl.server.max.receive.size': int(524_288, 'Largest message accepted before authentication.', {
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'security.providers': string(null, 'Classes that provide security algorithms.', { importance: 'LOW', acts: false }),
   'principal.builder.class': className(

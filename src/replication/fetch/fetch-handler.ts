@@ -137,7 +137,7 @@ export class FetchHandler {
       partition.abortedTransactions = []
     }
     const { apiVersion: version, correlationId } = raw
-    const head = { version, correlationId, errorCode, sessionId: 0 }
+    const head = { version, correlationId, errorCode, sessionId: 0, throttleMs: 0 }
     const response = new FetchResponse(this.#options.pool, head, partitions)
     this.#send(response, chunks => raw.channel.responses.send(chunks, () => this.#release(response)))
   }
@@ -145,7 +145,8 @@ export class FetchHandler {
   #operation(raw: RawRequest, request: FetchRequestData, context: FetchContext): FetchOperation {
     const { clock } = this.#options
     const { replicaId, replicaEpoch, isolationLevel, minBytes, maxBytes } = request
-    const bytesMax = Math.min(maxBytes, this.#options.maxBytes())
+    const throttle = replicaId >= 0 ? null : raw.channel.throttle
+    const bytesMax = Math.min(maxBytes, this.#options.maxBytes(), throttle?.fetchBytesMax ?? maxBytes)
     const parameters: FetchParameters = {
       replicaId,
       replicaEpoch,
@@ -306,9 +307,15 @@ export class FetchHandler {
 
   #respond(operation: FetchOperation): void {
     const { version, correlationId } = operation
-    const { results, sessionId, errorCode } = (operation.outcome ??= this.#outcome(operation))
+    const { results, sessionId, errorCode, throttleMs } = (operation.outcome ??= this.#outcome(operation))
     // Versions without sessions have no top-level error code, and no errors that need one.
-    const head = { version, correlationId, errorCode: version >= ERROR_CODE_FROM ? errorCode : 0, sessionId }
+    const head = {
+      version,
+      correlationId,
+      errorCode: version >= ERROR_CODE_FROM ? errorCode : 0,
+      sessionId,
+      throttleMs,
+    }
     const response = new FetchResponse(this.#options.pool, head, errorCode === ErrorCode.NONE ? results : [])
     if (operation.parameters.replicaId >= 0) this.#throttle.record(response.pieces)
     this.#options.budget.take(response.bufferBytes)
@@ -328,9 +335,14 @@ export class FetchHandler {
     this.#sendResponse(operation, response)
   }
 
-  #outcome({ partitions, unknown, context }: FetchOperation): FetchOutcome {
-    const results = [...partitions, ...unknown]
-    return { results, ...this.#options.sessions.close(context, results, this.#options.clock.now()) }
+  /** A throttled consumer gets no partitions, and no new session. Followers have the replication quota instead. */
+  #outcome({ partitions, unknown, context, channel, parameters }: FetchOperation): FetchOutcome {
+    const throttleMs = parameters.replicaId >= 0 ? 0 : (channel.throttle?.onFetch(totalBytes(partitions)) ?? 0)
+    const results = throttleMs > 0 ? [] : [...partitions, ...unknown]
+    if (throttleMs > 0 && context.kind === 'full')
+      return { results, sessionId: 0, errorCode: ErrorCode.NONE, throttleMs }
+    const { sessionId, errorCode } = this.#options.sessions.close(context, results, this.#options.clock.now())
+    return { results, sessionId, errorCode, throttleMs }
   }
 
   /** Reads the records one after the other, without blocking the event loop. */

@@ -13,6 +13,7 @@ export interface FetchOutcome {
   readonly results: readonly FetchPartition[]
   readonly sessionId: number
   readonly errorCode: number
+  readonly throttleMs: number
 }
 
 let lastNumber = 0

@@ -32,6 +32,7 @@ export interface FetchResponseHead {
   readonly correlationId: number
   readonly errorCode: number
   readonly sessionId: number
+  readonly throttleMs: number
 }
 
 /** A range of records that the caller reads into a buffer. */
@@ -118,13 +119,13 @@ export class FetchResponse {
     writeInt32(first, 0, this.#ends.reduce((sum, end) => sum + end, 0) - 4)
   }
 
-  #writeHead({ version, correlationId, errorCode, sessionId }: FetchResponseHead): void {
+  #writeHead({ version, correlationId, errorCode, sessionId, throttleMs }: FetchResponseHead): void {
     let at = this.#need(FRAME_BYTES)
     const target = this.#chunk
     writeInt32(target, at + 4, correlationId)
     at += 8
     if (version >= FLEXIBLE_FROM) target[at++] = 0
-    writeInt32(target, at, 0)
+    writeInt32(target, at, throttleMs)
     at += 4
     if (version >= SESSIONS_FROM) {
       writeInt16(target, at, errorCode)

@@ -83,6 +83,7 @@ export class ProduceHandler {
     const { acks } = request
     const results = this.#results
     results.count = 0
+    results.throttleMs = raw.channel.throttle?.onProduce(raw.end - raw.start, acks !== ACKS_NONE) ?? 0
     this.#hasErrors = false
     this.#mustWait = false
     this.#verification = null

@@ -27,6 +27,7 @@ export interface ErrorDetails {
 /** The results of one request, by the position of the partition in the request. The arrays are reused. */
 export class ProduceResults {
   count = 0
+  throttleMs = 0
   readonly errorCode: number[] = []
   readonly baseOffset: number[] = []
   readonly logAppendTimeMs: number[] = []
@@ -101,7 +102,7 @@ export function writeResponse(
     }
     if (flexible) target[at++] = 0
   }
-  writeInt32(target, at, 0)
+  writeInt32(target, at, results.throttleMs)
   at += 4
   if (flexible) at = writeEndpoints(target, at, version, results)
   writeInt32(target, start, at - start - 4)

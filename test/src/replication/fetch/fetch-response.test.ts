@@ -66,7 +66,13 @@ test('the generic codec reads every version, with records in any number of buffe
     const version = 4 + random.below(15)
     const bytesMax = round % 40 === 0 ? 3_000_000 : 5000
     const partitions = Array.from({ length: random.below(8) }, () => randomPartition(random, version, bytesMax))
-    const head = { version, correlationId: 4711, errorCode: random.pick([0, 70]), sessionId: random.below(1e9) }
+    const head = {
+      version,
+      correlationId: 4711,
+      errorCode: random.pick([0, 70]),
+      sessionId: random.below(1e9),
+      throttleMs: 0,
+    }
     const written = new FetchResponse(pool, head, partitions)
     fill(written)
     const frame = Buffer.concat(written.frames())
@@ -120,7 +126,7 @@ test('only adjacent partitions of a topic are grouped', () => {
   const partitions = ['a', 'a', 'b', 'a'].map((name, i) => new FetchPartition(name, ZERO_UUID, i, undefined))
   const written = new FetchResponse(
     new BufferPool(),
-    { version: 12, correlationId: 1, errorCode: 0, sessionId: 0 },
+    { version: 12, correlationId: 1, errorCode: 0, sessionId: 0, throttleMs: 0 },
     partitions,
   )
   const { response } = decodeResponse(Fetch, 12, Buffer.concat(written.frames()).subarray(4))
@@ -137,9 +143,11 @@ test('only adjacent partitions of a topic are grouped', () => {
 test('a response of one megabyte needs one buffer', () => {
   const one = new FetchPartition('x'.repeat(249), ZERO_UUID, 0, undefined)
   one.bytes = 1_048_576
-  const written = new FetchResponse(new BufferPool(), { version: 12, correlationId: 1, errorCode: 0, sessionId: 0 }, [
-    one,
-  ])
+  const written = new FetchResponse(
+    new BufferPool(),
+    { version: 12, correlationId: 1, errorCode: 0, sessionId: 0, throttleMs: 0 },
+    [one],
+  )
   assert.equal(written.chunks.length, 1)
   assert.equal(written.pieces.length, 1)
 })

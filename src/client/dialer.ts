@@ -1,0 +1,62 @@
+import type { OnceLog } from '../runtime/once-log.js'
+import type { Clock, Connection, ConnectOptions, Network, TlsContext } from '../runtime/ports.js'
+import type { ClientMechanism } from '../security/sasl/mechanism.js'
+import { SaslConnection } from './sasl-connection.js'
+import { isConnectionRefused } from './versioned-peer.js'
+
+/** How to connect to a listener. Null for what the listener does not use. */
+export interface DialSecurity {
+  readonly tls: TlsContext | null
+  readonly mechanism: ClientMechanism | null
+}
+
+export interface DialerParts {
+  readonly network: Network
+  readonly clock: Clock
+  /** Called for each connection, because certificates change. */
+  readonly security: () => DialSecurity
+  /** For failed handshakes and logins. Callers retry them without a log line. */
+  readonly log?: OnceLog
+}
+
+/** Time for the TLS handshake, and for the login, however soon the caller wants the TCP connection. */
+const HANDSHAKE_MS_MIN = 10_000
+
+/**
+ * The network for everything that opens connections: fetchers, the quorum, calls to controllers and brokers, and the
+ * command. `connect` resolves after the TLS handshake and the login.
+ */
+export function createDialer({ network, clock, security, log }: DialerParts): Network {
+  const secure = async (options: ConnectOptions, { tls, mechanism }: DialSecurity): Promise<Connection> => {
+    const { host, port } = options
+    const timeoutMs = Math.max(options.timeoutMs, HANDSHAKE_MS_MIN)
+    const plain = await network.connect(options)
+    try {
+      const transport = tls === null ? plain : await tls.connect(plain, host, timeoutMs)
+      return mechanism === null ? transport : await SaslConnection.open(transport, { mechanism, clock, timeoutMs })
+    } catch (error) {
+      const message = `cannot authenticate with ${host}:${port}: ${(error as Error).message}`
+      log?.warn({}, message)
+      throw new Error(message)
+    }
+  }
+  return {
+    listen: (options, onConnection) => network.listen(options, onConnection),
+    addressOf: host => network.addressOf(host),
+    connect: options => {
+      const current = security()
+      return current.tls === null && current.mechanism === null ? network.connect(options) : secure(options, current)
+    },
+  }
+}
+
+/** Whether nothing listens at an address. Sends no byte, so it needs no credentials for that listener. */
+export async function isNotListening(network: Network, options: ConnectOptions): Promise<boolean> {
+  try {
+    const connection = await network.connect(options)
+    connection.destroy()
+    return false
+  } catch (error) {
+    return isConnectionRefused(error)
+  }
+}

@@ -1,0 +1,113 @@
+import type { SecurityProtocol } from '../config/listeners.js'
+import type { OnceLog } from '../runtime/once-log.js'
+import { pauseUntil } from '../runtime/pause.js'
+import type { Clock, Connection, Millis } from '../runtime/ports.js'
+import type { Principal } from '../security/principal.js'
+import type { ListenerMechanisms } from '../security/sasl/mechanism.js'
+import { anonymousSession } from '../security/session.js'
+import type { ServerConnection } from './connection.js'
+import { Login } from './login.js'
+import { PendingLogins } from './pending-logins.js'
+
+export interface ListenerTls {
+  accept(transport: Connection): Connection
+  /** Throws if no rule of `ssl.principal.mapping.rules` applies. */
+  principalOf(certificate: Buffer | null): Principal
+}
+
+/** How the clients of a listener identify themselves. */
+export interface ListenerSecurity {
+  readonly protocol: SecurityProtocol
+  readonly tls: ListenerTls | null
+  readonly mechanisms: (() => ListenerMechanisms) | null
+  /** `sasl.server.max.receive.size`. */
+  readonly messageBytesMax: number
+  /** `connection.failed.authentication.delay.ms`. */
+  readonly failureDelayMs: Millis
+}
+
+/** Takes the connections of one listener through the TLS handshake and the SASL login, and gives them a session. */
+export class Gate {
+  readonly #security: ListenerSecurity
+  readonly #clock: Clock
+  readonly #log: OnceLog
+  readonly #pending: PendingLogins<ServerConnection>
+
+  constructor(security: ListenerSecurity, clock: Clock, log: OnceLog) {
+    this.#security = security
+    this.#clock = clock
+    this.#log = log
+    this.#pending = new PendingLogins(clock, security.messageBytesMax, (connection, why) =>
+      this.#close(connection, why),
+    )
+  }
+
+  get messageBytesMax(): number {
+    return this.#security.messageBytesMax
+  }
+
+  transportOf(accepted: Connection): Connection {
+    return this.#security.tls?.accept(accepted) ?? accepted
+  }
+
+  /** Call it before the connection starts to read. */
+  enter(connection: ServerConnection): void {
+    const { protocol, mechanisms, messageBytesMax } = this.#security
+    connection.gate = this
+    connection.session = anonymousSession(connection.clientAddress, protocol)
+    this.#pending.add(connection)
+    if (mechanisms === null) return
+    connection.login = new Login({
+      mechanisms,
+      messageBytesMax,
+      now: () => this.#clock.now(),
+      wallTime: () => this.#clock.wallTime(),
+      onSuccess: (principal, mechanism) => this.#pass(connection, principal, mechanism),
+      onFailure: reason => this.#failLater(connection, reason),
+    })
+  }
+
+  /** With SASL, the login decides who the client is, even if it has a certificate. */
+  onSecure(connection: ServerConnection, certificate: Buffer | null): void {
+    if (connection.login !== null) return
+    try {
+      this.#pass(connection, this.#security.tls!.principalOf(certificate), null)
+    } catch (error) {
+      this.#close(connection, (error as Error).message)
+    }
+  }
+
+  /** Counts memory that the connection is about to take. This may close it. */
+  charge(connection: ServerConnection, bytes: number): void {
+    this.#pending.charge(connection, bytes)
+  }
+
+  /** The connection was closed before it had a session. */
+  onClosed(connection: ServerConnection, error: Error | null): void {
+    this.#pending.remove(connection)
+    // Errors of the socket have a code. Health checks cause them all the time.
+    if (error !== null && !('code' in error)) this.logFailure(connection, error.message)
+  }
+
+  logFailure({ clientAddress: client, listenerName: listener }: ServerConnection, reason: string): void {
+    this.#log.warn({ client, listener }, `authentication of client ${client} failed on listener ${listener}: ${reason}`)
+  }
+
+  #pass(connection: ServerConnection, principal: Principal, mechanism: string | null): void {
+    this.#pending.remove(connection)
+    const { clientAddress } = connection
+    connection.session = { principal, clientAddress, securityProtocol: this.#security.protocol, mechanism }
+    connection.gate = null
+  }
+
+  async #failLater(connection: ServerConnection, reason: string): Promise<void> {
+    this.logFailure(connection, reason)
+    await pauseUntil(this.#clock, this.#clock.now() + this.#security.failureDelayMs)
+    connection.closeAfterResponses()
+  }
+
+  #close(connection: ServerConnection, reason: string): void {
+    this.logFailure(connection, reason)
+    connection.close()
+  }
+}

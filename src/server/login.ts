@@ -1,0 +1,174 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { SaslAuthenticateResponse } from '#protocol/messages/sasl-authenticate.js'
+import type { SaslHandshakeResponse } from '#protocol/messages/sasl-handshake.js'
+import type { Millis } from '../runtime/ports.js'
+import type { Principal } from '../security/principal.js'
+import type { ListenerMechanisms, LoginStep, ServerLogin } from '../security/sasl/mechanism.js'
+
+const SASL_HANDSHAKE_KEY = 17
+const API_VERSIONS_KEY = 18
+const SASL_AUTHENTICATE_KEY = 36
+
+/** Requests of one login. No mechanism needs more than five. */
+const REQUESTS_MAX = 16
+/** The shortest time between two re-authentications, as in Kafka. */
+const REAUTHENTICATION_MS_MIN: Millis = 1000
+const NO_BYTES = Buffer.alloc(0)
+
+/** What a login does with its connection. */
+export interface LoginHost {
+  /** Dynamic options replace them. */
+  readonly mechanisms: () => ListenerMechanisms
+  /** `sasl.server.max.receive.size`. */
+  readonly messageBytesMax: number
+  now(): Millis
+  wallTime(): Millis
+  onSuccess(principal: Principal, mechanism: string): void
+  /**
+   * Logs the reason, and resolves after `connection.failed.authentication.delay.ms`. The connection is closed when the
+   * response to the current request has been sent.
+   */
+  onFailure(reason: string): Promise<void>
+}
+
+/**
+ * The SASL login of one connection, and its renewals (KIP-368).
+ *
+ *   versions --ApiVersions--> handshake --SaslHandshake--> exchange --SaslAuthenticate...--> complete
+ *       '-----------------SaslHandshake---------------------^  ^------SaslHandshake------------'
+ *
+ * Any other request before `complete`, and any failure, leads to `failed`.
+ */
+export class Login {
+  readonly #host: LoginHost
+  #state: 'versions' | 'handshake' | 'exchange' | 'complete' | 'failed' = 'versions'
+  #requests = 0
+  #mechanism = ''
+  #sessionMsMax: Millis = Infinity
+  #exchange: ServerLogin | null = null
+  /** After SaslHandshake 0, messages have a size but no header. */
+  #isBare = false
+  /** Null until the first login is complete. */
+  #principal: Principal | null = null
+  #expiresAt: Millis = Infinity
+  #renewedAt: Millis = -Infinity
+
+  constructor(host: LoginHost) {
+    this.#host = host
+  }
+
+  get isExchanging(): boolean {
+    return this.#state === 'exchange'
+  }
+
+  get expectsBareMessage(): boolean {
+    return this.#isBare && this.isExchanging
+  }
+
+  /** Called for every request. Returns why it is not allowed now, or null. */
+  refusalOf({ key, name }: { readonly key: number; readonly name: string }, now: Millis): string | null {
+    const state = this.#state
+    if (state === 'complete') {
+      if (now < this.#expiresAt || (key === SASL_HANDSHAKE_KEY && this.#mayRenew(now))) return null
+      return 'the session has expired, and the client did not log in again'
+    }
+    if (state === 'failed') return 'the login has failed'
+    if (++this.#requests > REQUESTS_MAX) return `the client did not log in within ${REQUESTS_MAX} requests`
+    if (state === 'exchange') return key === SASL_AUTHENTICATE_KEY ? null : `the client sent ${name} during its login`
+    if (key === SASL_HANDSHAKE_KEY || (key === API_VERSIONS_KEY && state === 'versions')) return null
+    return `the client sent ${name} without logging in; this listener requires SASL`
+  }
+
+  /** ApiVersions was answered without an error. As in Kafka, the client may not ask again before its login. */
+  onVersions(): void {
+    if (this.#state === 'versions') this.#state = 'handshake'
+  }
+
+  /** Returns null if the client has logged in and may not do so again now. */
+  handshake(mechanism: string, version: number): SaslHandshakeResponse | Promise<SaslHandshakeResponse> | null {
+    const mechanisms = this.#host.mechanisms()
+    if (this.#state === 'complete') {
+      const now = this.#host.now()
+      if (!this.#mayRenew(now)) return null
+      this.#renewedAt = now
+      this.#requests = 0
+    }
+    const { names } = mechanisms
+    if (!names.includes(mechanism)) {
+      const reason = `the mechanism ${JSON.stringify(mechanism)} is not enabled; use ${names.join(' or ')}`
+      return this.fail(reason).then(() => ({ errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms: names }))
+    }
+    const isChanged = this.#principal !== null && mechanism !== this.#mechanism
+    const reason = `the client changed its mechanism from ${this.#mechanism} to ${mechanism}`
+    this.#exchange = isChanged ? { step: () => failure(reason) } : mechanisms.begin(mechanism)
+    this.#mechanism = mechanism
+    this.#sessionMsMax = mechanisms.sessionMsMax(mechanism) || Infinity
+    this.#isBare = version === 0
+    this.#state = 'exchange'
+    return { errorCode: ErrorCode.NONE, mechanisms: names }
+  }
+
+  #mayRenew(now: Millis): boolean {
+    return this.#expiresAt !== Infinity && now - this.#renewedAt >= REAUTHENTICATION_MS_MIN
+  }
+
+  /** Takes the next message of the client. Call it only while `isExchanging`. Never rejects. */
+  authenticate(message: Buffer): SaslAuthenticateResponse | Promise<SaslAuthenticateResponse> {
+    const step = this.#step(message)
+    return step instanceof Promise ? step.then(result => this.#respond(result)) : this.#respond(step)
+  }
+
+  #step(message: Buffer): LoginStep | Promise<LoginStep> {
+    if (message.length > this.#host.messageBytesMax) return failure('a message exceeds sasl.server.max.receive.size')
+    if (this.#isBare && ++this.#requests > REQUESTS_MAX) return failure('the login has too many messages')
+    const onError = (error: unknown): LoginStep => failure(`unexpected error: ${(error as Error).message}`)
+    try {
+      const step = this.#exchange!.step(message)
+      return step instanceof Promise ? step.catch(onError) : step
+    } catch (error) {
+      return onError(error)
+    }
+  }
+
+  #respond(step: LoginStep): SaslAuthenticateResponse | Promise<SaslAuthenticateResponse> {
+    if (step.kind === 'failure') return this.#refuse(step.reason, step.message)
+    if (step.kind === 'challenge') return { errorCode: ErrorCode.NONE, errorMessage: '', authBytes: step.bytes }
+    const { principal, expiresAt } = step
+    const before = this.#principal ?? principal
+    if (before.type !== principal.type || before.name !== principal.name) {
+      const change = `${before.type}.${before.name}: ${principal.type}.${principal.name}`
+      const message = `Cannot change principals during re-authentication from ${change}`
+      return this.#refuse(message, message)
+    }
+    const host = this.#host
+    const credentialMs = expiresAt === null ? Infinity : Math.max(0, Math.floor(expiresAt - host.wallTime()))
+    const lifetimeMs = Math.min(credentialMs, this.#sessionMsMax)
+    this.#expiresAt = host.now() + lifetimeMs
+    this.#principal = principal
+    this.#exchange = null
+    this.#state = 'complete'
+    host.onSuccess(principal, this.#mechanism)
+    const sessionLifetimeMs = lifetimeMs === Infinity ? 0 : Math.min(lifetimeMs, Number.MAX_SAFE_INTEGER)
+    return { errorCode: ErrorCode.NONE, errorMessage: '', authBytes: step.bytes, sessionLifetimeMs }
+  }
+
+  async #refuse(reason: string, message: string | null): Promise<SaslAuthenticateResponse> {
+    const during = this.#principal === null ? 'authentication' : 're-authentication'
+    const errorMessage =
+      message ??
+      `Authentication failed during ${during} due to invalid credentials with SASL mechanism ${this.#mechanism}`
+    await this.fail(`${this.#mechanism}: ${reason}`)
+    return { errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED, errorMessage, authBytes: NO_BYTES }
+  }
+
+  /** Ends the login. Resolves when the last response may be sent. */
+  fail(reason: string): Promise<void> {
+    this.#state = 'failed'
+    this.#exchange = null
+    return this.#host.onFailure(reason)
+  }
+}
+
+function failure(reason: string): LoginStep {
+  return { kind: 'failure', message: null, reason }
+}

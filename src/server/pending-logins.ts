@@ -1,0 +1,64 @@
+import type { Clock, Millis, Timer } from '../runtime/ports.js'
+
+/** Time for the TLS handshake and the SASL login together. */
+export const LOGIN_MS_MAX: Millis = 30_000
+/** Connections of one listener that have not logged in, and the bytes that they may announce or send together. */
+export const PENDING_LOGINS_MAX = 2000
+export const PENDING_BYTES_MAX = 16 * 1048576
+
+interface Pending {
+  readonly timer: Timer
+  bytes: number
+}
+
+/**
+ * Limits the time and memory of the connections of one listener that have not logged in. Over a limit, the oldest or
+ * the largest connection is closed, not the newest. So clients that do log in get through.
+ */
+export class PendingLogins<C> {
+  readonly #pending = new Map<C, Pending>()
+  readonly #clock: Clock
+  readonly #bytesMax: number
+  readonly #close: (connection: C, reason: string) => void
+  #bytes = 0
+
+  /** `messageBytesMax`: `sasl.server.max.receive.size`. One login with such messages always fits. */
+  constructor(clock: Clock, messageBytesMax: number, close: (connection: C, reason: string) => void) {
+    this.#clock = clock
+    this.#bytesMax = Math.max(PENDING_BYTES_MAX, 4 * messageBytesMax)
+    this.#close = close
+  }
+
+  add(connection: C): void {
+    const onTimeout = (): void => this.#drop(connection, `the client did not log in within ${LOGIN_MS_MAX} ms`)
+    this.#pending.set(connection, { bytes: 0, timer: this.#clock.at(this.#clock.now() + LOGIN_MS_MAX, onTimeout) })
+    if (this.#pending.size <= PENDING_LOGINS_MAX) return
+    const [oldest] = this.#pending.keys()
+    this.#drop(oldest!, `more than ${PENDING_LOGINS_MAX} connections have not logged in, and this one is the oldest`)
+  }
+
+  /** Counts memory that a connection is about to take. */
+  charge(connection: C, bytes: number): void {
+    const pending = this.#pending.get(connection)
+    if (pending === undefined) return
+    pending.bytes += bytes
+    this.#bytes += bytes
+    if (this.#bytes <= this.#bytesMax) return
+    // The largest has at least the bytes that were just added, so closing it is enough.
+    const [largest] = [...this.#pending].reduce((a, b) => (b[1].bytes > a[1].bytes ? b : a))
+    this.#drop(largest, 'connections that have not logged in use too much memory, and this one uses the most')
+  }
+
+  remove(connection: C): void {
+    const pending = this.#pending.get(connection)
+    if (pending === undefined) return
+    this.#pending.delete(connection)
+    pending.timer.cancel()
+    this.#bytes -= pending.bytes
+  }
+
+  #drop(connection: C, reason: string): void {
+    this.remove(connection)
+    this.#close(connection, reason)
+  }
+}
