@@ -12,6 +12,7 @@ export const DATA_DIRECTORY_DEFAULT = 'ottla-data'
 
 export interface ConfigChoices {
   readonly override: Readonly<Record<string, string>>
+  readonly host?: string
   readonly port?: number
   readonly data?: string
 }
@@ -53,13 +54,17 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
   if (file === undefined) {
     const { properties, origins } = mergeSources([...sources, overrides])
     const profile = { ...singleNodeProfile, ...portProfile(choices.port), 'log.dirs': DATA_DIRECTORY_DEFAULT }
-    return checked({ ...singleNodeOptions(properties, profile), origins })
+    const listeners = properties.get('listeners') ?? singleNodeOptions(properties, profile).profile.listeners
+    const bound = new Map([...properties, ...hostOptions(choices.host, listeners)])
+    return checked({ ...singleNodeOptions(bound, profile), origins })
   }
   if (choices.port !== undefined) {
     const known = mergeSources(sources).properties
     sources.push(optionSource(portOptions(choices.port, known), '--port'))
   }
-  const loaded = configOf([...sources, overrides], {})
+  sources.push(overrides)
+  sources.push(optionSource(hostOptions(choices.host, mergeSources(sources).properties.get('listeners')), '--host'))
+  const loaded = configOf(sources, {})
   return loaded.ok ? { ...loaded, warnings: [...warnings, ...loaded.warnings] } : loaded
 }
 
@@ -99,4 +104,9 @@ function portOptions(port: number, known: ReadonlyMap<string, string>): Readonly
     options.set(name, endpoints.join(','))
   }
   return options
+}
+
+/** The effect of --host. It applies to every listener, so that none stays open by mistake. */
+function hostOptions(host: string | undefined, listeners = 'PLAINTEXT://:9092'): ReadonlyMap<string, string> {
+  return new Map(host === undefined ? [] : [['listeners', listeners.replace(/:\/\/[^,]*:/g, `://${host}:`)]])
 }

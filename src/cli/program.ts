@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { Command, Option } from 'commander'
+import type { CertificatesOptions } from './certificates.js'
 import type { ClusterOptions } from './cluster.js'
 import type { FormatOptions } from './format.js'
 import { say } from './say.js'
@@ -41,6 +42,15 @@ function portNumber(text: string): number {
   return port
 }
 
+/** The host as it stands in `listeners`: an IPv6 address has brackets. */
+function hostName(text: string): string {
+  const host = text.replace(/^\[(.*)\]$/, '$1')
+  if (/^[\w.-]+$/.test(host)) return host
+  if (!/^[\da-f]*(:[\da-f.]*){2,}$/i.test(host))
+    fail(`--host '${text}': allowed is a name or an address, without a port`)
+  return `[${host}]`
+}
+
 function fail(message: string): never {
   process.stderr.write(`ottla: ${message}\n`)
   process.exit(2)
@@ -68,6 +78,11 @@ function addNodes(program: Command, around: Surroundings): void {
     .description('start a broker (and the controller in it)')
     .argument('[properties]', 'a server.properties file of Apache Kafka; default: a single node on localhost:9092')
     .option('--override <key=value>', 'override an option of the file (repeatable)', override, {})
+    .option(
+      '--host <address>',
+      'address that all listeners bind to, such as localhost (default: every interface)',
+      hostName,
+    )
     .option('--port <number>', 'port for clients (0: any free port)', portNumber)
     .option('--data <directory>', 'data directory (log.dirs)')
     .addOption(
@@ -138,6 +153,22 @@ function addTools(program: Command): void {
     .action(async (properties: string | undefined, options: FormatOptions) => {
       const { format } = await import('./format.js')
       process.exitCode = await format(properties, options)
+    })
+
+  program
+    .command('certificates')
+    .description('create a certificate authority, and certificates for nodes and clients (docs/tls.md)')
+    .option('--out <directory>', 'directory of the files; an authority in it is used again', 'certificates')
+    .option(
+      '--node <name[=hosts]...>',
+      'a node, and the names and addresses at which it is reached, separated by commas',
+    )
+    .option('--client <name...>', 'a client')
+    .option('--days <number>', 'validity of the certificates of nodes and clients', '365')
+    .option('--renew', 'replace the keys and certificates of these nodes and clients')
+    .action(async (options: CertificatesOptions) => {
+      const { certificates } = await import('./certificates.js')
+      process.exitCode = certificates(options)
     })
 
   program

@@ -1,16 +1,19 @@
 import { readFileSync } from 'node:fs'
-import { hostname, tmpdir } from 'node:os'
+import { hostname, networkInterfaces, tmpdir } from 'node:os'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
 import { LogError } from '#storage/log-error.js'
 import { nodeDisk } from '#storage/node-disk.js'
 import { readyLine } from '../broker/ready-line.js'
 import { type Broker, createBroker } from '../broker.js'
 import type { BrokerConfig } from '../config/broker-config.js'
+import { systemPropertiesOf } from '../config/system-properties.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { memoryShares } from '../runtime/node/memory.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
 import { createNodeRandom } from '../runtime/node/random.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
+import { createNodeWeb } from '../runtime/node/web.js'
+import { exposureWarnings, whoCanConnect } from './exposure.js'
 import { clusterIdOfVoters, formatNewNode } from './first-format.js'
 import { loadConfig } from './load-config.js'
 import { createLogger, type LogFormat, type Logging, type LogLevelName } from './logger.js'
@@ -18,6 +21,7 @@ import { onSignals } from './signals.js'
 
 export interface StartOptions {
   readonly override: Readonly<Record<string, string>>
+  readonly host?: string
   readonly port?: number
   readonly data?: string
   readonly ephemeral?: boolean
@@ -132,6 +136,8 @@ export async function runBroker(
       random: createNodeRandom(),
       network: createNodeNetwork(),
       disk: nodeDisk(),
+      web: createNodeWeb(),
+      systemProperties: systemPropertiesOf(process.env.KAFKA_OPTS),
       logger,
       loggers,
       hostname: hostname(),
@@ -155,12 +161,14 @@ export async function runBroker(
   }
   if (outcome === null) {
     const notes = [
+      whoCanConnect(config),
       ...(process.connected ? [`process ${process.pid}`] : []),
       ...(readyNote === undefined ? [] : [readyNote]),
     ]
     logger.info({}, [readyLine(broker, process.uptime() * 1000), ...notes].join('; '))
     tellParent(broker)
     onReady?.()
+    void warnOfExposure(config, logger)
   }
   const ended = await Promise.race([stopRequests.first, broker.failed])
   if (ended instanceof Error) {
@@ -174,6 +182,17 @@ export async function runBroker(
   await broker.stop()
   logger.info({}, `${ended}: stopped`)
   return 0
+}
+
+async function warnOfExposure(config: BrokerConfig, logger: Logging['logger']): Promise<void> {
+  const all = (): string[] => Object.values(networkInterfaces()).flatMap((list = []) => list.map(one => one.address))
+  try {
+    const warnings = await exposureWarnings(config, { all, of: host => createNodeNetwork().addressOf(host) })
+    for (const warning of warnings) logger.warn({}, warning)
+  } catch (error) {
+    // Some sandboxes do not show their interfaces.
+    logger.debug({ err: error }, 'cannot find the addresses of this machine')
+  }
 }
 
 function waitingLine({ node }: BrokerConfig, { activeControllerId }: Broker): string {
