@@ -7,6 +7,13 @@
 export type { Logger } from './runtime/logger.js'
 export type { ConsoleLogger } from './testing/logger-of.js'
 export type { BrokerOptions, OptionValue } from './testing/option-texts.js'
+export type {
+  AclOperationName,
+  AclRule,
+  ClientCertificate,
+  EmbeddedTls,
+  SecurityOptions,
+} from './testing/security-options.js'
 export type { EmbeddedBroker, StartBrokerOptions } from './testing/start-broker.js'
 export { startBroker } from './testing/start-broker.js'
 export type { AddNodeOptions, ClusterNode, EmbeddedCluster, StartClusterOptions } from './testing/start-cluster.js'

@@ -49,6 +49,10 @@ export class EmbeddedNode implements ClusterNode {
     return this.roles === 'broker' ? '' : `${HOST}:${this.controllerPort}`
   }
 
+  get running(): Broker | null {
+    return this.#broker
+  }
+
   get isRunning(): boolean {
     return this.#broker !== null
   }

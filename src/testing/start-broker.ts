@@ -7,13 +7,15 @@ import { brokerConfigFrom } from '../config/start.js'
 import type { Logger } from '../runtime/logger.js'
 import { now } from '../runtime/node/real-time.js'
 import { makeTemporaryDirectory } from '../runtime/node/temporary-directory.js'
+import { EmbeddedSecurity } from './embedded-security.js'
 import { type ConsoleLogger, loggerOf } from './logger-of.js'
 import { embeddedPorts } from './node-ports.js'
-import { type BrokerOptions, optionTexts } from './option-texts.js'
+import type { BrokerOptions } from './option-texts.js'
+import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './security-options.js'
 import { warn, warnOfUnknownArguments } from './warnings.js'
 import { whileAlive } from './while-alive.js'
 
-export interface StartBrokerOptions {
+export interface StartBrokerOptions extends SecurityOptions {
   /** The port for clients on 127.0.0.1. By default any free port. */
   readonly port?: number
   /** The directory of the data, which `close` keeps. By default a temporary directory, which `close` deletes. */
@@ -30,6 +32,7 @@ export interface StartBrokerOptions {
 }
 
 const ARGUMENTS: Readonly<Record<keyof StartBrokerOptions, true>> = {
+  ...SECURITY_ARGUMENTS,
   port: true,
   dataDirectory: true,
   options: true,
@@ -38,7 +41,7 @@ const ARGUMENTS: Readonly<Record<keyof StartBrokerOptions, true>> = {
 }
 
 /** A broker in this process. */
-export interface EmbeddedBroker extends AsyncDisposable {
+export interface EmbeddedBroker extends AsyncDisposable, EmbeddedTls {
   /** 'host:port' of each listener for clients, separated by commas: the `bootstrap.servers` of clients. */
   readonly bootstrapServers: string
   /** 'host:port' of each listener for clients, for `new Kafka({ brokers })` of kafkajs. */
@@ -65,19 +68,22 @@ export async function startBroker(options: StartBrokerOptions = {}): Promise<Emb
 async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
   warnOfUnknownArguments('startBroker', options, ARGUMENTS)
   const startedAt = now()
+  const security = new EmbeddedSecurity(options)
+  await security.prepare()
   const temporary = options.dataDirectory === undefined ? makeTemporaryDirectory() : null
   try {
     const logger = loggerOf(options.logger)
-    const config = configOf(options, options.dataDirectory ?? temporary!.path)
+    const config = configOf(options, options.dataDirectory ?? temporary!.path, security)
     const broker = createBroker(config, { ...embeddedPorts(options.keepAlive), logger })
     try {
       await broker.start()
+      await security.store([broker])
       logger.info({}, readyLine(broker, now() - startedAt))
     } catch (error) {
       await broker.stop()
       throw error
     }
-    return embedded(broker, async () => {
+    return embedded(broker, security, async () => {
       await broker.stop()
       await temporary?.remove()
     })
@@ -87,20 +93,24 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
   }
 }
 
-function configOf({ port = 0, options }: StartBrokerOptions, directory: string): BrokerConfig {
+function configOf(
+  { port = 0, options }: StartBrokerOptions,
+  directory: string,
+  security: EmbeddedSecurity,
+): BrokerConfig {
   const profile = {
     ...embeddedProfile,
-    listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:0`,
+    listeners: `${security.brokerListeners('127.0.0.1', port)},CONTROLLER://127.0.0.1:0`,
     'log.dirs': directory,
   }
-  const loaded = brokerConfigFrom(singleNodeOptions(new Map(optionTexts(options)), profile))
+  const loaded = brokerConfigFrom(singleNodeOptions(security.optionsWith(options), profile))
   if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
   for (const warning of loaded.warnings) warn(`options: ${warning}`)
   return loaded.config
 }
 
-function embedded(broker: Broker, stop: () => Promise<void>): EmbeddedBroker {
-  const listeners = broker.listeners.filter(({ kind }) => kind === 'broker')
+function embedded(broker: Broker, security: EmbeddedSecurity, stop: () => Promise<void>): EmbeddedBroker {
+  const listeners = broker.listeners.filter(({ kind, name }) => kind === 'broker' && security.isForClients(name))
   const brokers = listeners.map(({ host, port }) => `${host}:${port}`)
   let closing: Promise<void> | null = null
   const close = (): Promise<void> => {
@@ -112,6 +122,8 @@ function embedded(broker: Broker, stop: () => Promise<void>): EmbeddedBroker {
     brokers,
     port: listeners[0]!.port,
     clusterId: broker.clusterId,
+    ca: security.ca,
+    clientCertificate: user => security.clientCertificate(user),
     failed: broker.failed,
     close,
     [Symbol.asyncDispose]: close,

@@ -11,15 +11,22 @@ import type { Logger } from '../runtime/logger.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import { type ClusterFile, REPLICAS_MAX, readClusterFile, writeClusterFile } from './cluster-file.js'
 import { EmbeddedNode, HOST } from './embedded-node.js'
+import { EmbeddedSecurity } from './embedded-security.js'
 import { HeldListeners } from './held-listeners.js'
 import { type ConsoleLogger, loggerOf } from './logger-of.js'
 import { embeddedPorts } from './node-ports.js'
-import { type BrokerOptions, optionTexts } from './option-texts.js'
+import type { BrokerOptions } from './option-texts.js'
 import type { Roles } from './roles.js'
+import {
+  type ClientCertificate,
+  type EmbeddedTls,
+  SECURITY_ARGUMENTS,
+  type SecurityOptions,
+} from './security-options.js'
 import { warn, warnOfUnknownArguments } from './warnings.js'
 import { whileAlive } from './while-alive.js'
 
-export interface StartClusterOptions {
+export interface StartClusterOptions extends SecurityOptions {
   /**
    * The number of nodes, each a broker and a controller, with the ids 1, 2, 3 … By default 3, or the number of nodes in
    * `dataDirectory`.
@@ -54,6 +61,7 @@ export interface AddNodeOptions {
 }
 
 const CLUSTER_ARGUMENTS: Readonly<Record<keyof StartClusterOptions, true>> = {
+  ...SECURITY_ARGUMENTS,
   brokers: true,
   hasStaticVoters: true,
   dataDirectory: true,
@@ -84,7 +92,7 @@ export interface ClusterNode {
 }
 
 /** A cluster in this process. */
-export interface EmbeddedCluster extends AsyncDisposable {
+export interface EmbeddedCluster extends AsyncDisposable, EmbeddedTls {
   /** 'host:port' of each broker, separated by commas: the `bootstrap.servers` of clients. */
   readonly bootstrapServers: string
   /** 'host:port' of each broker, for `new Kafka({ brokers })` of kafkajs. */
@@ -134,6 +142,7 @@ class Cluster implements EmbeddedCluster {
   readonly clusterId: string
   readonly nodes: EmbeddedNode[] = []
   readonly #options: StartClusterOptions
+  readonly #security: EmbeddedSecurity
   readonly #temporary: TemporaryDirectory | null
   readonly #directory: string
   /** The cluster whose data was in the directory; null for a new one. */
@@ -148,6 +157,7 @@ class Cluster implements EmbeddedCluster {
 
   constructor(options: StartClusterOptions) {
     this.#options = options
+    this.#security = new EmbeddedSecurity(options)
     const ports = embeddedPorts(options.keepAlive)
     const { disk, random } = ports
     const { dataDirectory } = options
@@ -176,6 +186,14 @@ class Cluster implements EmbeddedCluster {
     return addresses(this.nodes.map(node => node.bootstrapControllers))
   }
 
+  get ca(): string {
+    return this.#security.ca
+  }
+
+  clientCertificate(user: string): ClientCertificate {
+    return this.#security.clientCertificate(user)
+  }
+
   get activeControllerId(): number {
     return Math.max(-1, ...this.nodes.map(node => node.activeControllerId))
   }
@@ -185,8 +203,10 @@ class Cluster implements EmbeddedCluster {
     if (brokers !== undefined && (!Number.isInteger(brokers) || brokers < 1)) {
       throw new RangeError(`brokers: ${brokers} is not a number of nodes`)
     }
+    await this.#security.prepare()
     if (this.#kept === null) await this.#begin(brokers ?? 3)
     else await this.#goOn(this.#kept)
+    await this.#security.store(this.nodes.flatMap(node => node.running ?? []))
   }
 
   async #begin(count: number): Promise<void> {
@@ -335,11 +355,11 @@ class Cluster implements EmbeddedCluster {
       this.#expectOpen()
       const profile = {
         ...clusterProfile(this.#replicasMax),
-        ...placeOf(node, brokerPort),
+        ...placeOf(node, this.#security.brokerListeners(HOST, brokerPort)),
         [quorumOption[0]]: quorumOption[1],
         'log.dirs': directory,
       }
-      const loaded = brokerConfigFrom({ properties: new Map(optionTexts(own)), profile })
+      const loaded = brokerConfigFrom({ properties: this.#security.optionsWith(own), profile })
       if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
       for (const warning of loaded.warnings) warn(`options: ${warning}`)
       const { nodeId } = loaded.config.node
@@ -364,9 +384,9 @@ function addresses(all: readonly string[]): string {
   return all.filter(address => address !== '').join(',')
 }
 
-function placeOf({ nodeId, roles, controllerPort }: EmbeddedNode, brokerPort: number): Record<string, string> {
+function placeOf({ nodeId, roles, controllerPort }: EmbeddedNode, brokerListeners: string): Record<string, string> {
   const listeners: string[] = []
-  if (roles !== 'controller') listeners.push(`PLAINTEXT://${HOST}:${brokerPort}`)
+  if (roles !== 'controller') listeners.push(brokerListeners)
   if (roles !== 'broker') listeners.push(`CONTROLLER://${HOST}:${controllerPort}`)
   return { 'process.roles': roles, 'node.id': String(nodeId), listeners: listeners.join(',') }
 }

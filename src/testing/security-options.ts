@@ -1,0 +1,63 @@
+/** An operation in an ACL. */
+export type AclOperationName =
+  | 'all'
+  | 'read'
+  | 'write'
+  | 'create'
+  | 'delete'
+  | 'alter'
+  | 'describe'
+  | 'clusterAction'
+  | 'describeConfigs'
+  | 'alterConfigs'
+  | 'idempotentWrite'
+
+/**
+ * Allows or denies operations on each resource that the rule names. A name that ends with `*` is a prefix.
+ *
+ *     { user: 'alice', allow: ['read', 'write'], topic: 'orders-*', group: 'billing' }
+ */
+export interface AclRule {
+  /** `*` for everybody, `ANONYMOUS` for clients without login and certificate. */
+  readonly user: string
+  readonly allow?: AclOperationName | readonly AclOperationName[]
+  readonly deny?: AclOperationName | readonly AclOperationName[]
+  readonly topic?: string
+  readonly group?: string
+  readonly transactionalId?: string
+  readonly cluster?: boolean
+  /** The client's address, or a range such as 127.0.0.0/8. By default any. */
+  readonly host?: string
+}
+
+export interface SecurityOptions {
+  /** Encrypts all connections, with a new certificate authority. Clients must trust `ca`. */
+  readonly tls?: boolean
+  /** Passwords by user name. Clients must log in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. */
+  readonly users?: Readonly<Record<string, string>>
+  /** Turns the authorizer on: clients may do only what these rules allow. */
+  readonly acls?: readonly AclRule[]
+  /** Users who may do everything. Also turns the authorizer on. */
+  readonly superUsers?: readonly string[]
+}
+
+export const SECURITY_ARGUMENTS: Readonly<Record<keyof SecurityOptions, true>> = {
+  tls: true,
+  users: true,
+  acls: true,
+  superUsers: true,
+}
+
+/** A certificate and its private key, as PEM text. */
+export interface ClientCertificate {
+  readonly cert: string
+  readonly key: string
+}
+
+/** What clients need for `tls: true`. */
+export interface EmbeddedTls {
+  /** The certificate that clients must trust, as PEM text; '' without `tls`. */
+  readonly ca: string
+  /** Issues a certificate that identifies a client as this user, if there are no `users`. Throws without `tls`. */
+  clientCertificate(user: string): ClientCertificate
+}
