@@ -9,6 +9,16 @@ export interface AllowedDifference {
 
 export const allowedDifferences: readonly AllowedDifference[] = [
   {
+    step: /"user":/,
+    field: /errorMessage: "Request \w+ needs \w+ permission\." \| "Request Request\(/,
+    reason: 'The message about a missing cluster permission names the API; Kafka prints its internal request object.',
+  },
+  {
+    step: /"about":"the ACL code 0"/,
+    field: /^/,
+    reason: 'The code 0 in an ACL is handled like other unknown codes; Kafka closes the connection.',
+  },
+  {
     step: /"about":"null records"/,
     field: /^/,
     reason: 'The response to Produce with null records is INVALID_RECORD; Kafka 4.4 never responds.',

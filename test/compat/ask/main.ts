@@ -2,10 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { attachToBroker, oracleScript, startKafka, startOttla } from '../broker.js'
+import { attachToBroker, oracleScript, type StartedBroker, startKafka, startOttla } from '../broker.js'
 import { run } from '../process.js'
 import { allowedDifferences } from './allowed.js'
 import { script } from './script.js'
+import { startSecuredKafka, startSecuredOttla } from './security/secured.js'
+import type { Step } from './step.js'
 
 /** Options that both brokers need for comparable responses. */
 const OPTIONS = [
@@ -27,33 +29,54 @@ interface Difference {
 
 /**
  * `npm run compat -- ask [--ottla HOST:PORT] [--kafka HOST:PORT] [--only PART,PART]`: sends the same requests to Ottla
- * and Apache Kafka and compares the responses. Returns the exit status.
+ * and Apache Kafka and compares the responses. Returns the exit status. The secured parts have brokers of their own;
+ * with a running broker, they run only if `--only` names them.
  */
 export async function askMain(args: readonly string[]): Promise<number> {
   const text = { type: 'string' } as const
   const { values } = parseArgs({ args: [...args], options: { ottla: text, kafka: text, only: text } })
+  const { plain, secured } = script(values.only?.split(','))
+  const skipsSecured = values.only === undefined && (values.ottla ?? values.kafka) !== undefined
+  const runs = [
+    { steps: plain, ottla: () => startOttla({ overrides: OPTIONS }), kafka: () => startKafka({ overrides: OPTIONS }) },
+    { steps: skipsSecured ? [] : secured, ottla: startSecuredOttla, kafka: startSecuredKafka },
+  ]
+  let same = 0
+  const differences: Difference[] = []
+  for (const { steps, ...start } of runs.filter(each => each.steps.length > 0)) {
+    const brokers: StartedBroker[] = []
+    try {
+      for (const name of ['ottla', 'kafka'] as const) {
+        const address = values[name]
+        brokers.push(await (address === undefined ? start[name]() : attachToBroker(address)))
+      }
+      const compared = await compare(steps, brokers[0]!, brokers[1]!)
+      if (compared === null) return 2
+      same += compared.same
+      differences.push(...compared.differences)
+    } finally {
+      for (const broker of brokers) await broker.stop()
+    }
+  }
+  return report(same, differences)
+}
+
+/** Returns null if the script did not come to its end. */
+async function compare(steps: readonly Step[], ottla: StartedBroker, kafka: StartedBroker) {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-ask-'))
   const file = join(folder, 'script.jsonl')
-  const lines = script(values.only?.split(',')).map(step => JSON.stringify(step))
+  const lines = steps.map(step => JSON.stringify(step))
   writeFileSync(file, `${lines.join('\n')}\n`)
-  const kafka =
-    values.kafka === undefined ? await startKafka({ overrides: OPTIONS }) : await attachToBroker(values.kafka)
-  const ottla =
-    values.ottla === undefined ? await startOttla({ overrides: OPTIONS }) : await attachToBroker(values.ottla)
   try {
     const finished = await run('bash', [oracleScript, 'ask', ottla.bootstrap, '--diff', kafka.bootstrap, file], {
       timeoutMs: RUN_MS_MAX,
     })
     const summary = /(\d+) passed, (\d+) failed\s*$/.exec(finished.stdout)
-    if (summary === null) {
-      console.log(finished.stdout.slice(-4000) + finished.stderr.slice(-4000))
-      console.log('the script did not come to its end')
-      return 2
-    }
-    return report(Number(summary[1]), differencesOf(finished.stdout, lines))
+    if (summary !== null) return { same: Number(summary[1]), differences: differencesOf(finished.stdout, lines) }
+    console.log(finished.stdout.slice(-4000) + finished.stderr.slice(-4000))
+    console.log('the script did not come to its end')
+    return null
   } finally {
-    await ottla.stop()
-    await kafka.stop()
     rmSync(folder, { recursive: true, force: true })
   }
 }

@@ -4,6 +4,8 @@ import { groupSteps } from './groups.js'
 import { oddSteps } from './odd.js'
 import { recordSteps } from './records.js'
 import { repeatedSteps } from './repeated.js'
+import { aclSteps, disabledAclSteps } from './security/acls.js'
+import { permissionSteps } from './security/permissions.js'
 import { serverSteps } from './server.js'
 import type { Step } from './step.js'
 import { deletionSteps, topicSteps } from './topics.js'
@@ -20,14 +22,30 @@ const parts: Readonly<Record<string, () => Step[]>> = {
   odd: oddSteps,
   repeated: repeatedSteps,
   transactions: transactionSteps,
+  'no-authorizer': disabledAclSteps,
   deletions: deletionSteps,
 }
 
-/** The whole script or some parts: valid and invalid requests of every API at every version boundary. */
-export function script(names: readonly string[] = Object.keys(parts)): Step[] {
-  return names.flatMap(name => {
-    const steps = parts[name]
-    if (steps === undefined) throw new Error(`unknown part ${name}; there are ${Object.keys(parts).join(', ')}`)
-    return steps()
-  })
+/** The parts for brokers with SASL and an authorizer. Each can run alone, and leaves no ACLs behind. */
+const securedParts: Readonly<Record<string, () => Step[]>> = {
+  acls: aclSteps,
+  permissions: permissionSteps,
+}
+
+/**
+ * The whole script or some parts: valid and invalid requests of every API at every version boundary. The name
+ * 'secured' stands for all secured parts.
+ */
+export function script(chosen: readonly string[] = [...Object.keys(parts), 'secured']): {
+  plain: Step[]
+  secured: Step[]
+} {
+  const known = Object.keys({ ...parts, ...securedParts })
+  const names = chosen.flatMap(name => (name === 'secured' ? Object.keys(securedParts) : [name]))
+  const unknown = names.find(name => !known.includes(name))
+  if (unknown !== undefined) throw new Error(`unknown part ${unknown}; there are secured, ${known.join(', ')}`)
+  return {
+    plain: names.flatMap(name => parts[name]?.() ?? []),
+    secured: names.flatMap(name => securedParts[name]?.() ?? []).map(step => ({ user: 'admin', ...step })),
+  }
 }

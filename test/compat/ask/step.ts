@@ -5,6 +5,10 @@ export interface Step {
   readonly version?: number
   readonly request?: object
   readonly on?: string
+  /** On the secured brokers: the user who logs in with PLAIN. By default the super user admin; '' for no login. */
+  readonly user?: string
+  /** On the secured brokers: sends to the controller listener. */
+  readonly controller?: boolean
   readonly client?: string
   readonly nowait?: boolean
   readonly wait?: number
