@@ -12,8 +12,8 @@ import type { SaslSettings } from './settings.js'
 const HANDLER = 'sasl.server.callback.handler.class'
 
 /**
- * Prepares one mechanism of a listener, and resolves with the function that begins a login. `signal` ends its background
- * work. Rejects with SaslConfigError.
+ * Prepares one mechanism of a listener, and resolves with the function that begins a login. `signal` ends its
+ * background work. Rejects with SaslConfigError.
  */
 export async function openServerMechanism(
   settings: SaslSettings,

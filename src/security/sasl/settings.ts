@@ -23,8 +23,8 @@ export interface SettingsSource {
 
 /**
  * The settings of one mechanism on one listener, or of a client. An option is looked up with the prefix
- * `listener.name.<listener>.<mechanism>.`, then with `listener.name.<listener>.`, then without prefix. All methods throw
- * SaslConfigError.
+ * `listener.name.<listener>.<mechanism>.`, then with `listener.name.<listener>.`, then without prefix. All methods
+ * throw SaslConfigError.
  */
 export class SaslSettings {
   readonly mechanism: string

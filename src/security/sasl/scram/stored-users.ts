@@ -12,7 +12,7 @@ export interface StoredMetadata {
 
 /**
  * The SCRAM users on this node's disk. Controllers need them to log in at each other and elect a leader; before that,
- * no metadata is published. The users from formatting count only while the log is empty, so a deleted user stays deleted.
+ * no metadata is published. The users from formatting count only while the log is empty, so deleted ones stay away.
  */
 export function readStoredUsers(stored: StoredMetadata): ScramImage {
   return usersIn(stored.storedRecords()) ?? usersIn(stored.bootstrapRecords()) ?? new ScramState()
