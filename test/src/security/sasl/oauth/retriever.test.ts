@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { jwtVerify } from 'jose'
+import { OAuthClass } from '#src/security/sasl/classes.js'
+import { clientMechanismOf } from '#src/security/sasl/client-mechanism.js'
+import { mapOf, OAUTH_MODULE, type Options, SaslRig } from '../support.js'
+import { signingKey, unsignedToken } from './support.js'
+
+const SECRET = { 'sasl.jaas.config': `${OAUTH_MODULE} clientId=node clientSecret=hunter2 scope="a b" extension_x=y;` }
+
+async function open(options: Options, rig = new SaslRig()) {
+  rig.respond = () => ({ access_token: unsignedToken({ exp: rig.clock.wallTime() / 1000 + 3600 }) })
+  const properties = mapOf({
+    'sasl.mechanism': 'OAUTHBEARER',
+    'sasl.login.callback.handler.class': OAuthClass.providerLogin,
+    'sasl.oauthbearer.token.endpoint.url': 'https://provider.invalid/token',
+    ...options,
+  })
+  const client = await clientMechanismOf(properties, rig)
+  return { rig, client, message: async () => String(await client.begin().step(null)) }
+}
+
+test('logins share a token from client credentials until its refresh time', async () => {
+  const { rig, message } = await open(SECRET)
+  const [first] = await Promise.all([message(), message()])
+  assert.ok(first.endsWith('\x01x=y\x01\x01'))
+  assert.deepEqual(
+    rig.requests.map(({ headers, body }) => [headers.authorization, body]),
+    [[`Basic ${btoa('node:hunter2')}`, 'grant_type=client_credentials&scope=a+b']],
+  )
+  await rig.clock.advance(0.79 * 3_600_000)
+  assert.equal(await message(), first)
+  await rig.clock.advance(0.07 * 3_600_000)
+  assert.notEqual(await message(), first)
+})
+
+test('while the provider fails, the token is used until it expires', async () => {
+  const { rig, message } = await open(SECRET)
+  const first = await message()
+  rig.respond = () => 401
+  await rig.clock.advance(3_500_000)
+  assert.deepEqual([await message(), await message(), rig.requests.length], [first, first, 2])
+  await rig.clock.advance(100_000)
+  await assert.rejects(message(), /no valid OAuth token: .*HTTP status 401/)
+  assert.doesNotMatch(rig.log, /hunter2/)
+})
+
+test('a token that a server refuses is replaced', async () => {
+  const { rig, client, message } = await open(SECRET)
+  const first = await message()
+  await client.begin().step(Buffer.from('{"status":"invalid_token"}'))
+  await rig.clock.advance(5000)
+  assert.notEqual(await message(), first)
+})
+
+test('a token file is read for each login', async () => {
+  const rig = new SaslRig()
+  rig.files.set('/token', 'a.b.c')
+  const { message } = await open({ 'sasl.oauthbearer.token.endpoint.url': 'file:///token' }, rig)
+  rig.files.set('/token', 'd.e.f\r\n')
+  assert.equal(await message(), 'n,,\x01auth=Bearer d.e.f\x01\x01')
+})
+
+test('an assertion is signed with an encrypted key, or comes from a file', async () => {
+  const rig = new SaslRig()
+  const { privateKey, publicKey } = signingKey('key')
+  rig.files.set('/key', privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'word' }))
+  rig.files.set('/template', '{"header": {"kid": "key"}, "payload": {"aud": "provider"}}').set('/ready', 'a.b.c\n')
+  const options = {
+    'sasl.oauthbearer.assertion.algorithm': 'es256',
+    'sasl.oauthbearer.assertion.claim.iss': 'node',
+    'sasl.oauthbearer.assertion.private.key.file': '/key',
+    'sasl.oauthbearer.assertion.private.key.passphrase': 'word',
+    'sasl.oauthbearer.assertion.template.file': '/template',
+  }
+  const formOf = async (more: Options) => {
+    await (await open({ ...options, ...more }, rig)).message()
+    return Object.fromEntries(new URLSearchParams(rig.requests.at(-1)!.body!))
+  }
+  const iat = rig.clock.wallTime() / 1000
+  const signed = await jwtVerify((await formOf({})).client_assertion!, publicKey, { currentDate: new Date(iat * 1000) })
+  assert.deepEqual(signed.payload, { iss: 'node', aud: 'provider', iat, exp: iat + 300, nbf: iat - 60 })
+  assert.deepEqual(signed.protectedHeader, { kid: 'key', alg: 'ES256', typ: 'JWT' })
+  assert.deepEqual(
+    await formOf({
+      'sasl.oauthbearer.jwt.retriever.class': OAuthClass.jwtBearerRetriever,
+      'sasl.oauthbearer.assertion.file': '/ready',
+    }),
+    { grant_type: 'urn:ietf:params:oauth:grant-type:jwt-bearer', assertion: 'a.b.c' },
+  )
+  await assert.rejects(formOf({ 'sasl.oauthbearer.assertion.private.key.passphrase': 'x' }), /passphrase is wrong/)
+  await assert.rejects(formOf({ 'sasl.oauthbearer.assertion.algorithm': 'RS256' }), /cannot sign with RS256/)
+  await assert.rejects(open({}), /client.id: this option is required/)
+})

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { clientMechanismOf } from '#src/security/sasl/client-mechanism.js'
+import { converse, logIn, mapOf, OAUTH_MODULE, SaslRig } from '../support.js'
+import { bearer, unsignedToken } from './support.js'
+
+const rig = new SaslRig()
+const now = rig.clock.wallTime() / 1000
+const open = (jaas = '') =>
+  rig.open({
+    'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'listener.name.a.oauthbearer.sasl.jaas.config': `${OAUTH_MODULE} ${jaas};`,
+  })
+const client = (jaas: string) =>
+  clientMechanismOf(mapOf({ 'sasl.mechanism': 'OAUTHBEARER', 'sasl.jaas.config': `${OAUTH_MODULE} ${jaas};` }), rig)
+
+test('an unsecured token needs a user and valid times, and the listener warns', async () => {
+  const sasl = await open()
+  assert.match(rig.log, /anyone can log in as any user/)
+  for (const [claims, expected] of [
+    [{}, /^alice$/],
+    [{ sub: ' ' }, /no user name/],
+    [{ exp: now }, /expired/],
+    [{ exp: 'never' }, /"exp"/],
+    [{ iat: now + 1 }, /"iat"/],
+  ] as const) {
+    assert.match(await logIn(sasl, bearer(unsignedToken({ sub: 'alice', exp: now + 9, ...claims }))), expected)
+  }
+  assert.match(await logIn(sasl, bearer(`${unsignedToken({ sub: 'alice', exp: now + 9 })}abc`)), /it is signed/)
+})
+
+test('JAAS options set the claims of the client and the demands of the server', async () => {
+  const sasl = await open('unsecuredValidatorRequiredScope="a b" unsecuredValidatorPrincipalClaimName=who')
+  const bob = 'unsecuredLoginPrincipalClaimName=who unsecuredLoginStringClaim_who=bob unsecuredLoginExtension_trace=x'
+  assert.equal(await logIn(sasl, await client(`${bob} unsecuredLoginListClaim_scope="|b|a"`)), 'bob')
+  const step = await converse(sasl.listener('A')!.begin('OAUTHBEARER'), await client(bob))
+  assert.equal(step.kind === 'failure' && step.message, '{"status":"insufficient_scope", "scope":"[a, b]"}')
+  await assert.rejects(client(`${bob} unsecuredLoginExtension_auth=x`), /an extension needs/)
+  await assert.rejects(client(`${bob} unsecuredLoginLifetimeSeconds=long`), /must be a number/)
+})
