@@ -3,58 +3,8 @@ import { once } from 'node:events'
 import net from 'node:net'
 import { test } from 'node:test'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
-import type { Connection, ConnectionHandler, Listener, Network } from '#src/runtime/ports.js'
-
-/** What one end of a connection was told. */
-class Recorder implements ConnectionHandler {
-  readonly chunks: Buffer[] = []
-  bytes = 0
-  drains = 0
-  closed: Error | null | undefined
-  /** Return false from onData this many times. */
-  pauses = 0
-  buffers = new Set<Buffer>()
-  aim: (() => Buffer | null) | null = null
-  readonly #waiting: { readonly until: () => boolean; readonly resolve: () => void }[] = []
-
-  onData(buffer: Buffer, start: number, end: number): boolean {
-    this.buffers.add(buffer)
-    this.chunks.push(Buffer.from(buffer.subarray(start, end)))
-    this.bytes += end - start
-    this.#look()
-    return this.pauses-- <= 0
-  }
-
-  nextBuffer(): Buffer | null {
-    return this.aim?.() ?? null
-  }
-
-  onDrain(): void {
-    this.drains++
-    this.#look()
-  }
-
-  onClose(error: Error | null): void {
-    assert.equal(this.closed, undefined, 'closed twice')
-    this.closed = error
-    this.#look()
-  }
-
-  until(condition: () => boolean): Promise<void> {
-    return new Promise(resolve => {
-      this.#waiting.push({ until: condition, resolve })
-      this.#look()
-    })
-  }
-
-  #look(): void {
-    for (const { until, resolve } of this.#waiting) if (until()) resolve()
-  }
-
-  get all(): Buffer {
-    return Buffer.concat(this.chunks)
-  }
-}
+import type { Connection, Listener, Network } from '#src/runtime/ports.js'
+import { Recorder } from './recorder.js'
 
 interface Ends {
   readonly client: net.Socket

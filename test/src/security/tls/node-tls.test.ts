@@ -1,0 +1,181 @@
+import assert from 'node:assert/strict'
+import { X509Certificate } from 'node:crypto'
+import { test } from 'node:test'
+import { brokerConfigFrom } from '#src/config/start.js'
+import { createNodeNetwork } from '#src/runtime/node/network.js'
+import type { TlsContext, TlsSettings } from '#src/runtime/ports.js'
+import { ANONYMOUS } from '#src/security/principal.js'
+import type { CertificateRequest } from '#src/security/tls/certificate-authority.js'
+import { openNodeTls } from '#src/security/tls/node-tls.js'
+import { DAY_MS } from '#src/security/tls/validity.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
+import { authority, HOSTS, LIFETIME, otherAuthority } from './support.js'
+
+/** A node that is only a broker. */
+const OPTIONS = {
+  'process.roles': 'broker',
+  'node.id': '1',
+  'controller.quorum.voters': '2@localhost:9093',
+  'controller.listener.names': 'CONTROLLER',
+  listeners: 'INNER://localhost:9092',
+  'inter.broker.listener.name': 'INNER',
+  'listener.security.protocol.map': 'INNER:SSL,CONTROLLER:PLAINTEXT',
+  'ssl.keystore.type': 'PEM',
+  'ssl.keystore.location': 'node.pem',
+  'ssl.truststore.type': 'PEM',
+  'ssl.truststore.location': 'ca.pem',
+}
+
+function keyStore(request: Partial<CertificateRequest> = {}, issuer = authority): string {
+  const { key, chain } = issuer.issue({ ...LIFETIME, name: 'node', hosts: HOSTS, ...request })
+  return key + chain
+}
+
+const MISMATCHED = otherAuthority.key + authority.issue({ ...LIFETIME, name: 'node', hosts: HOSTS }).chain
+const settingsOf = (context: TlsContext) => (context as TlsContext & { settings: TlsSettings }).settings
+
+async function open(options: Record<string, string> = {}, store = keyStore()) {
+  const started = brokerConfigFrom({ properties: new Map(Object.entries({ ...OPTIONS, ...options })) })
+  if (!started.ok) throw new Error(started.lines.join('\n'))
+  const files: Record<string, string> = { 'node.pem': store, 'ca.pem': authority.certificate }
+  const [clock, logger, network] = [new VirtualClock(), keepingLogger(), createNodeNetwork()]
+  clock.epochMs = LIFETIME.now
+  const engine = await network.loadTls!()
+  const createContext = (settings: TlsSettings) => ({ ...engine.createContext(settings), settings })
+  const tls = await openNodeTls(started.config, {
+    clock,
+    logger,
+    network: { ...network, loadTls: async () => ({ ...engine, createContext }) },
+    disk: { fileSize: path => files[path]?.length ?? -1, readFile: path => Buffer.from(files[path]!) },
+  })
+  return {
+    tls,
+    files,
+    clock,
+    takeLog: () =>
+      logger.lines
+        .splice(0)
+        .map(({ message }) => message)
+        .join('\n'),
+    served: () => settingsOf(tls.server('INNER')).identities.map(({ key, chain }) => key + chain)[0],
+    withOption: (name: string, value: string) =>
+      started.config.withDynamic(new Map(), new Map([[`listener.name.inner.${name}`, value]])).config,
+  }
+}
+
+test('options of a listener override those of the broker, also for connections to controllers', async () => {
+  const { tls, takeLog, clock } = await open({
+    'listener.security.protocol.map': 'INNER:SSL,CONTROLLER:SSL',
+    'listener.name.controller.ssl.endpoint.identification.algorithm': '',
+  })
+  assert.equal(settingsOf(tls.client('INNER')).checksHost, true)
+  assert.equal(settingsOf(tls.client('CONTROLLER')).checksHost, false)
+  assert.equal(takeLog(), '')
+  tls.close()
+  assert.equal(clock.timerCount, 0)
+})
+
+test('a SASL_SSL listener asks for certificates only with its own ssl.client.auth', async () => {
+  const { tls, takeLog } = await open({
+    listeners: 'INNER://localhost:1,A://localhost:2,B://localhost:3',
+    'listener.security.protocol.map': 'INNER:SSL,A:SASL_SSL,B:SASL_SSL,CONTROLLER:PLAINTEXT',
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'ssl.client.auth': 'required',
+    'listener.name.b.ssl.client.auth': 'requested',
+  })
+  assert.deepEqual(
+    ['INNER', 'A', 'B'].map(name => settingsOf(tls.server(name)).clientAuth),
+    ['required', 'none', 'requested'],
+  )
+  assert.match(takeLog(), /set listener.name.a.ssl.client.auth$/)
+})
+
+test('a wrong option stops the start', async () => {
+  await assert.rejects(open({ 'ssl.keystore.location': 'x' }), /listener INNER: .* x: the file does not exist/)
+  await assert.rejects(open({ 'listener.name.inner.ssl.client.auth': 'require' }), /ssl.client.auth/)
+  await assert.rejects(open({ 'ssl.cipher.suites': 'TLS_RSA_WITH_NULL_SHA' }), /no available suite/)
+  await assert.rejects(open({}, ' '.repeat(5_000_000)), /larger than/)
+})
+
+test('principals follow the mapping rules', async () => {
+  const { tls } = await open({ 'ssl.principal.mapping.rules': 'RULE:^CN=app-(.*)$/$1/' })
+  const der = (name: string) => new X509Certificate(keyStore({ name })).raw
+  assert.equal(tls.principalOf('INNER', null), ANONYMOUS)
+  assert.equal(tls.principalOf('INNER', der('app-shop')).name, 'shop')
+  assert.throws(() => tls.principalOf('INNER', der('shop')), /no rule .* applies to CN=shop/)
+})
+
+test('warns at start about certificates that peers will refuse', async () => {
+  const cases: [string, RegExp][] = [
+    [keyStore({ now: LIFETIME.now - 350 * DAY_MS }), /CN=node expires soon/],
+    [keyStore({ now: LIFETIME.now - 400 * DAY_MS }), /CN=node expired on/],
+    [keyStore({ hosts: ['kafka'] }), /\(DNS:kafka\) does not cover the advertised host localhost/],
+    [keyStore({}, otherAuthority), /does not accept the own certificate/],
+    [MISMATCHED, /does not match its private key/],
+  ]
+  for (const [store, warning] of cases) assert.match((await open({}, store)).takeLog(), warning)
+})
+
+test('loads a changed file when it has stopped changing', async () => {
+  const { files, clock, served, takeLog, tls } = await open()
+  const [before, client] = [served(), tls.client('INNER')]
+  for (let i = 0; i < 3; i++) {
+    files['node.pem'] = keyStore({ hosts: [...HOSTS, 'more'] })
+    await clock.advance(1000)
+    assert.equal(served(), before)
+  }
+  await clock.advance(5000)
+  assert.equal(served(), files['node.pem'])
+  assert.notEqual(tls.client('INNER'), client)
+  assert.equal(takeLog(), 'reloaded the TLS stores')
+})
+
+test('a bad replacement is refused as an option, and as a file it is logged once', async () => {
+  const { files, clock, served, takeLog, tls, withOption } = await open()
+  const before = served()
+  const cases: [string, RegExp][] = [
+    ['', /is empty/],
+    [keyStore().slice(0, -100), /incomplete/],
+    [MISMATCHED, /does not match its private key/],
+    [keyStore({ name: 'other' }), /DistinguishedName does not match/],
+    [keyStore({ hosts: ['localhost'] }), /SubjectAltNames do not match/],
+    [keyStore({ now: LIFETIME.now - 400 * DAY_MS }), /expired/],
+    [keyStore({}, otherAuthority), /first add its authority/],
+  ]
+  for (const [store, reason] of cases) {
+    files['node.pem'] = store
+    assert.match(tls.checkChange(withOption('ssl.keystore.location', 'node.pem')) ?? '', reason)
+    assert.equal(tls.checkChange(withOption('max.connections', '5')), null)
+    await clock.advance(2000)
+    assert.match(takeLog(), reason)
+    await clock.advance(70_000)
+    assert.deepEqual([takeLog(), served()], ['', before])
+  }
+})
+
+test('dynamic options take effect at once, and may change names if that is allowed', async () => {
+  const { files, served, tls, withOption } = await open({
+    'ssl.allow.dn.changes': 'true',
+    'ssl.allow.san.changes': 'true',
+  })
+  files['next.pem'] = keyStore({ name: 'other', hosts: ['localhost'] })
+  const next = withOption('ssl.keystore.location', 'next.pem')
+  assert.equal(tls.checkChange(next), null)
+  assert.equal(served(), files['node.pem'])
+  tls.onOptions(next)
+  assert.equal(served(), files['next.pem'])
+})
+
+test('the authority is replaced in three steps', async () => {
+  const { files, clock, takeLog } = await open()
+  const replace = async (path: string, text: string) => {
+    files[path] = text
+    await clock.advance(2000)
+    return takeLog()
+  }
+  assert.match(await replace('ca.pem', otherAuthority.certificate), /first replace it on all nodes/)
+  assert.match(await replace('ca.pem', authority.certificate + otherAuthority.certificate), /^reloaded/)
+  assert.match(await replace('node.pem', keyStore({}, otherAuthority)), /^reloaded/)
+  assert.match(await replace('ca.pem', otherAuthority.certificate), /^reloaded/)
+})
