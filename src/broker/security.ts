@@ -9,7 +9,7 @@ import type { NodeTls } from '../security/tls/node-tls.js'
 import type { ListenerSecurity, ListenerTls } from '../server/gate.js'
 import type { BrokerPorts } from './ports.js'
 
-/** TLS and SASL of a node, for its listeners and its connections to other nodes. Loads their code only if it is used. */
+/** TLS and SASL of a node, for its listeners and its connections to other nodes. Loads their code on demand. */
 export class NodeSecurity {
   /** The networks for connections to other brokers and to controllers. They work after `open`. */
   readonly toBrokers: Network

@@ -4,14 +4,16 @@ import { type Endpoint, usesSasl } from '../config/listeners.js'
 const EVERY_INTERFACE: readonly (string | null)[] = [null, '0.0.0.0', '::']
 const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i
 /** IPv4 ranges that the internet does not route: private, shared, link-local, and those for tests and documentation. */
-const UNROUTED =
-  /^(0|10|127|169\.254|172\.(1[6-9]|2\d|3[01])|192\.168|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])|192\.0\.[02]|198\.1[89]|198\.51\.100|203\.0\.113)\./
+const UNROUTED = [
+/^(0|10|127|169\.254|172\.(1[6-9]|2\d|3[01])|192\.168)\./,
+/^100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\./,
+/^(192\.0\.[02]|198\.1[89]|198\.51\.100|203\.0\.113)\./,
+]
 const GLOBAL_IPV6 = /^[23][0-9a-f]{3}:/i
 
-/** Who can connect as a client, for the line at the start. */
+/** Who can connect to the most open listener, for the line at the start. */
 export function whoCanConnect(config: BrokerConfig): string {
-  const { brokerListeners, listeners } = config.node
-  const reachable = (brokerListeners.length > 0 ? brokerListeners : listeners).filter(each => !isLocal(each))
+  const reachable = config.node.listeners.filter(each => !isLocal(each))
   if (reachable.length === 0) return 'open to this machine only'
   const isOpen = reachable.some(each => !needsCredentials(config, each))
   return isOpen ? 'open to the network without a login' : 'open to the network with a login'
@@ -32,7 +34,7 @@ export async function exposureWarnings(config: BrokerConfig, addresses: Addresse
     if (securityProtocol !== 'PLAINTEXT' || isLocal(listener)) continue
     const bound = EVERY_INTERFACE.includes(host) ? addresses.all() : [await addresses.of(host!)]
     const address = bound.find(each =>
-      each.includes(':') ? host !== '0.0.0.0' && GLOBAL_IPV6.test(each) : !UNROUTED.test(each),
+      each.includes(':') ? host !== '0.0.0.0' && GLOBAL_IPV6.test(each) : !UNROUTED.some(range => range.test(each)),
     )
     if (address === undefined) continue
     warnings.push(

@@ -9,6 +9,7 @@ import type { ClientMechanism } from '../security/sasl/mechanism.js'
 /** The share of a session's lifetime after which the next request waits for a new login. */
 const RENEWAL_SHARE = 0.75
 const LOGIN_RESPONSE_BYTES_MAX = 1048576
+const CLOSED = 'the peer closed the connection during the login'
 
 export interface SaslConnectionParts {
   readonly mechanism: ClientMechanism
@@ -152,6 +153,7 @@ export class SaslConnection implements Connection {
 
   /** Every Kafka with KRaft serves version 1 of both APIs. */
   async #call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+    if (this.#isClosed) throw new Error(CLOSED)
     const frame = await new Promise<Buffer>(resolve => {
       this.#onLoginResponse = resolve
       this.#transport.write(encodeRequest(api, { version: 1, correlationId: 0, clientId: 'ottla' }, request))
@@ -193,9 +195,8 @@ export class SaslConnection implements Connection {
 
   #onClose(error: Error | null): void {
     this.#isClosed = true
-    // A refusal may have arrived just before. Let the login read it first: it has the reason.
-    const closed = error ?? new Error('the peer closed the connection during the login')
-    if (this.#abortLogin !== null) this.#parts.clock.soon(() => this.#abortLogin?.(closed))
+    // A refusal may have arrived just before. Then the login reports that, because it has the reason.
+    if (this.#onLoginResponse !== null) this.#abortLogin?.(error ?? new Error(CLOSED))
     for (const { done } of this.#held.splice(0)) done?.()
     this.#handler?.onClose(this.#failure ?? error)
   }

@@ -23,6 +23,8 @@ export class ConnectionRates implements MetadataSubscriber {
   readonly #windows: Windows
   readonly #ofAddresses: Meters<Rate>
   readonly #ofListeners = new Map<string, Rate>()
+  /** When each listener admitted its last connection. */
+  readonly #admittedAt = new Map<string, Millis>()
   /** `connection_creation_rate` by address. The key of the default is null. */
   #limits: ReadonlyMap<string | null, number> = new Map()
   /** The address of each host that has a quota; null if it has none. */
@@ -78,7 +80,12 @@ export class ConnectionRates implements MetadataSubscriber {
     const limits: [Rate, number][] = []
     if (hasOwn) limits.push([this.#rateOf(listener), config.getForListener(listener, option)])
     if (pool !== null && config.get(option) < UNLIMITED) limits.push([this.#rateOf(pool), config.get(option)])
-    return this.#take(limits, this.#parts.clock.now())
+    const now = this.#parts.clock.now()
+    // As in Kafka, one connection per window gets through, whatever the limit is.
+    const isDue = now - (this.#admittedAt.get(listener) ?? -Infinity) >= this.#windows.lengthMs
+    const waitMs = this.#take(isDue ? limits.map(([rate]) => [rate, Infinity]) : limits, now)
+    if (waitMs === 0) this.#admittedAt.set(listener, now)
+    return waitMs
   }
 
   #rateOf(name: string): Rate {
@@ -89,10 +96,7 @@ export class ConnectionRates implements MetadataSubscriber {
 
   #take(limits: readonly (readonly [Rate, number])[], now: Millis): Millis {
     const { lengthMs } = this.#windows
-    // Kafka delays a connection by at most one window, so even a limit of 0 allows one connection per window.
-    const waits = limits.map(([rate, perSecond]) =>
-      rate.isIdle(now) ? 0 : rate.throttleMs(Math.max(perSecond, 1000 / lengthMs), now, 1),
-    )
+    const waits = limits.map(([rate, perSecond]) => rate.throttleMs(perSecond, now, 1))
     const waitMs = Math.min(lengthMs, Math.max(0, ...waits))
     if (waitMs === 0) for (const [rate] of limits) rate.record(1, now)
     return waitMs

@@ -88,3 +88,18 @@ test('--port sets the port of a file with and without listeners', context => {
   writeFileSync(file, `${broker}listeners=PLAINTEXT://:9092\nadvertised.listeners=PLAINTEXT://localhost:9092\n`)
   assert.equal(started({}, { port: 7000 }, file), expected)
 })
+
+test('--host binds every listener, and a node without a file advertises it', () => {
+  assert.match(
+    started({}, { host: '[::1]' }),
+    /on PLAINTEXT:\/\/::1:9092,CONTROLLER:\/\/::1:9093; advertises PLAINTEXT:\/\/::1:9092; voters 1@::1:9093/,
+  )
+  assert.match(
+    started({}, { host: '0.0.0.0', port: 1 }),
+    /on PLAINTEXT:\/\/0.0.0.0:1,.*advertises PLAINTEXT:\/\/localhost:1;/,
+  )
+  assert.match(
+    started({}, { host: '127.0.0.2' }, 'config/server.properties'),
+    /on PLAINTEXT:\/\/127.0.0.2:9092,CONTROLLER:\/\/127.0.0.2:9093;/,
+  )
+})

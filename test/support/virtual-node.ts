@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict'
+import type { TestContext } from 'node:test'
+import { decodeResponse } from '#protocol/frame.js'
+import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import { createBroker } from '#src/broker.js'
+import { embeddedProfile } from '#src/config/profiles.js'
+import { singleNodeOptions } from '#src/config/single-node.js'
+import { brokerConfigFrom } from '#src/config/start.js'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { embeddedPorts } from '#src/testing/node-ports.js'
+import { FakeNetwork } from './fake-network.js'
+import { keepingLogger } from './quiet-logger.js'
+import { VirtualClock } from './virtual-clock.js'
+import { WireClient } from './wire-client.js'
+
+export type VirtualNode = Awaited<ReturnType<typeof startVirtualNode>>
+
+/** A whole node whose clock and connections the test controls. It ends with the test. */
+export async function startVirtualNode(t: TestContext, options: Readonly<Record<string, string>> = {}) {
+  const clock = new VirtualClock()
+  const network = new FakeNetwork()
+  const logger = keepingLogger()
+  const directory = makeTemporaryDirectory()
+  const profile = { ...embeddedProfile, 'log.dirs': directory.path, 'broker.session.timeout.ms': '3600000' }
+  const loaded = brokerConfigFrom(singleNodeOptions(new Map(Object.entries(options)), profile))
+  if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
+  const broker = createBroker(loaded.config, { ...embeddedPorts(false), clock, network, logger })
+  t.after(() => {
+    broker.abandon()
+    return directory.remove()
+  })
+
+  /** Runs the node, without moving its clock, until there is a result. The disk takes real time. */
+  const until = async <T>(result: () => T | null): Promise<T> => {
+    for (const deadline = Date.now() + 30_000; Date.now() < deadline; await clock.advance(0)) {
+      const value = result()
+      if (value !== null) return value
+    }
+    assert.fail('the node did not respond')
+  }
+  let isStarted: true | null = null
+  const started = broker.start().finally(() => {
+    isStarted = true
+  })
+  await Promise.all([started, until(() => isStarted)])
+
+  const connect = (address = '127.0.0.1', listener = 0) =>
+    new WireClient(network.dial(broker.listeners[listener]!.port, address))
+  const ask = async <Q extends Fields, R extends Fields>(
+    client: WireClient,
+    api: Api<Q, R>,
+    version: number,
+    request: Encodable<Q>,
+  ): Promise<Decoded<R>> => {
+    client.send(api, version, request)
+    return decodeResponse(api, version, await until(() => client.receiveFrame())).response
+  }
+  const warnings = () => logger.lines.filter(({ level }) => level === 'warn').map(({ message }) => message)
+  return { clock, logger, connect, ask, warnings }
+}
