@@ -6,7 +6,6 @@ import type { LogDirectory } from '#storage/log-directory.js'
 import type { ControllerChannel, LocalRequests } from '../client/controller-channel.js'
 import type { Forwarder } from '../client/forwarder.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import type { ControllerRequests } from '../controller/controller-driver.js'
 import { TopicMaker } from '../controller/internal-topics.js'
 import { StateBudget } from '../coordinator/state-budget.js'
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.js'
@@ -56,9 +55,7 @@ export interface BrokerRoleParts {
   /** For other requests. */
   readonly controllerChannel: ControllerChannel
   readonly forwarder: Forwarder
-  readonly authorizer?: Authorizer | null
-  /** The controller in this process. It is never active on a node without the role controller. */
-  readonly controller?: ControllerRequests
+  readonly authorizer: Authorizer | null
   /** Handles requests of this broker to itself. */
   readonly ownRequests: LocalRequests
   readonly leaving: ControlledShutdownParts
@@ -238,7 +235,7 @@ export class BrokerRole {
       config: new LiveReplicationConfig(options),
       configOf: topic => dynamic.ofTopic(topic),
       verifier: this.transactions.verifier,
-      authorizer: this.#parts.authorizer ?? null,
+      authorizer: this.#parts.authorizer,
       cluster: {
         network,
         controller: replicationChannel,

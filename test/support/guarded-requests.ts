@@ -244,7 +244,7 @@ function clusterRequests(): GuardedRequest[] {
     ),
     // The owner and the renewers of a token need no ACL.
     ...['RenewDelegationToken', 'ExpireDelegationToken'].map(api => failing('DELEGATION_TOKEN_NOT_FOUND')(api)),
-    open('DescribeDelegationToken', { owners: [{ principalType: 'User', principalName: 'admin' }] }, BROKER),
+    open('DescribeDelegationToken', { owners: [{ principalType: 'User', principalName: 'admin' }] }),
   ]
 }
 

@@ -29,7 +29,8 @@ function begin() {
         errorCode: 0,
         errorMessage: null,
       }))
-      return { throttleTimeMs: 0, responses }
+      // A Kafka controller does not keep the order of the request.
+      return { throttleTimeMs: 0, responses: responses.reverse() }
     },
   }
   const levels = new Map([['root', 'INFO']])
