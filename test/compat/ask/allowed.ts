@@ -9,6 +9,16 @@ export interface AllowedDifference {
 
 export const allowedDifferences: readonly AllowedDifference[] = [
   {
+    step: /"about":"an empty salted password"/,
+    field: /errorCode: 93 |errorMessage/,
+    reason: 'An empty salted password is an UNACCEPTABLE_CREDENTIAL; Kafka says UNKNOWN_SERVER_ERROR.',
+  },
+  {
+    step: /"api":"Sasl.*"about":"a renewal with another mechanism"/,
+    field: /^(?!\/errorCode: 0 ).*\| absent$|^\/closed: absent/,
+    reason: 'A re-authentication with another mechanism gets an error response; Kafka only closes the connection.',
+  },
+  {
     step: /"user":/,
     field: /errorMessage: "Request \w+ needs \w+ permission\." \| "Request Request\(/,
     reason: 'The message about a missing cluster permission names the API; Kafka prints its internal request object.',

@@ -6,6 +6,8 @@ import { recordSteps } from './records.js'
 import { repeatedSteps } from './repeated.js'
 import { aclSteps, disabledAclSteps } from './security/acls.js'
 import { permissionSteps } from './security/permissions.js'
+import { scramSteps } from './security/scram.js'
+import { tokenSteps } from './security/tokens.js'
 import { serverSteps } from './server.js'
 import type { Step } from './step.js'
 import { deletionSteps, topicSteps } from './topics.js'
@@ -28,6 +30,8 @@ const parts: Readonly<Record<string, () => Step[]>> = {
 
 /** The parts for brokers with SASL and an authorizer. Each can run alone, and leaves no ACLs behind. */
 const securedParts: Readonly<Record<string, () => Step[]>> = {
+  scram: scramSteps,
+  tokens: tokenSteps,
   acls: aclSteps,
   permissions: permissionSteps,
 }
