@@ -65,7 +65,7 @@ export function earlierOttla(main: string): Kind {
   return ottlaOf('Earlier', main, OTTLA_PORT + 10)
 }
 
-function ottlaOf(name: Kind['name'], main: string, port: number): Kind {
+export function ottlaOf(name: Kind['name'], main: string, port: number): Kind {
   return {
     name,
     port,

@@ -2,11 +2,13 @@
  * npm run bench -- [options]             compares one broker with Apache Kafka
  * npm run bench -- cluster [options]     compares three nodes with Apache Kafka
  * npm run bench -- transactions [options] compares one broker with Apache Kafka, with transactional producers
+ * npm run bench -- security [options]    measures TLS, SCRAM, ACLs and quotas
  * npm run bench -- --against REV         compares this version with an older commit
  */
 import { compareWithCommit } from './against/main.js'
 import { clusterBench } from './cluster/main.js'
 import { brokerBench } from './one-broker.js'
+import { securityBench } from './security.js'
 import { transactionBench } from './transactions.js'
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
@@ -15,4 +17,5 @@ const args = process.argv.slice(2)
 if (args.some(arg => /^--against(=|$)/.test(arg))) await compareWithCommit(args)
 else if (args[0] === 'cluster') await clusterBench(args.slice(1))
 else if (args[0] === 'transactions') await transactionBench(args.slice(1))
+else if (args[0] === 'security') await securityBench(args.slice(1))
 else await brokerBench(args)

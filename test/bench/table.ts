@@ -12,14 +12,14 @@ export interface Row {
 }
 
 /** Prints the rows as a Markdown table. */
-export function printTable(rows: readonly Row[]): void {
+export function printTable(rows: readonly Row[], ourName = 'Ottla', theirName = 'Kafka'): void {
   if (rows.length === 0) return
   const hasFloor = rows.some(({ values }) => values.has('C'))
-  console.log(`| work | figure | Ottla | Kafka | ratio | target |${hasFloor ? ' C | C / Kafka |' : ''}`)
+  console.log(`| work | figure | ${ourName} | ${theirName} | ratio | target |${hasFloor ? ' C | C / Kafka |' : ''}`)
   console.log(`|---|---|---|---|---|---|${hasFloor ? '---|---|' : ''}`)
   for (const { work, figure, values } of rows) {
-    const ours = values.get('Ottla') ?? Number.NaN
-    const theirs = values.get('Kafka') ?? Number.NaN
+    const ours = values.get(ourName) ?? Number.NaN
+    const theirs = values.get(theirName) ?? Number.NaN
     const ratio = ours / theirs
     const { min, max } = figure
     const target = min !== undefined ? `>= ${round(min)} x` : max !== undefined ? `<= ${round(max)} x` : ''
@@ -95,6 +95,11 @@ export function compileLoad(folder: string): string {
   return compile(folder, 'load', [])
 }
 
+/** The load generator with TLS and SCRAM. Needs the headers of OpenSSL. */
+export function compileSecureLoad(folder: string): string {
+  return compile(folder, 'load', ['-DSECURITY', '-pthread', '-lssl', '-lcrypto'])
+}
+
 /** Compiles the program of `--floor` for this processor and returns its path. */
 export function compileFloor(folder: string): string {
   return compile(folder, 'floor', ['-march=native', '-pthread'])
@@ -102,6 +107,6 @@ export function compileFloor(folder: string): string {
 
 function compile(folder: string, name: string, flags: readonly string[]): string {
   const program = join(folder, name)
-  execFileSync('cc', ['-O2', ...flags, '-o', program, `test/bench/${name}.c`])
+  execFileSync('cc', ['-O2', '-o', program, `test/bench/${name}.c`, ...flags])
   return program
 }

@@ -44,11 +44,11 @@ export interface Work {
 }
 
 const mibPerCpuSecond = (m: Measured) => (m.mib_s * m.seconds) / m.cpuSeconds
-const requestsPerCpuSecond = (m: Measured) => (m.req_s * m.seconds) / m.cpuSeconds
+export const requestsPerCpuSecond = (m: Measured) => (m.req_s * m.seconds) / m.cpuSeconds
 const cpuPerGb = (m: Measured) => m.cpuSeconds / ((m.mib_s * m.seconds) / 1024)
 
-const rate: Figure = { name: 'throughput', unit: 'MiB/s', of: m => m.mib_s }
-const perCpu: Figure = { name: 'per CPU second', unit: 'MiB', of: mibPerCpuSecond }
+export const rate: Figure = { name: 'throughput', unit: 'MiB/s', of: m => m.mib_s }
+export const perCpu: Figure = { name: 'per CPU second', unit: 'MiB', of: mibPerCpuSecond }
 const latency: readonly Figure[] = [
   { name: 'p50', unit: 'ms', of: m => m.p50_ms },
   { name: 'p99', unit: 'ms', of: m => m.p99_ms },

@@ -1,0 +1,216 @@
+import assert from 'node:assert/strict'
+import { pbkdf2Sync, randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { AlterClientQuotas } from '#protocol/messages/alter-client-quotas.js'
+import { AlterUserScramCredentials } from '#protocol/messages/alter-user-scram-credentials.js'
+import { CreateAcls } from '#protocol/messages/create-acls.js'
+import { writeCertificates } from '#src/cli/certificates.js'
+import { Peer } from '#src/client/peer.js'
+import { createNodeClock } from '#src/runtime/node/clock.js'
+import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { type Kind, kafka, LOG_OPTIONS, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from './brokers.js'
+import { compileSecureLoad, Measurements, printTable, type Row, temporaryFolder } from './table.js'
+import { type Figure, fill, measure, perCpu, rate, requestsPerCpuSecond, type Work } from './works.js'
+
+/*
+ * npm run bench -- security [--rounds 3] [--seconds 2] [--warm 20] [--run-in 3] [--only NAME,...] [--skip-kafka]
+ *
+ * Compares TLS and SCRAM with Apache Kafka, and then Ottla with and without ACLs and quotas. The brokers take turns.
+ *
+ * --warm    seconds of each work before the rounds, for Kafka's compiler; Ottla gets a quarter
+ * --run-in  seconds of producing before each measurement of it; see works.ts
+ * --only    rows whose name contains one of the words
+ */
+const USER = 'bench'
+const ACL_RULES = 10_000
+const FILL_MIB = 160
+/** The ports of a broker, counted from its plaintext port. */
+const PORT_OFFSET = { controller: 1, tls: 2, sasl: 3 }
+
+const produceArgs = (batchBytes: number) => ['produce', '--depth', '4', '--batch', String(batchBytes)]
+const TLS = ['--tls', '1']
+const connections: readonly Figure[] = [
+  { name: 'connections', unit: '/s', of: measured => measured.req_s, min: 1 },
+  { name: 'per CPU second', unit: 'connections', of: requestsPerCpuSecond },
+]
+
+function workOf(name: string, args: readonly string[], figures: readonly Figure[]): Work {
+  return { name, args, figures, ...(args[0] === 'fetch' ? { topic: 'fill', fillMib: FILL_MIB } : { topic: 'bench' }) }
+}
+
+const AGAINST_KAFKA: readonly Work[] = [
+  workOf('produce 16 KiB batches over TLS', [...produceArgs(16384), ...TLS], [{ ...perCpu, min: 2 }, rate]),
+  workOf('produce 1 MiB batches over TLS', [...produceArgs(1 << 20), ...TLS], [{ ...perCpu, min: 1 }, rate]),
+  workOf('fetch 1 MiB over TLS', ['fetch', '--fetch-max', '1048576', ...TLS], [{ ...rate, min: 0.8 }, perCpu]),
+  workOf('TLS handshakes', ['connect', '--conns', '8', ...TLS], connections),
+  workOf('SCRAM logins', ['connect', '--conns', '8', '--user', USER], connections),
+]
+
+type Results = Promise<readonly { readonly errorCode: number; readonly errorMessage: string | null }[]>
+
+const FEATURES = [
+  {
+    name: '10,000 ACL rules',
+    // The cluster has no rules, so that the benchmark may create them. The topic has rules.
+    options: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': 'true',
+    },
+    create: createAcls,
+  },
+  { name: 'quotas that are never reached', options: {}, create: createQuotas },
+]
+
+interface Setting {
+  readonly rounds: number
+  readonly seconds: number
+  readonly warmSeconds: number
+  readonly runInSeconds: number
+  readonly folder: string
+  readonly load: string
+}
+
+export async function securityBench(args: readonly string[]): Promise<void> {
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      rounds: { type: 'string', default: '3' },
+      seconds: { type: 'string', default: '2' },
+      warm: { type: 'string', default: '20' },
+      'run-in': { type: 'string', default: '3' },
+      only: { type: 'string', default: '' },
+      'skip-kafka': { type: 'boolean', default: false },
+    },
+  })
+  const isWanted = ({ name }: { name: string }) => values.only.split(',').some(word => name.includes(word))
+  const folder = temporaryFolder()
+  const setting: Setting = {
+    rounds: Number(values.rounds),
+    seconds: Number(values.seconds),
+    warmSeconds: Number(values.warm),
+    runInSeconds: Number(values['run-in']),
+    folder,
+    load: compileSecureLoad(folder),
+  }
+  console.log(`medians of ${values.rounds} rounds of ${values.seconds} s, after up to ${values.warm} s of each work\n`)
+  printTable(await kafkaRows(setting, values['skip-kafka'] ? [ottla] : [ottla, kafka], AGAINST_KAFKA.filter(isWanted)))
+  console.log()
+  const rows: Row[] = []
+  for (const feature of FEATURES.filter(isWanted)) rows.push(...(await featureRows(setting, feature)))
+  printTable(rows, 'with', 'without')
+}
+
+async function kafkaRows(setting: Setting, kinds: readonly Kind[], works: readonly Work[]): Promise<Row[]> {
+  if (works.length === 0) return []
+  const { folder, load } = setting
+  writeCertificates({ out: folder, node: ['localhost'] }, Date.now())
+  const brokers = new Map<string, Running>()
+  try {
+    for (const kind of kinds) {
+      const broker = await start(kind, join(folder, kind.name), secureOptions(kind.port, folder))
+      brokers.set(kind.name, broker)
+      await administer(broker, createUser)
+      await fill(load, broker, 'fill', FILL_MIB)
+    }
+    return await alternate(setting, brokers, works)
+  } finally {
+    for (const broker of brokers.values()) await broker.stop()
+  }
+}
+
+function secureOptions(port: number, folder: string): Record<string, string> {
+  const at = (offset: number) => `localhost:${port + offset}`
+  const listeners = `PLAINTEXT://${at(0)},SSL://${at(PORT_OFFSET.tls)},SASL://${at(PORT_OFFSET.sasl)}`
+  return {
+    ...LOG_OPTIONS,
+    listeners: `${listeners},CONTROLLER://${at(PORT_OFFSET.controller)}`,
+    'advertised.listeners': listeners,
+    'controller.quorum.voters': `1@${at(PORT_OFFSET.controller)}`,
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'ssl.keystore.type': 'PEM',
+    'ssl.keystore.location': join(folder, 'localhost.pem'),
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+    'listener.name.sasl.scram-sha-256.sasl.jaas.config':
+      'org.apache.kafka.common.security.scram.ScramLoginModule required;',
+  }
+}
+
+async function featureRows(setting: Setting, { name, options, create }: (typeof FEATURES)[number]): Promise<Row[]> {
+  const directory = join(setting.folder, create.name)
+  const brokers = new Map<string, Running>()
+  try {
+    const second = ottlaOf('Ottla', OTTLA_MAIN, ottla.port + 10)
+    brokers.set('with', await start(second, join(directory, 'with'), { ...LOG_OPTIONS, ...options }))
+    brokers.set('without', await start(ottla, join(directory, 'without')))
+    await administer(brokers.get('with')!, create)
+    const work = workOf(`produce 16 KiB batches, ${name}`, produceArgs(16384), [{ ...perCpu, min: 0.97 }, rate])
+    return await alternate(setting, brokers, [work])
+  } finally {
+    for (const broker of brokers.values()) await broker.stop()
+  }
+}
+
+async function alternate(
+  setting: Setting,
+  brokers: ReadonlyMap<string, Running>,
+  works: readonly Work[],
+): Promise<Row[]> {
+  const { load, rounds, seconds, warmSeconds, runInSeconds } = setting
+  const measured = new Measurements()
+  for (const work of works) {
+    const offset = work.args.includes('--tls') ? PORT_OFFSET.tls : work.args.includes('--user') ? PORT_OFFSET.sasl : 0
+    const run = ({ kind, cpuSeconds }: Running, time: number, runIn: number) =>
+      measure(load, { kind: { name: kind.name, port: kind.port + offset }, cpuSeconds }, work, time, runIn)
+    for (const broker of brokers.values()) await run(broker, warmSeconds / (broker.kind === kafka ? 1 : 4), 0)
+    for (let round = 0; round < rounds; round++) {
+      for (const [name, broker] of brokers) {
+        measured.add(work, name, await run(broker, seconds, work.args[0] === 'produce' ? runInSeconds : 0))
+      }
+    }
+  }
+  return measured.rows()
+}
+
+async function administer({ kind }: Running, change: (peer: Peer) => Results): Promise<void> {
+  const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), {
+    host: '127.0.0.1',
+    port: kind.port,
+    clientId: 'bench',
+    connectTimeoutMs: 10_000,
+    requestTimeoutMs: 60_000,
+  })
+  try {
+    for (const { errorCode, errorMessage } of await change(peer)) assert.equal(errorCode, 0, errorMessage ?? undefined)
+  } finally {
+    peer.close()
+  }
+}
+
+async function createUser(peer: Peer): Results {
+  const [salt, iterations] = [randomBytes(16), 4096]
+  const saltedPassword = pbkdf2Sync(USER, salt, iterations, 32, 'sha256')
+  const upsertions = [{ name: USER, mechanism: 1, iterations, salt, saltedPassword }]
+  return (await peer.send(AlterUserScramCredentials, 0, { deletions: [], upsertions })).results
+}
+
+/** Literal and prefixed rules. One in a hundred is for the topic of the load, and only the first for its user. */
+async function createAcls(peer: Peer): Results {
+  const [topic, literal, prefixed, all, allow] = [2, 3, 4, 2, 3]
+  const creations = Array.from({ length: ACL_RULES }, (_, index) => ({
+    resourceType: topic,
+    resourceName: index % 100 === 0 ? 'bench' : `bench-${index}`,
+    resourcePatternType: index % 3 === 0 ? literal : prefixed,
+    principal: index === 0 ? 'User:ANONYMOUS' : `User:user-${index}`,
+    host: '*',
+    operation: all,
+    permissionType: allow,
+  }))
+  return (await peer.send(CreateAcls, 3, { creations })).results
+}
+
+async function createQuotas(peer: Peer): Results {
+  const entity = ['user', 'client-id'].map(entityType => ({ entityType, entityName: null }))
+  const ops = ['producer_byte_rate', 'request_percentage'].map(key => ({ key, value: 1e12, remove: false }))
+  return (await peer.send(AlterClientQuotas, 1, { entries: [{ entity, ops }], validateOnly: false })).entries
+}
