@@ -86,7 +86,7 @@ function alter<Entry extends NamedValue>(
       const { resourceType, resourceName } = resource
       const error =
         counts.get(keyOf(resource)) === 1
-          ? (configDenial(permissions, 'ALTER_CONFIGS', resource) ?? alterOne(context, resource, asked, apply, records))
+          ? (denialOf(permissions, resource, asked) ?? alterOne(context, resource, asked, apply, records))
           : itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
       return { ...error, resourceType, resourceName }
     })
@@ -96,6 +96,13 @@ function alter<Entry extends NamedValue>(
     }
     return { records: validateOnly ? [] : records, response: { throttleTimeMs: 0, responses } }
   }
+}
+
+function denialOf(permissions: Permissions, resource: Resource<unknown>, asked: AskedNode): ItemError | null {
+  const denial = configDenial(permissions, 'ALTER_CONFIGS', resource)
+  // A Kafka broker refuses changes of broker options itself, without a message.
+  const isOfBroker = asked === 'broker' && resource.resourceType === ResourceType.BROKER
+  return denial !== null && isOfBroker ? itemError(denial.errorCode) : denial
 }
 
 function keyOf({ resourceType, resourceName }: Resource<unknown>): string {

@@ -6,7 +6,7 @@ import { isElrEnabled } from '../controller/cluster-view.js'
 import { type ItemError, itemError } from '../controller/command.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import { ResourceType } from '../metadata/image.js'
-import { DENIALS, type Permissions } from '../security/acl/authorizer.js'
+import type { Permissions } from '../security/acl/authorizer.js'
 import type { SplitRequest } from './forwarded.js'
 
 /** What a broker needs to validate changes of its own options. */
@@ -91,7 +91,7 @@ function ownOptionsProblem<Entry>(
 ): ItemError | null {
   if (resourceType !== ResourceType.BROKER) return null
   // Validation would tell a client without permission about the options and files of this broker.
-  if (!permissions.allows('ALTER_CONFIGS', 'CLUSTER')) return DENIALS.CLUSTER
+  if (!permissions.allows('ALTER_CONFIGS', 'CLUSTER')) return itemError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   const { image } = metadata
   const target: AlterTarget = {
     scope: 'broker',

@@ -22,10 +22,11 @@ export function parseRange(text: string): AddressRange | string {
   const lengthText = text.slice(slash + 1)
   const length = Number(lengthText)
   if (text.includes(':')) {
-    if (!/^[+-]?\d{1,9}$/.test(lengthText)) return unreadable
-    if (length < 0 || length > IPV6_BITS) return `Prefix length [${length}] must be between 0 and ${IPV6_BITS}`
+    if (!/^[+-]?\d{1,9}$/.test(lengthText)) return `${unreadable} - invalid prefix length`
+    if (length < 0 || length > IPV6_BITS) return `${unreadable} - prefix length must be between 0 and ${IPV6_BITS}`
     const bits = addressBits(address.replace(/^\[(.*)\]$/, '$1'))
-    return bits?.length === IPV6_BITS ? { bits, length } : `Could not parse [${address}]`
+    if (bits === null) return `Could not parse [${address}]`
+    return bits.length === IPV6_BITS ? { bits, length } : `Could not parse [${address}] - not an IPv6 address`
   }
   if (!IPV4.test(address) || !/^\d{1,2}$/.test(lengthText)) return unreadable
   const tooLarge = address.split('.').find(part => Number(part) > 255)

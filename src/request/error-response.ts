@@ -90,7 +90,7 @@ const SHAPES: Readonly<Record<number, Shape>> = {
               partitionIndex: p.partition,
               errorCode: code,
               highWatermark: -1,
-              abortedTransactions: null,
+              abortedTransactions: [],
               records: Buffer.alloc(0),
             })),
           })),
@@ -279,7 +279,7 @@ const SHAPES: Readonly<Record<number, Shape>> = {
   }),
   // AlterUserScramCredentials
   51: (q, { code, message }) => ({
-    results: [...new Set([...q.deletions, ...q.upsertions].map((u: Items) => u.name))].map(user => ({
+    results: [...new Set([...q.deletions, ...q.upsertions].map((u: Items) => u.name))].sort().map(user => ({
       user,
       errorCode: code,
       errorMessage: message,

@@ -1,10 +1,11 @@
-import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { ApiError } from '#protocol/errors.js'
 import type { Api, Fields, RequestOf, ResponseOf } from '#protocol/schema.js'
 import type { AclOperation } from '../metadata/acl-codes.js'
 import {
   ALL_PERMISSIONS,
   type Authorizer,
   type AuthorizerServices,
+  DENIALS,
   type Permissions,
 } from '../security/acl/authorizer.js'
 import type { RequestContext } from './request-context.js'
@@ -53,10 +54,21 @@ export function clusterHandler<Q extends Fields, R extends Fields, Services>(
   })
 }
 
-/** Throws CLUSTER_AUTHORIZATION_FAILED, with a message that names the operation, if it is denied. */
+/** The APIs for which Kafka's message does not name the missing operation. */
+const WITH_PLAIN_MESSAGE = [
+  'DescribeQuorum',
+  'ControllerRegistration',
+  'AddRaftVoter',
+  'RemoveRaftVoter',
+  'AlterClientQuotas',
+]
+
+/** Throws CLUSTER_AUTHORIZATION_FAILED with a message if the operation is denied. */
 export function requireCluster(permissions: Permissions, { name }: Pick<Api, 'name'>, operation: AclOperation): void {
   if (permissions.allows(operation, 'CLUSTER')) return
-  throw new ApiError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, `Request ${name} needs ${operation} permission.`)
+  const { errorCode, errorMessage } = DENIALS.CLUSTER
+  const isPlain = WITH_PLAIN_MESSAGE.includes(name)
+  throw new ApiError(errorCode, isPlain ? errorMessage : `Request ${name} needs ${operation} permission.`)
 }
 
 /** Every handler uses the service `authorizer`, so none has to declare it. */

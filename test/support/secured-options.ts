@@ -15,7 +15,9 @@ export function securedOptions(nodeUser = 'admin'): Record<string, string> {
     'sasl.enabled.mechanisms': 'PLAIN',
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     'sasl.mechanism.controller.protocol': 'PLAIN',
-    'listener.name.plaintext.sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512',
+    'listener.name.plaintext.sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER',
+    'listener.name.plaintext.oauthbearer.sasl.jaas.config':
+      'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="admin";',
     'listener.name.plaintext.plain.sasl.jaas.config': plain,
     'listener.name.plaintext.scram-sha-256.sasl.jaas.config': scram,
     'listener.name.plaintext.scram-sha-512.sasl.jaas.config': scram,

@@ -269,7 +269,9 @@ export class FetchHandler {
     }
     if (version < LEADER_FROM || asked.topic === undefined) return
     if (code === ErrorCode.NOT_LEADER_OR_FOLLOWER || code === ErrorCode.FENCED_LEADER_EPOCH) {
-      asked.hint = this.#options.leaderHint(asked.topic, asked.index, channel.listenerName)
+      const hint = this.#options.leaderHint(asked.topic, asked.index, channel.listenerName)
+      // Followers have the addresses of leaders in their metadata.
+      asked.hint = hint !== null && operation.parameters.replicaId >= 0 ? { ...hint, endpoint: null } : hint
     }
   }
 

@@ -24,6 +24,26 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     reason: 'The message about a missing cluster permission names the API; Kafka prints its internal request object.',
   },
   {
+    step: /"api":"Describe(UserScramCredentials|DelegationToken)".*"controller":true/,
+    field: /errorCode: \d+ \| -1$|errorMessage|user:/,
+    reason: 'A controller describes SCRAM credentials and tokens; Kafka advertises these APIs there, but they fail.',
+  },
+  {
+    step: /"api":"(Add|Remove)RaftVoter"/,
+    field: /match the cluster id .* \| .* match the cluster id /,
+    reason: 'The message about a wrong cluster id contains the right one, and the two clusters have different ids.',
+  },
+  {
+    step: /"api":"UpdateRaftVoter".*"clusterId":"other"/,
+    field: /currentLeader: absent/,
+    reason: 'UpdateRaftVoter does not name the leader to a node of another cluster; Kafka does.',
+  },
+  {
+    step: /"about":"the fetch session of another user"/,
+    field: /^\/errorCode: 70 |^\/responses: \[\] /,
+    reason: 'The fetch session of another user is not found; Kafka responds with the names of its topics.',
+  },
+  {
     step: /"about":"the ACL code 0"/,
     field: /^/,
     reason: 'The code 0 in an ACL is handled like other unknown codes; Kafka closes the connection.',

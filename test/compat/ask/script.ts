@@ -5,6 +5,7 @@ import { oddSteps } from './odd.js'
 import { recordSteps } from './records.js'
 import { repeatedSteps } from './repeated.js'
 import { aclSteps, disabledAclSteps } from './security/acls.js'
+import { loginSteps } from './security/logins.js'
 import { permissionSteps } from './security/permissions.js'
 import { scramSteps } from './security/scram.js'
 import { tokenSteps } from './security/tokens.js'
@@ -34,6 +35,7 @@ const securedParts: Readonly<Record<string, () => Step[]>> = {
   tokens: tokenSteps,
   acls: aclSteps,
   permissions: permissionSteps,
+  logins: loginSteps,
 }
 
 /**

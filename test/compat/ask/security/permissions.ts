@@ -110,6 +110,30 @@ function topicChangeSteps(): Step[] {
   ]
 }
 
+function fetchSessionSteps(): Step[] {
+  const topics = NAMES.map(topic => ({ topic, partitions: [{ partition: 0, partitionMaxBytes: 100_000 }] }))
+  const fetch = (request: object, more: Step = {}) =>
+    ask('Fetch', 12, request, { user: 'alice', ignore: ['sessionId'], ...more })
+  const next = (sessionEpoch: number, more: Step = {}) => fetch({ sessionId: '$session', sessionEpoch }, more)
+  return [
+    ...setAcls([allow('alice', 'READ', 'TOPIC', 'shown')]),
+    fetch({ topics, sessionEpoch: 0 }, { save: { session: '/sessionId' } }),
+    next(1),
+    ...setAcls([allow('alice', 'READ', 'TOPIC', 'hidden')]),
+    next(2),
+    next(3, { user: 'bob', about: 'the fetch session of another user' }),
+  ]
+}
+
+/** The permission is checked before the value. */
+function invalidOptionSteps(): Step[] {
+  const resources = [
+    { resourceType: 4, resourceName: '1', configs: [{ name: 'num.io.threads', value: 'many' }] },
+    { resourceType: 2, resourceName: 'missing', configs: [{ name: 'segment.ms', value: 'long' }] },
+  ]
+  return ['AlterConfigs', 'IncrementalAlterConfigs'].map(api => ask(api, 1, { resources }, { user: 'nobody' }))
+}
+
 /** Only a user with CLUSTER_ACTION may name another principal. That principal and its address are then checked. */
 function envelopeSteps(): Step[] {
   const inner = encodeRequest(
@@ -171,6 +195,8 @@ export function permissionSteps(): Step[] {
         )
         .flatMap(each => stepsOf(each, { user: 'alice', about }, versions => versions.slice(-1))),
     ]),
+    ...fetchSessionSteps(),
+    ...invalidOptionSteps(),
     ...topicChangeSteps(),
     ...envelopeSteps(),
     ...setAcls([]),
