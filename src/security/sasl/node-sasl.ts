@@ -1,8 +1,8 @@
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { readSecurityProtocolMap } from '../../config/listeners.js'
+import { usesSasl } from '../../config/listeners.js'
 import { ScramState } from '../../metadata/access-state.js'
 import type { MetadataImage, ScramImage } from '../../metadata/image.js'
-import type { Millis } from '../../runtime/ports.js'
+import type { Millis, Timer } from '../../runtime/ports.js'
 import { tokenSecretOf } from '../delegation-token.js'
 import { missingCredentials, openClientMechanism } from './client-mechanism.js'
 import { SaslConfigError } from './config-error.js'
@@ -20,6 +20,9 @@ export interface NodeSaslParts {
   /** Called at most once, for a SCRAM login before any metadata is published. */
   readonly stored: () => StoredMetadata
 }
+
+/** Changed options may fail only because a file or an OAuth provider is not available, so they are tried again. */
+const RETRY_MS: Millis = 60_000
 
 const MECHANISM_OPTIONS = {
   interBroker: 'sasl.mechanism.inter.broker.protocol',
@@ -44,6 +47,7 @@ export class NodeSasl {
   #running: AbortController | null = null
   #opening: AbortController | null = null
   #optionsText: string
+  #retry: Timer | null = null
   #isClosed = false
   #storedUsers: ScramImage | null = null
 
@@ -79,18 +83,26 @@ export class NodeSasl {
     const text = saslOptionsText(config)
     if (text === this.#optionsText || this.#isClosed) return
     this.#optionsText = text
-    const { logger } = this.#parts.ports
+    await this.#change(config, text)
+  }
+
+  async #change(config: BrokerConfig, text: string): Promise<void> {
+    const { clock, logger } = this.#parts.ports
+    this.#retry?.cancel()
     try {
       await this.#apply(config)
       logger.info({}, 'applied the changed SASL options')
     } catch (error) {
       if (text !== this.#optionsText || this.#isClosed) return
       logger.error({}, `cannot apply the changed SASL options, the previous ones remain: ${(error as Error).message}`)
+      this.#retry?.cancel()
+      this.#retry = clock.at(clock.now() + RETRY_MS, () => void this.#change(config, text))
     }
   }
 
   close(): void {
     this.#isClosed = true
+    this.#retry?.cancel()
     this.#opening?.abort()
     this.#running?.abort()
   }
@@ -116,10 +128,10 @@ export class NodeSasl {
     const { node } = config
     const listeners = new Map<string, ListenerMechanisms>()
     for (const { name, securityProtocol } of node.listeners) {
-      if (securityProtocol.startsWith('SASL_')) listeners.set(name, await this.#openListener(config, name, signal))
+      if (usesSasl(securityProtocol)) listeners.set(name, await this.#openListener(config, name, signal))
     }
     const client = async (peer: Peer, name: string | undefined): Promise<ClientMechanism | null> => {
-      if (name === undefined || !usesSasl(config, name)) return null
+      if (name === undefined || !usesSasl(node.securityProtocols.get(name) ?? 'PLAINTEXT')) return null
       const option = MECHANISM_OPTIONS[peer]
       const settings = this.#settings(config, name, config.get(option), option)
       const enabled = listeners.get(name)?.names
@@ -167,13 +179,6 @@ export class NodeSasl {
 /** A single node never connects to another, so missing credentials are an error only at a login, as in Kafka. */
 function withoutCredentials(settings: SaslSettings): ClientMechanism {
   return { name: settings.mechanism, begin: () => ({ step: () => Promise.reject(missingCredentials(settings)) }) }
-}
-
-/** A node that is only a broker has no controller listener of its own, so this looks at the map of protocols. */
-function usesSasl(config: BrokerConfig, listenerName: string): boolean {
-  const map = config.get('listener.security.protocol.map')
-  const protocols = readSecurityProtocolMap({ map, mapIsSet: true, listeners: [], controllerListenerNames: [] })
-  return protocols.ok && protocols.value.get(listenerName)?.startsWith('SASL_') === true
 }
 
 function saslOptionsText(config: BrokerConfig): string {

@@ -122,3 +122,18 @@ test('a URL must be static, or listed in the system property', async () => {
   await assert.rejects(rig.open(OPTIONS), /not allowed/)
   assert.equal(rig.requests.length, 1)
 })
+
+test('options that change while the provider fails are applied when it is back', async () => {
+  const { rig, sasl, check } = await open()
+  rig.respond = () => 404
+  await sasl.onOptions(saslConfig({ ...OPTIONS, 'sasl.oauthbearer.expected.issuer': 'other' }))
+  assert.equal(await check(first.sign(claims)), 'alice')
+  rig.respond = () => ({ keys: [first.jwk] })
+  const applied = new Promise<void>(resolve => {
+    rig.logger.info = (_, message) => (message.startsWith('applied') ? resolve() : undefined)
+  })
+  await Promise.all([rig.clock.advance(60_000), applied])
+  assert.match(await check(first.sign(claims)), /issuer is not other/)
+  sasl.close()
+  assert.equal(rig.clock.timerCount, 0)
+})
