@@ -107,16 +107,37 @@ export function inRange(range: VersionRange, version: number): boolean {
   return version >= range.from && version <= range.to
 }
 
-function field<Out, In, Optional extends boolean>(spec: FieldSpec): Field<Out, In, Optional> {
-  return {
-    spec,
-    versions: range => field({ ...spec, versions: versionRange(range) }),
-    nullable: range => field({ ...spec, nullableVersions: range === undefined ? ALL_VERSIONS : versionRange(range) }),
-    tagged: (tag, range) =>
-      field({ ...spec, tag, taggedVersions: range === undefined ? ALL_VERSIONS : versionRange(range) }),
-    default: value => field({ ...spec, defaultValue: value }),
-    neverCompact: () => field({ ...spec, compactVersions: NO_VERSIONS }),
+/** A class, so that the thousands of fields share their methods. Closures for each would cost time at every start. */
+class DeclaredField<Out, In, Optional extends boolean> implements Field<Out, In, Optional> {
+  readonly spec: FieldSpec
+
+  constructor(spec: FieldSpec) {
+    this.spec = spec
   }
+
+  versions(range: string): Field<Out, In, true> {
+    return field({ ...this.spec, versions: versionRange(range) })
+  }
+
+  nullable(range?: string): Field<Out | null, In | null, Optional> {
+    return field({ ...this.spec, nullableVersions: range === undefined ? ALL_VERSIONS : versionRange(range) })
+  }
+
+  tagged(tag: number, range?: string): Field<Out, In, true> {
+    return field({ ...this.spec, tag, taggedVersions: range === undefined ? ALL_VERSIONS : versionRange(range) })
+  }
+
+  default(value: Out): Field<Out, In, true> {
+    return field({ ...this.spec, defaultValue: value })
+  }
+
+  neverCompact(): Field<Out, In, Optional> {
+    return field({ ...this.spec, compactVersions: NO_VERSIONS })
+  }
+}
+
+function field<Out, In, Optional extends boolean>(spec: FieldSpec): Field<Out, In, Optional> {
+  return new DeclaredField(spec)
 }
 
 function plain(kind: Kind, element: FieldSpec | null, fields: Fields | null): FieldSpec {
