@@ -71,9 +71,12 @@ function outcomeProblem(proposed: ConfigMap, perBroker: boolean, broker: BrokerC
     cleanerThreadsProblem(broker.values['log.cleaner.threads'], values['log.cleaner.threads']) ??
     localRetentionProblem(broker.values, values) ??
     metricReportersProblem(values)
-  if (step === null) return null
-  // Kafka wraps the error of a component like this.
-  const refusal = `org.apache.kafka.common.config.ConfigException: ${step}`
+  return step === null ? null : componentRefusal(step)
+}
+
+/** Kafka wraps the error of a component like this. */
+export function componentRefusal(message: string): string {
+  const refusal = `org.apache.kafka.common.config.ConfigException: ${message}`
   return `Invalid value ${refusal} for configuration Invalid dynamic configuration`
 }
 

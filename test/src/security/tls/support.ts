@@ -1,4 +1,8 @@
 import { readFileSync } from 'node:fs'
+import type { TestContext } from 'node:test'
+import { Peer } from '#src/client/peer.js'
+import { createNodeClock } from '#src/runtime/node/clock.js'
+import { createNodeNetwork } from '#src/runtime/node/network.js'
 import type { TlsSettings } from '#src/runtime/ports.js'
 import { CertificateAuthority, type IssuedCertificate } from '#src/security/tls/certificate-authority.js'
 import type { SeededRandom } from '../../../support/random.js'
@@ -41,4 +45,18 @@ export function expectNoDefect(seed: number, parse: () => void): void {
     const { cause = error } = error as Error
     if (cause instanceof TypeError || cause instanceof RangeError) throw new Error(`SEED=${seed}: ${cause.stack}`)
   }
+}
+
+export async function connectPeer(t: TestContext, port: number, settings: TlsSettings): Promise<Peer> {
+  const network = createNodeNetwork()
+  const tls = (await network.loadTls!()).createContext(settings)
+  const peer = await Peer.connect({ ...network, connect: to => network.connect({ ...to, tls }) }, createNodeClock(), {
+    host: '127.0.0.1',
+    port,
+    clientId: 'test',
+    connectTimeoutMs: 30_000,
+    requestTimeoutMs: 30_000,
+  })
+  t.after(() => peer.close())
+  return peer
 }
