@@ -17,6 +17,8 @@ export async function dockerStart(assignments: readonly string[]): Promise<numbe
   const read = loadImageConfig(process.env, assignments)
   if (!read.ok) return complain(read.lines)
   const { options, loaded } = read.config
+  // The value may come from an argument.
+  process.env.KAFKA_OPTS = options.javaOptions
   const logging = await createLogger(options.logLevel)
   for (const line of [...options.warnings, ...loaded.warnings]) logging.logger.warn({}, line)
   return runBroker(loaded.config, options.clusterId, logging, stopRequests, { readyNote: READY_NOTE })

@@ -1,10 +1,13 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { Metadata } from '#protocol/messages/metadata.js'
+import { createDialer, type DialSecurity } from '../client/dialer.js'
 import { Peer } from '../client/peer.js'
 import type { NodeConfig } from '../config/broker-config.js'
+import { type Endpoint, usesSasl } from '../config/listeners.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
+import { accessOfFile, accessOfNode } from './health-access.js'
 import { loadRunningConfig } from './image-config.js'
 import { complain } from './start.js'
 
@@ -21,6 +24,10 @@ interface Target {
   readonly port: number
   /** The broker that must be in the cluster; null if any response is enough. */
   readonly brokerId: number | null
+  /** Missing for a connection without TLS and login. */
+  readonly security?: DialSecurity
+  /** The listener needs a login, but there are no credentials. It then answers only ApiVersions. */
+  readonly lacksLogin?: boolean
 }
 
 /**
@@ -28,12 +35,16 @@ interface Target {
  * exit status: 0 if the node is healthy.
  *
  * address: host:port; without it, the node of this container
+ * commandConfig: the path of a file with the settings of a Java client
  */
-export async function health(address: string | undefined): Promise<number> {
+export async function health(address: string | undefined, commandConfig?: string): Promise<number> {
+  if (address === undefined && commandConfig !== undefined) return complain(['--command-config needs an address'])
   try {
-    const target = address === undefined ? targetOfImage() : targetOf(address)
+    const target = address === undefined ? await targetOfImage() : targetOf(address)
     if (typeof target === 'string') return complain([target])
-    const problem = await problemOf(target)
+    const problem = await problemOf(
+      commandConfig === undefined ? target : { ...target, security: await accessOfFile(commandConfig) },
+    )
     return problem === null ? 0 : complain([problem])
   } catch (error) {
     return complain([(error as Error).message])
@@ -48,15 +59,33 @@ function targetOf(address: string): Target | string {
   return { host: match[1]!, port, brokerId: null }
 }
 
-function targetOfImage(): Target | string {
+async function targetOfImage(): Promise<Target | string> {
   const read = loadRunningConfig(process.env)
   if (!read.ok) return read.lines.join('; ')
-  return targetOfNode(read.config.loaded.config.node)
+  const { config } = read.config.loaded
+  const target = targetOfNode(config.node)
+  if (typeof target === 'string') return target
+  const endpoint = endpointOf(config.node)!
+  const security = await accessOfNode(config, endpoint)
+  return { ...target, security, lacksLogin: usesSasl(endpoint.securityProtocol) && security.mechanism === null }
 }
 
-/** The first listener for clients, or the controller listener if there is none. */
+/** The first plaintext listener for clients, or else the listener for which the node has credentials. */
+function endpointOf({
+  brokerListeners,
+  controllerListeners,
+  interBrokerListenerName,
+}: NodeConfig): Endpoint | undefined {
+  return (
+    brokerListeners.find(({ securityProtocol }) => securityProtocol === 'PLAINTEXT') ??
+    brokerListeners.find(({ name }) => name === interBrokerListenerName) ??
+    controllerListeners[0]
+  )
+}
+
+/** The address at which a node is checked from its own machine. */
 export function targetOfNode(node: NodeConfig): Target | string {
-  const endpoint = node.brokerListeners[0] ?? node.controllerListeners[0]
+  const endpoint = endpointOf(node)
   if (endpoint === undefined || endpoint.port === 0) return 'no listener has a fixed port'
   const { host, port } = endpoint
   const reachable = host === null ? '127.0.0.1' : (LOOPBACK[host] ?? host)
@@ -64,16 +93,25 @@ export function targetOfNode(node: NodeConfig): Target | string {
 }
 
 /** Null if the node is healthy. Rejects with PeerError if it does not respond. */
-async function problemOf({ host, port, brokerId }: Target): Promise<string | null> {
+async function problemOf({ host, port, brokerId, security, lacksLogin }: Target): Promise<string | null> {
   const options = { host, port, clientId: 'ottla-health', connectTimeoutMs: TIMEOUT_MS, requestTimeoutMs: TIMEOUT_MS }
-  const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), options)
+  const clock = createNodeClock()
+  const dialer = createDialer({
+    network: createNodeNetwork(),
+    clock,
+    security: () => security ?? { tls: null, mechanism: null },
+  })
+  const peer = await Peer.connect(dialer, clock, options)
   try {
     const versions = await peer.send(ApiVersions, 0, {})
     if (versions.errorCode !== ErrorCode.NONE) return `${peer.address} responds with error ${versions.errorCode}`
-    if (!versions.apiKeys.some(({ apiKey }) => apiKey === Metadata.key)) return null
+    if (lacksLogin || !versions.apiKeys.some(({ apiKey }) => apiKey === Metadata.key)) return null
     const { brokers } = await peer.send(Metadata, METADATA_VERSION, { topics: [], allowAutoTopicCreation: false })
     if (brokerId === null ? brokers.length > 0 : brokers.some(({ nodeId }) => nodeId === brokerId)) return null
     return `${peer.address} responds, but broker ${brokerId ?? ''} is not in the cluster or is fenced`
+  } catch (error) {
+    if (security !== undefined) throw error
+    return `${(error as Error).message}. If the listener uses TLS or SASL, add --command-config FILE`
   } finally {
     peer.close()
   }

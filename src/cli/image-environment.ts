@@ -5,6 +5,7 @@
  */
 import { parseProperties } from '../config/properties.js'
 import { type ConfigSource, fileSource, optionOfVariable } from '../config/sources.js'
+import { systemPropertiesOf } from '../config/system-properties.js'
 import type { LogLevelName } from './logger.js'
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -21,7 +22,6 @@ const MOUNTED_PROPERTIES = `${MOUNTED_DIRECTORY}/server.properties`
 /** Variables for Java and its logging. They are ignored with a warning. */
 const WITHOUT_EFFECT = [
   'KAFKA_HEAP_OPTS',
-  'KAFKA_OPTS',
   'KAFKA_JMX_OPTS',
   'KAFKA_JMX_HOSTNAME',
   'KAFKA_JVM_PERFORMANCE_OPTS',
@@ -29,6 +29,9 @@ const WITHOUT_EFFECT = [
   'KAFKA_LOG4J_OPTS',
   'KAFKA_LOG4J_LOGGERS',
 ]
+
+/** The system properties in KAFKA_OPTS that have an effect. */
+const SECURITY_PROPERTY = /^(java\.security\.auth\.login\.config$|org\.apache\.kafka\.sasl\.oauthbearer\.allowed\.)/
 
 /** Maps the levels of log4j to those of Ottla. */
 const LOG_LEVELS: Readonly<Record<string, LogLevelName>> = {
@@ -55,6 +58,8 @@ export type ImageOptions =
       readonly sources: readonly ConfigSource[]
       readonly clusterId: string
       readonly logLevel: LogLevelName
+      /** The value of KAFKA_OPTS, which may name a JAAS file. */
+      readonly javaOptions: string
       /** Messages about ignored variables. */
       readonly warnings: readonly string[]
     }
@@ -83,16 +88,20 @@ export function readImageOptions(
     const warnings: string[] = []
     checkController(variables)
     deriveListeners(variables)
-    readSecrets(variables, files)
+    readSecrets(variables, files, warnings)
     const logLevel = logLevelOf(variables, warnings)
     const clusterId = textOf(variables, 'CLUSTER_ID') || CLUSTER_ID_DEFAULT
     for (const name of WITHOUT_EFFECT) {
       if ((variables.get(name)?.value ?? '') !== '') warnings.push(`${name} is for Java and is ignored`)
     }
+    const javaOptions = textOf(variables, 'KAFKA_OPTS')
+    if (javaOptions !== '' && ![...systemPropertiesOf(javaOptions).keys()].some(name => SECURITY_PROPERTY.test(name))) {
+      warnings.push('KAFKA_OPTS is for Java and is ignored')
+    }
     if (files.read(`${MOUNTED_DIRECTORY}/log4j2.yaml`) !== null) {
       warnings.push(`${MOUNTED_DIRECTORY}/log4j2.yaml is ignored: set the log level with KAFKA_LOG4J_ROOT_LOGLEVEL`)
     }
-    return { ok: true, sources: sourcesOf(variables, files), clusterId, logLevel, warnings }
+    return { ok: true, sources: sourcesOf(variables, files), clusterId, logLevel, javaOptions, warnings }
   } catch (error) {
     if (error instanceof ImageError) return { ok: false, lines: error.message.split('\n') }
     throw error
@@ -144,34 +153,48 @@ function deriveListeners(variables: Variables): void {
   })
 }
 
-/** Sets the options for key stores from variables that name files in the folder for secrets. */
-function readSecrets(variables: Variables, files: ImageFiles): void {
-  if (!textOf(variables, 'KAFKA_ADVERTISED_LISTENERS').includes('SSL://')) return
-  const fileOf = (name: string): { readonly path: string; readonly text: string } => {
+/** Variables that name files in the folder for secrets, and the variables that get their paths or contents. */
+const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
+  ['KAFKA_SSL_KEYSTORE_FILENAME', 'KAFKA_SSL_KEYSTORE_LOCATION'],
+  ['KAFKA_SSL_KEY_CREDENTIALS', 'KAFKA_SSL_KEY_PASSWORD'],
+  ['KAFKA_SSL_KEYSTORE_CREDENTIALS', 'KAFKA_SSL_KEYSTORE_PASSWORD'],
+  ['KAFKA_SSL_TRUSTSTORE_FILENAME', 'KAFKA_SSL_TRUSTSTORE_LOCATION'],
+  ['KAFKA_SSL_TRUSTSTORE_CREDENTIALS', 'KAFKA_SSL_TRUSTSTORE_PASSWORD'],
+])
+
+/** Options with secrets or certificates. Their values may have several lines, and never appear in messages. */
+const SECRET_OPTION = /(password|secret|\.key|jaas\.config|certificate\.chain|\.certificates)$/
+
+/**
+ * Sets the options for key stores from variables that name files in the folder for secrets. The apache/kafka image
+ * reads them only if the name of an advertised listener ends with SSL, and those of the trust store only with client
+ * certificates. In other cases they set options that are not set yet, and a missing file is only a warning.
+ */
+function readSecrets(variables: Variables, files: ImageFiles, warnings: string[]): void {
+  const advertisesTls = textOf(variables, 'KAFKA_ADVERTISED_LISTENERS').includes('SSL://')
+  const checksClients = /required|requested/.test(textOf(variables, 'KAFKA_SSL_CLIENT_AUTH'))
+  for (const [name, target] of SECRET_VARIABLES) {
     const file = textOf(variables, name)
-    if (file === '') throw new ImageError(`${name} is not set, but a listener in KAFKA_ADVERTISED_LISTENERS needs it`)
+    const isNeeded = advertisesTls && (checksClients || !name.includes('TRUSTSTORE'))
+    if (file === '' || (!isNeeded && variables.has(target))) continue
     const path = `${SECRETS_DIRECTORY}/${file}`
     const text = files.read(path)
-    if (text === null) throw new ImageError(`${name}=${file}: cannot read ${path}`)
-    return { path, text }
+    if (text === null) {
+      if (isNeeded) throw new ImageError(`${name}=${file}: cannot read ${path}`)
+      warnings.push(`${name}=${file} is ignored: cannot read ${path}`)
+      continue
+    }
+    // Remove the newline that editors add at the end of a password file.
+    const value = name.endsWith('FILENAME') ? path : text.replace(/[\r\n]+$/, '')
+    variables.set(target, { value, origin: `environment variable ${name}` })
   }
-  const set = (target: string, value: string, from: string): void => {
-    variables.set(target, { value, origin: `environment variable ${from}` })
+  const hasKey = [...variables.keys()].some(name => /^KAFKA_.*SSL_KEYSTORE_(LOCATION|KEY)$/.test(name))
+  if (advertisesTls && !hasKey && files.read(MOUNTED_PROPERTIES) === null) {
+    throw new ImageError(
+      'KAFKA_SSL_KEYSTORE_FILENAME is not set, but a listener in KAFKA_ADVERTISED_LISTENERS needs it',
+    )
   }
-  const location = (target: string, from: string): void => set(target, fileOf(from).path, from)
-  // Remove the newline that editors add at the end of a password file.
-  const password = (target: string, from: string): void => set(target, fileOf(from).text.replace(/[\r\n]+$/, ''), from)
-  location('KAFKA_SSL_KEYSTORE_LOCATION', 'KAFKA_SSL_KEYSTORE_FILENAME')
-  password('KAFKA_SSL_KEY_PASSWORD', 'KAFKA_SSL_KEY_CREDENTIALS')
-  password('KAFKA_SSL_KEYSTORE_PASSWORD', 'KAFKA_SSL_KEYSTORE_CREDENTIALS')
-  if (!/required|requested/.test(textOf(variables, 'KAFKA_SSL_CLIENT_AUTH'))) return
-  location('KAFKA_SSL_TRUSTSTORE_LOCATION', 'KAFKA_SSL_TRUSTSTORE_FILENAME')
-  password('KAFKA_SSL_TRUSTSTORE_PASSWORD', 'KAFKA_SSL_TRUSTSTORE_CREDENTIALS')
 }
-
-/** Variables that name files with secrets. `readSecrets` turns them into options. */
-const SECRET_VARIABLES =
-  /^KAFKA_SSL_(KEYSTORE_FILENAME|KEY_CREDENTIALS|KEYSTORE_CREDENTIALS|TRUSTSTORE_FILENAME|TRUSTSTORE_CREDENTIALS)$/
 
 function logLevelOf(variables: Variables, warnings: string[]): LogLevelName {
   const given = textOf(variables, 'KAFKA_LOG4J_ROOT_LOGLEVEL')
@@ -204,9 +227,15 @@ function variableSource(variables: Variables): ConfigSource {
   const properties = new Map<string, string>()
   const origins = new Map<string, string>()
   for (const [variable, { value, origin }] of variables) {
-    const option = SECRET_VARIABLES.test(variable) ? null : optionOfVariable(variable)
+    const option = SECRET_VARIABLES.has(variable) ? null : optionOfVariable(variable)
     if (option === null) continue
-    const line = parseProperties(`${option}=${value}`, origin)
+    const isSecret = SECRET_OPTION.test(option)
+    // Otherwise the further lines of a key would be unknown options, which the log names.
+    const line = parseProperties(
+      `${option}=${isSecret ? value.replace(/[\r\n]+$/, '').replace(/(?<![\\\r])\r?\n/g, '\\n') : value}`,
+      origin,
+    )
+    if (!line.ok && isSecret) throw new ImageError(`${origin}: invalid escape sequence; write a backslash as \\\\`)
     if (!line.ok) throw new ImageError(line.problems.join('\n'))
     for (const [name, text] of line.properties) {
       properties.set(name, text)

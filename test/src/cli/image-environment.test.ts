@@ -50,6 +50,11 @@ test('variables for Java and its logging are no options; those that were set in 
   ])
 })
 
+test('KAFKA_OPTS causes a warning unless it has a security property', () => {
+  assert.deepEqual(read({ KAFKA_OPTS: '-javaagent:a.jar' }).warnings, ['KAFKA_OPTS is for Java and is ignored'])
+  assert.deepEqual(read({ KAFKA_OPTS: '-Djava.security.auth.login.config=/jaas.conf' }).warnings, [])
+})
+
 test('a value counts as it would in a line of a properties file', () => {
   const { properties } = read({
     KAFKA_A: '  blanks in front do not count ',
@@ -163,6 +168,34 @@ test('a secret that is not named or not there is said', () => {
     refused({ ...server, KAFKA_SSL_KEYSTORE_FILENAME: 'store' })[0],
     'KAFKA_SSL_KEYSTORE_FILENAME=store: cannot read /etc/kafka/secrets/store',
   )
+})
+
+test('a PEM store needs no password files, and its listener may have any name', () => {
+  const files = filesOf({ '/etc/kafka/secrets/node.pem': '', '/etc/kafka/secrets/ca.pem': '' })
+  const stores = { KAFKA_SSL_KEYSTORE_FILENAME: 'node.pem', KAFKA_SSL_TRUSTSTORE_FILENAME: 'ca.pem' }
+  for (const name of ['SSL', 'OUTSIDE']) {
+    const { properties } = read({ ...stores, KAFKA_ADVERTISED_LISTENERS: `${name}://a:9092` }, [], files)
+    assert.equal(properties['ssl.keystore.location'], '/etc/kafka/secrets/node.pem')
+    assert.equal(properties['ssl.truststore.location'], '/etc/kafka/secrets/ca.pem')
+  }
+})
+
+test('variables that the apache/kafka image ignores neither replace an option nor stop the start', () => {
+  const stores = { KAFKA_SSL_KEYSTORE_FILENAME: 'node.pem', KAFKA_SSL_TRUSTSTORE_FILENAME: 'missing' }
+  const files = filesOf({ '/etc/kafka/secrets/node.pem': '' })
+  const { properties, warnings } = read({ ...stores, KAFKA_SSL_KEYSTORE_LOCATION: '/own' }, [], files)
+  assert.deepEqual(properties, { 'ssl.keystore.location': '/own' })
+  assert.deepEqual(warnings, [
+    'KAFKA_SSL_TRUSTSTORE_FILENAME=missing is ignored: cannot read /etc/kafka/secrets/missing',
+  ])
+})
+
+test('a secret may have several lines, and is not repeated in a message', () => {
+  const { properties } = read({ KAFKA_SSL_KEYSTORE_KEY: 'a\r\nb\nc\n', KAFKA_SASL_JAAS_CONFIG: 'a \\\r\n  b \\\n  c;' })
+  assert.deepEqual(properties, { 'ssl.keystore.key': 'a\nb\nc', 'sasl.jaas.config': 'a b c;' })
+  assert.deepEqual(refused({ KAFKA_SSL_KEY_PASSWORD: 'top\\usecret' }), [
+    'environment variable KAFKA_SSL_KEY_PASSWORD: invalid escape sequence; write a backslash as \\\\',
+  ])
 })
 
 test('the level of the log is that of log4j, by our names', () => {

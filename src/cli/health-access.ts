@@ -1,0 +1,94 @@
+/** The TLS settings and the login with which `ottla health` connects. All functions reject with a message for the user. */
+import { readFileSync } from 'node:fs'
+import { nodeDisk } from '#storage/node-disk.js'
+import type { DialSecurity } from '../client/dialer.js'
+import type { BrokerConfig } from '../config/broker-config.js'
+import type { ConfigMap } from '../config/layers.js'
+import { type Endpoint, securityProtocolOf, usesSasl, usesTls } from '../config/listeners.js'
+import { parseProperties } from '../config/properties.js'
+import { systemPropertiesOf } from '../config/system-properties.js'
+import { decodeText } from '../config/text-file.js'
+import { createNodeClock } from '../runtime/node/clock.js'
+import { createNodeNetwork } from '../runtime/node/network.js'
+import { createNodeRandom } from '../runtime/node/random.js'
+import { createNodeWeb } from '../runtime/node/web.js'
+import type { TlsContext, TlsSettings } from '../runtime/ports.js'
+import type { ClientMechanism } from '../security/sasl/mechanism.js'
+import type { SaslPorts } from '../security/sasl/ports.js'
+import { silentLogger } from '../testing/silent-logger.js'
+
+/** Reads the properties file of a Java client. */
+export async function accessOfFile(path: string): Promise<DialSecurity> {
+  try {
+    const file = parseProperties(decodeText(readFileSync(path)), path)
+    // The problems quote lines, which may contain passwords.
+    if (!file.ok) throw new Error('not a properties file; write a backslash as \\\\')
+    const name = file.properties.get('security.protocol')?.trim() ?? 'PLAINTEXT'
+    const protocol = securityProtocolOf(name.toUpperCase())
+    if (!protocol) throw new Error(`security.protocol=${name}: allowed are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL`)
+    const tls = usesTls(protocol) ? await contextOf(await tlsSettingsOf(file.properties)) : null
+    if (!usesSasl(protocol)) return { tls, mechanism: null }
+    const { clientMechanismOf } = await import('../security/sasl/client-mechanism.js')
+    return { tls, mechanism: await clientMechanismOf(file.properties, saslPorts()) }
+  } catch (cause) {
+    throw new Error(`${path}: ${(cause as Error).message}`, { cause })
+  }
+}
+
+/** Uses a node's own stores and credentials for one of its listeners. A single node may have no credentials. */
+export async function accessOfNode(config: BrokerConfig, { name, securityProtocol }: Endpoint): Promise<DialSecurity> {
+  return {
+    tls: usesTls(securityProtocol) ? await ownTls(config, name) : null,
+    mechanism: usesSasl(securityProtocol) ? await ownLogin(config, name) : null,
+  }
+}
+
+async function ownTls({ effective }: BrokerConfig, listenerName: string): Promise<TlsContext> {
+  const prefix = `listener.name.${listenerName.toLowerCase()}.`
+  const options = new Map(effective)
+  for (const [name, value] of effective) if (name.startsWith(prefix)) options.set(name.slice(prefix.length), value)
+  const settings = await tlsSettingsOf(options)
+  // A single node needs no trust store, so also trust the CA in its key store.
+  const others = settings.trusted ?? (await import('node:tls')).rootCertificates
+  const trusted = [...others, ...settings.identities.map(({ chain }) => chain)]
+  // The certificate names the advertised host, but the check connects to the address that the node listens on.
+  return contextOf({ ...settings, trusted, checksHost: false })
+}
+
+async function ownLogin(config: BrokerConfig, listenerName: string): Promise<ClientMechanism | null> {
+  const { SaslSettings } = await import('../security/sasl/settings.js')
+  const { openClientMechanism } = await import('../security/sasl/client-mechanism.js')
+  const mechanismOption = config.node.roles.broker
+    ? 'sasl.mechanism.inter.broker.protocol'
+    : 'sasl.mechanism.controller.protocol'
+  const { effective: options } = config
+  const source = {
+    options,
+    staticOptions: options,
+    listenerName,
+    mechanism: config.get(mechanismOption),
+    mechanismOption,
+  }
+  const ports = saslPorts()
+  return openClientMechanism(new SaslSettings(source, ports), ports, new AbortController().signal)
+}
+
+async function tlsSettingsOf(options: ConfigMap): Promise<TlsSettings> {
+  const { clientTlsSettings } = await import('../security/tls/client-settings.js')
+  return clientTlsSettings(options, path => readFileSync(path))
+}
+
+async function contextOf(settings: TlsSettings): Promise<TlsContext> {
+  return (await createNodeNetwork().loadTls!()).createContext(settings)
+}
+
+function saslPorts(): SaslPorts {
+  return {
+    clock: createNodeClock(),
+    random: createNodeRandom(),
+    disk: nodeDisk(),
+    logger: silentLogger,
+    web: createNodeWeb(),
+    systemProperties: systemPropertiesOf(process.env.KAFKA_OPTS),
+  }
+}
