@@ -1,6 +1,7 @@
 import { createDialer } from '../client/dialer.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { type Endpoint, type SecurityProtocol, usesSasl, usesTls } from '../config/listeners.js'
+import { optionWithVariable } from '../config/providers.js'
 import { OnceLog } from '../runtime/once-log.js'
 import type { Network } from '../runtime/ports.js'
 import type { ListenerMechanisms } from '../security/sasl/mechanism.js'
@@ -65,6 +66,9 @@ export class NodeSecurity {
 
   /** The error for a client that proposes these dynamic options, or null. */
   checkChange(next: BrokerConfig): string | null {
+    const option = optionWithVariable(next.brokerConfig, next.staticConfig)
+    if (option !== undefined)
+      return `${option}: variables of config.providers work only in options that are set at start`
     return this.#tls?.checkChange(next) ?? null
   }
 

@@ -6,6 +6,7 @@ import { singleNodeOptions } from '../config/single-node.js'
 import { type ConfigSource, fileSource, mergeSources } from '../config/sources.js'
 import { brokerConfigFrom, type StartInput } from '../config/start.js'
 import { decodeText } from '../config/text-file.js'
+import { nodeProviderSources } from '../runtime/node/provider-sources.js'
 
 /** The default data directory of `ottla start`, relative to the working directory. */
 export const DATA_DIRECTORY_DEFAULT = 'ottla-data'
@@ -75,7 +76,7 @@ export function configOf(sources: readonly ConfigSource[], profile: Readonly<Rec
 }
 
 function checked(input: StartInput): LoadedConfig {
-  const result = brokerConfigFrom(input)
+  const result = brokerConfigFrom({ ...input, sources: nodeProviderSources() })
   return result.ok ? result : { ok: false, lines: result.lines }
 }
 

@@ -1,3 +1,4 @@
+import { whyInapplicable } from './inapplicable.js'
 import type { AnyOption, OptionScope, Rule } from './option.js'
 import { optionsOf } from './options.js'
 import { topicOptions } from './topic-options.js'
@@ -29,16 +30,19 @@ The value 9223372036854775807 of a LONG option means "no limit". Connection opti
 \`listener.name.<listener>.<option>\`.
 `
 
-const GROUPS: readonly (readonly [AnyOption['acts'], string])[] = [
+const GROUPS: readonly (readonly [AnyOption['acts'] | 'never', string])[] = [
   [true, 'effective'],
   ['partly', 'partly effective'],
+  ['never', 'not applicable'],
   [false, 'not effective yet'],
 ]
 
 function renderSection(scope: OptionScope, title: string, about: string): string {
   const options = Object.entries(optionsOf(scope)).sort(([a], [b]) => (a < b ? -1 : 1))
   const groups = GROUPS.flatMap(([acts, heading]) => {
-    const lines = options.filter(([, option]) => option.acts === acts).map(line => renderOption(scope, ...line))
+    const lines = options
+      .filter(([name, option]) => (whyInapplicable(name) === null ? option.acts : 'never') === acts)
+      .map(line => renderOption(scope, ...line))
     return lines.length === 0 ? [] : [`### ${title}: ${heading} (${lines.length})\n\n${lines.join('\n')}\n`]
   })
   return `## ${title}\n\n${about}\n\n${groups.join('\n')}`
@@ -66,8 +70,10 @@ function changesOf(option: AnyOption): string {
 
 function aboutOf(scope: OptionScope, name: string, option: AnyOption): string {
   const others = option.synonyms.filter(synonym => synonym !== name).map(code)
+  const reason = whyInapplicable(name)
   const notes = [
     option.doc,
+    ...(reason === null ? [] : [`No effect: ${reason}.`]),
     ...(option.note === null ? [] : [`Supported: ${option.note}.`]),
     ...(others.length === 0 ? [] : [`${scope === 'broker' ? 'See also' : 'Default from'}: ${others.join(', ')}.`]),
     ...topicsOf(scope, name),

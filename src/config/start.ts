@@ -4,6 +4,7 @@ import type { ConfigMap } from './layers.js'
 import { type Endpoint, readEndpoints, readSecurityProtocolMap, type SecurityProtocol } from './listeners.js'
 import { type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } from './options.js'
 import { describeProblem, type Problem, problem, requirement } from './problem.js'
+import { type ProviderSources, resolveVariables } from './providers.js'
 import { type HostPort, parseHostPort, parseValue } from './values.js'
 import { startWarnings } from './warnings.js'
 
@@ -27,15 +28,21 @@ export interface StartInput {
   readonly properties: ConfigMap
   /** The source of each option, for messages: 'server.properties:12', '--override'. */
   readonly origins?: ReadonlyMap<string, string>
+  /** For `config.providers`. */
+  readonly sources?: ProviderSources
   /** Defaults that `properties` overrides. They cause no warnings. */
   readonly profile?: Readonly<Record<string, string>>
 }
 
 /** Validates all options of a node that starts, and reports all errors at once. */
 export function brokerConfigFrom(input: StartInput): StartConfig {
+  const given =
+    input.sources === undefined
+      ? { config: input.properties, problems: [] }
+      : resolveVariables(input.properties, input.sources)
   const staticConfig = new Map(withNodeIdSynonyms(new Map(Object.entries(input.profile ?? {}))))
-  for (const [name, text] of withNodeIdSynonyms(input.properties)) staticConfig.set(name, text)
-  const problems: Problem[] = [...valueProblems(staticConfig)]
+  for (const [name, text] of withNodeIdSynonyms(given.config)) staticConfig.set(name, text)
+  const problems: Problem[] = [...given.problems, ...valueProblems(staticConfig)]
   const faulty = new Set(problems.map(found => found.option))
   const sound = new Map([...staticConfig].filter(([name]) => !faulty.has(name)))
   const values = brokerValuesOf(sound)
@@ -47,7 +54,7 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
     return { ok: false, problems, lines }
   }
   const config = BrokerConfig.ofStatic(node.node, staticConfig)
-  return { ok: true, config, warnings: startWarnings(input.properties, input.origins ?? new Map()) }
+  return { ok: true, config, warnings: startWarnings(given.config, input.origins ?? new Map()) }
 }
 
 /** Options without which the node's identity and addresses are unknown. */

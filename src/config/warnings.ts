@@ -1,8 +1,9 @@
 import type { NamedValue } from './alter.js'
 import { closestName } from './closest-name.js'
+import { whyInapplicable } from './inapplicable.js'
 import type { ConfigMap } from './layers.js'
 import type { OptionScope } from './option.js'
-import { brokerOptionOf, brokerOptions, findOption } from './options.js'
+import { brokerOptionOf, brokerOptions, findOption, listenerBaseName } from './options.js'
 import { parseValue } from './values.js'
 
 /** Options of earlier Kafka versions, and why they are gone. */
@@ -38,6 +39,7 @@ export function startWarnings(given: ConfigMap, origins: ReadonlyMap<string, str
 function startWarning(name: string, text: string): string | null {
   const option = brokerOptionOf(name)
   if (option === null) {
+    if (name.startsWith('config.providers.')) return null
     const removed = REMOVED_OPTIONS[name]
     if (removed !== undefined) return `option ${name} no longer exists and is ignored: ${removed}`
     const closest = closestName(name, Object.keys(brokerOptions))
@@ -63,6 +65,8 @@ function noEffectWarning(scope: OptionScope, name: string, text: string): string
   if (option === null || option.acts === true) return null
   const parsed = parseValue(name, option, text)
   if (!parsed.ok || (exact !== null && parsed.text === option.defaultText)) return null
+  const reason = whyInapplicable(listenerBaseName(name) ?? name)
+  if (reason !== null) return `option ${name} has no effect: ${reason}`
   if (option.acts === false) return `option ${name} has no effect yet`
   // Warn about a partly effective option only if the value needs the missing part.
   return isServedPart(name, parsed.text) ? null : `option ${name} is only partly supported: ${option.note}`
@@ -71,6 +75,7 @@ function noEffectWarning(scope: OptionScope, name: string, text: string): string
 function isServedPart(name: string, text: string): boolean {
   switch (name) {
     case 'listener.security.protocol.map':
+    case 'config.providers':
     case 'listeners':
       return true
     case 'group.coordinator.rebalance.protocols':

@@ -5,6 +5,7 @@ import { embeddedProfile } from '../config/profiles.js'
 import { singleNodeOptions } from '../config/single-node.js'
 import { brokerConfigFrom } from '../config/start.js'
 import type { Logger } from '../runtime/logger.js'
+import { nodeProviderSources } from '../runtime/node/provider-sources.js'
 import { now } from '../runtime/node/real-time.js'
 import { makeTemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import { EmbeddedSecurity } from './embedded-security.js'
@@ -103,7 +104,10 @@ function configOf(
     listeners: `${security.brokerListeners('127.0.0.1', port)},CONTROLLER://127.0.0.1:0`,
     'log.dirs': directory,
   }
-  const loaded = brokerConfigFrom(singleNodeOptions(security.optionsWith(options), profile))
+  const loaded = brokerConfigFrom({
+    ...singleNodeOptions(security.optionsWith(options), profile),
+    sources: nodeProviderSources(),
+  })
   if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
   for (const warning of loaded.warnings) warn(`options: ${warning}`)
   return loaded.config

@@ -8,6 +8,7 @@ import { brokerConfigFrom } from '../config/start.js'
 import { format, type InitialQuorum } from '../metadata/bootstrap.js'
 import { formatOptionsOf } from '../metadata/node-format.js'
 import type { Logger } from '../runtime/logger.js'
+import { nodeProviderSources } from '../runtime/node/provider-sources.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import { type ClusterFile, REPLICAS_MAX, readClusterFile, writeClusterFile } from './cluster-file.js'
 import { EmbeddedNode, HOST } from './embedded-node.js'
@@ -359,7 +360,11 @@ class Cluster implements EmbeddedCluster {
         [quorumOption[0]]: quorumOption[1],
         'log.dirs': directory,
       }
-      const loaded = brokerConfigFrom({ properties: this.#security.optionsWith(own), profile })
+      const loaded = brokerConfigFrom({
+        properties: this.#security.optionsWith(own),
+        profile,
+        sources: nodeProviderSources(),
+      })
       if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
       for (const warning of loaded.warnings) warn(`options: ${warning}`)
       const { nodeId } = loaded.config.node

@@ -50,7 +50,8 @@ export const serverOptions = {
     rule: ANY_LIST,
     importance: 'LOW',
     mode: 'cluster-wide',
-    acts: false,
+    acts: 'partly',
+    note: 'the file, directory and environment providers of Kafka, for options that are set at start',
   }),
   'authorizer.class.name': string(
     '',

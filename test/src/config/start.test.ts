@@ -107,16 +107,18 @@ test('a password does not appear in messages', () => {
   assert.ok(!start.lines.join('\n').includes('hush'))
 })
 
-test('a listener with an unsupported security protocol is refused', () => {
-  const start = startWith({
-    listeners: 'SECURE://:9092,CONTROLLER://:9093',
-    'listener.security.protocol.map': 'SECURE:SSL,CONTROLLER:PLAINTEXT',
-    'inter.broker.listener.name': 'SECURE',
-  })
-  assert.ok(!start.ok)
-  assert.deepEqual(start.lines, [
-    'listeners=SECURE://:9092: listener SECURE uses SSL, which is not supported yet; supported: PLAINTEXT',
+test('a listener has the security protocol of its name in the map', () => {
+  const properties = new Map([
+    ['listeners', 'SECURE://:9092,CONTROLLER://:9093'],
+    ['inter.broker.listener.name', 'SECURE'],
+    ['listener.security.protocol.map', 'SECURE:SSL,CONTROLLER:SASL_SSL'],
   ])
+  const loaded = brokerConfigFrom({ properties, profile: embeddedProfile })
+  assert.ok(loaded.ok)
+  assert.deepEqual(
+    loaded.config.node.listeners.map(listener => listener.securityProtocol),
+    ['SSL', 'SASL_SSL'],
+  )
 })
 
 test('ports out of range are refused', () => {

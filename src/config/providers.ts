@@ -1,0 +1,90 @@
+import { join, resolve, sep } from 'node:path'
+import type { ConfigMap } from './layers.js'
+import { type Problem, problem } from './problem.js'
+import { parseProperties } from './properties.js'
+import { decodeText } from './text-file.js'
+import { splitList } from './values.js'
+
+/** Where the providers find values. */
+export interface ProviderSources {
+  readonly environment: Readonly<Record<string, string | undefined>>
+  readFile(path: string): Buffer
+}
+
+interface Lookup {
+  readonly path: string
+  readonly key: string
+  readonly sources: ProviderSources
+  /** `config.providers.<name>.param.<parameter>`. */
+  parameter(name: string): string | undefined
+}
+
+const PACKAGE = 'org.apache.kafka.common.config.provider.'
+/** A provider's name, an optional path, and a key. */
+const VARIABLE = /\$\{([^{}:]*):(?:([^{}:]*):)?([^{}]*)\}/g
+
+/** Kafka's own providers by class. They return undefined if there is no value. */
+const PROVIDERS: ReadonlyMap<string, (lookup: Lookup) => string | undefined> = new Map([
+  [`${PACKAGE}FileConfigProvider`, fromProperties],
+  [`${PACKAGE}DirectoryConfigProvider`, lookup => readAllowed(join(lookup.path, lookup.key), lookup)],
+  [`${PACKAGE}EnvVarConfigProvider`, fromEnvironment],
+])
+
+/**
+ * Replaces the variables of `config.providers` in the values of options (KIP-421). A variable without a value is an
+ * error. Kafka leaves it in place, where its text can become a password.
+ */
+export function resolveVariables(
+  given: ConfigMap,
+  sources: ProviderSources,
+): { readonly config: ConfigMap; readonly problems: readonly Problem[] } {
+  const names = providerNames(given)
+  const problems: Problem[] = []
+  const resolved = (option: string, text: string): string =>
+    text.replace(VARIABLE, (variable, name: string, path: string | undefined, key: string) => {
+      if (!names.includes(name)) return variable
+      try {
+        const provider = PROVIDERS.get(given.get(`config.providers.${name}.class`)?.trim() ?? '')
+        if (provider === undefined)
+          throw new Error(`config.providers.${name}.class must be ${[...PROVIDERS.keys()].join(' or ')}`)
+        const parameter = (suffix: string) => given.get(`config.providers.${name}.param.${suffix}`)
+        const value = provider({ path: path ?? '', key, sources, parameter })
+        if (value === undefined) throw new Error('the variable has no value')
+        return value
+      } catch (error) {
+        problems.push(problem(option, variable, (error as Error).message))
+        return variable
+      }
+    })
+  return { config: new Map([...given].map(([option, text]) => [option, resolved(option, text)])), problems }
+}
+
+/** The first of `options` whose value has a variable of a provider in `staticConfig`. */
+export function optionWithVariable(options: ConfigMap, staticConfig: ConfigMap): string | undefined {
+  const names = providerNames(staticConfig)
+  return [...options].find(([, text]) => names.some(name => text.includes(`\${${name}:`)))?.[0]
+}
+
+function providerNames(config: ConfigMap): readonly string[] {
+  return splitList(config.get('config.providers')?.trim() ?? '')
+}
+
+function fromProperties(lookup: Lookup): string | undefined {
+  const file = parseProperties(readAllowed(lookup.path, lookup), lookup.path)
+  // The details could quote a secret.
+  if (!file.ok) throw new Error(`${lookup.path} is not a properties file`)
+  return file.properties.get(lookup.key)
+}
+
+function fromEnvironment({ key, sources: { environment }, parameter }: Lookup): string | undefined {
+  if (!new RegExp(`^(?:${parameter('allowlist.pattern') ?? '.*'})$`).test(key))
+    throw new Error(`${key} does not match allowlist.pattern`)
+  return Object.hasOwn(environment, key) ? environment[key] : undefined
+}
+
+function readAllowed(path: string, { sources, parameter }: Lookup): string {
+  const allowed = splitList(parameter('allowed.paths')?.trim() ?? '')
+  const isWithin = (folder: string): boolean => join(resolve(path), sep).startsWith(join(resolve(folder), sep))
+  if (allowed.length > 0 && !allowed.some(isWithin)) throw new Error(`${path} is not in allowed.paths`)
+  return decodeText(sources.readFile(path))
+}

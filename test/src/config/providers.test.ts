@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { embeddedProfile } from '#src/config/profiles.js'
+import { optionWithVariable } from '#src/config/providers.js'
+import { brokerConfigFrom } from '#src/config/start.js'
+
+const PACKAGE = 'org.apache.kafka.common.config.provider'
+const PROVIDERS = new Map([
+  ['config.providers', 'file, dir,env,vault'],
+  ['config.providers.file.class', `${PACKAGE}.FileConfigProvider`],
+  ['config.providers.dir.class', `${PACKAGE}.DirectoryConfigProvider`],
+  ['config.providers.dir.param.allowed.paths', '/secrets'],
+  ['config.providers.env.class', `${PACKAGE}.EnvVarConfigProvider`],
+  ['config.providers.env.param.allowlist.pattern', 'KEY_.*'],
+  ['config.providers.vault.class', 'com.example.Vault'],
+])
+const FILES: Record<string, string> = {
+  '/a.properties': '\ufeffkey = of file\r\n',
+  '/secrets/key': 'of $& directory',
+  '/secrets2/key': 'x',
+}
+const sources = {
+  environment: { KEY_1: 'of environment', HOME: '/' },
+  readFile: (path: string) => Buffer.from(FILES[path] ?? assert.fail(`${path} does not exist`)),
+}
+
+function passwordOf(variable: string): string {
+  const properties = new Map([...PROVIDERS, ['ssl.key.password', `<\${${variable}}>`]])
+  const loaded = brokerConfigFrom({ properties, profile: embeddedProfile, sources })
+  if (!loaded.ok) return loaded.lines.join()
+  assert.deepEqual(loaded.warnings, [])
+  return loaded.config.get('ssl.key.password')!
+}
+
+test('values come from files, directories and the environment', () => {
+  assert.equal(passwordOf('file:/a.properties:key'), '<of file>')
+  assert.equal(passwordOf('dir:/secrets:key'), '<of $& directory>')
+  assert.equal(passwordOf('env:KEY_1'), '<of environment>')
+  assert.equal(passwordOf('other:key'), `<\${other:key}>`)
+})
+
+test('a variable without a value never becomes a password', () => {
+  assert.match(passwordOf('env:KEY_2'), /ssl.key.password.*has no value/)
+  assert.match(passwordOf('file:/b.properties:key'), /does not exist/)
+  assert.match(passwordOf('env:HOME'), /allowlist.pattern/)
+  assert.match(passwordOf('dir:/secrets:../secrets2/key'), /not in allowed.paths/)
+  assert.match(passwordOf('vault:key'), /config.providers.vault.class must be/)
+  assert.equal(
+    optionWithVariable(
+      new Map([
+        ['a', `\${other:key}`],
+        ['b', `\${env:KEY_1}`],
+      ]),
+      PROVIDERS,
+    ),
+    'b',
+  )
+})
+
+test('classes that would change who may do what are rejected', () => {
+  for (const option of ['principal.builder.class', 'client.quota.callback.class', 'create.topic.policy.class.name']) {
+    const loaded = brokerConfigFrom({ properties: new Map([[option, 'com.example.Own']]), profile: embeddedProfile })
+    assert.match(loaded.ok ? '' : loaded.lines.join(), /cannot load Java classes/)
+  }
+})
