@@ -7,6 +7,7 @@ import { repeatedSteps } from './repeated.js'
 import { aclSteps, disabledAclSteps } from './security/acls.js'
 import { loginSteps } from './security/logins.js'
 import { permissionSteps } from './security/permissions.js'
+import { quotaSteps } from './security/quotas.js'
 import { scramSteps } from './security/scram.js'
 import { tokenSteps } from './security/tokens.js'
 import { serverSteps } from './server.js'
@@ -33,6 +34,7 @@ const parts: Readonly<Record<string, () => Step[]>> = {
 const securedParts: Readonly<Record<string, () => Step[]>> = {
   scram: scramSteps,
   tokens: tokenSteps,
+  quotas: quotaSteps,
   acls: aclSteps,
   permissions: permissionSteps,
   logins: loginSteps,
