@@ -378,6 +378,7 @@ export class Node {
     const deadBrokers = this.#controller?.deadBrokers ?? null
     const unstableVersions = this.#config.get('unstable.api.versions.enable')
     const ofAll = {
+      checkOptions: (next: BrokerConfig) => this.#security.checkChange(next),
       brokerId: nodeId,
       clusterId: this.clusterId,
       metadata: this.#publisher,

@@ -129,9 +129,10 @@ function addContainer(program: Command): void {
     .command('health')
     .description('check that a node serves clients; exit status 0 if it does')
     .argument('[address]', 'host:port; default: the node of this container')
-    .action(async (address: string | undefined) => {
+    .option('--command-config <file>', "TLS and SASL settings for this address, as for Kafka's tools")
+    .action(async (address: string | undefined, options: { commandConfig?: string }) => {
       const { health } = await import('./health.js')
-      process.exitCode = await health(address)
+      process.exitCode = await health(address, options.commandConfig)
     })
 }
 
@@ -160,7 +161,7 @@ function addTools(program: Command): void {
     .description('create a certificate authority, and certificates for nodes and clients (docs/tls.md)')
     .option('--out <directory>', 'directory of the files; an authority in it is used again', 'certificates')
     .option(
-      '--node <name[=hosts]...>',
+      '--node <name=hosts...>',
       'a node, and the names and addresses at which it is reached, separated by commas',
     )
     .option('--client <name...>', 'a client')

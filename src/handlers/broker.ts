@@ -1,5 +1,6 @@
 /** The APIs of broker listeners. */
 
+import { alterIncrementally, alterLegacy } from '../config/alter.js'
 import type { ServicesOf } from '../request/api-table.js'
 import { addOffsetsToTxn } from './add-offsets-to-txn.js'
 import { addPartitionsToTxn } from './add-partitions-to-txn.js'
@@ -10,6 +11,7 @@ import { alterPartitionReassignments } from './alter-partition-reassignments.js'
 import { alterReplicaLogDirs } from './alter-replica-log-dirs.js'
 import { forwardedAlterUserScramCredentials } from './alter-user-scram-credentials.js'
 import { apiVersions } from './api-versions.js'
+import { withCheckedOptions } from './checked-options.js'
 import { createAcls } from './create-acls.js'
 import { createDelegationToken } from './create-delegation-token.js'
 import { createPartitions } from './create-partitions.js'
@@ -95,13 +97,13 @@ export const brokerHandlers = [
   forwarded(createAcls),
   forwarded(deleteAcls),
   describeConfigs,
-  forwarded(alterConfigs, splitLegacy),
+  withCheckedOptions(forwarded(alterConfigs, splitLegacy), alterLegacy),
   alterReplicaLogDirs,
   describeLogDirs,
   forwarded(createPartitions),
   deleteGroups,
   forwarded(electLeaders),
-  forwarded(incrementalAlterConfigs, splitIncremental),
+  withCheckedOptions(forwarded(incrementalAlterConfigs, splitIncremental), alterIncrementally),
   forwarded(alterPartitionReassignments),
   forwarded(listPartitionReassignments),
   offsetDelete,
