@@ -160,10 +160,7 @@ function addTools(program: Command): void {
     .command('certificates')
     .description('create a certificate authority, and certificates for nodes and clients (docs/tls.md)')
     .option('--out <directory>', 'directory of the files; an authority in it is used again', 'certificates')
-    .option(
-      '--node <name=hosts...>',
-      'a node, and the names and addresses at which it is reached, separated by commas',
-    )
+    .option('--node <name=hosts...>', 'a node, and the names and addresses at which it is reached, separated by commas')
     .option('--client <name...>', 'a client')
     .option('--days <number>', 'validity of the certificates of nodes and clients', '365')
     .option('--renew', 'replace the keys and certificates of these nodes and clients')

@@ -50,7 +50,9 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
   const node = NODE_OPTIONS.some(name => faulty.has(name)) ? { problems: [], node: null } : readNode(values, sound)
   problems.push(...node.problems)
   if (problems.length > 0 || node.node === null) {
-    const lines = problems.map(found => describeProblem(found, input.origins?.get(found.option) ?? null))
+    const lines = problems.map(
+      found => describeProblem(found, input.origins?.get(found.option) ?? null) + adviceFor(found),
+    )
     return { ok: false, problems, lines }
   }
   const config = BrokerConfig.ofStatic(node.node, staticConfig)
@@ -81,7 +83,11 @@ function withNodeIdSynonyms(given: ConfigMap): ConfigMap {
   return both
 }
 
-const NO_CLASSES = " Ottla cannot load Java classes; it knows only the names of Kafka's own."
+function adviceFor({ option }: Problem): string {
+  return brokerOptionOf(option)?.type === 'CLASS'
+    ? " Ottla cannot load Java classes; it knows only the names of Kafka's own."
+    : ''
+}
 
 /** Errors for invalid values and missing required options. */
 function valueProblems(staticConfig: ConfigMap): readonly Problem[] {
@@ -98,13 +104,7 @@ function valueProblems(staticConfig: ConfigMap): readonly Problem[] {
     const parsed = option === null ? null : parseValue(listenerBaseName(name) ?? name, option, text)
     if (parsed === null || parsed.ok) continue
     const secret = option?.type === 'PASSWORD'
-    found.push(
-      problem(
-        name,
-        secret ? '[hidden]' : text,
-        option?.type === 'CLASS' ? parsed.message + NO_CLASSES : parsed.message,
-      ),
-    )
+    found.push(problem(name, secret ? '[hidden]' : text, parsed.message))
   }
   return found
 }

@@ -65,7 +65,8 @@ export async function askMain(args: readonly string[]): Promise<number> {
 async function compare(steps: readonly Step[], ottla: StartedBroker, kafka: StartedBroker) {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-ask-'))
   const file = join(folder, 'script.jsonl')
-  const lines = steps.map(step => JSON.stringify(step))
+  // Kafka reads a double only if it has a fraction.
+  const lines = steps.map(step => JSON.stringify(step).replace(/("value":-?\d+)(?=,"remove")/g, '$1.0'))
   writeFileSync(file, `${lines.join('\n')}\n`)
   try {
     const finished = await run('bash', [oracleScript, 'ask', ottla.bootstrap, '--diff', kafka.bootstrap, file], {

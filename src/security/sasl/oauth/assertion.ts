@@ -5,11 +5,12 @@ import type { SaslSettings } from '../settings.js'
 import { readSmallFile } from '../small-file.js'
 import { isObject, type JsonObject, parseObject } from './claims.js'
 
-const ASSERTION = 'sasl.oauthbearer.assertion'
-
 /** Whether a client identifies itself with an assertion instead of a secret. */
 export function hasAssertion(settings: SaslSettings): boolean {
-  return settings.text(`${ASSERTION}.file`) !== null || settings.text(`${ASSERTION}.claim.iss`) !== null
+  return (
+    settings.text('sasl.oauthbearer.assertion.file') !== null ||
+    settings.text('sasl.oauthbearer.assertion.claim.iss') !== null
+  )
 }
 
 /**
@@ -18,27 +19,36 @@ export function hasAssertion(settings: SaslSettings): boolean {
  */
 export async function makeAssertion(settings: SaslSettings, { disk, clock }: SaslPorts): Promise<string> {
   const read = (file: 'file' | 'template.file' | 'private.key.file'): string => {
-    const name = `${ASSERTION}.${file}` as const
+    const name = `sasl.oauthbearer.assertion.${file}` as const
     return readSmallFile(disk, settings.nameOf(name), settings.location(name, 'files'))
   }
-  if (settings.text(`${ASSERTION}.file`) !== null) return read('file').trim()
-  const template = parseTemplate(settings, settings.text(`${ASSERTION}.template.file`) ? read('template.file') : '{}')
-  const named = ['iss', 'sub', 'aud'].map(claim => [claim, settings.text(`${ASSERTION}.claim.${claim}`) ?? undefined])
+  if (settings.text('sasl.oauthbearer.assertion.file') !== null) return read('file').trim()
+  const template = parseTemplate(
+    settings,
+    settings.text('sasl.oauthbearer.assertion.template.file') ? read('template.file') : '{}',
+  )
+  const named = ['iss', 'sub', 'aud'].map(claim => [
+    claim,
+    settings.text(`sasl.oauthbearer.assertion.claim.${claim}`) ?? undefined,
+  ])
   const now = Math.floor(clock.wallTime() / 1000)
   const claims = {
     ...Object.fromEntries(named),
     ...template.payload,
     iat: now,
-    exp: now + settings.get(`${ASSERTION}.claim.exp.seconds`),
-    nbf: now - settings.get(`${ASSERTION}.claim.nbf.seconds`),
-    ...(settings.get(`${ASSERTION}.claim.jti.include`) ? { jti: randomUUID() } : {}),
+    exp: now + settings.get('sasl.oauthbearer.assertion.claim.exp.seconds'),
+    nbf: now - settings.get('sasl.oauthbearer.assertion.claim.nbf.seconds'),
+    ...(settings.get('sasl.oauthbearer.assertion.claim.jti.include') ? { jti: randomUUID() } : {}),
   }
-  const alg = settings.get(`${ASSERTION}.algorithm`).toUpperCase()
+  const alg = settings.get('sasl.oauthbearer.assertion.algorithm').toUpperCase()
   const key = parseKey(settings, read('private.key.file'))
   try {
     return await new SignJWT(claims).setProtectedHeader({ ...template.header, alg, typ: 'JWT' }).sign(key)
   } catch (error) {
-    throw settings.error(`${ASSERTION}.algorithm`, `cannot sign with ${alg} and this key: ${(error as Error).message}`)
+    throw settings.error(
+      'sasl.oauthbearer.assertion.algorithm',
+      `cannot sign with ${alg} and this key: ${(error as Error).message}`,
+    )
   }
 }
 
@@ -46,16 +56,22 @@ function parseTemplate(settings: SaslSettings, text: string): { header: JsonObje
   const template = parseObject(text)
   const { header = {}, payload = {} } = template ?? {}
   if (template !== null && isObject(header) && isObject(payload)) return { header, payload }
-  throw settings.error(`${ASSERTION}.template.file`, 'expected JSON of the form {"header": {...}, "payload": {...}}')
+  throw settings.error(
+    'sasl.oauthbearer.assertion.template.file',
+    'expected JSON of the form {"header": {...}, "payload": {...}}',
+  )
 }
 
 /** Like Kafka, it also takes the base64 of a PKCS #8 key without the lines of PEM. */
 function parseKey(settings: SaslSettings, text: string): KeyObject {
-  const passphrase = settings.get(`${ASSERTION}.private.key.passphrase`) ?? ''
+  const passphrase = settings.get('sasl.oauthbearer.assertion.private.key.passphrase') ?? ''
   try {
     if (text.includes('-----BEGIN')) return createPrivateKey({ key: text, passphrase })
     return createPrivateKey({ key: Buffer.from(text, 'base64'), format: 'der', type: 'pkcs8', passphrase })
   } catch {
-    throw settings.error(`${ASSERTION}.private.key.file`, 'this is no private key in PEM, or the passphrase is wrong')
+    throw settings.error(
+      'sasl.oauthbearer.assertion.private.key.file',
+      'this is no private key in PEM, or the passphrase is wrong',
+    )
   }
 }

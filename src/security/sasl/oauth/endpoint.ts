@@ -12,8 +12,16 @@ const RESPONSE_BYTES_MAX = 1024 * 1024
 const TIMEOUT_MS: Millis = 10_000
 
 const OPTIONS = {
-  keys: { url: 'sasl.oauthbearer.jwks.endpoint.url', backoff: 'sasl.oauthbearer.jwks.endpoint.retry.backoff' },
-  tokens: { url: 'sasl.oauthbearer.token.endpoint.url', backoff: 'sasl.login.retry.backoff' },
+  keys: {
+    url: 'sasl.oauthbearer.jwks.endpoint.url',
+    backoff: 'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms',
+    backoffMax: 'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms',
+  },
+  tokens: {
+    url: 'sasl.oauthbearer.token.endpoint.url',
+    backoff: 'sasl.login.retry.backoff.ms',
+    backoffMax: 'sasl.login.retry.backoff.max.ms',
+  },
 } as const
 
 export type Form = Pick<WebRequest, 'headers' | 'body'>
@@ -41,8 +49,8 @@ export class Endpoint {
     this.option = settings.nameOf(names.url)
     this.path = url.protocol === 'file:' ? pathOfUrl(this.option, url) : null
     this.#ports = ports
-    this.#backoffMs = Math.max(1, settings.get(`${names.backoff}.ms`))
-    this.#backoffMsMax = settings.get(`${names.backoff}.max.ms`)
+    this.#backoffMs = Math.max(1, settings.get(names.backoff))
+    this.#backoffMsMax = settings.get(names.backoffMax)
     this.#request = {
       url,
       tls: url.protocol === 'https:' ? tlsOf(settings, ports) : null,

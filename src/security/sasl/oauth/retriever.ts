@@ -8,7 +8,6 @@ import type { TokenSupply } from './exchange.js'
 import { TokenCache } from './token-cache.js'
 
 const RETRIEVER = 'sasl.oauthbearer.jwt.retriever.class'
-const CREDENTIALS = 'sasl.oauthbearer.client.credentials.client'
 const { defaultRetriever, fileRetriever, clientCredentialsRetriever, jwtBearerRetriever } = OAuthClass
 const { defaultJwtValidator, brokerJwtValidator, clientJwtValidator } = OAuthClass
 
@@ -43,7 +42,7 @@ export async function retrievedTokens(
 
 async function tokenRequest(settings: SaslSettings, ports: SaslPorts, isJwtBearer: boolean): Promise<Form> {
   const setting = (name: string, jaasKey: string) => settings.text(name) ?? (settings.jaas.get(jaasKey)?.trim() || null)
-  const clientId = setting(`${CREDENTIALS}.id`, 'clientId')
+  const clientId = setting('sasl.oauthbearer.client.credentials.client.id', 'clientId')
   const headers: Record<string, string> = { 'content-type': 'application/x-www-form-urlencoded' }
   const fields = new URLSearchParams({ grant_type: 'client_credentials' })
   if (isJwtBearer) {
@@ -54,9 +53,12 @@ async function tokenRequest(settings: SaslSettings, ports: SaslPorts, isJwtBeare
     fields.set('client_assertion', await makeAssertion(settings, ports))
     if (clientId !== null) fields.set('client_id', clientId)
   } else {
-    const secret = setting(`${CREDENTIALS}.secret`, 'clientSecret')
+    const secret = setting('sasl.oauthbearer.client.credentials.client.secret', 'clientSecret')
     if (clientId === null || secret === null) {
-      throw settings.error(`${CREDENTIALS}.${clientId === null ? 'id' : 'secret'}`, 'this option is required')
+      throw settings.error(
+        `sasl.oauthbearer.client.credentials.client.${clientId === null ? 'id' : 'secret'}`,
+        'this option is required',
+      )
     }
     const isEncoded = settings.text('sasl.oauthbearer.header.urlencode')?.toLowerCase() === 'true'
     const pair = [clientId, secret].map(part => (isEncoded ? encodeURIComponent(part) : part)).join(':')

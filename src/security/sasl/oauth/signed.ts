@@ -12,6 +12,12 @@ import { KeySet } from './key-set.js'
 /** Only algorithms with public keys: with HS256, anyone who can read the key set could sign. */
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519']
 
+/** Claims that need an expected value, and the options that accept any. */
+const WAIVERS = [
+  ['audience', 'sasl.oauthbearer.allow.unverified.audience'],
+  ['issuer', 'sasl.oauthbearer.allow.unverified.issuer'],
+] as const
+
 interface Expected {
   /** Empty for any. */
   readonly audiences: readonly string[]
@@ -46,9 +52,8 @@ export async function signedValidator(
 }
 
 function expectedOf(settings: SaslSettings): Expected {
-  for (const claim of ['audience', 'issuer'] as const) {
+  for (const [claim, waiver] of WAIVERS) {
     const option = `sasl.oauthbearer.expected.${claim}`
-    const waiver = `sasl.oauthbearer.allow.unverified.${claim}` as const
     if (settings.text(option) === null && !settings.get(waiver)) {
       throw settings.error(option, `set the ${claim} that tokens must name, or accept any with ${waiver}=true`)
     }
