@@ -22,6 +22,8 @@ static void use_tls(void) {
   context = SSL_CTX_new(TLS_client_method());
   SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
   SSL_CTX_set_ciphersuites(context, "TLS_AES_256_GCM_SHA384");
+  /* the first choice of Java's clients; without it the result would depend on the system's openssl.cnf */
+  SSL_CTX_set1_groups_list(context, "X25519:P-256");
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE);
   SSL_CTX_set_read_ahead(context, 1);
   SSL_CTX_set_default_read_buffer_len(context, 65536);
