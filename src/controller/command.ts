@@ -1,4 +1,4 @@
-import { type ApiError, ErrorCode } from '#protocol/errors.js'
+import { type ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { MetadataImage, SupportedFeature } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
@@ -52,9 +52,9 @@ export function itemError(errorCode: ErrorCode, errorMessage: string | null = nu
   return { errorCode, errorMessage }
 }
 
-/** Turns an ApiError into the result of one item. */
+/** Turns an ApiError into the result of one item. An error that says no more than its name has no message. */
 export function itemErrorOf(error: ApiError): ItemError {
-  return { errorCode: error.code, errorMessage: error.message }
+  return { errorCode: error.code, errorMessage: error.message === errorName(error.code) ? null : error.message }
 }
 
 /** Kafka's limits: records that one user request may write, and partitions that it may create. */

@@ -12,7 +12,7 @@ import { ALL_PERMISSIONS, type Permissions, splitAllowed } from '../security/acl
 import { type MutationQuota, NO_MUTATION_QUOTA } from '../security/quota/mutation-quota.js'
 import { clearElrRecords } from './alter-configs.js'
 import { isElrEnabled } from './cluster-view.js'
-import { type Command, type ControllerContext, USER_PARTITIONS_MAX, USER_RECORDS_MAX } from './command.js'
+import { type Command, type ControllerContext, itemErrorOf, USER_PARTITIONS_MAX, USER_RECORDS_MAX } from './command.js'
 import { activeReplicas, checkManualAssignment, newPartition } from './replica-assignment.js'
 import { ReplicaPlacement } from './replica-placement.js'
 import { topicNameProblem } from './topic-name.js'
@@ -56,7 +56,7 @@ export function createTopics(
         const mayDescribe = permissions.allowsQuietly('DESCRIBE_CONFIGS', 'TOPIC', topic.name)
         return mayDescribe ? created.response : { ...created.response, ...UNDESCRIBED }
       } catch (error) {
-        if (error instanceof ApiError) return failedTopic(topic.name, error.code, error.message)
+        if (error instanceof ApiError) return failedTopic(topic.name, error.code, itemErrorOf(error).errorMessage)
         throw error
       }
     })

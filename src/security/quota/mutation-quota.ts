@@ -52,9 +52,7 @@ export function mutationQuota(bucket: TokenBucket, perSecond: number, isStrict: 
     take(partitions: number, now: Millis): void {
       quota.throttleMs = bucket.take(isStrict ? 0 : partitions, perSecond, now)
       if (!isStrict) return
-      if (quota.throttleMs > 0) {
-        throw new ApiError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, 'The throttling quota has been exceeded.')
-      }
+      if (quota.throttleMs > 0) throw new ApiError(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
       bucket.take(partitions, perSecond, now)
     },
   }

@@ -5,6 +5,12 @@ import type { SaslSettings } from '../settings.js'
 import { readSmallFile } from '../small-file.js'
 import { isObject, type JsonObject, parseObject } from './claims.js'
 
+const CLAIM_OPTIONS = {
+  iss: 'sasl.oauthbearer.assertion.claim.iss',
+  sub: 'sasl.oauthbearer.assertion.claim.sub',
+  aud: 'sasl.oauthbearer.assertion.claim.aud',
+}
+
 /** Whether a client identifies itself with an assertion instead of a secret. */
 export function hasAssertion(settings: SaslSettings): boolean {
   return (
@@ -27,10 +33,7 @@ export async function makeAssertion(settings: SaslSettings, { disk, clock }: Sas
     settings,
     settings.text('sasl.oauthbearer.assertion.template.file') ? read('template.file') : '{}',
   )
-  const named = ['iss', 'sub', 'aud'].map(claim => [
-    claim,
-    settings.text(`sasl.oauthbearer.assertion.claim.${claim}`) ?? undefined,
-  ])
+  const named = Object.entries(CLAIM_OPTIONS).map(([claim, option]) => [claim, settings.text(option) ?? undefined])
   const now = Math.floor(clock.wallTime() / 1000)
   const claims = {
     ...Object.fromEntries(named),
