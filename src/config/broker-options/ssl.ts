@@ -29,7 +29,7 @@ export const sslOptions = {
     importance: 'MEDIUM',
     mode: 'per-broker',
     acts: 'partly',
-    note: 'OpenSSL provides TLS. A TLS listener rejects every provider except SunJSSE.',
+    note: 'SunJSSE, for which OpenSSL stands in; a TLS listener rejects other providers',
   }),
   'ssl.enabled.protocols': list('TLSv1.2,TLSv1.3', 'TLS versions that are accepted.', {
     rule: ANY_LIST,
@@ -87,13 +87,13 @@ export const sslOptions = {
     importance: 'MEDIUM',
     mode: 'per-broker',
     acts: 'partly',
-    note: 'A TLS listener rejects algorithms that are not part of Java.',
+    note: 'the algorithms of Java; a TLS listener rejects others',
   }),
   'ssl.trustmanager.algorithm': string('PKIX', 'Algorithm of the trust manager.', {
     importance: 'MEDIUM',
     mode: 'per-broker',
     acts: 'partly',
-    note: 'Chains are always validated by PKIX. A TLS listener rejects algorithms that are not part of Java.',
+    note: 'the algorithms of Java, which all mean PKIX here; a TLS listener rejects others',
   }),
   'ssl.endpoint.identification.algorithm': string(
     'https',
@@ -104,7 +104,6 @@ export const sslOptions = {
     importance: 'LOW',
     mode: 'per-broker',
     acts: false,
-    note: 'TLS always uses the secure generator of OpenSSL.',
   }),
   'ssl.cipher.suites': list('', 'Cipher suites that are accepted; empty allows every one.', {
     rule: ANY_LIST,
@@ -116,6 +115,6 @@ export const sslOptions = {
     importance: 'LOW',
     mode: 'per-broker',
     acts: 'partly',
-    note: 'Java classes cannot be loaded. A TLS listener rejects every class except the default one.',
+    note: 'the default class; a TLS listener rejects others',
   }),
 }

@@ -55,7 +55,7 @@ function loading<T>(what: string, load: () => T): T {
 function sourceOf(values: SslValues, store: 'ssl.keystore' | 'ssl.truststore', inline: keyof SslValues) {
   const type = values[`${store}.type`].toUpperCase()
   const path = values[`${store}.location`]
-  const password = values[`${store}.password`]
+  const password = values[store === 'ssl.keystore' ? 'ssl.keystore.password' : 'ssl.truststore.password']
   if (values[inline] !== null && type !== 'PEM') throw new Error(`${inline} needs ${store}.type=PEM`)
   if (values[inline] !== null && path !== null) throw new Error(`set either ${inline} or ${store}.location, not both`)
   if (password !== null && type === 'PEM') throw new Error(`${store}.password cannot be used with ${store}.type=PEM`)
