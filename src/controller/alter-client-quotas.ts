@@ -1,7 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { AlterClientQuotasRequest, AlterClientQuotasResponse } from '#protocol/messages/alter-client-quotas.js'
 import { inHashOrder } from '../config/java-text.js'
-import { hashMapOrder, javaHash } from '../coordinator/java-order.js'
+import { hashMapOrder, hashMapSlot, javaHash } from '../coordinator/java-order.js'
 import { quotaEntityKey } from '../metadata/client-quotas-state.js'
 import type { ClientQuotasImage, QuotaEntityPart } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
@@ -71,10 +71,16 @@ export function inEntityOrder<T extends { readonly entity: Entity }>(items: read
   return hashMapOrder(items, ({ entity }) => entity.reduce(add, 31))
 }
 
+/** Kafka keeps the parts and the quotas of an entity in small hash tables. */
+export function inKeyOrder(keys: readonly string[]): string[] {
+  const slotOf = (key: string): number => hashMapSlot(javaHash(key), keys.length < 4 ? 4 : 8)
+  return [...inHashOrder(keys)].sort((a, b) => slotOf(a) - slotOf(b))
+}
+
 /** Kafka keeps the parts in a hash table, so the last one of each type counts. */
 function normalEntity(parts: Entity): Entity {
   const names = new Map(parts.map(part => [part.entityType, part.entityName]))
-  return inHashOrder([...names.keys()]).map(entityType => ({ entityType, entityName: names.get(entityType) ?? null }))
+  return inKeyOrder([...names.keys()]).map(entityType => ({ entityType, entityName: names.get(entityType) ?? null }))
 }
 
 function checkEntity(entity: Entity, unknownHosts: ReadonlySet<string>): void {

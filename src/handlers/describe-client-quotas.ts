@@ -1,8 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { DescribeClientQuotas, type DescribeClientQuotasRequest } from '#protocol/messages/describe-client-quotas.js'
-import { inHashOrder } from '../config/java-text.js'
-import { inEntityOrder, QUOTA_ENTITY_TYPES } from '../controller/alter-client-quotas.js'
-import { hashMapSlot, javaHash } from '../coordinator/java-order.js'
+import { inEntityOrder, inKeyOrder, QUOTA_ENTITY_TYPES } from '../controller/alter-client-quotas.js'
 import type { ClientQuotaEntry, MetadataImage } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 
@@ -36,12 +34,6 @@ export const describeClientQuotas = handler(
     return { errorCode: ErrorCode.NONE, errorMessage: '', entries }
   },
 )
-
-/** Kafka keeps the quotas of an entity in the smallest hash table that fits. */
-function inKeyOrder(keys: readonly string[]): string[] {
-  const slotOf = (key: string): number => hashMapSlot(javaHash(key), keys.length < 4 ? 4 : 8)
-  return [...inHashOrder(keys)].sort((a, b) => slotOf(a) - slotOf(b))
-}
 
 function matches({ entity }: ClientQuotaEntry, { components, strict }: DescribeClientQuotasRequest): boolean {
   if (strict && entity.length !== components.length) return false
