@@ -299,12 +299,13 @@ class Cluster implements EmbeddedCluster {
   #keep(): void {
     if (this.#temporary !== null) return
     const nodes = this.nodes.map(({ nodeId, roles, controllerPort }) => ({ nodeId, roles, controllerPort }))
-    writeClusterFile(this.#ports.disk, this.#directory, {
+    const file = {
       clusterId: this.clusterId,
       hasStaticVoters: this.#hasStaticVoters,
       replicasMax: this.#replicasMax,
       nodes,
-    })
+    }
+    writeClusterFile(this.#ports.disk, this.#directory, file)
   }
 
   /** Throws if the cluster is closed: nothing would stop a node that starts now. */

@@ -1,0 +1,47 @@
+/**
+ * A program and a data directory of the first release with security. Never change them to make them pass. The directory
+ * is that of `startBroker({ users: { alice: 'secret' }, acls: [{ user: 'alice', allow: 'create', topic: 'kept-*' }] })`.
+ */
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, readdirSync } from 'node:fs'
+import { test } from 'node:test'
+import { type AclRule, type EmbeddedTls, type SecurityOptions, startBroker } from '#src/index.js'
+import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { scramClient } from '#src/security/sasl/scram/client.js'
+import { creatableTopics } from '../support/creatable-topics.js'
+
+test('release with security: stored users and ACLs apply together with those of the arguments', async t => {
+  const directory = makeTemporaryDirectory()
+  t.after(() => directory.remove())
+  mkdirSync(directory.path, { recursive: true })
+  execFileSync('tar', ['-xzf', 'test/releases/security.tar.gz', '-C', directory.path])
+  const acls: AclRule[] = [
+    { user: 'alice', allow: ['create', 'read'], topic: 'new', group: '*', transactionalId: 'a*', host: '127.0.0.0/8' },
+    { user: '*', deny: 'create', topic: 'kept-out', cluster: true },
+  ]
+  const security: SecurityOptions = { tls: true, users: { root: 'secret' }, superUsers: ['root'], acls }
+  const options = { 'num.partitions': 2, 'delete.topic.enable': false, 'log.cleanup.policy': ['delete'] }
+  await using kafka = await startBroker({ ...security, options, dataDirectory: directory.path, keepAlive: true })
+  const { ca }: EmbeddedTls = kafka
+  const names = ['kept-1', 'new', 'kept-out', 'other']
+  for (const scram of SCRAM_MECHANISMS) {
+    const of = (user: string) =>
+      creatableTopics(t, kafka.brokers[0]!, { ca, mechanism: scramClient(scram, user, 'secret') }, names)
+    assert.deepEqual(await of('alice'), ['kept-1', 'new'])
+    assert.deepEqual(await of('root'), names)
+  }
+  const { cert, key } = kafka.clientCertificate('bob')
+  assert.match(cert + key, /BEGIN CERTIFICATE.*PRIVATE KEY/s)
+})
+
+test('release with security: the command certificates', t => {
+  const directory = makeTemporaryDirectory()
+  t.after(() => directory.remove())
+  const args = ['--out', directory.path, '--node', 'n=localhost,127.0.0.1', '--client', 'c', '--days', '2', '--renew']
+  execFileSync(process.execPath, ['dist/bundle/main.js', 'certificates', ...args])
+  const files = readdirSync(directory.path)
+  for (const name of ['ca.pem', 'ca.key', 'n.pem', 'n.crt', 'n.key', 'c.pem', 'c.crt', 'c.key'])
+    assert.ok(files.includes(name), name)
+})
