@@ -1,3 +1,4 @@
+import { AUTHORIZER_OPTIONS } from './authorizer.js'
 import { checkBrokerValues } from './broker-checks.js'
 import { type BrokerConfig, brokerValuesOf } from './broker-config.js'
 import { retentionMsOf } from './durations.js'
@@ -17,7 +18,10 @@ import { invalidValue, isKnownClass, parseValue, splitList } from './values.js'
  */
 export function checkBrokerChange(proposed: ConfigMap, perBroker: boolean, broker: BrokerConfig | null): string | null {
   return (
-    namesProblem(readOnlyNames(proposed), 'Cannot update these configs dynamically') ??
+    namesProblem(
+      readOnlyNames(proposed).filter(name => !AUTHORIZER_OPTIONS.includes(name)),
+      'Cannot update these configs dynamically',
+    ) ??
     namesProblem(
       bareSecurityNames(proposed),
       'These security configs can be dynamically updated only per-listener using the listener prefix',

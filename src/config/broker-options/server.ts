@@ -55,7 +55,7 @@ export const serverOptions = {
   }),
   'authorizer.class.name': string(
     '',
-    'org.apache.kafka.metadata.authorizer.StandardAuthorizer checks ACLs; empty allows everything.',
+    'Empty allows everything; org.apache.kafka.metadata.authorizer.StandardAuthorizer checks ACLs.',
     {
       importance: 'LOW',
       acts: true,

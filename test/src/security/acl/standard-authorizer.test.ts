@@ -67,6 +67,12 @@ test('options that would not protect as intended are rejected, but only with an 
   assert.equal(begin({ 'authorizer.class.name': '', 'super.users': 'admin' }).authorizer, null)
 })
 
+test('a dynamic value of super.users is ignored with a log line', () => {
+  const { config, ignored } = nodeConfig().withDynamic(new Map([['super.users', 'User:alice']]), new Map())
+  assert.equal(config.get('super.users'), '')
+  assert.match(ignored.join(), /super\.users/)
+})
+
 test('until the ACLs are loaded, only super users and the node itself are allowed', async () => {
   const { authorizer, of, load } = begin(EVERYONE)
   const notLoaded = { code: ErrorCode.UNKNOWN_SERVER_ERROR }
