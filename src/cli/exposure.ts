@@ -5,9 +5,9 @@ const EVERY_INTERFACE: readonly (string | null)[] = [null, '0.0.0.0', '::']
 const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i
 /** IPv4 ranges that the internet does not route: private, shared, link-local, and those for tests and documentation. */
 const UNROUTED = [
-/^(0|10|127|169\.254|172\.(1[6-9]|2\d|3[01])|192\.168)\./,
-/^100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\./,
-/^(192\.0\.[02]|198\.1[89]|198\.51\.100|203\.0\.113)\./,
+  /^(0|10|127|169\.254|172\.(1[6-9]|2\d|3[01])|192\.168)\./,
+  /^100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\./,
+  /^(192\.0\.[02]|198\.1[89]|198\.51\.100|203\.0\.113)\./,
 ]
 const GLOBAL_IPV6 = /^[23][0-9a-f]{3}:/i
 
@@ -45,7 +45,7 @@ export async function exposureWarnings(config: BrokerConfig, addresses: Addresse
   return warnings
 }
 
-function isLocal({ host }: Endpoint): boolean {
+export function isLocal({ host }: Pick<Endpoint, 'host'>): boolean {
   return host !== null && LOOPBACK.test(host)
 }
 

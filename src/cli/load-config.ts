@@ -7,6 +7,7 @@ import { type ConfigSource, fileSource, mergeSources } from '../config/sources.j
 import { brokerConfigFrom, type StartInput } from '../config/start.js'
 import { decodeText } from '../config/text-file.js'
 import { nodeProviderSources } from '../runtime/node/provider-sources.js'
+import { isLocal } from './exposure.js'
 
 /** The default data directory of `ottla start`, relative to the working directory. */
 export const DATA_DIRECTORY_DEFAULT = 'ottla-data'
@@ -107,7 +108,13 @@ function portOptions(port: number, known: ReadonlyMap<string, string>): Readonly
   return options
 }
 
-/** The effect of --host. It applies to every listener, so that none stays open by mistake. */
+/**
+ * The effect of --host. It applies to every listener, so that none stays open by mistake. But it never opens a listener
+ * on a loopback address to the network: that address may be its only protection.
+ */
 function hostOptions(host: string | undefined, listeners = 'PLAINTEXT://:9092'): ReadonlyMap<string, string> {
-  return new Map(host === undefined ? [] : [['listeners', listeners.replace(/:\/\/[^,]*:/g, `://${host}:`)]])
+  if (host === undefined) return new Map()
+  const isLoopback = (text: string): boolean => isLocal({ host: text.replace(/^\[|\]$/g, '') })
+  const bound = listeners.replace(/(?<=:\/\/)[^,]*(?=:)/g, own => (isLoopback(own) && !isLoopback(host) ? own : host))
+  return new Map([['listeners', bound]])
 }

@@ -103,3 +103,12 @@ test('--host binds every listener, and a node without a file advertises it', () 
     /on PLAINTEXT:\/\/127.0.0.2:9092,CONTROLLER:\/\/127.0.0.2:9093;/,
   )
 })
+
+test('--host does not open a listener that is bound to this machine only', () => {
+  assert.match(started({}, { host: '0.0.0.0', port: 1 }), /CONTROLLER:\/\/localhost:0;/)
+  const listeners = 'SSL://:9092,PLAINTEXT://127.0.0.1:9094,CONTROLLER://[::1]:9093'
+  assert.match(
+    started({ listeners }, { host: '192.0.2.1' }),
+    /on SSL:\/\/192.0.2.1:9092,PLAINTEXT:\/\/127.0.0.1:9094,CONTROLLER:\/\/::1:9093;/,
+  )
+})
