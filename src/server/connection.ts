@@ -417,7 +417,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   #takeFirst(bytes: number): boolean {
     const { pool, budget } = this.#host
-    const frame = pool.take(bytes)
+    // Before the login only the announced size is limited, and a buffer of the pool can be far larger.
+    const frame = this.gate === null ? pool.take(bytes) : Buffer.allocUnsafeSlow(bytes)
     if (!budget.tryTake(frame.length)) {
       pool.give(frame)
       budget.wait(this, frame.length)

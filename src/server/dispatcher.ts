@@ -30,6 +30,8 @@ const UNEXPECTED_BYTES_MAX = 4096
 
 /** Array elements in one request: each becomes an object, and most of them add to the response. */
 const ELEMENTS_MAX = 500_000
+/** The same before the login. Such a request is hardly larger when it is decoded. */
+const LOGIN_ELEMENTS_MAX = 100
 
 /** A decoded request of at least this size counts as memory in use, at this many bytes per byte of its frame. */
 const LARGE_FRAME_BYTES = 262144
@@ -246,7 +248,8 @@ export class Dispatcher<Services> implements FrameHandler {
     const { channel, apiVersion, correlationId } = request
     const { responses } = channel
     const frameBytes = request.end - request.start
-    const kept = frameBytes < LARGE_FRAME_BYTES && !entry.hasByteFields ? 0 : frameBytes * DECODED_BYTES_PER_BYTE
+    const decodedBytes = channel.gate === null ? frameBytes * DECODED_BYTES_PER_BYTE : frameBytes
+    const kept = frameBytes < LARGE_FRAME_BYTES && !entry.hasByteFields ? 0 : decodedBytes
     const body = this.#decode(entry, request)
     if (body === undefined) return
     const outcome = this.#runner.run(entry, this.#services, body, request.context(), entry.counters)
@@ -280,7 +283,7 @@ export class Dispatcher<Services> implements FrameHandler {
         start = 0
         end = buffer.length
       }
-      const reader = new Reader(buffer, start, end, ELEMENTS_MAX)
+      const reader = new Reader(buffer, start, end, channel.gate === null ? ELEMENTS_MAX : LOGIN_ELEMENTS_MAX)
       // Ignore bytes after the request, as Kafka does: librdkafka 2.16 sends some after an empty list of topics.
       return requestCodec(api, apiVersion).read(reader)
     } catch (error) {

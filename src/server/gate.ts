@@ -7,7 +7,7 @@ import type { ListenerMechanisms } from '../security/sasl/mechanism.js'
 import { anonymousSession } from '../security/session.js'
 import type { ServerConnection } from './connection.js'
 import { Login } from './login.js'
-import { PendingLogins } from './pending-logins.js'
+import { PendingLogins, pendingBytesMax } from './pending-logins.js'
 
 export interface ListenerTls {
   accept(transport: Connection): Connection
@@ -33,13 +33,12 @@ export class Gate {
   readonly #log: OnceLog
   readonly #pending: PendingLogins<ServerConnection>
 
-  constructor(security: ListenerSecurity, clock: Clock, log: OnceLog) {
+  constructor(security: ListenerSecurity, clock: Clock, log: OnceLog, budgetBytes: number) {
     this.#security = security
     this.#clock = clock
     this.#log = log
-    this.#pending = new PendingLogins(clock, security.messageBytesMax, (connection, why) =>
-      this.#close(connection, why),
-    )
+    const bytesMax = pendingBytesMax(budgetBytes, security.messageBytesMax)
+    this.#pending = new PendingLogins(clock, bytesMax, (connection, why) => this.#close(connection, why))
   }
 
   get messageBytesMax(): number {
@@ -102,7 +101,9 @@ export class Gate {
 
   async #failLater(connection: ServerConnection, reason: string): Promise<void> {
     this.logFailure(connection, reason)
-    await pauseUntil(this.#clock, this.#clock.now() + this.#security.failureDelayMs)
+    // The request keeps its memory during the delay, and no limit counts a closed connection.
+    const closed = new Promise<void>(resolve => connection.onceClosed(resolve))
+    await pauseUntil(this.#clock, this.#clock.now() + this.#security.failureDelayMs, closed)
     connection.closeAfterResponses()
   }
 

@@ -13,6 +13,8 @@ const SASL_AUTHENTICATE_KEY = 36
 const REQUESTS_MAX = 16
 /** The shortest time between two re-authentications, as in Kafka. */
 const REAUTHENTICATION_MS_MIN: Millis = 1000
+/** The longest name of a mechanism (RFC 4422). The log remembers its messages, so it gets no more than this. */
+const MECHANISM_LENGTH_MAX = 20
 const NO_BYTES = Buffer.alloc(0)
 
 /** What a login does with its connection. */
@@ -95,7 +97,8 @@ export class Login {
     }
     const { names } = mechanisms
     if (!names.includes(mechanism)) {
-      const reason = `the mechanism ${JSON.stringify(mechanism)} is not enabled; use ${names.join(' or ')}`
+      const quoted = JSON.stringify(mechanism.slice(0, MECHANISM_LENGTH_MAX))
+      const reason = `the mechanism ${quoted} is not enabled; use ${names.join(' or ')}`
       return this.fail(reason).then(() => ({ errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms: names }))
     }
     const isChanged = this.#principal !== null && mechanism !== this.#mechanism

@@ -5,6 +5,13 @@ export const LOGIN_MS_MAX: Millis = 30_000
 /** Connections of one listener that have not logged in, and the bytes that they may announce or send together. */
 export const PENDING_LOGINS_MAX = 2000
 export const PENDING_BYTES_MAX = 16 * 1048576
+/** The limit on a small node, as a share of its memory budget. The rest stays free for clients that have logged in. */
+const PENDING_SHARE = 1 / 16
+
+/** `messageBytesMax`: `sasl.server.max.receive.size`. One login with such messages always fits. */
+export function pendingBytesMax(budgetBytes: number, messageBytesMax: number): number {
+  return Math.max(Math.min(PENDING_BYTES_MAX, budgetBytes * PENDING_SHARE), 4 * messageBytesMax)
+}
 
 interface Pending {
   readonly timer: Timer
@@ -22,10 +29,9 @@ export class PendingLogins<C> {
   readonly #close: (connection: C, reason: string) => void
   #bytes = 0
 
-  /** `messageBytesMax`: `sasl.server.max.receive.size`. One login with such messages always fits. */
-  constructor(clock: Clock, messageBytesMax: number, close: (connection: C, reason: string) => void) {
+  constructor(clock: Clock, bytesMax: number, close: (connection: C, reason: string) => void) {
     this.#clock = clock
-    this.#bytesMax = Math.max(PENDING_BYTES_MAX, 4 * messageBytesMax)
+    this.#bytesMax = bytesMax
     this.#close = close
   }
 

@@ -171,7 +171,7 @@ export class Server implements ConnectionHost {
   /** Opens a listener; resolves with its port. */
   async listen(options: ListenerOptions): Promise<number> {
     const { name, host, port, backlog, security = null } = options
-    if (security !== null) this.#gates.set(name, new Gate(security, this.clock, this.#mistakes))
+    if (security !== null) this.#gates.set(name, new Gate(security, this.clock, this.#mistakes, this.budget.bytesMax))
     const onAcceptError = (error: Error): void => {
       this.#refusals.error({ listener: name, error: error.message }, 'cannot accept a connection')
     }
