@@ -23,8 +23,13 @@ test('the package has the program, the types of the library, options and docs, a
     'dist/bundle/index.d.cts',
     'dist/bundle/index.d.ts',
     'dist/bundle/licenses.txt',
+    'docs/acls.md',
     'docs/docker.md',
+    'docs/quotas.md',
     'docs/replication.md',
+    'docs/sasl.md',
+    'docs/security.md',
+    'docs/tls.md',
     'package.json',
   ])
 })

@@ -104,7 +104,10 @@ test('a start and a stop each print one line', async context => {
   await node.ended
   const lines = node.output().trimEnd().split('\n')
   assert.equal(lines.length, 2, node.output())
-  assert.match(lines[0]!, /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms$/)
+  assert.match(
+    lines[0]!,
+    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without a login$/,
+  )
   assert.match(lines[1]!, /INFO: SIGTERM: stopped$/)
 })
 
