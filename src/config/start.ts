@@ -36,13 +36,12 @@ export interface StartInput {
 
 /** Validates all options of a node that starts, and reports all errors at once. */
 export function brokerConfigFrom(input: StartInput): StartConfig {
-  const given =
-    input.sources === undefined
-      ? { config: input.properties, problems: [] }
-      : resolveVariables(input.properties, input.sources)
-  const staticConfig = new Map(withNodeIdSynonyms(new Map(Object.entries(input.profile ?? {}))))
-  for (const [name, text] of withNodeIdSynonyms(given.config)) staticConfig.set(name, text)
-  const problems: Problem[] = [...given.problems, ...valueProblems(staticConfig)]
+  // Defaults of the profile may be derived from options that have variables.
+  const profile = new Map(Object.entries(input.profile ?? {}))
+  const merged = new Map([...withNodeIdSynonyms(profile), ...withNodeIdSynonyms(input.properties)])
+  const { config: staticConfig, problems: unresolved } =
+    input.sources === undefined ? { config: merged, problems: [] } : resolveVariables(merged, input.sources)
+  const problems: Problem[] = [...unresolved, ...valueProblems(staticConfig)]
   const faulty = new Set(problems.map(found => found.option))
   const sound = new Map([...staticConfig].filter(([name]) => !faulty.has(name)))
   const values = brokerValuesOf(sound)
@@ -56,7 +55,8 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
     return { ok: false, problems, lines }
   }
   const config = BrokerConfig.ofStatic(node.node, staticConfig)
-  return { ok: true, config, warnings: startWarnings(given.config, input.origins ?? new Map()) }
+  const given = new Map([...input.properties.keys()].map(name => [name, staticConfig.get(name)!]))
+  return { ok: true, config, warnings: startWarnings(given, input.origins ?? new Map()) }
 }
 
 /** Options without which the node's identity and addresses are unknown. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { embeddedProfile } from '#src/config/profiles.js'
 import { optionWithVariable } from '#src/config/providers.js'
+import { singleNodeOptions } from '#src/config/single-node.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 
 const PACKAGE = 'org.apache.kafka.common.config.provider'
@@ -62,4 +63,10 @@ test('classes that would change who may do what are rejected', () => {
     const loaded = brokerConfigFrom({ properties: new Map([[option, 'com.example.Own']]), profile: embeddedProfile })
     assert.match(loaded.ok ? '' : loaded.lines.join(), /cannot load Java classes/)
   }
+})
+
+test('defaults that follow from an option get the value of its variable', () => {
+  const options = singleNodeOptions(new Map([...PROVIDERS, ['node.id', `\${env:KEY_ID}`]]), embeddedProfile)
+  const loaded = brokerConfigFrom({ ...options, sources: { ...sources, environment: { KEY_ID: '7' } } })
+  assert.equal(loaded.ok ? loaded.config.node.quorumVoters[0]!.nodeId : loaded.lines.join(), 7)
 })
