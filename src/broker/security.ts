@@ -1,6 +1,6 @@
 import { createDialer } from '../client/dialer.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import { type Endpoint, type SecurityProtocol, usesSasl, usesTls } from '../config/listeners.js'
+import { type Endpoint, readMap, type SecurityProtocol, usesSasl, usesTls } from '../config/listeners.js'
 import { optionWithVariable } from '../config/providers.js'
 import { OnceLog } from '../runtime/once-log.js'
 import type { Network } from '../runtime/ports.js'
@@ -69,7 +69,7 @@ export class NodeSecurity {
     const option = optionWithVariable(next.brokerConfig, next.staticConfig)
     if (option !== undefined)
       return `${option}: variables of config.providers work only in options that are set at start`
-    return this.#tls?.checkChange(next) ?? null
+    return protocolChange(this.#config.node.listeners, next) ?? this.#tls?.checkChange(next) ?? null
   }
 
   onOptions(config: BrokerConfig): void {
@@ -100,6 +100,16 @@ export class NodeSecurity {
       }),
     })
   }
+}
+
+/** A listener keeps the protocol of its start. Accepting another one would promise protection that it does not have. */
+function protocolChange(listeners: readonly Endpoint[], next: BrokerConfig): string | null {
+  const option = 'listener.security.protocol.map'
+  const protocols = readMap(option, next.get(option).toUpperCase())
+  if (!protocols.ok) return null
+  const changed = listeners.find(({ name, securityProtocol: own }) => (protocols.value.get(name) ?? own) !== own)
+  if (changed === undefined) return null
+  return `Security protocol cannot be updated for existing listener ListenerName(${changed.name})`
 }
 
 function listenerTls(tls: NodeTls, name: string): ListenerTls {
