@@ -12,6 +12,7 @@ import { mixedMain } from './mixed/main.js'
 import { endAllProcesses } from './process.js'
 import { processorsMain } from './processors/main.js'
 import { readmeMain } from './readme/main.js'
+import { securityMain } from './security/main.js'
 import { streamsMain } from './streams/main.js'
 import type { CheckResult, Suite } from './suite.js'
 import { confluentSuite } from './suites/confluent.js'
@@ -44,6 +45,7 @@ npm run compat -- memory      tests a node with 512 MB of memory, large requests
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
 npm run compat -- processors  copies topics with Spark and Flink while they and a node fail
 npm run compat -- readme      tests the commands and quick-starts in the README
+npm run compat -- security    tests TLS, SASL, ACLs and quotas with clients, tools and clusters
 npm run compat -- streams     tests a Kafka Streams application while nodes fail
 npm run compat -- tools       tests Kafka's tools for clusters with three nodes of Ottla
 npm run compat -- upstream    runs the clients' own test suites and compares the results with Apache Kafka
@@ -175,6 +177,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   install: installMain,
   mixed: mixedMain,
   processors: processorsMain,
+  security: securityMain,
   streams: streamsMain,
   tools: toolsMain,
   upstream: upstreamMain,

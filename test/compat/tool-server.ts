@@ -15,8 +15,13 @@ const JAVA_OPTIONS = '-Xmx256M -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:
  * Serve.java.
  */
 export class ToolServer {
+  readonly #javaFlags: readonly string[]
   #server: Server | null = null
   #last: Promise<unknown> = Promise.resolve()
+
+  constructor(javaFlags: readonly string[] = []) {
+    this.#javaFlags = javaFlags
+  }
 
   /** Runs a tool after the previous ones have ended. Uses only the options `input` and `timeoutMs`. */
   run(tool: string, args: readonly string[], { input = '', timeoutMs = 60_000 }: RunOptions): Promise<Finished> {
@@ -33,7 +38,7 @@ export class ToolServer {
 
   /** Never rejects: if the Java process ends, the tool has ended too. */
   #ask(line: string, timeoutMs: number): Promise<Finished> {
-    const server = (this.#server ??= start())
+    const server = (this.#server ??= start(this.#javaFlags))
     return new Promise(resolve => {
       let timedOut = false
       let errors = ''
@@ -69,9 +74,9 @@ interface Result {
   readonly stderr: string
 }
 
-function start(): Server {
+function start(javaFlags: readonly string[]): Server {
   const server = spawn('bash', [oracleScript, 'serve'], {
-    env: { ...process.env, KAFKA_HEAP: JAVA_OPTIONS },
+    env: { ...process.env, KAFKA_HEAP: [JAVA_OPTIONS, ...javaFlags].join(' ') },
     stdio: ['pipe', 'pipe', 'pipe'],
   })
   server.stderr.setEncoding('utf8')

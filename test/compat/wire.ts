@@ -1,12 +1,22 @@
 import { connect, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 
 /**
  * Requests encoded by hand. They test responses and stored data without the code under test, and without a client that
  * hides details.
  */
 
-/** Sends a request on a new connection. Returns the body of the response, after the correlation id. */
-export function ask(bootstrap: string, apiKey: number, version: number, body: Uint8Array): Promise<Buffer> {
+/**
+ * Sends a request on a new connection, with TLS if there is a `ca`. Returns the body of the response, after the
+ * correlation id.
+ */
+export function ask(
+  bootstrap: string,
+  apiKey: number,
+  version: number,
+  body: Uint8Array,
+  ca?: Buffer,
+): Promise<Buffer> {
   const header = Buffer.alloc(4 + 2 + 2 + 4 + 2)
   header.writeInt32BE(header.length - 4 + body.length, 0)
   header.writeInt16BE(apiKey, 4)
@@ -15,7 +25,7 @@ export function ask(bootstrap: string, apiKey: number, version: number, body: Ui
   header.writeInt16BE(-1, 12) // no client id
   const { host, port } = addressOf(bootstrap)
   return new Promise((resolve, reject) => {
-    const socket: Socket = connect({ host, port })
+    const socket: Socket = ca === undefined ? connect({ host, port }) : connectTls({ host, port, ca })
     const chunks: Buffer[] = []
     socket.setTimeout(5_000, () => socket.destroy(new Error('no response within 5 s')))
     socket.on('error', reject)
@@ -39,9 +49,9 @@ export function addressOf(bootstrap: string): { host: string; port: number } {
 }
 
 /** Whether the broker responds to ApiVersions version 0 without an error. */
-export async function responds(bootstrap: string): Promise<boolean> {
+export async function responds(bootstrap: string, ca?: Buffer): Promise<boolean> {
   try {
-    return (await ask(bootstrap, 18, 0, new Uint8Array(0))).readInt16BE(0) === 0
+    return (await ask(bootstrap, 18, 0, new Uint8Array(0), ca)).readInt16BE(0) === 0
   } catch {
     return false
   }

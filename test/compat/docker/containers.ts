@@ -60,7 +60,7 @@ export async function containerChecks(context: SuiteContext, docker: Docker): Pr
   })
 }
 
-async function withContainer(
+export async function withContainer(
   docker: Docker,
   flags: readonly string[],
   args: readonly string[],
@@ -92,6 +92,8 @@ async function mounted(docker: Docker): Promise<void> {
   chmodSync(folder, 0o755)
   const places = ['--volume', `${folder}:/mnt/shared/config:ro`, '--volume', `${volume}:/var/lib/kafka/data`]
   const variables = ['--env', `CLUSTER_ID=${CLUSTER_ID}`, '--env', 'KAFKA_LOG_DIRS=/var/lib/kafka/data']
+  // Formatting is logged only at this level.
+  variables.push('--env', 'KAFKA_LOG4J_ROOT_LOGLEVEL=DEBUG')
   try {
     for (const expected of [/Formatting metadata directory \/var\/lib\/kafka\/data/, /ready in/]) {
       await withContainer(docker, [...places, ...variables], [], async name => {

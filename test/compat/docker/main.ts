@@ -10,16 +10,18 @@ import { startComposed } from './compose.js'
 import { containerChecks } from './containers.js'
 import { type Docker, startDocker } from './daemon.js'
 import { baseImage, buildImage, IMAGE } from './images.js'
+import { secureChecks } from './secure.js'
 import { installTestcontainers, testcontainersChecks } from './testcontainers.js'
 
 const usage = `npm run compat -- docker [options]
 
 Builds the image of the Dockerfile and tests three nodes started with docker-compose.yml, with the clients of
 npm run compat -- cluster, from outside and inside their network. Then tests single containers, also as started by the
-Kafka modules of Testcontainers for Java and Node.js. Uses the Docker daemon of this machine. If none runs, it installs
-and starts one, which needs root.
+Kafka modules of Testcontainers for Java and Node.js, and docker-compose.secure.yml. Uses the Docker daemon of this
+machine. If none runs, it installs and starts one, which needs root.
 
   --containers only test single containers
+  --secure     only test containers with TLS and SASL
   --install    only install what is needed
   --no-pull    do not pull a base image: use a local one, or make one with debootstrap
 
@@ -31,6 +33,7 @@ export async function dockerMain(args: readonly string[]): Promise<number> {
   const options = {
     install: { type: 'boolean', default: false },
     containers: { type: 'boolean', default: false },
+    secure: { type: 'boolean', default: false },
     'no-pull': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   } as const
@@ -45,18 +48,23 @@ export async function dockerMain(args: readonly string[]): Promise<number> {
   try {
     const base = await baseImage(docker, !values['no-pull'])
     if (values.install) return 0
-    if (values.containers) {
-      await buildImage(docker, base)
+    const runPart = async (checks: typeof secureChecks) => {
       const results = new PrintedResults()
-      await singleContainers({ bootstrap: '', prefix: '', match: '', report: results.report }, docker)
+      await checks({ bootstrap: '', prefix: '', match: '', report: results.report }, docker)
       return results.end()
     }
+    if (values.containers || values.secure) {
+      await buildImage(docker, base)
+      return await runPart(values.secure ? secureChecks : singleContainers)
+    }
     const cluster = await startComposed(docker, base)
-    return await checkCluster(
+    const status = await checkCluster(
       cluster,
       context => inside(context, docker, cluster.network),
       context => singleContainers(context, docker),
     )
+    // Both compose files publish the same ports, so the first cluster must be gone.
+    return Math.max(status, await runPart(secureChecks))
   } finally {
     await docker.stop()
   }

@@ -9,7 +9,7 @@ export interface Programs {
   /** The command of Ottla. */
   readonly ottla: string
   /** The command line of a broker of Kafka. */
-  readonly kafkaServer: (properties: string) => string[]
+  readonly kafkaServer: (properties: string, javaFlags?: readonly string[]) => string[]
   /** The command line of a class of the broker's jars. */
   readonly kafkaTool: (main: string, args: readonly string[]) => [string, string[]]
 }
@@ -46,7 +46,16 @@ export async function installPrograms(): Promise<Programs> {
   const withLogger = `${logger}/*:${jars}`
   return {
     ottla,
-    kafkaServer: properties => ['java', ...SERVER_FLAGS, ...LOGGING, '-cp', withLogger, 'kafka.Kafka', properties],
+    kafkaServer: (properties, javaFlags = []) => [
+      'java',
+      ...SERVER_FLAGS,
+      ...LOGGING,
+      ...javaFlags,
+      '-cp',
+      withLogger,
+      'kafka.Kafka',
+      properties,
+    ],
     kafkaTool: (main, args) => ['java', [...SERVER_FLAGS, '-cp', jars, main, ...args]],
   }
 }

@@ -4,18 +4,18 @@ import { pythonPackages } from '../cache.js'
 import { runClientProgram, type Suite } from '../suite.js'
 import { versions } from '../versions.js'
 
-const python = () => pythonPackages('confluent', { 'confluent-kafka': versions.confluentKafka })
+export const confluentPython = () => pythonPackages('confluent', { 'confluent-kafka': versions.confluentKafka })
 
 /** Checks of confluent-kafka for Python, which uses the latest librdkafka and its admin client. */
 export const confluentSuite: Suite = {
   name: 'confluent',
   about: `confluent-kafka ${versions.confluentKafka} for Python: the newest librdkafka`,
   install: async () => {
-    await python()
+    await confluentPython()
   },
   run: async context => {
     await runClientProgram('confluent', context, {
-      command: await python(),
+      command: await confluentPython(),
       args: ['-B', 'main.py'],
       cwd: join(compatDirectory, 'clients', 'confluent'),
       env: { PYTHONUNBUFFERED: '1' },

@@ -9,7 +9,7 @@ import { runClientProgram, type Suite } from '../suite.js'
 const source = join(compatDirectory, 'clients', 'franz-go')
 
 /** Compiles the program if its source has changed. */
-async function program(): Promise<string> {
+export async function franzGoProgram(): Promise<string> {
   const hash = createHash('sha256')
   for (const file of readdirSync(source).sort()) hash.update(file).update(readFileSync(join(source, file)))
   const directory = await installed('franz-go', hash.digest('hex'), async partial => {
@@ -24,9 +24,9 @@ export const franzGoSuite: Suite = {
   name: 'franz-go',
   about: 'franz-go and its admin client kadm: the newest version of every message',
   install: async () => {
-    await program()
+    await franzGoProgram()
   },
   run: async context => {
-    await runClientProgram('franz-go', context, { command: await program(), args: [], timeoutMs: 300_000 })
+    await runClientProgram('franz-go', context, { command: await franzGoProgram(), args: [], timeoutMs: 300_000 })
   },
 }

@@ -3,18 +3,18 @@ import { runClientProgram, type Suite } from '../suite.js'
 import { versions } from '../versions.js'
 import { copyClient } from './kafkajs.js'
 
-const packages = () => npmPackages('platformatic', { '@platformatic/kafka': versions.platformatic })
+export const platformaticPackages = () => npmPackages('platformatic', { '@platformatic/kafka': versions.platformatic })
 
 /** Checks of @platformatic/kafka, which needs a newer Node.js than Ottla. */
 export const platformaticSuite: Suite = {
   name: 'platformatic',
   about: `@platformatic/kafka ${versions.platformatic}: new, flexible versions of every message`,
   install: async () => {
-    await packages()
+    await platformaticPackages()
     await newNode()
   },
   run: async context => {
-    const cwd = await packages()
+    const cwd = await platformaticPackages()
     copyClient('platformatic', cwd)
     await runClientProgram('platformatic', context, {
       command: await newNode(),

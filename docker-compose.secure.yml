@@ -1,0 +1,121 @@
+# Three nodes with TLS, logins and ACLs on every listener.
+#
+#   export ADMIN_PASSWORD=$(openssl rand -hex 16) NODE_PASSWORD=$(openssl rand -hex 16) TOKEN_SECRET=$(openssl rand -hex 32)
+#   docker compose -f docker-compose.secure.yml up -d --build
+#   docker compose -f docker-compose.secure.yml cp node-1:/etc/kafka/secrets/ca.pem .
+#
+# Clients on this machine use SASL_SSL at localhost:9192,localhost:9292,localhost:9392, or a client certificate at the
+# ports 9194, 9294 and 9394. The user admin logs in with PLAIN and creates all other users: docs/docker.md.
+
+x-image: &image
+  image: ottla
+  build:
+    context: .
+    args:
+      NODE_IMAGE: ${NODE_IMAGE:-node:24-bookworm-slim}
+
+x-node: &node
+  <<: *image
+  depends_on:
+    certificates:
+      condition: service_completed_successfully
+  restart: unless-stopped
+  stop_grace_period: 30s
+  healthcheck:
+    test: ["CMD", "ottla", "health"]
+    interval: 5s
+    timeout: 10s
+    retries: 6
+    start_period: 30s
+
+x-options: &options
+  CLUSTER_ID: ${CLUSTER_ID:-eS0PFeKVQqyUm5wZqnI2Ug}
+  KAFKA_PROCESS_ROLES: broker,controller
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@node-1:9093,2@node-2:9093,3@node-3:9093
+  KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+  KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:SASL_SSL,INSIDE:SASL_SSL,OUTSIDE:SASL_SSL,MUTUAL:SSL
+  KAFKA_LOG_DIRS: /var/lib/kafka/data
+  KAFKA_DEFAULT_REPLICATION_FACTOR: 3
+  KAFKA_MIN_INSYNC_REPLICAS: 2
+
+  # TLS. The certificate with CN=app belongs to User:app.
+  KAFKA_SSL_KEYSTORE_TYPE: PEM
+  KAFKA_SSL_TRUSTSTORE_TYPE: PEM
+  KAFKA_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/ca.pem
+  KAFKA_LISTENER_NAME_MUTUAL_SSL_CLIENT_AUTH: required
+  KAFKA_SSL_PRINCIPAL_MAPPING_RULES: RULE:^CN=([^,]+)$$/$$1/,DEFAULT
+
+  # The nodes and admin use PLAIN, which works before the cluster has any metadata. Applications use SCRAM.
+  KAFKA_SASL_ENABLED_MECHANISMS: PLAIN,SCRAM-SHA-512
+  KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL: PLAIN
+  KAFKA_SASL_MECHANISM_CONTROLLER_PROTOCOL: PLAIN
+  KAFKA_LISTENER_NAME_CONTROLLER_SASL_ENABLED_MECHANISMS: PLAIN
+  KAFKA_LISTENER_NAME_CONTROLLER_PLAIN_SASL_JAAS_CONFIG: &nodes-and-admin >-
+    org.apache.kafka.common.security.plain.PlainLoginModule required
+    username="node" password="${NODE_PASSWORD:?choose a password for the nodes}"
+    user_node="${NODE_PASSWORD}" user_admin="${ADMIN_PASSWORD}";
+  KAFKA_LISTENER_NAME_INSIDE_PLAIN_SASL_JAAS_CONFIG: *nodes-and-admin
+  KAFKA_LISTENER_NAME_OUTSIDE_PLAIN_SASL_JAAS_CONFIG: >-
+    org.apache.kafka.common.security.plain.PlainLoginModule required
+    user_admin="${ADMIN_PASSWORD:?choose a password for the user admin}";
+  KAFKA_LISTENER_NAME_INSIDE_SCRAM___SHA___512_SASL_JAAS_CONFIG: &scram >-
+    org.apache.kafka.common.security.scram.ScramLoginModule required;
+  KAFKA_LISTENER_NAME_OUTSIDE_SCRAM___SHA___512_SASL_JAAS_CONFIG: *scram
+  KAFKA_DELEGATION_TOKEN_SECRET_KEY: ${TOKEN_SECRET:?choose a secret for delegation tokens}
+  # A deleted user loses its connections within an hour.
+  KAFKA_CONNECTIONS_MAX_REAUTH_MS: 3600000
+
+  # Other users may only do what an ACL allows.
+  KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+  KAFKA_SUPER_USERS: User:node;User:admin
+
+services:
+  # Creates a CA and the certificates at the first start, and keeps them afterwards.
+  certificates:
+    <<: *image
+    command: >-
+      certificates --out /etc/kafka/secrets --client app
+      --node node-1=node-1,localhost --node node-2=node-2,localhost --node node-3=node-3,localhost
+    healthcheck:
+      disable: true
+    volumes: ["secrets:/etc/kafka/secrets"]
+
+  node-1:
+    <<: *node
+    environment:
+      <<: *options
+      KAFKA_NODE_ID: 1
+      KAFKA_LISTENERS: INSIDE://:9092,OUTSIDE://:9192,MUTUAL://:9194,CONTROLLER://:9093
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-1:9092,OUTSIDE://localhost:9192,MUTUAL://localhost:9194
+      KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/node-1.pem
+    ports: ["9192:9192", "9194:9194"]
+    volumes: ["secure-1:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
+
+  node-2:
+    <<: *node
+    environment:
+      <<: *options
+      KAFKA_NODE_ID: 2
+      KAFKA_LISTENERS: INSIDE://:9092,OUTSIDE://:9292,MUTUAL://:9294,CONTROLLER://:9093
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-2:9092,OUTSIDE://localhost:9292,MUTUAL://localhost:9294
+      KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/node-2.pem
+    ports: ["9292:9292", "9294:9294"]
+    volumes: ["secure-2:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
+
+  node-3:
+    <<: *node
+    environment:
+      <<: *options
+      KAFKA_NODE_ID: 3
+      KAFKA_LISTENERS: INSIDE://:9092,OUTSIDE://:9392,MUTUAL://:9394,CONTROLLER://:9093
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-3:9092,OUTSIDE://localhost:9392,MUTUAL://localhost:9394
+      KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/node-3.pem
+    ports: ["9392:9392", "9394:9394"]
+    volumes: ["secure-3:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
+
+volumes:
+  secrets:
+  secure-1:
+  secure-2:
+  secure-3:

@@ -1,0 +1,17 @@
+import { join } from 'node:path'
+import { projectDirectory } from './broker.js'
+import { runOrThrow } from './process.js'
+
+/** Runs `ottla certificates`. The certificates of the nodes are valid for this machine. */
+export async function createCertificates(
+  folder: string,
+  nodes: readonly string[],
+  clients: readonly string[],
+): Promise<void> {
+  await runOrThrow(process.execPath, [
+    join(projectDirectory, 'dist', 'bundle', 'main.js'),
+    ...['certificates', '--out', folder],
+    ...nodes.flatMap(name => ['--node', `${name}=localhost,127.0.0.1`]),
+    ...clients.flatMap(name => ['--client', name]),
+  ])
+}

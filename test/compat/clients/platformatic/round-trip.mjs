@@ -1,0 +1,25 @@
+// Round trips of @platformatic/kafka over secured listeners.
+
+import { Consumer, Producer } from '@platformatic/kafka'
+import { runRoundTrips, tlsOf } from './round-trips.mjs'
+
+await runRoundTrips(async trip => {
+  const { topic, mechanism, user: username, password, token } = trip
+  const common = {
+    bootstrapBrokers: trip.bootstrap.split(','),
+    clientId: topic,
+    tls: tlsOf(trip),
+    ...(mechanism && { sasl: token ? { mechanism, token } : { mechanism, username, password } }),
+    connectTimeout: 30_000,
+  }
+  const producer = new Producer({ ...common, retries: 0 })
+  return {
+    write: value => producer.send({ messages: [{ topic, value }] }),
+    read: async (onValue, onError) => {
+      const consumer = new Consumer({ ...common, groupId: topic, maxBytes: 32_768, maxWaitTime: 200, retryDelay: 100 })
+      consumer.on('error', onError)
+      const stream = await consumer.consume({ topics: [topic], mode: 'earliest' })
+      for await (const { value } of stream) onValue(value)
+    },
+  }
+})

@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict'
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { projectDirectory } from '../broker.js'
+import { logDirectory } from '../cache.js'
+import { createCertificates } from '../certificates.js'
+import { jaas } from '../jaas.js'
+import { runOrThrow } from '../process.js'
+import { assertComplete, createTopics, javaClient, tripOf } from '../security/clients.js'
+import { JavaTools } from '../security/java-tools.js'
+import { PREFIX } from '../security/plan.js'
+import { check, eventually, type SuiteContext } from '../suite.js'
+import { withContainer } from './containers.js'
+import type { Docker } from './daemon.js'
+
+const SECRETS = { ADMIN_PASSWORD: 'secret-of-admin', NODE_PASSWORD: 'secret-of-node', TOKEN_SECRET: 'secret-of-tokens' }
+const HEALTHY_MS_MAX = 120_000
+
+/** Tests docker-compose.secure.yml, and the security variables of the apache/kafka image. The image must exist. */
+export async function secureChecks(context: SuiteContext, docker: Docker): Promise<void> {
+  const inFolder = (body: (docker: Docker, folder: string) => Promise<void>) => async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'ottla-secrets-'))
+    await body(docker, folder).finally(() => rmSync(folder, { recursive: true, force: true }))
+  }
+  await check(context, 'docker-compose.secure.yml: healthy nodes that enforce logins and ACLs', inFolder(composed))
+  await check(context, 'a container takes a key store, password files and a JAAS file', inFolder(imageVariables))
+}
+
+async function composed(docker: Docker, folder: string): Promise<void> {
+  const project = ['-p', `ottla-secure-${process.pid}`, '-f', join(projectDirectory, 'docker-compose.secure.yml')]
+  const compose = (...args: string[]) => docker.compose([...project, ...args], { env: SECRETS })
+  try {
+    await compose('up', '-d', '--no-build')
+    const ids = (await compose('ps', '-q', 'node-1', 'node-2', 'node-3')).trim().split('\n')
+    const states = () => docker.docker(['inspect', '-f', '{{.State.Health.Status}}', ...ids])
+    await eventually(async () => assert.equal(await states(), 'healthy\n'.repeat(3)), HEALTHY_MS_MAX, 1000)
+    for (const file of ['ca.pem', 'app.pem'])
+      await docker.docker(['cp', `${ids[0]}:/etc/kafka/secrets/${file}`, folder])
+    await useCluster(folder, 'localhost:9192', 'localhost:9294')
+    assert.doesNotMatch(await compose('logs'), /secret-of-/)
+  } finally {
+    writeFileSync(join(logDirectory, 'compose-secure.log'), await compose('logs', '--no-color').catch(String))
+    await compose('down', '-v', '--remove-orphans')
+  }
+}
+
+/** Follows docs/docker.md. `folder` contains ca.pem and app.pem. */
+async function useCluster(folder: string, outside: string, mutual: string): Promise<void> {
+  const ca = join(folder, 'ca.pem')
+  const admin = { bootstrap: outside, ca, mechanism: 'PLAIN', user: 'admin', password: SECRETS.ADMIN_PASSWORD } as const
+  const app = { ...admin, mechanism: 'SCRAM-SHA-512', user: 'app', password: 'secret-of-app' } as const
+  const tools = new JavaTools()
+  try {
+    await tools.succeed(
+      admin,
+      `configs --alter --entity-type users --entity-name app --add-config SCRAM-SHA-512=[password=${app.password}]`,
+    )
+    await tools.succeed(
+      admin,
+      `acls --add --allow-principal User:app --producer --consumer --resource-pattern-type prefixed --topic ${PREFIX} --group ${PREFIX}`,
+    )
+    await tools.untilPrints(app, 'cluster cluster-id', /Cluster ID/)
+    const token = { ...(await tools.createToken(app)), mechanism: app.mechanism }
+    const trips = [app, token, { bootstrap: mutual, ca, certificate: join(folder, 'app') }].map(login => tripOf(login))
+    await createTopics(tools, admin, trips)
+    for (const [index, outcome] of (await javaClient(tools).run(trips)).entries())
+      assertComplete(trips[index]!, outcome)
+    await tools.fail(app, 'topics --create --topic other', /Authorization failed/)
+    await tools.fail(
+      { ...admin, user: 'node', password: SECRETS.NODE_PASSWORD },
+      'topics --list',
+      /Authentication failed/,
+    )
+  } finally {
+    tools.end()
+  }
+}
+
+async function imageVariables(docker: Docker, folder: string): Promise<void> {
+  await createCertificates(folder, ['node'], [])
+  const run = (command: string, args: string) => runOrThrow(command, args.split(' '), { cwd: folder })
+  await run('openssl', 'pkcs12 -export -in node.pem -out node.p12 -passout pass:secret')
+  await run('keytool', '-importcert -noprompt -file ca.pem -keystore trust.jks -storetype JKS -storepass secret')
+  writeFileSync(join(folder, 'password'), 'secret\n')
+  writeFileSync(
+    join(folder, 'jaas.conf'),
+    `KafkaServer {\n  ${jaas('PLAIN', { username: 'node', password: 'secret', user_node: 'secret' })}\n};\n`,
+  )
+  // Let the user of the container read the files.
+  chmodSync(folder, 0o755)
+  chmodSync(join(folder, 'node.p12'), 0o644)
+  const variables = [
+    'NODE_ID=1',
+    'PROCESS_ROLES=broker,controller',
+    'CONTROLLER_QUORUM_VOTERS=1@localhost:9093',
+    'CONTROLLER_LISTENER_NAMES=CONTROLLER',
+    'LISTENERS=SASL_SSL://:9092,CONTROLLER://localhost:9093',
+    'ADVERTISED_LISTENERS=SASL_SSL://localhost:9092',
+    'LISTENER_SECURITY_PROTOCOL_MAP=SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT',
+    'INTER_BROKER_LISTENER_NAME=SASL_SSL',
+    'SASL_ENABLED_MECHANISMS=PLAIN',
+    'SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN',
+    'OPTS=-Djava.security.auth.login.config=/etc/kafka/secrets/jaas.conf',
+    'SSL_KEYSTORE_FILENAME=node.p12',
+    'SSL_TRUSTSTORE_FILENAME=trust.jks',
+    'SSL_CLIENT_AUTH=required',
+    ...['KEY', 'KEYSTORE', 'TRUSTSTORE'].map(name => `SSL_${name}_CREDENTIALS=password`),
+  ]
+  const flags = ['--volume', `${folder}:/etc/kafka/secrets:ro`, ...variables.flatMap(one => ['--env', `KAFKA_${one}`])]
+  await withContainer(docker, flags, [], async name => {
+    await eventually(() => docker.docker(['exec', name, 'ottla', 'health']), HEALTHY_MS_MAX, 500)
+    const plaintext = await docker.tryDocker(['exec', name, 'ottla', 'health', 'localhost:9092'])
+    assert.equal(plaintext.code, 1, 'the listener refuses plaintext')
+  })
+}

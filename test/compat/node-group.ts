@@ -1,0 +1,210 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { SecurityProtocol } from '#src/config/listeners.js'
+import { logDirectory } from './cache.js'
+import { createCertificates } from './certificates.js'
+import { freeBlock } from './cluster/ports.js'
+import { pause } from './cluster/started.js'
+import { allowUrls, IdentityProvider } from './identity-provider.js'
+import type { Kind, Roles } from './mixed/node.js'
+import { installPrograms, type Programs } from './mixed/programs.js'
+import { runOrThrow } from './process.js'
+import { Program } from './program.js'
+import { responds } from './wire.js'
+
+const START_MS_MAX = 240_000
+const KAFKA_FLAGS = [
+  '-Xmx768M',
+  '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
+  '-Dorg.slf4j.simpleLogger.log.org.apache.kafka.raft=warn',
+]
+const CLUSTER_ID = 'b3R0bGEtdXBzdHJlYW0tMQ'
+
+/** The option that turns ACLs on. */
+export const AUTHORIZER = 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
+
+export interface GroupNode {
+  readonly kind: Kind
+  readonly id: number
+  readonly roles: Roles
+  readonly rack?: string
+}
+
+/** The listeners and users of all nodes. */
+export interface Access {
+  /**
+   * The broker listeners. Brokers use the first one among themselves, and the controller listener has its protocol. A
+   * listener named OAUTH accepts the tokens of `NodeGroup.provider`.
+   */
+  readonly listeners: Readonly<Record<string, SecurityProtocol>>
+  /** Ports that a listener advertises instead of its real ones, in the order of the nodes. */
+  readonly advertised?: Readonly<Record<string, readonly number[]>>
+  /** Values of `--add-scram`. */
+  readonly scram?: readonly string[]
+  /** Users that get a client certificate. */
+  readonly clients?: readonly string[]
+}
+
+export interface GroupPlan extends Access {
+  /** The start of the names of the log files. */
+  readonly name: string
+  readonly nodes: readonly GroupNode[]
+  /** Options of all nodes as `name=value`. */
+  readonly options: readonly string[]
+}
+
+/** Nodes with several listeners on free ports. Ottla and Apache Kafka get the same properties files. */
+export class NodeGroup {
+  /** Contains the data, and the files of `ottla certificates` if a listener uses TLS. */
+  readonly folder = mkdtempSync(join(tmpdir(), 'ottla-nodes-'))
+  readonly plan: GroupPlan
+  readonly provider: IdentityProvider | null
+  readonly #programs: Programs
+  readonly #port: number
+  readonly #running = new Map<number, Program>()
+
+  private constructor(plan: GroupPlan, programs: Programs, port: number, provider: IdentityProvider | null) {
+    this.plan = plan
+    this.provider = provider
+    this.#programs = programs
+    this.#port = port
+  }
+
+  /** Formats all nodes, and starts those with these ids. */
+  static async start(plan: GroupPlan, ids = plan.nodes.map(node => node.id)): Promise<NodeGroup> {
+    const programs = await installPrograms()
+    const port = await freeBlock(plan.nodes.length * (Object.keys(plan.listeners).length + 1))
+    const group = new NodeGroup(plan, programs, port, 'OAUTH' in plan.listeners ? await IdentityProvider.start() : null)
+    try {
+      if (group.#usesTls)
+        await createCertificates(
+          group.folder,
+          plan.nodes.map(({ id }) => `node-${id}`),
+          plan.clients ?? [],
+        )
+      await Promise.all(plan.nodes.map(node => group.#format(node)))
+      await Promise.all(ids.map(id => group.startNode(id)))
+    } catch (error) {
+      await group.remove()
+      throw error
+    }
+    return group
+  }
+
+  /** The path of the certificate of the CA. */
+  get ca(): string {
+    return join(this.folder, 'ca.pem')
+  }
+
+  /** Returns the path of a node's key and certificate. */
+  keyStore(id: number): string {
+    return join(this.folder, `node-${id}.pem`)
+  }
+
+  address(listener: string, id: number): string {
+    const names = [...Object.keys(this.plan.listeners), 'CONTROLLER']
+    if (!names.includes(listener)) throw new Error(`there is no listener ${listener}`)
+    const index = this.plan.nodes.findIndex(node => node.id === id)
+    return `localhost:${this.#port + index * names.length + names.indexOf(listener)}`
+  }
+
+  /** Returns the addresses of a listener on all running brokers, in the order of the nodes. */
+  bootstrap(listener: string): string {
+    const brokers = this.plan.nodes.filter(({ id, roles }) => roles !== 'controller' && this.#running.has(id))
+    return brokers.map(({ id }) => this.address(listener, id)).join()
+  }
+
+  logFile(id: number): string {
+    return join(logDirectory, `${this.plan.name}-${id}.log`)
+  }
+
+  /** Resolves when the node responds. */
+  async startNode(id: number): Promise<void> {
+    const { kind, roles } = this.plan.nodes.find(node => node.id === id)!
+    const flags = this.provider === null ? [] : [allowUrls([this.provider.keysUrl])]
+    const command =
+      kind === 'kafka'
+        ? this.#programs.kafkaServer(this.#file(id), [...KAFKA_FLAGS, ...flags])
+        : ['env', `KAFKA_OPTS=${flags.join(' ')}`, process.execPath, this.#programs.ottla, 'start', this.#file(id)]
+    const program = new Program(`${this.plan.name}-${id}`, command)
+    this.#running.set(id, program)
+    const [listener, protocol] = Object.entries(this.plan.listeners)[0]!
+    const address = this.address(roles === 'controller' ? 'CONTROLLER' : listener, id)
+    const ca = protocol.endsWith('SSL') ? readFileSync(this.ca) : undefined
+    const deadline = Date.now() + START_MS_MAX
+    while (!(await responds(address, ca))) {
+      program.assertRunning()
+      if (Date.now() > deadline) throw new Error(`no response from ${address}: see ${program.logFile}`)
+      await pause(100)
+    }
+  }
+
+  /** Kills a node with SIGKILL. */
+  async kill(id: number): Promise<void> {
+    await this.#running.get(id)?.ended(0)
+    this.#running.delete(id)
+  }
+
+  async remove(): Promise<void> {
+    await Promise.all(this.plan.nodes.map(({ id }) => this.kill(id)))
+    this.provider?.stop()
+    rmSync(this.folder, { recursive: true, force: true })
+  }
+
+  get #usesTls(): boolean {
+    return Object.values(this.plan.listeners).some(protocol => protocol.endsWith('SSL'))
+  }
+
+  #file(id: number): string {
+    return join(this.folder, `node-${id}.properties`)
+  }
+
+  async #format(node: GroupNode): Promise<void> {
+    rmSync(this.logFile(node.id), { force: true })
+    writeFileSync(this.#file(node.id), `${this.#optionsOf(node).join('\n')}\n`)
+    const users = node.roles === 'broker' ? [] : (this.plan.scram ?? [])
+    const args = [this.#file(node.id), '--cluster-id', CLUSTER_ID, ...users.flatMap(user => ['--add-scram', user])]
+    if (node.kind === 'ottla') await runOrThrow(process.execPath, [this.#programs.ottla, 'format', ...args])
+    else await runOrThrow(...this.#programs.kafkaTool('kafka.tools.StorageTool', ['format', '--config', ...args]))
+  }
+
+  #optionsOf(node: GroupNode): string[] {
+    const { nodes, listeners, advertised = {}, options } = this.plan
+    const { id, roles, rack } = node
+    const names = Object.keys(listeners)
+    const endpoint = (name: string) => `${name}://${this.address(name, id)}`
+    const shown = (name: string) =>
+      name in advertised ? `${name}://localhost:${advertised[name]![nodes.indexOf(node)]}` : endpoint(name)
+    const own = [...(roles === 'controller' ? [] : names), ...(roles === 'broker' ? [] : ['CONTROLLER'])]
+    const protocols = Object.entries({ ...listeners, CONTROLLER: listeners[names[0]!] })
+    const voters = nodes.filter(other => other.roles !== 'broker')
+    const replicas = Math.min(3, nodes.filter(other => other.roles !== 'controller').length)
+    const stores = [
+      'ssl.keystore.type=PEM',
+      `ssl.keystore.location=${this.keyStore(id)}`,
+      'ssl.truststore.type=PEM',
+      `ssl.truststore.location=${this.ca}`,
+    ]
+    return [
+      `process.roles=${roles}`,
+      `node.id=${id}`,
+      ...(rack === undefined ? [] : [`broker.rack=${rack}`]),
+      `controller.quorum.voters=${voters.map(voter => `${voter.id}@${this.address('CONTROLLER', voter.id)}`).join()}`,
+      `listeners=${own.map(endpoint).join()}`,
+      ...(roles === 'controller' ? [] : [`advertised.listeners=${names.map(shown).join()}`]),
+      `inter.broker.listener.name=${names[0]}`,
+      'controller.listener.names=CONTROLLER',
+      `listener.security.protocol.map=${protocols.map(pair => pair.join(':')).join()}`,
+      `log.dirs=${join(this.folder, `data-${id}`)}`,
+      'offsets.topic.num.partitions=5',
+      `offsets.topic.replication.factor=${replicas}`,
+      'transaction.state.log.num.partitions=5',
+      `transaction.state.log.replication.factor=${replicas}`,
+      `transaction.state.log.min.isr=${Math.min(2, replicas)}`,
+      ...(this.#usesTls ? stores : []),
+      ...(this.provider?.brokerOptions('OAUTH') ?? []),
+      ...options,
+    ]
+  }
+}

@@ -1,0 +1,14 @@
+import type { Kind } from '../mixed/node.js'
+import type { SuiteContext } from '../suite.js'
+import type { Client } from './clients.js'
+import type { JavaTools } from './java-tools.js'
+
+/** What all parts of the suite share. */
+export interface SecurityContext extends SuiteContext {
+  /** The kind of the tested nodes. */
+  readonly kind: Kind
+  readonly tools: JavaTools
+  readonly libraries: readonly Client[]
+  /** The libraries and the Java tools. */
+  readonly clients: readonly Client[]
+}
