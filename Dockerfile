@@ -21,13 +21,15 @@ COPY config config
 COPY docker docker
 
 # The file system of the final image. bash and sleep are for scripts written for the apache/kafka image, such as those of
-# Testcontainers.
+# Testcontainers. Native modules load libraries that Node.js itself does not.
 RUN set -e; \
     for program in "$(command -v node)" "$(command -v sh)" "$(command -v bash)" "$(command -v sleep)" /usr/bin/env; do \
       echo "${program}"; ldd "${program}" | sed -n 's|^[^/]*\(/[^ ]*\).*|\1|p'; \
     done | sort -u | while read -r file; do \
       mkdir -p "/image$(dirname "${file}")"; cp -L "${file}" "/image${file}"; \
     done; \
+    find node_modules -name '*.node' -exec ldd {} ';' 2> /dev/null | sed -n 's|.* => \(/[^ ]*\).*|\1|p' | sort -u \
+      | xargs -r cp -L --parents -t /image; \
     mkdir -p /image/bin; \
     for shell in sh bash; do [ -e "/image/bin/${shell}" ] || ln -s "$(command -v "${shell}")" "/image/bin/${shell}"; done; \
     mkdir -p /image/opt/ottla/dist /image/usr/local/bin /image/etc/kafka/docker /image/etc/confluent/docker /image/tmp; \

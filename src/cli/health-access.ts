@@ -1,4 +1,4 @@
-/** The TLS settings and the login with which `ottla health` connects. All functions reject with a message for the user. */
+/** The TLS settings and the login of `ottla health`. All functions reject with a message for the user. */
 import { readFileSync } from 'node:fs'
 import { nodeDisk } from '#storage/node-disk.js'
 import type { DialSecurity } from '../client/dialer.js'

@@ -100,7 +100,16 @@ async function mounted(docker: Docker): Promise<void> {
         await eventually(() => docker.docker(['exec', name, 'ottla', 'health']))
         const log = await docker.docker(['logs', name])
         assert.match(log, expected)
-        assert.match(log, new RegExp(`"clusterId":"${CLUSTER_ID}","nodeId":7`))
+        assert.doesNotMatch(log, /without native code/)
+        const identity = await docker.docker([
+          'exec',
+          name,
+          'bash',
+          '-c',
+          'echo "$(< /var/lib/kafka/data/meta.properties)"',
+        ])
+        assert.match(identity, new RegExp(`^cluster.id=${CLUSTER_ID}$`, 'm'))
+        assert.match(identity, /^node.id=7$/m)
         if (expected.source === 'ready in')
           assert.doesNotMatch(log, /Formatting/, 'an existing volume must not be formatted')
         await docker.docker(['stop', name])
