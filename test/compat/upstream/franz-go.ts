@@ -2,6 +2,8 @@ import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { compatDirectory } from '../broker.js'
 import { goCommand, installed } from '../cache.js'
+import { saslOptions, scramUser } from '../jaas.js'
+import type { Access } from '../node-group.js'
 import { describeEnd, run, runOrThrow } from '../process.js'
 import { readRecord, reasonLeftOut } from './record.js'
 import type { CaseResult, InstalledSuite, UpstreamContext, UpstreamSuite } from './suite.js'
@@ -16,12 +18,18 @@ const runMsMax = 1_200_000
 /** The reason in the record for tests that use no broker. */
 const needsNoBroker = 'needs no broker'
 
+const access: Access = {
+  listeners: { PLAINTEXT: 'PLAINTEXT', SASL: 'SASL_PLAINTEXT' },
+  scram: scramUser('tester', 'secret'),
+}
+const overrides = ['group.initial.rebalance.delay.ms=0', ...saslOptions('SASL', { 'SCRAM-SHA-256': {} })]
+
 /** The tests of franz-go's client, `pkg/kgo`, from the Go module. */
 export const franzGoTests: UpstreamSuite = {
   name: 'franz-go',
   about: 'pkg/kgo of franz-go: produce, consume, groups that change while they are read',
   jobs: 1,
-  broker: { overrides: ['group.initial.rebalance.delay.ms=0'] },
+  broker: { nodeIds: [1], hasRacks: false, access, overrides },
   unitOf,
   isLong: () => false,
   install: () => install(1, () => true),
@@ -32,7 +40,7 @@ export const franzGoNodesTests: UpstreamSuite = {
   name: 'franz-go-nodes',
   about: 'the same on three brokers, with replication factor 3',
   jobs: 1,
-  broker: { nodeIds: [1, 2, 3], overrides: ['group.initial.rebalance.delay.ms=0', 'min.insync.replicas=2'] },
+  broker: { nodeIds: [1, 2, 3], access, overrides: [...overrides, 'min.insync.replicas=2'] },
   unitOf,
   isLong: () => false,
   install: () => {
@@ -90,6 +98,7 @@ async function runTests(
     env: {
       ...env,
       KGO_SEEDS: context.bootstrap.replaceAll('localhost', '127.0.0.1'),
+      ...(context.nodes && { KGO_TEST_SCRAM: 'tester:secret', KGO_TEST_SCRAM_SEEDS: context.nodes.bootstrap('SASL') }),
       KGO_TEST_RECORDS: String(records),
       KGO_LOG_LEVEL: 'none',
     },

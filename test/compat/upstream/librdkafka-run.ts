@@ -25,11 +25,24 @@ export function readTable(source: string): TestTable {
   return table
 }
 
+/** How the clients of a unit connect. */
+export interface ClientSetup {
+  readonly bootstrap: string
+  /** Settings of librdkafka as `name=value`. */
+  readonly settings: readonly string[]
+  readonly env: Readonly<Record<string, string>>
+}
+
+export interface UnitContext extends UpstreamContext {
+  /** Only for brokers with security. */
+  readonly setupOf?: (unit: string) => ClientSetup
+}
+
 const unitMsMax = 400_000
 
 /**
  * Tests use only features that this broker version supports. With a version below 2.1 they skip ACLs, which lets the
- * rest of a test run.
+ * rest of a test run on brokers without an authorizer.
  */
 const brokerVersion = '4.4.0'
 const brokerVersions: Readonly<Record<string, string>> = { '0109_auto_create_topics': '2.0.0' }
@@ -39,6 +52,9 @@ const brokerVersions: Readonly<Record<string, string>> = { '0109_auto_create_top
  * before a search if it notices its full queue before the seek that empties it.
  */
 const timeoutFactors: Readonly<Record<string, number>> = { '0059_bsearch': 3 }
+
+/** Tests of security wait for logins and for Java tools. */
+const securedTimeoutFactor = 3
 
 /** The units that one process runs. Tests are selected by number, and some share one. */
 interface Batch {
@@ -51,7 +67,7 @@ interface Batch {
 }
 
 /** Runs units of librdkafka's tests. Each has its own process, so that a crash affects no other unit. */
-export async function runUnits(source: string, table: TestTable, context: UpstreamContext): Promise<void> {
+export async function runUnits(source: string, table: TestTable, context: UnitContext): Promise<void> {
   const scratch = mkdtempSync(join(tmpdir(), 'ottla-librdkafka-'))
   const waiting = batchesOf(table, context.units)
   const worker = async () => {
@@ -93,6 +109,7 @@ function writeKafkaTools(scratch: string): void {
   mkdirSync(bin)
   const commands = {
     'kafka-topics.sh': `exec bash '${oracleScript}' tool topics "$@"`,
+    'kafka-acls.sh': `exec bash '${oracleScript}' tool acls "$@"`,
     'kafka-run-class.sh': `exec java -cp "$CLASSPATH:$(bash '${oracleScript}' classpath)" "$@"`,
   }
   for (const [name, command] of Object.entries(commands)) {
@@ -103,8 +120,10 @@ function writeKafkaTools(scratch: string): void {
 
 let processes = 0
 
-async function runBatch(source: string, scratch: string, batch: Batch, context: UpstreamContext): Promise<void> {
+async function runBatch(source: string, scratch: string, batch: Batch, context: UnitContext): Promise<void> {
   const id = ++processes
+  const [unit = ''] = batch.units.values()
+  const setup = context.setupOf?.(unit)
   const report = join(scratch, `${id}.json`)
   const config = join(scratch, `${id}.conf`)
   // Tests derive random names from the time. The prefix keeps concurrent processes from using the same topics.
@@ -112,11 +131,12 @@ async function runBatch(source: string, scratch: string, batch: Batch, context: 
   writeFileSync(
     config,
     [
-      `metadata.broker.list=${context.bootstrap}`,
+      `metadata.broker.list=${setup?.bootstrap ?? context.bootstrap}`,
+      ...(setup?.settings ?? []),
       'broker.address.family=v4',
       `test.topic.prefix=${prefix}`,
       'test.topic.random=true',
-      `test.timeout.multiplier=${timeoutFactorFor(batch)}`,
+      `test.timeout.multiplier=${setup === undefined ? timeoutFactorFor(batch) : securedTimeoutFactor}`,
       '',
     ].join('\n'),
   )
@@ -125,14 +145,16 @@ async function runBatch(source: string, scratch: string, batch: Batch, context: 
   const finished = await run('./test-runner', ['-p1', '-L', '-K'], {
     cwd: join(source, 'tests'),
     env: {
+      ...setup?.env,
       TESTS: batch.number,
       SUBTESTS: batch.part,
       TEST_SCENARIO: batch.scenario,
-      TEST_KAFKA_VERSION: versionFor(batch),
+      TEST_KAFKA_VERSION: setup === undefined ? versionFor(batch) : brokerVersion,
       TEST_SEED: String(1 + Math.floor(Math.random() * 0x7ffffffe)),
       TEST_REPORT: report,
       RDKAFKA_TEST_CONF: config,
       KAFKA_PATH: scratch,
+      KAFKA_HEAP: '-Xmx256M -XX:+UseSerialGC -XX:TieredStopAtLevel=1',
       BROKERS: context.bootstrap,
       LD_LIBRARY_PATH: `${join(source, 'src')}:${join(source, 'src-cpp')}`,
       // Tests do not measure latencies if CI is set.

@@ -5,6 +5,7 @@ import { oracleScript } from '../broker.js'
 import { installed, javaPackages, succeeds, systemPackages } from '../cache.js'
 import { run, runOrThrow } from '../process.js'
 import { readTable, runUnits, type TestTable } from './librdkafka-run.js'
+import { clientSetups, extendedUnits, securedBrokers, securedUnits } from './librdkafka-security.js'
 import type { InstalledSuite, UpstreamSuite } from './suite.js'
 
 /** The Debian release that contains this version of the source. */
@@ -105,6 +106,7 @@ const parts: Readonly<Record<string, readonly string[]>> = {
 const long: readonly string[] = [
   '0076_produce_retry',
   '0094_idempotence_msg_timeout',
+  '0098_consumer_txn',
   ...parts[rebalance]!.filter(part => part.startsWith('use_')).map(part => `${rebalance}/${part}`),
 ]
 
@@ -136,7 +138,7 @@ export const librdkafkaTests: UpstreamSuite = {
   broker: { overrides: ['num.partitions=4', 'group.initial.rebalance.delay.ms=1000'] },
   unitOf: name => name,
   isLong: unit => long.includes(unit),
-  install: () => install(unit => !threeNodes.includes(unit)),
+  install: () => install(unit => !threeNodes.includes(unit) && !(unit in securedUnits)),
 }
 
 /** Those of librdkafka's tests that want three brokers. */
@@ -155,11 +157,22 @@ export const librdkafkaNodesTests: UpstreamSuite = {
     ],
   },
   unitOf: name => name,
-  isLong: () => false,
+  isLong: unit => long.includes(unit),
   install: () => install(unit => threeNodes.includes(unit)),
 }
 
-async function install(isWanted: (unit: string) => boolean): Promise<InstalledSuite> {
+/** Those of librdkafka's tests that want TLS, SASL or an authorizer. */
+export const librdkafkaSecurityTests: UpstreamSuite = {
+  name: 'librdkafka-security',
+  about: "librdkafka's tests of TLS, SASL and ACLs",
+  jobs: 7,
+  broker: securedBrokers,
+  unitOf: name => name,
+  isLong: () => false,
+  install: () => install(unit => unit in securedUnits || unit in extendedUnits, true),
+}
+
+async function install(isWanted: (unit: string) => boolean, isSecured = false): Promise<InstalledSuite> {
   await javaPackages()
   // Install Kafka's jars now, before a test has to wait for them.
   await runOrThrow('bash', [oracleScript, 'classpath'], { timeoutMs: 900_000 })
@@ -185,8 +198,11 @@ async function install(isWanted: (unit: string) => boolean): Promise<InstalledSu
   return {
     version: upstreamVersion,
     units: unitsOf(table).filter(isWanted),
-    run: async context => {
-      const isAlone = (unit: string) => alone.includes(unit)
+    run: async given => {
+      const context =
+        isSecured && given.nodes !== undefined ? { ...given, setupOf: await clientSetups(given.nodes) } : given
+      // The admin tests change ACLs that apply to other tests.
+      const isAlone = (unit: string) => alone.includes(unit) || (isSecured && unit.startsWith(admin))
       await runUnits(source, table, { ...context, units: context.units.filter(unit => !isAlone(unit)) })
       await runUnits(source, table, { ...context, units: context.units.filter(isAlone), jobs: 1 })
     },

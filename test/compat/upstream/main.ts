@@ -1,11 +1,12 @@
 import { parseArgs } from 'node:util'
-import { attachToBroker, type StartedBroker, startKafka, startOttla } from '../broker.js'
+import { attachToBroker, startKafka, startOttla } from '../broker.js'
 import { cacheDirectory } from '../cache.js'
 import { endAllProcesses } from '../process.js'
 import { franzGoNodesTests, franzGoTests } from './franz-go.js'
 import { kafkajsTests } from './kafkajs/suite.js'
-import { librdkafkaNodesTests, librdkafkaTests } from './librdkafka.js'
-import { startNodes } from './nodes.js'
+import { librdkafkaNodesTests, librdkafkaSecurityTests, librdkafkaTests } from './librdkafka.js'
+import { type SuiteBrokers, startNodes } from './nodes.js'
+import { platformaticTests } from './platformatic/suite.js'
 import { type BrokerKind, readRecord, writeScores } from './record.js'
 import { type RunOptions, SuiteRun, type Tally } from './run.js'
 import type { InstalledSuite, UpstreamSuite } from './suite.js'
@@ -15,7 +16,9 @@ const suites: readonly UpstreamSuite[] = [
   franzGoNodesTests,
   librdkafkaTests,
   librdkafkaNodesTests,
+  librdkafkaSecurityTests,
   kafkajsTests,
+  platformaticTests,
 ]
 
 const usage = `npm run compat -- upstream [options]
@@ -67,7 +70,7 @@ export async function upstreamMain(args: readonly string[]): Promise<number> {
   })
   const { bootstrap, kafka, override: overrides, match, long } = values
   if (values.help) process.stdout.write(usage)
-  if (values.list) for (const suite of suites) process.stdout.write(`${suite.name.padEnd(18)}${suite.about}\n`)
+  if (values.list) for (const suite of suites) process.stdout.write(`${suite.name.padEnd(21)}${suite.about}\n`)
   if (values.render) writeScores(suites.map(suite => suite.name))
   if (values.help || values.list || values.render) return 0
   if (values.record && bootstrap !== undefined) throw new Error('--record cannot be combined with --bootstrap')
@@ -118,7 +121,7 @@ async function runSuite(suite: UpstreamSuite, ready: InstalledSuite, options: St
   process.once('SIGTERM', interrupt)
   try {
     process.stdout.write(`${suite.name} ${ready.version} against ${broker.name} at ${broker.bootstrap}\n`)
-    return await new SuiteRun(suite, ready, record, broker.bootstrap, options).run()
+    return await new SuiteRun(suite, ready, record, broker, options).run()
   } finally {
     process.off('SIGINT', interrupt)
     process.off('SIGTERM', interrupt)
@@ -126,7 +129,7 @@ async function runSuite(suite: UpstreamSuite, ready: InstalledSuite, options: St
   }
 }
 
-function start(suite: UpstreamSuite, options: StartOptions): Promise<StartedBroker> {
+function start(suite: UpstreamSuite, options: StartOptions): Promise<SuiteBrokers> {
   const { nodeIds } = suite.broker
   const overrides = [...suite.broker.overrides, ...options.overrides]
   if (options.bootstrap !== undefined) {
@@ -134,7 +137,8 @@ function start(suite: UpstreamSuite, options: StartOptions): Promise<StartedBrok
     process.stdout.write(`${suite.name} expects ${whose} with ${overrides.join(', ')}\n`)
     return attachToBroker(options.bootstrap)
   }
-  if (nodeIds !== undefined) return startNodes(options.kafka ? 'kafka' : 'ottla', nodeIds, overrides)
+  if (nodeIds !== undefined)
+    return startNodes(options.kafka ? 'kafka' : 'ottla', suite.name, { ...suite.broker, overrides })
   return options.kafka ? startKafka({ overrides }) : startOttla({ overrides })
 }
 

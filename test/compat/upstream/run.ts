@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { logDirectory } from '../cache.js'
+import type { SuiteBrokers } from './nodes.js'
 import {
   type BrokerKind,
   brokerName,
@@ -51,7 +52,7 @@ export class SuiteRun {
   readonly #suite: UpstreamSuite
   readonly #ready: InstalledSuite
   readonly #record: SuiteRecord
-  readonly #bootstrap: string
+  readonly #brokers: SuiteBrokers
   readonly #options: RunOptions
   readonly #log: string[] = []
 
@@ -59,13 +60,13 @@ export class SuiteRun {
     suite: UpstreamSuite,
     ready: InstalledSuite,
     record: SuiteRecord,
-    bootstrap: string,
+    brokers: SuiteBrokers,
     options: RunOptions,
   ) {
     this.#suite = suite
     this.#ready = ready
     this.#record = record
-    this.#bootstrap = bootstrap
+    this.#brokers = brokers
     this.#options = options
   }
 
@@ -106,7 +107,8 @@ export class SuiteRun {
     if (units.length === 0) return results
     const among = new Set(units)
     await this.#ready.run({
-      bootstrap: this.#bootstrap,
+      bootstrap: this.#brokers.bootstrap,
+      nodes: this.#brokers.nodes,
       prefix: `${this.#suite.name}-${Math.random().toString(36).slice(2, 8)}-`,
       units,
       leftOut: Object.keys(this.#record.leftOut).filter(name => among.has(this.#suite.unitOf(name))),
@@ -150,7 +152,9 @@ export class SuiteRun {
     const others = Object.entries(record.on[kind].cases).filter(([name]) => !ran.has(this.#suite.unitOf(name)))
     const exist = new Set(this.#ready.units)
     const still = others.filter(([name]) => exist.has(this.#suite.unitOf(name)) && !reasonLeftOut(record, name))
-    const found = [...results.values()].map(({ name, outcome }) => [name, outcome] as const)
+    // Many cases fail with Kafka on a busy machine. That must not lower what is expected of Ottla.
+    const before = kind === 'kafka' && version === record.version ? this.#expected : {}
+    const found = [...results.values()].map(({ name, outcome }) => [name, before[name] === 'pass' ? 'pass' : outcome])
     const scores = { broker: brokerName(kind), cases: Object.fromEntries([...still, ...found]) }
     writeRecord({ ...record, version, on: { ...record.on, [kind]: scores } })
   }

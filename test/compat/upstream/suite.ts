@@ -1,3 +1,4 @@
+import type { Access, NodeGroup } from '../node-group.js'
 import type { Outcome } from './record.js'
 
 /** The result of a test case. A unit may have several cases, such as subtests or the tests of a file. */
@@ -12,6 +13,8 @@ export interface CaseResult {
 /** The parameters of a suite. */
 export interface UpstreamContext {
   readonly bootstrap: string
+  /** The nodes with their other listeners, if this process started them for `BrokerWanted.nodeIds`. */
+  readonly nodes: NodeGroup | undefined
   /** The prefix for topics and groups, if the suite supports one. */
   readonly prefix: string
   /** The units to run. */
@@ -37,6 +40,10 @@ export interface BrokerWanted {
   readonly overrides: readonly string[]
   /** The ids of the brokers. Default: one broker. */
   readonly nodeIds?: readonly number[]
+  /** Whether each of these brokers has its own rack: `RACK` and its id. Default: true. */
+  readonly hasRacks?: boolean
+  /** The listeners and users of these brokers. One listener must be named PLAINTEXT. Default: only that one. */
+  readonly access?: Access
 }
 
 /** A client's own test suite. */

@@ -3,12 +3,16 @@ import { tmpdir } from 'node:os'
 import { delimiter, join, relative } from 'node:path'
 import { compatDirectory, oracleScript } from '../../broker.js'
 import { javaPackages } from '../../cache.js'
+import { saslOptions } from '../../jaas.js'
+import { AUTHORIZER } from '../../node-group.js'
 import { describeEnd, run } from '../../process.js'
 import type { Outcome } from '../record.js'
 import { redirects } from '../redirects.js'
 import type { InstalledSuite, UpstreamContext, UpstreamSuite } from '../suite.js'
 
 const runMsMax = 1_800_000
+/** This file needs OAUTHBEARER_ENABLED, which turns off the other mechanisms in all tests. */
+const oauthFile = 'src/broker/__tests__/reauthenticate.spec.js'
 
 /**
  * kafkajs's own tests. The npm package does not contain them, so `--suite-dir kafkajs=FOLDER` names a checkout with
@@ -21,7 +25,26 @@ export const kafkajsTests: UpstreamSuite = {
   // The options of the brokers that kafkajs uses for its tests.
   broker: {
     nodeIds: [0, 1, 2],
-    overrides: ['num.partitions=2', 'default.replication.factor=2', 'group.initial.rebalance.delay.ms=0'],
+    access: {
+      listeners: { PLAINTEXT: 'PLAINTEXT', TLS: 'SSL', SASL: 'SASL_SSL' },
+      scram: [256, 512].map(bits => `SCRAM-SHA-${bits}=[name=testscram,password="testtestscram=${bits}"]`),
+    },
+    overrides: [
+      'num.partitions=2',
+      'default.replication.factor=2',
+      'group.initial.rebalance.delay.ms=0',
+      ...saslOptions('SASL', {
+        PLAIN: { user_test: 'testtest', user_bob: 'bobbob', user_alice: 'alicealice' },
+        'SCRAM-SHA-256': {},
+        'SCRAM-SHA-512': {},
+        OAUTHBEARER: {},
+      }),
+      'listener.name.sasl.oauthbearer.connections.max.reauth.ms=15000',
+      AUTHORIZER,
+      'allow.everyone.if.no.acl.found=true',
+      // A test adds an ACL for the cluster, which would lock out the nodes and all other tests.
+      'super.users=User:ANONYMOUS;User:test',
+    ],
   },
   unitOf: name => name.slice(0, name.indexOf(': ')),
   isLong: () => false,
@@ -38,10 +61,22 @@ async function install(directory: string | undefined): Promise<InstalledSuite | 
     .filter(file => file.endsWith('.spec.js'))
     .map(file => `src/${file}`)
     .sort()
-  return { version, units, run: context => runTests(directory, context) }
+  const runAll = async (context: UpstreamContext) => {
+    for (const isOauth of [false, true]) {
+      const files = context.units.filter(unit => (unit === oauthFile) === isOauth)
+      if (files.length > 0) await runTests(directory, { ...context, units: files }, isOauth)
+    }
+  }
+  return { version, units, run: runAll }
 }
 
-async function runTests(directory: string, context: UpstreamContext): Promise<void> {
+async function runTests(directory: string, context: UpstreamContext, isOauth: boolean): Promise<void> {
+  const at = (listener: string) => context.nodes?.bootstrap(listener) ?? context.bootstrap
+  const ports = {
+    ...redirects([9092, 9095, 9098], context.bootstrap),
+    ...redirects([9093, 9096, 9099], at('TLS')),
+    ...redirects([9094, 9097, 9100], at('SASL')),
+  }
   const scratch = mkdtempSync(join(tmpdir(), 'ottla-kafkajs-'))
   const results = join(scratch, 'results.json')
   try {
@@ -54,7 +89,8 @@ async function runTests(directory: string, context: UpstreamContext): Promise<vo
     const finished = await run(join('node_modules', '.bin', 'jest'), [...args, '--runTestsByPath', ...context.units], {
       cwd: directory,
       env: {
-        COMPAT_PORTS: JSON.stringify(redirects([9092, 9095, 9098], context.bootstrap)),
+        COMPAT_PORTS: JSON.stringify(ports),
+        OAUTHBEARER_ENABLED: isOauth ? '1' : '0',
         KAFKA_VERSION: '4.4',
         NODE_ENV: 'test',
         KAFKAJS_DEBUG_PROTOCOL_BUFFERS: '1',

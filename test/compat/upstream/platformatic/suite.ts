@@ -1,0 +1,96 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { compatDirectory } from '../../broker.js'
+import { newNode } from '../../cache.js'
+import { saslOptions } from '../../jaas.js'
+import { AUTHORIZER } from '../../node-group.js'
+import { describeEnd, run } from '../../process.js'
+import { redirects } from '../redirects.js'
+import type { CaseResult, InstalledSuite, UpstreamContext, UpstreamSuite } from '../suite.js'
+
+const FILE_MS_MAX = 1_200_000
+const TEST_MS_MAX = 120_000
+/** The ports in the client's docker-compose.yml. Its tests expect brokers to advertise them. */
+const PORTS = { FIXED: [9011, 9012, 9013], SASL: [9002, 9022, 9023] }
+/** The tests expect another cluster at the first port, and create SCRAM users through the second one. */
+const OTHER_PORTS = [9001, 19002]
+
+/** The tests of @platformatic/kafka. Like those of kafkajs, they need a checkout. */
+export const platformaticTests: UpstreamSuite = {
+  name: 'platformatic',
+  about: 'the tests of @platformatic/kafka (--suite-dir platformatic=FOLDER)',
+  jobs: 4,
+  broker: {
+    nodeIds: [1, 2, 3],
+    hasRacks: false,
+    access: { listeners: { PLAINTEXT: 'PLAINTEXT', FIXED: 'PLAINTEXT', SASL: 'SASL_PLAINTEXT' }, advertised: PORTS },
+    // The options in the client's docker-compose.yml.
+    overrides: [
+      'group.initial.rebalance.delay.ms=0',
+      'transaction.partition.verification.enable=false',
+      ...saslOptions('SASL', {
+        PLAIN: { user_admin: 'admin' },
+        'SCRAM-SHA-256': {},
+        'SCRAM-SHA-512': {},
+        OAUTHBEARER: {},
+      }),
+      'connections.max.reauth.ms=5000',
+      AUTHORIZER,
+      'super.users=User:ANONYMOUS;User:admin',
+    ],
+  },
+  unitOf: name => name.split(': ')[0]!,
+  isLong: () => false,
+  install,
+}
+
+async function install(directory: string | undefined): Promise<InstalledSuite | string> {
+  if (directory === undefined) return 'its npm package has no tests: --suite-dir platformatic=FOLDER names a checkout'
+  if (!existsSync(join(directory, 'node_modules'))) return `install the development dependencies in ${directory}`
+  const node = await newNode()
+  const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as { version: string }
+  const units = readdirSync(join(directory, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter(file => file.endsWith('.test.ts'))
+    .map(file => `test/${file}`)
+    .sort()
+  const runFiles = async (context: UpstreamContext) => {
+    const waiting = [...context.units]
+    const worker = async () => {
+      for (let file = waiting.shift(); file !== undefined; file = waiting.shift())
+        await runFile(node, directory, file, context)
+    }
+    await Promise.all(Array.from({ length: context.jobs }, worker))
+  }
+  return { version, units, run: runFiles }
+}
+
+async function runFile(node: string, directory: string, file: string, context: UpstreamContext): Promise<void> {
+  const here = join(compatDirectory, 'upstream')
+  const at = (listener: string) => context.nodes?.bootstrap(listener) ?? context.bootstrap
+  const ports = {
+    ...redirects(PORTS.FIXED, at('FIXED')),
+    ...redirects(PORTS.SASL, at('SASL')),
+    ...redirects(OTHER_PORTS, at('FIXED')),
+  }
+  const skipped = context.leftOut.filter(name => name.startsWith(`${file}: `)).map(name => name.slice(file.length + 2))
+  const args = [
+    ...['--require', join(here, 'ports.cjs'), '--test', '--test-force-exit', `--test-timeout=${TEST_MS_MAX}`],
+    ...['--require', join(here, 'platformatic', 'without-kerberos.cjs')],
+    `--test-reporter=${join(here, 'platformatic', 'reporter.mjs')}`,
+    ...skipped.map(name => `--test-skip-pattern=^${name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`),
+  ]
+  // Tests with the same name count as one, which passes if all of them pass.
+  const failed = new Set<string>()
+  const onLine = (line: string) => {
+    if (!line.startsWith('{')) return
+    const result = JSON.parse(line) as CaseResult
+    if (!failed.has(result.name)) context.report({ ...result, name: `${file}: ${result.name}` })
+    if (result.outcome === 'fail') failed.add(result.name)
+  }
+  // The version of Confluent's image that corresponds to Kafka 4.4.
+  const env = { COMPAT_PORTS: JSON.stringify(ports), KAFKA_VERSION: '8.4.0' }
+  const finished = await run(node, [...args, file], { cwd: directory, env, onLine, timeoutMs: FILE_MS_MAX })
+  // Status 1 means that a test failed.
+  if (finished.timedOut || (finished.code !== 0 && failed.size === 0))
+    throw new Error(`${file} ${describeEnd(finished)}`)
+}
