@@ -130,9 +130,9 @@ async function tokens(tools: JavaTools, nodes: NodeGroup): Promise<void> {
     'delegation-tokens --describe --owner-principal User:dave',
     /User:dave\s+User:admin\s+\[User:bob\]/,
   )
-  assert.doesNotMatch(
+  assert.match(
     await tools.succeed(alice, 'delegation-tokens --describe --owner-principal User:dave'),
-    /User:dave/,
+    /Total number of tokens : 0/,
   )
   await tools.untilPrints(token, 'cluster cluster-id', /Cluster ID/)
   const renew = `delegation-tokens --renew --renew-time-period 600000 --hmac ${token.password}`

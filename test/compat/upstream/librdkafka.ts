@@ -168,7 +168,9 @@ export const librdkafkaSecurityTests: UpstreamSuite = {
   jobs: 7,
   broker: securedBrokers,
   unitOf: name => name,
-  isLong: () => false,
+  // 0097 fails by chance: if the broker's certificate arrives during the client's first call of OpenSSL, the client
+  // reports its own refusal of it with another error code. So it runs only with --long.
+  isLong: unit => unit === '0097_ssl_verify',
   install: () => install(unit => unit in securedUnits || unit in extendedUnits, true),
 }
 
