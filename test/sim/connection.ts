@@ -1,6 +1,8 @@
+import { AddPartitionsToTxn } from '#protocol/messages/add-partitions-to-txn.js'
+import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import { crc32c } from '#protocol/records/crc32c.js'
 import type { Connection, ConnectionHandler } from '#src/runtime/ports.js'
-import { newLane, type SimNetwork } from './network.js'
+import { type Lane, newLane, type SimNetwork } from './network.js'
 import { ProcessGone, type SimProcess } from './process.js'
 
 /** Size of the socket buffer, and the number of waiting bytes from which `write` returns false. */
@@ -140,6 +142,7 @@ export class SimConnection implements Connection {
     const start = Math.max(network.scheduler.now, this.process.busyUntil)
     const lane = peer.incoming
     lane.last = Math.max(lane.last, segment.kind === 'data' && !this.process.isDead ? start : 0)
+    if (segment.kind === 'data') network.onSending?.(this, segment.bytes)
     network.travel(way, lane, segment.kind, () => peer.#arrive(segment))
   }
 

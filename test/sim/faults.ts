@@ -1,3 +1,6 @@
+import { AddPartitionsToTxn } from '#protocol/messages/add-partitions-to-txn.js'
+import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
+import type { SimConnection } from './connection.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { SeededRandom } from '../support/random.js'
 import { CLUSTER_ID, type SimNode } from './node.js'
@@ -96,6 +99,13 @@ export class FaultInjector {
         return this.#slow(node)
       case 'lossy way':
         return this.#lossy(node)
+      case 'late markers and verifications':
+        if (network.onSending !== null) return false
+        network.onSending = (connection, bytes) => this.#disturbTransaction(connection, bytes)
+        this.#later(() => {
+          network.onSending = null
+        })
+        return true
       case 'slow disk':
         node.mood.syncMs = [random.below(50), random.pick([100, 1500])]
         this.#later(() => {
@@ -147,6 +157,28 @@ export class FaultInjector {
     if (Math.abs(jumped - WALL_ZERO) > most) return false
     node.clock.wallZero = jumped
     return true
+  }
+
+  /**
+   * Lets requests on other connections overtake the response to a verification, or a request with markers. Meanwhile the
+   * markers may get lost, and their coordinator may be killed. Random faults hardly ever hit these milliseconds.
+   */
+  #disturbTransaction(connection: SimConnection, frame: Buffer): void {
+    const { scheduler, nodes } = this.#world
+    const random = this.#random
+    const delay = ({ incoming }: SimConnection, ms: Millis): void => {
+      incoming.last = Math.max(incoming.last, scheduler.now + ms)
+    }
+    const apiKey = frame.length < 6 ? -1 : frame.readInt16BE(4)
+    if (apiKey === AddPartitionsToTxn.key && random.below(2) === 0) delay(connection, random.below(300))
+    if (apiKey !== WriteTxnMarkers.key || random.below(4) > 0) return
+    delay(connection.peer, 200 + random.below(2000))
+    scheduler.after(100, null, 'fault', () => {
+      if (this.#isOver || connection.isGone) return
+      if (random.below(3) === 0) connection.breakNow()
+      const coordinator = nodes.find(node => node.process === connection.process)
+      if (random.below(2) === 0 && coordinator?.isRunning) coordinator.kill()
+    })
   }
 
   #later(undo: () => void): void {

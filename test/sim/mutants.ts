@@ -22,6 +22,7 @@ interface Mutant {
   readonly focus?: readonly string[]
 }
 
+const LATE = 'late markers and verifications'
 const TRANSACTIONS = ['--transactions', 'yes']
 
 export const MUTANTS: readonly Mutant[] = [
@@ -187,8 +188,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'queue.pause(this.#options.clock.now());',
     put: 'return;',
     nodes: 3,
-    seed: 18,
-    focus: ['--faults', 'break a connection', ...TRANSACTIONS],
+    focus: ['--faults', LATE, ...TRANSACTIONS],
   },
   {
     name: 'accepts transaction markers of an earlier coordinator',
@@ -196,7 +196,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (coordinatorEpoch >= entry.coordinatorEpoch)',
     put: 'if (true)',
     nodes: 3,
-    focus: ['--faults', 'pause,isolate,cut one way between nodes', ...TRANSACTIONS],
+    focus: ['--faults', LATE, ...TRANSACTIONS],
   },
   {
     name: 'keeps the verification of a transaction after its marker',
@@ -204,7 +204,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (guard === undefined || (',
     put: 'if (true || (',
     nodes: 3,
-    focus: ['--faults', 'slow way,pause', ...TRANSACTIONS],
+    focus: ['--faults', LATE, ...TRANSACTIONS],
   },
   {
     name: 'commits the offsets of open transactions',
@@ -220,7 +220,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "return this.#config().get('transaction.partition.verification.enable');",
     put: 'return false;',
     nodes: 3,
-    focus: ['--faults', 'slow way,pause', ...TRANSACTIONS],
+    focus: ['--faults', LATE, ...TRANSACTIONS],
   },
   {
     name: 'completes transactions before their markers are written',
@@ -228,7 +228,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '(await this.#parts.markers.send(order))',
     put: '(this.#parts.markers.send(order), true)',
     nodes: 3,
-    focus: TRANSACTIONS,
+    focus: ['--faults', LATE, ...TRANSACTIONS],
   },
   {
     name: 'never aborts abandoned transactions',

@@ -49,6 +49,8 @@ export class SimNetwork {
   readonly scheduler: Scheduler
   readonly random: SeededRandom
   readonly coverage: Coverage
+  /** Set by a fault that aims at certain requests. Called before the bytes of each write travel. */
+  onSending: ((connection: SimConnection, bytes: Buffer) => void) | null = null
   readonly #hosts = new Map<string, Host>()
   readonly #ways = new Map<string, Way>()
   readonly #connections = new Set<SimConnection>()
@@ -134,6 +136,7 @@ export class SimNetwork {
 
   /** Restores the speed of all links. */
   healWays(): void {
+    this.onSending = null
     for (const way of this.#ways.values()) {
       way.baseMs = Math.min(way.baseMs, 1)
       way.lossOneIn = Infinity

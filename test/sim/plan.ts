@@ -177,6 +177,7 @@ export function drawPlan(seed: number, wanted: Wanted): Plan {
     const others = producers.filter(({ topic }) => topic === kept)
     producers.splice(0, Infinity, ...others, ...inputProducers(inputPartitions))
     groups.splice(0, Infinity, ...groups.filter(({ topic }) => topic === kept))
+    if (nodes > 1 && faultsWanted === null && third.below(2) === 0) faults.set('late markers and verifications', 4)
     for (const [name, value] of transactions.options) options.set(name, value)
   }
   // Most seeds with transactions sync all records: if a power failure loses some, nothing can be promised.
@@ -218,6 +219,7 @@ function drawTransactions(seed: number, nodes: number): TransactionPlan {
       abortOneIn: random.pick([3, 10, Infinity]),
       crashOneIn: random.pick([15, 60, 300]),
       stallOneIn: random.pick([10, 50, Infinity]),
+      giveUpOneIn: random.pick([4, 20, Infinity]),
       doubleOneIn: random.pick([2, 5, Infinity]),
     }
   })

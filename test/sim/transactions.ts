@@ -1,3 +1,5 @@
+import { outputValue } from './checkers/transactions.js'
+import { Crash, Fenced, MustAbort, TransactionalProducer } from './client/transactional-producer.js'
 import { PeerError } from '#src/client/peer.js'
 import type { Millis } from '#src/runtime/ports.js'
 import { Violation } from './checkers/history.js'
@@ -8,6 +10,8 @@ import { LATEST, listed, READ_COMMITTED, readAll, SimReader } from './client/rea
 import { INPUT_TOPIC, OUTPUT_TOPIC, type TransactionPlan } from './plan.js'
 import type { World } from './world.js'
 
+const SLEEPER = 'sleeper'
+
 type Program = (client: ClusterClient) => () => Promise<void>
 
 /** The clients of a run that use transactions, and the checks of their results. */
@@ -16,6 +20,9 @@ export class TransactionRun {
   readonly #plan: TransactionPlan
   /** Readers of the output with read_committed. */
   readonly #readers: SimReader[] = []
+
+  /** A producer whose transaction must time out. */
+  #sleeper: TransactionalProducer | null = null
 
   constructor(world: World, plan: TransactionPlan) {
     this.#world = world
@@ -64,6 +71,7 @@ export class TransactionRun {
     const { transactions } = world
     const { clock } = director
     const deadline = clock.now() + limitMs
+    await this.#abandonTransaction()
     const ends = await this.#inputEnds(director, deadline)
     const rest = () => [...ends].filter(([partition, end]) => (transactions.reached.get(partition) ?? 0) < end)
     const calm = {
@@ -72,6 +80,7 @@ export class TransactionRun {
       crashOneIn: Infinity,
       stallOneIn: Infinity,
       doubleOneIn: Infinity,
+      giveUpOneIn: Infinity,
     }
     const { processors } = this.#plan
     const [first] = processors
@@ -87,6 +96,23 @@ export class TransactionRun {
     )
     if (transactions.isVoid || rest().length === 0) return
     throw new Violation(`exactly once: ${JSON.stringify(rest())} was not processed within ${limitMs} ms`)
+  }
+
+  /** No successor aborts this transaction, so only its timeout can. */
+  async #abandonTransaction(): Promise<void> {
+    const world = this.#world
+    if (world.transactions.isVoid) return
+    const options = { ...this.#plan.processors[0]!, transactionalId: SLEEPER, timeoutMs: 1000, crashOneIn: Infinity }
+    const producer = new TransactionalProducer(world, world.client(SLEEPER), options)
+    const values = [outputValue(SLEEPER, 0, 'abandoned')]
+    world.transactions.add({ e: 'transaction', t: SLEEPER, values: { [`${OUTPUT_TOPIC}-0`]: values }, offsets: {} })
+    if (await succeeds(producer.initialize().then(() => producer.send(OUTPUT_TOPIC, 0, values)))) this.#sleeper = producer
+  }
+
+  async #expectSleeperFenced(): Promise<void> {
+    const sent = this.#sleeper?.send(OUTPUT_TOPIC, 0, [outputValue(SLEEPER, 1, 'late')])
+    if (sent === undefined || !(await succeeds(sent))) return
+    throw new Violation('fenced producers write nothing: a producer went on after its transaction had timed out')
   }
 
   async #inputEnds(director: ClusterClient, deadline: Millis): Promise<ReadonlyMap<string, number>> {
@@ -115,6 +141,7 @@ export class TransactionRun {
       if (open !== null) await director.pause(200)
     }
     if (transactions.isVoid) return coverage.count('transactions not checked after a disaster')
+    await this.#expectSleeperFenced()
     const { outputPartitions, inputPartitions } = this.#plan
     const outputs = await this.#values(director, OUTPUT_TOPIC, outputPartitions, deadline)
     transactions.checkAll(outputs, await this.#values(director, INPUT_TOPIC, inputPartitions, deadline))
@@ -140,6 +167,16 @@ export class TransactionRun {
       found.set(name, values)
     }
     return found
+  }
+}
+
+async function succeeds(step: Promise<void>): Promise<boolean> {
+  try {
+    await step
+    return true
+  } catch (error) {
+    if (error instanceof Fenced || error instanceof MustAbort) return false
+    throw error
   }
 }
 

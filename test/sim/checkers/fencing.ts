@@ -1,4 +1,5 @@
 import * as batch from '#protocol/records/batch.js'
+import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { Violation } from './history.js'
 import type { LoggedBatch, LogWatcher } from './logs.js'
 
@@ -13,10 +14,17 @@ interface LateBatch {
   readonly text: string
 }
 
+interface Marker {
+  readonly partition: string
+  readonly found: LoggedBatch
+  readonly producerId: number
+  readonly coordinatorEpoch: number
+}
+
 /**
  * Fenced producers write nothing: once a producer has received its id and epoch from InitProducerId, no batch of an
  * earlier producer with the same transactional id is appended to a log. An old leader may still append one, but then
- * truncates it.
+ * truncates it. The same holds for coordinators: no marker of a producer follows one of a newer coordinator.
  */
 export class FencingChecker {
   /** The transactional id of each producer id. */
@@ -24,6 +32,7 @@ export class FencingChecker {
   readonly #newest = new Map<string, Identity>()
   readonly #known = new Set<string>()
   readonly #written = new Set<string>()
+  readonly #markers: Marker[] = []
   readonly #late: LateBatch[] = []
 
   /** InitProducerId returned this identity. */
@@ -54,7 +63,12 @@ export class FencingChecker {
     const key = `${partition} ${found.baseOffset} ${found.leaderEpoch}`
     if (this.#written.has(key)) return
     this.#written.add(key)
-    if (batch.isControl(buffer, position)) return
+    if (batch.isControl(buffer, position)) {
+      const value = readControlMarker(buffer, position)?.value
+      if (value)
+        this.#markers.push({ partition, found, producerId, coordinatorEpoch: coordinatorEpochOf(value) })
+      return
+    }
     const producerEpoch = batch.producerEpoch(buffer, position)
     const newest = this.#newest.get(owner)!
     if (newest.producerId === producerId && newest.producerEpoch <= producerEpoch) return
@@ -66,11 +80,19 @@ export class FencingChecker {
 
   /** Call at the end, when all replicas are equal. */
   checkAll(logs: LogWatcher, nodeIds: readonly number[]): void {
-    for (const { partition, found, text } of this.#late) {
-      const isThere = nodeIds.some(nodeId => {
-        return logs.log(nodeId, partition)?.find(found.baseOffset)?.leaderEpoch === found.leaderEpoch
-      })
-      if (isThere) throw new Violation(`fenced producers write nothing: ${text}`)
+    const isThere = ({ partition, found }: LateBatch | Marker): boolean =>
+      nodeIds.some(nodeId => logs.log(nodeId, partition)?.find(found.baseOffset)?.leaderEpoch === found.leaderEpoch)
+    const late = this.#late.find(isThere)
+    if (late !== undefined) throw new Violation(`fenced producers write nothing: ${late.text}`)
+    const newest = new Map<string, number>()
+    const markers = this.#markers.filter(isThere).sort((a, b) => a.found.baseOffset - b.found.baseOffset)
+    for (const { partition, found, producerId, coordinatorEpoch } of markers) {
+      const key = `${partition} ${producerId}`
+      if (coordinatorEpoch < (newest.get(key) ?? -1)) {
+        const text = `${partition} has a marker of the replaced coordinator ${coordinatorEpoch} at offset ${found.baseOffset}`
+        throw new Violation(`fenced producers write nothing: ${text}`)
+      }
+      newest.set(key, coordinatorEpoch)
     }
   }
 }

@@ -32,6 +32,8 @@ export interface ProcessorOptions extends TransactionalOptions {
   readonly abortOneIn: number
   /** One in this many transactions takes longer than its timeout. */
   readonly stallOneIn: number
+  /** One in this many transactions is aborted while its records are under way. By default none. */
+  readonly giveUpOneIn?: number
   /** One in this many clients gets a successor while it is running. */
   readonly doubleOneIn: number
 }
@@ -117,7 +119,7 @@ class ProcessorClient {
   async #work(isOver: () => boolean): Promise<void> {
     const { transactions } = this.#world
     try {
-      if (!(await this.#takePartitions())) return
+      if (!(await this.#takePartitions(isOver))) return
       while (!isOver() && !transactions.isVoid) {
         if (this.#options.partition === null) await this.#membership.heartbeat()
         const inputs = await this.#readAll()
@@ -132,7 +134,7 @@ class ProcessorClient {
   }
 
   /** Gets partitions and their committed positions. */
-  async #takePartitions(): Promise<boolean> {
+  async #takePartitions(isOver: () => boolean): Promise<boolean> {
     const membership = this.#membership
     if (!membership.isCoordinatorKnown && !(await membership.findCoordinator())) return false
     const { partition } = this.#options
@@ -157,6 +159,7 @@ class ProcessorClient {
         }
         return true
       }
+      if (isOver()) return false
       // A transaction with positions is still open.
       this.#world.coverage.count('waited for a stable offset')
       await this.#client.pause(100)
@@ -235,7 +238,9 @@ class ProcessorClient {
     try {
       const areOffsetsFirst = random.below(2) === 0
       if (areOffsetsFirst) await producer.commitOffsets(this.#membership, INPUT_TOPIC, positions)
-      for (const [partition, values] of outputs) await producer.send(OUTPUT_TOPIC, partition, values)
+      const givesUp = random.below(this.#options.giveUpOneIn ?? Infinity) === 0
+      for (const [partition, values] of outputs)
+        await producer.send(OUTPUT_TOPIC, partition, values, givesUp ? transaction : null)
       if (random.below(stallOneIn) === 0) {
         coverage.count('transaction took longer than its timeout')
         await clock.sleep(timeoutMs * (1 + random.next()))

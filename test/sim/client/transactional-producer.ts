@@ -187,8 +187,16 @@ export class TransactionalProducer {
     if (!transactions.isVoid) fencing.started(transactionalId, identity)
   }
 
-  /** Writes records as part of the transaction. `values` go to one partition of a topic. */
-  async send(topic: string, partition: number, values: readonly string[]): Promise<void> {
+  /**
+   * Writes records as part of the transaction. `values` go to one partition of a topic. `givenUp` names the transaction
+   * if the client aborts it instead of waiting for the response.
+   */
+  async send(
+    topic: string,
+    partition: number,
+    values: readonly string[],
+    givenUp: string | null = null,
+  ): Promise<void> {
     const key = `${topic}-${partition}`
     if (!this.#isSecondVersion && !this.#partitions.has(key)) await this.#addPartition(topic, partition)
     this.#partitions.add(key)
@@ -217,6 +225,10 @@ export class TransactionalProducer {
       topicData: [{ name: topic, partitionData: [{ index: partition, records: bytes }] }],
     }
     const version = this.#isSecondVersion ? 12 : this.#client.random.pick([8, 10, 11])
+    if (givenUp !== null) {
+      const leader = await this.#client.leaderOf(topic, partition, () => false)
+      await this.#abortDuring(givenUp, () => this.#client.ask(leader!, Produce, version, request))
+    }
     this.#isInDoubt = true
     const { code } = await this.#persist('transactional Produce', async () => {
       const { disasters } = history
@@ -245,6 +257,25 @@ export class TransactionalProducer {
     }
     this.#mind('transactional Produce', code)
     this.#isInDoubt = false
+  }
+
+  /**
+   * Aborts, while a batch arrives shortly before or after the marker, as after a delivery timeout. Without verification,
+   * a late batch begins a transaction that no coordinator ends (KIP-890). Then the client ends: with the old protocol,
+   * Kafka too would take a late batch as a part of its next transaction.
+   */
+  async #abortDuring(transaction: string, produce: () => Promise<unknown>): Promise<never> {
+    const { clock, random } = this.#client
+    this.#world.coverage.count('transaction aborted while its records were under way')
+    const produced = clock
+      .sleep(random.pick([0, 0, 5, 100]))
+      .then(produce)
+      .catch(error => {
+        if (!(error instanceof PeerError)) throw error
+      })
+    await clock.sleep(random.below(10))
+    await this.end(transaction, false).finally(() => produced)
+    throw new Crash('after it gave up a batch')
   }
 
   get #identity() {
