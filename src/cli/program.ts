@@ -78,11 +78,7 @@ function addNodes(program: Command, around: Surroundings): void {
     .description('start a broker (and the controller in it)')
     .argument('[properties]', 'a server.properties file of Apache Kafka; default: a single node on localhost:9092')
     .option('--override <key=value>', 'override an option of the file (repeatable)', override, {})
-    .option(
-      '--host <address>',
-      'address that all listeners bind to, such as localhost (default: every interface)',
-      hostName,
-    )
+    .option('--host <address>', 'address for the listeners that are not on loopback, such as localhost', hostName)
     .option('--port <number>', 'port for clients (0: any free port)', portNumber)
     .option('--data <directory>', 'data directory (log.dirs)')
     .addOption(

@@ -1,8 +1,6 @@
-import { AddPartitionsToTxn } from '#protocol/messages/add-partitions-to-txn.js'
-import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import { crc32c } from '#protocol/records/crc32c.js'
 import type { Connection, ConnectionHandler } from '#src/runtime/ports.js'
-import { type Lane, newLane, type SimNetwork } from './network.js'
+import { newLane, type SimNetwork } from './network.js'
 import { ProcessGone, type SimProcess } from './process.js'
 
 /** Size of the socket buffer, and the number of waiting bytes from which `write` returns false. */

@@ -1,12 +1,12 @@
-import { outputValue } from './checkers/transactions.js'
-import { Crash, Fenced, MustAbort, TransactionalProducer } from './client/transactional-producer.js'
 import { PeerError } from '#src/client/peer.js'
 import type { Millis } from '#src/runtime/ports.js'
 import { Violation } from './checkers/history.js'
 import { findOpenTransaction } from './checkers/open-transactions.js'
+import { outputValue } from './checkers/transactions.js'
 import type { ClusterClient } from './client/cluster-client.js'
 import { Processor, type ProcessorOptions } from './client/processor.js'
 import { LATEST, listed, READ_COMMITTED, readAll, SimReader } from './client/reader.js'
+import { Fenced, MustAbort, TransactionalProducer } from './client/transactional-producer.js'
 import { INPUT_TOPIC, OUTPUT_TOPIC, type TransactionPlan } from './plan.js'
 import type { World } from './world.js'
 
@@ -106,7 +106,8 @@ export class TransactionRun {
     const producer = new TransactionalProducer(world, world.client(SLEEPER), options)
     const values = [outputValue(SLEEPER, 0, 'abandoned')]
     world.transactions.add({ e: 'transaction', t: SLEEPER, values: { [`${OUTPUT_TOPIC}-0`]: values }, offsets: {} })
-    if (await succeeds(producer.initialize().then(() => producer.send(OUTPUT_TOPIC, 0, values)))) this.#sleeper = producer
+    if (await succeeds(producer.initialize().then(() => producer.send(OUTPUT_TOPIC, 0, values))))
+      this.#sleeper = producer
   }
 
   async #expectSleeperFenced(): Promise<void> {

@@ -65,8 +65,7 @@ export class FencingChecker {
     this.#written.add(key)
     if (batch.isControl(buffer, position)) {
       const value = readControlMarker(buffer, position)?.value
-      if (value)
-        this.#markers.push({ partition, found, producerId, coordinatorEpoch: coordinatorEpochOf(value) })
+      if (value) this.#markers.push({ partition, found, producerId, coordinatorEpoch: coordinatorEpochOf(value) })
       return
     }
     const producerEpoch = batch.producerEpoch(buffer, position)
