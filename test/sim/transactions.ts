@@ -6,7 +6,7 @@ import { outputValue } from './checkers/transactions.js'
 import type { ClusterClient } from './client/cluster-client.js'
 import { Processor, type ProcessorOptions } from './client/processor.js'
 import { LATEST, listed, READ_COMMITTED, readAll, SimReader } from './client/reader.js'
-import { Fenced, MustAbort, TransactionalProducer } from './client/transactional-producer.js'
+import { Crash, Fenced, MustAbort, TransactionalProducer } from './client/transactional-producer.js'
 import { INPUT_TOPIC, OUTPUT_TOPIC, type TransactionPlan } from './plan.js'
 import type { World } from './world.js'
 
@@ -45,6 +45,24 @@ export class TransactionRun {
         return () => processor.run(isOver)
       })
     })
+    if (world.plan.faults.has('late markers and verifications'))
+      add('quitter', client => () => this.#quit(client, isOver))
+  }
+
+  /** Producers of the old protocol abort while their only batch is under way. No successor cleans up after them. */
+  async #quit(client: ClusterClient, isOver: () => boolean): Promise<void> {
+    const { transactions } = this.#world
+    for (let number = 0; !isOver() && !transactions.isVoid; number++) {
+      const t = `quitter${number}`
+      const options = { transactionalId: t, transactionVersion: 0, timeoutMs: 5000, crashOneIn: Infinity }
+      const producer = new TransactionalProducer(this.#world, client, options, t)
+      const values = [outputValue(t, 0, 'given up')]
+      transactions.add({ e: 'transaction', t, values: { [`${OUTPUT_TOPIC}-0`]: values }, offsets: {} })
+      await succeeds(producer.initialize().then(() => producer.send(OUTPUT_TOPIC, 0, values, t))).catch(error => {
+        if (!(error instanceof Crash) && !(error instanceof Violation && transactions.isVoid)) throw error
+      })
+      await client.pause(1000)
+    }
   }
 
   /**

@@ -86,11 +86,11 @@ export class TransactionalProducer {
   #isInDoubt = false
   #number = 0
 
-  constructor(world: ProcessorWorld, client: ClusterClient, options: TransactionalOptions) {
+  constructor(world: ProcessorWorld, client: ClusterClient, options: TransactionalOptions, name = client.process.name) {
     this.#world = world
     this.#client = client
     this.#options = options
-    this.name = client.process.name
+    this.name = name
   }
 
   get #isSecondVersion(): boolean {
