@@ -18,6 +18,12 @@ const runMsMax = 1_200_000
 /** The reason in the record for tests that use no broker. */
 const needsNoBroker = 'needs no broker'
 
+/**
+ * This test needs its own process. It shares four slots with TestGroupETL, and each skipped subtest keeps a slot, so
+ * together they would wait forever.
+ */
+const runsApart = 'TestTxnEtl'
+
 const access: Access = {
   listeners: { PLAINTEXT: 'PLAINTEXT', SASL: 'SASL_PLAINTEXT' },
   scram: scramUser('tester', 'secret'),
@@ -74,7 +80,12 @@ async function install(replicas: number, isWanted: (unit: string) => boolean): P
   const list = await runOrThrow(program, ['-test.list', '^Test'], { cwd: join(directory, 'module', 'pkg', 'kgo') })
   const units = list.stdout.split('\n').filter(line => line.startsWith('Test') && isWanted(line))
   const runEnv = { ...env, KGO_TEST_RF: String(replicas) }
-  return { version, units, run: context => runTests(go, runEnv, directory, context) }
+  const runAll = async (context: UpstreamContext) => {
+    const groups = [true, false].map(isApart => context.units.filter(unit => (unit === runsApart) === isApart))
+    const wanted = groups.filter(group => group.length > 0)
+    await Promise.all(wanted.map(group => runTests(go, runEnv, directory, { ...context, units: group })))
+  }
+  return { version, units, run: runAll }
 }
 
 function versionOfModule(): string {
