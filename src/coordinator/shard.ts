@@ -303,11 +303,14 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
    * Does `work`, appends its records and sets the timer. If appending fails, the machine is dropped and loaded again.
    */
   #carryOut(work: () => void): void {
+    const life = this.#life
     try {
       work()
       this.#flush()
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
+      // A failed write takes its log directory offline, which closes this shard before the write returns.
+      if (life !== this.#life) return
       const code = error.code
       const text = `cannot append to the partition (${errorName(code)}): reloading its state from the log`
       this.#logger.warn({ error: error.message, code: errorName(code) }, text)
@@ -441,7 +444,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       this.#write(batch, this.#nextOffset + count, transaction)
       return true
     } catch (error) {
-      if (!(error instanceof ApiError) || this.#log.endOffset !== endOffset) throw error
+      if (!(error instanceof ApiError) || this.#state !== 'active' || this.#log.endOffset !== endOffset) throw error
       this.#deliver(ticket, waiter => waiter.reject(error))
       return false
     }

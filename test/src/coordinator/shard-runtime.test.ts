@@ -586,3 +586,22 @@ test('batches can be compressed', async () => {
   await clock.settle()
   assert.equal(read.outcome, 'a'.repeat(1000))
 })
+
+test('a shard that is closed by its own failing write responds once, and stays closed', async () => {
+  for (const command of [{ put: ['a'] }, { put: ['a'], producer: PRODUCER }, null]) {
+    const { clock, machines, runtime } = setUp()
+    const log = new MemoryLog()
+    runtime.lead(0, log)
+    const append = log.append.bind(log)
+    log.failure = ErrorCode.KAFKA_STORAGE_ERROR
+    log.append = (...args) => {
+      runtime.resign(0)
+      return append(...args)
+    }
+    const written = watch(
+      command === null ? runtime.writeMarker(0, MARKER).then(() => 'written') : runtime.submit(0, command),
+    )
+    await clock.advance(1000)
+    assert.deepEqual([written.outcome, machines.length, clock.timers], ['NOT_COORDINATOR', 1, 0])
+  }
+})
