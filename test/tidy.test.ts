@@ -49,8 +49,12 @@ const FOLDERS = [
   'server',
   'broker',
   'broker.ts',
+  'control',
+  'metrics',
+  'http',
   'testing',
   'index.ts',
+  'runners',
   'cli',
   'main.ts',
 ]
