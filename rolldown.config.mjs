@@ -23,7 +23,7 @@ const external = ['@node-rs/crc32', 'fs-native-extensions', '@bokuweb/zstd-wasm'
  * are loaded only by the nodes that use them.
  */
 const brokerModules =
-  /dist\/(protocol|storage)\/|dist\/src\/(?!cli\/|testing\/|index\.|main\.|security\/(tls|sasl)\/|runtime\/node\/tls)/
+  /dist\/(protocol|storage)\/|dist\/src\/(?!(cli|control|http|metrics|runners|testing)\/|index\.|main\.|security\/(tls|sasl)\/|runtime\/node\/tls)/
 
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {
