@@ -1,0 +1,63 @@
+/** Selects a part of the trace. An entry must match all filters that are set. */
+export interface TraceOptions {
+  /** The name of an API, such as 'Produce', or several. */
+  readonly api?: string | readonly string[] | undefined
+  readonly topic?: string | undefined
+  readonly group?: string | undefined
+  readonly clientId?: string | undefined
+  readonly nodeId?: number | undefined
+}
+
+/** The fields of a message, named as in Kafka's protocol but in camel case. Records and credentials are left out. */
+// biome-ignore lint/suspicious/noExplicitAny: each API and version has its own fields
+export type TracedMessage = Readonly<Record<string, any>>
+
+/** A request of a client and its response. */
+export interface TracedRequest {
+  /** When the request arrived: milliseconds since 1970 by the clock of the broker. */
+  readonly timestamp: number
+  readonly nodeId: number
+  readonly clientId: string | null
+  readonly api: string
+  readonly version: number
+  /** The topics and groups that the request or its response names. */
+  readonly topics: readonly string[]
+  readonly groups: readonly string[]
+  /** Null if it contains credentials, is too large or cannot be read. */
+  readonly request: TracedMessage | null
+  /** Null in the same cases, and if no response was sent. */
+  readonly response: TracedMessage | null
+  /** The names of the errors anywhere in the response, each once. */
+  readonly errors: readonly string[]
+  /** The time until the response was sent; null if none was sent. */
+  readonly durationMs: number | null
+  /** The effect of the fault that hit the request, or null. */
+  readonly fault: 'error' | 'disconnect' | 'noResponse' | 'loseResponse' | 'delay' | null
+}
+
+/** The start of a rebalance. */
+export interface TracedRebalance {
+  readonly timestamp: number
+  readonly nodeId: number
+  readonly group: string
+  /** The generation that ends. */
+  readonly generation: number
+  /** Why the group rebalances, for people. */
+  readonly reason: string
+}
+
+/** What happened, oldest first. All fields can be written as JSON. */
+export interface Trace {
+  readonly requests: readonly TracedRequest[]
+  /** Empty if the options have `api`, `topic` or `clientId`. */
+  readonly rebalances: readonly TracedRebalance[]
+  /** The number of older entries that are no longer kept, whether or not they match the options. */
+  readonly dropped: number
+  /** Requests and rebalances as lines for people. The format may change. */
+  readonly text: string
+}
+
+export interface TraceControls {
+  /** The latest requests of clients with their responses, and the rebalances of groups. */
+  trace(options?: TraceOptions): Trace
+}
