@@ -259,6 +259,11 @@ export class LogDirectory {
     this.#logs.set(name, log)
   }
 
+  /** Syncs the names of the log folders at once, on the event loop. Throws LogError. */
+  syncNames(): void {
+    this.#guarded(`syncing ${this.path}`, () => this.#disk.syncDirectory(this.path))
+  }
+
   /** Files and folders that wait for their removal. */
   get removals(): Removals {
     return this.#environment.removals

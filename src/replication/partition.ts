@@ -318,7 +318,11 @@ export class Partition {
     this.directory = directory
     this.future = null
     this.#isEpochAssigned = false
-    this.#advanceSynced(log.logEndOffset)
+    guard(() => {
+      // Until the copy's new name is synced, a power failure brings the old log back, without its unsynced records.
+      directory.syncNames()
+      this.#advanceSynced(log.logEndOffset)
+    })
   }
 
   /* ---- Appending as leader ---- */

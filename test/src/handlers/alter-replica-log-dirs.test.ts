@@ -133,6 +133,17 @@ test('a replica with flush.messages=1 moves, and its records are synced in the n
   assert.deepEqual([copy.recoveryPoint, copy.logEndOffset, partition.highWatermark], [writes, writes, writes])
 })
 
+test('a power failure does not undo a move that has acknowledged records of the copy', async () => {
+  const { client, clock, disk, partition, to, copy } = await moving([], { flushMessages: 1 })
+  partition.log.sync = () => new Promise(() => {})
+  client.send(Produce, 9, produceRequest(batchOf(['only synced in the copy'])))
+  await clock.settle()
+  assert.deepEqual([partition.directory.path, partition.highWatermark], [to, 1])
+  for (let seed = 0; seed < 20; seed++) {
+    assert.equal(disk.crashed(seed).fileSize(`${to}/t-0/00000000000000000000.log`), copy.size, `seed ${seed}`)
+  }
+})
+
 test('a log that starts within a batch moves, and so does an empty one', async () => {
   const { broker, client, clock, to } = await filled()
   broker.replicas.partitionOf('t', 0).deleteRecords(7)
