@@ -160,6 +160,7 @@ export class LogWatcher {
   /** The directory that the controller knows for a replica. */
   directoryOf: (nodeId: number, partition: string) => string = () => ''
   readonly #nodes = new Map<number, NodeLogs>()
+  readonly #rescans = new Map<number, number>()
   /** Batches read from files of compacted partitions. Compaction may have removed some of their records. */
   readonly #thinned = new Set<string>()
   /** By partition and base offset, one batch per epoch. */
@@ -223,9 +224,15 @@ export class LogWatcher {
     }
   }
 
+  /** How often a node lost power or its disk. */
+  rescansOf(nodeId: number): number {
+    return this.#rescans.get(nodeId) ?? 0
+  }
+
   /** Reads all files of a disk again. */
   rescan(nodeId: number, disk: SimDisk, directories: readonly string[]): void {
     this.#nodes.delete(nodeId)
+    this.#rescans.set(nodeId, this.rescansOf(nodeId) + 1)
     for (const path of directories) if (disk.exists(path)) this.#scanFolder(nodeId, disk, path)
   }
 

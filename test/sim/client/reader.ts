@@ -166,6 +166,7 @@ export class SimReader {
     const epoch = this.#client.place(this.#topic, this.partition)!.leaderEpoch
     const position = this.position
     const disasters = this.#disasters
+    const rescans = this.#world.logs.rescansOf(source)
     const answer = await this.#client.ask(source, Fetch, FETCH_VERSION, {
       maxWaitMs: 500,
       minBytes: 1,
@@ -225,7 +226,9 @@ export class SimReader {
     const { records, next } = recordsIn(data.records ?? Buffer.alloc(0), position, name, aborted)
     if (isCommitted && next > position) {
       this.#mindCommitted(records, next, data.lastStableOffset)
-      this.#expectMarkers(source, records)
+      // The source may have lost its log while the response was under way. Then another replica must have the markers.
+      const isIntact = rescans === this.#world.logs.rescansOf(source)
+      this.#expectMarkers(isIntact ? [source] : this.#world.nodes.map(node => node.id), records)
     }
     for (const { offset, value } of records) {
       if (offset >= data.highWatermark) {
@@ -258,13 +261,13 @@ export class SimReader {
   }
 
   /** A transaction is visible only when its marker is committed. Before that, another leader may not have it. */
-  #expectMarkers(source: number, records: readonly ReadRecord[]): void {
+  #expectMarkers(nodeIds: readonly number[], records: readonly ReadRecord[]): void {
     const { logs, transactions } = this.#world
     const { name } = this.#history
     const last = new Map(records.map(({ transactionOf, offset }) => [transactionOf, offset]))
     for (const [producer, offset] of last) {
       if (producer === -1 || transactions.isVoid) continue
-      const marker = logs.log(source, name)?.markerAfter(offset, producer)
+      const marker = nodeIds.map(nodeId => logs.log(nodeId, name)?.markerAfter(offset, producer)).find(Boolean)
       if (marker === undefined) {
         throw new Violation(`transactions are atomic: ${name} has no marker for the record at offset ${offset}`)
       }
