@@ -112,7 +112,7 @@ async function untilAllReady(
   for (const stream of [child.stdout!, child.stderr!]) {
     stream.pipe(log, { end: false })
     stream.setEncoding('utf8').on('data', (text: string) => {
-      for (const [, node, pid] of text.matchAll(/broker-(\d) is process (\d+)/g))
+      for (const [, node, pid] of text.matchAll(/^broker-(\d) .*; process (\d+)/gm))
         pids.set(Number(node) - 1, Number(pid))
       isReady ||= /all 3 nodes are ready/.test(text)
     })

@@ -84,9 +84,23 @@ function storedReplica(node: MixedNode, partition: string): StoredReplica {
   const segments = files.filter(file => file.endsWith('.log'))
   const batches = segments.flatMap(file => batchesIn(join(directory, file)))
   const indexes = files.filter(file => file.endsWith('.txnindex'))
-  const aborted = Buffer.concat(indexes.map(file => readFileSync(join(directory, file))))
+  const aborted = comparableIndex(Buffer.concat(indexes.map(file => readFileSync(join(directory, file)))))
   const firstOfFiles = Number.parseInt(segments[0] ?? '0', 10)
   return { node, batches, aborted, start: Math.max(firstOfFiles, checkpointed(holding[0]!, partition)) }
+}
+
+/**
+ * Kafka computes the last stable offset of an entry after a whole append. A follower that gets the next transaction
+ * together with the marker stores where that one begins, so even two Kafka replicas differ. Any value after the marker
+ * means that no transaction was open.
+ */
+function comparableIndex(index: Buffer): Buffer {
+  const [markerAt, stableAt, entryBytes] = [18, 26, 34]
+  for (let at = 0; at + entryBytes <= index.length; at += entryBytes) {
+    const afterMarker = index.readBigInt64BE(at + markerAt) + 1n
+    if (index.readBigInt64BE(at + stableAt) > afterMarker) index.writeBigInt64BE(afterMarker, at + stableAt)
+  }
+  return index
 }
 
 /** Returns the log start offset from the checkpoint of a log directory; 0 if it does not contain the partition. */

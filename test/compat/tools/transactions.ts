@@ -58,7 +58,8 @@ export async function transactionLogChecks(checks: ToolCluster): Promise<void> {
       assert.equal(finished.code, 0, describeEnd(finished))
       for (const index of LEVELS.keys()) {
         const states = finished.stdout.split('\n').filter(line => line.includes(`"transactionalId":"${idOf(index)}"`))
-        assert.match(states.at(-1) ?? '', /"transactionStatus":"CompleteCommit"/, `${idOf(index)} on ${name}`)
+        // The tool prints the number of the state: 4 is CompleteCommit.
+        assert.match(states.at(-1) ?? '', /"transactionStatus":4,/, `${idOf(index)} on ${name}`)
       }
     }
   })

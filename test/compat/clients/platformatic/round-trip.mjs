@@ -3,6 +3,12 @@
 import { Consumer, Producer } from '@platformatic/kafka'
 import { runRoundTrips, tlsOf } from './round-trips.mjs'
 
+// The client listens only for the first error of a connection, but a reset can follow the alert about a refused
+// certificate. The round trip has already failed with the first error.
+process.on('uncaughtException', error => {
+  if (error.code !== 'PLT_KFK_NETWORK') throw error
+})
+
 await runRoundTrips(async trip => {
   const { topic, mechanism, user: username, password, token } = trip
   const common = {
