@@ -2,6 +2,7 @@ import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { type BoundListener, NodeIdentity } from './broker/identity.js'
 import { Node } from './broker/node.js'
 import { NodeLogger } from './broker/node-logger.js'
+import type { NodeParts } from './broker/node-parts.js'
 import type { BrokerPorts } from './broker/ports.js'
 import { withinMemory } from './broker/serving.js'
 import type { BrokerConfig } from './config/broker-config.js'
@@ -24,10 +25,19 @@ export interface Broker {
   abandon(): void
   /** Sends a request to the active controller, with the permissions of this node. Only after `start`. */
   callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
+  /**
+   * Sends a request to any broker, with the permissions of this node and in the latest version. Requests that brokers
+   * forward go to the active controller. Rejects with PeerError if the broker is not available. Only after `start`.
+   */
+  call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
   /** Waits until this node has all committed metadata, or for `request.timeout.ms`. Only after `start`. */
   catchUp(): Promise<void>
   /** Resolves with the error if the node cannot continue. The node does not stop by itself. */
   readonly failed: Promise<Error>
+  /** Null until `start` is called. */
+  readonly parts: NodeParts | null
+  /** True from the end of `start` until `leave`, `stop` or `abandon`. */
+  readonly isServing: boolean
   readonly nodeId: number
   /** The id of the active controller; -1 if this node knows none. */
   readonly activeControllerId: number
@@ -57,6 +67,12 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
     failed,
     nodeId: config.node.nodeId,
     logDirs: config.node.logDirs,
+    get parts() {
+      return running?.parts ?? null
+    },
+    get isServing() {
+      return isServing
+    },
     get clusterId() {
       return clusterId
     },
@@ -73,6 +89,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
       isServing = true
     },
     callController: (api, request) => running!.callController(api, request),
+    call: (nodeId, api, request) => running!.call(nodeId, api, request),
     catchUp: () => running!.catchUp(),
     leave: () => {
       isServing = false
@@ -85,6 +102,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
       return stopping
     },
     abandon: () => {
+      isServing = false
       endStart(new Error('the node was abandoned before it was ready'))
       running?.abandon()
     },

@@ -68,6 +68,8 @@ export class BrokerRole {
   readonly lifecycle: BrokerLifecycle
   readonly groups: Groups
   readonly transactions: Transactions
+  /** The memory of groups and transactions. */
+  readonly stateBudget: StateBudget
   readonly #parts: BrokerRoleParts
   readonly #producerIds: ProducerIdBlocks
   readonly #coordinators: CoordinatorLeadership
@@ -88,6 +90,7 @@ export class BrokerRole {
     const { ports, dynamic } = parts
     const options = (): BrokerConfig => dynamic.current
     const budget = new StateBudget(ports.groupBytesMax)
+    this.stateBudget = budget
     this.groups = openGroups(options, this.#image, budget, ports)
     this.#producerIds = this.#makeProducerIds()
     this.transactions = new Transactions({

@@ -4,8 +4,10 @@ import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { type ControllerPlace, QuorumControllerChannel } from '../client/controller-channel.js'
 import { Forwarder } from '../client/forwarder.js'
+import { PeerError } from '../client/peer.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { controllerHandlers } from '../handlers/controller.js'
+import { FORWARDABLE_KEYS } from '../handlers/forwarded.js'
 import { writeTxnMarkers } from '../handlers/write-txn-markers.js'
 import type { MetadataSubscriber } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
@@ -33,6 +35,8 @@ import { DynamicConfig } from './dynamic-config.js'
 import type { NodeIdentity } from './identity.js'
 import { knownController } from './known-controller.js'
 import { LocalController } from './local-controller.js'
+import type { NodeParts } from './node-parts.js'
+import { OwnRequests } from './own-requests.js'
 import type { BrokerPorts } from './ports.js'
 import { openQuorum } from './quorum.js'
 import { NodeSecurity } from './security.js'
@@ -47,6 +51,7 @@ const DIRECT_CALL_MS_MAX = 30_000
 /** Creates and connects the parts of a node. */
 export class Node {
   readonly clusterId: string
+  readonly parts: NodeParts
   readonly #config: BrokerConfig
   readonly #ports: BrokerPorts
   readonly #identity: NodeIdentity
@@ -73,6 +78,9 @@ export class Node {
   readonly #budget: MemoryBudget
   /** Whether the listeners serve clients. */
   #isOpen = false
+  /** Created by the first `call`. */
+  #ownRequests: OwnRequests | null = null
+  #hasLeft = false
   #leaving: Promise<void> | null = null
 
   /** Throws the errors of `openDirectories` and `openQuorum`, and leaves nothing open. */
@@ -106,7 +114,8 @@ export class Node {
     this.#broker = this.#makeBroker(incarnationId, controllerChannel)
     this.#services = this.#makeServices()
     this.#overrides = new AddressOverrides(ports.network)
-    this.#server = this.#makeServer()
+    this.parts = this.#makeParts()
+    this.#server = this.parts.server
     this.#subscribe(controllerChannel)
   }
 
@@ -149,6 +158,19 @@ export class Node {
     return this.#controllerChannel.call(api, request, this.#forwarder.deadline())
   }
 
+  call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+    if (this.#hasLeft) return Promise.reject(new PeerError('this broker is stopping'))
+    // An Envelope cannot carry the session of this node.
+    if (FORWARDABLE_KEYS.has(api.key)) return this.callController(api, request)
+    this.#ownRequests ??= new OwnRequests(this.parts, this.#services, this.#security.toBrokers)
+    return this.#ownRequests.call(nodeId, api, request)
+  }
+
+  #closeOwnRequests(): void {
+    this.#hasLeft = true
+    this.#ownRequests?.close()
+  }
+
   catchUp(): Promise<void> {
     return this.#forwarder.catchUp(this.#forwarder.deadline())
   }
@@ -161,6 +183,7 @@ export class Node {
   /** After controlled shutdown, close the broker listeners at once, even if the node still runs as a controller. */
   async #leave(): Promise<void> {
     await this.#broker?.leave()
+    this.#closeOwnRequests()
     await this.#server.closeListeners('broker')
   }
 
@@ -188,6 +211,7 @@ export class Node {
   }
 
   abandon(): void {
+    this.#closeOwnRequests()
     this.#quorum.abandon()
     for (const channel of this.#channels) channel.close()
     void this.#server.close()
@@ -402,7 +426,24 @@ export class Node {
     return this.#broker === null ? (ofAll as unknown as NodeServices) : { ...ofAll, ...this.#broker.services }
   }
 
-  #makeServer(): Server {
+  #makeParts(): NodeParts {
+    return {
+      ...this.#makeServer(),
+      image: this.#image,
+      config: this.#options,
+      ports: this.#ports,
+      publisher: this.#publisher,
+      directories: this.#directories,
+      quorum: this.#quorum,
+      broker: this.#broker,
+      controller: this.#controller,
+      budget: this.#budget,
+      pool: this.#pool,
+      turn: this.#turn,
+    }
+  }
+
+  #makeServer(): Pick<NodeParts, 'server' | 'dispatcher'> {
     return openServer({
       ports: this.#ports,
       turn: this.#turn,

@@ -10,6 +10,7 @@ import { Dispatcher } from '../server/dispatcher.js'
 import { Server, type ServerLimits } from '../server/server.js'
 import type { AddressOverrides } from './address-overrides.js'
 import type { NodeIdentity } from './identity.js'
+import type { NodeParts } from './node-parts.js'
 import type { BrokerPorts } from './ports.js'
 import type { NodeSecurity } from './security.js'
 
@@ -49,7 +50,7 @@ export function withinMemory(config: BrokerConfig, { requestBytesMax, logger }: 
 }
 
 /** Creates the server and its dispatcher. New connections wait until `updateLimits(limitsOf(config, overrides))`. */
-export function openServer(parts: ServingParts): Server {
+export function openServer(parts: ServingParts): Pick<NodeParts, 'server' | 'dispatcher'> {
   const { ports, turn, pool, budget, services, config } = parts
   const { clock, logger, network } = ports
   const { roles } = config.node
@@ -65,7 +66,7 @@ export function openServer(parts: ServingParts): Server {
     writeGathered: parts.writeGathered,
   })
   const limits = closedLimitsOf(config, parts.overrides)
-  return new Server({
+  const server = new Server({
     network,
     clock,
     logger: logger.child({ component: 'server' }),
@@ -76,6 +77,7 @@ export function openServer(parts: ServingParts): Server {
     limits,
     rates: parts.rates,
   })
+  return { server, dispatcher: frames }
 }
 
 /** Opens all listeners of the node. */

@@ -7,6 +7,9 @@ import type { LocalRequests } from './controller-channel.js'
 import { PeerError } from './peer.js'
 import { UnsupportedVersionError, VersionedPeer } from './versioned-peer.js'
 
+/** The client id of `Broker.call`. Faults and traces ignore its requests. It grants no permission. */
+export const OWN_CLIENT_ID = 'ottla-internal'
+
 /** Sends requests to any broker of the cluster, this one included. */
 export interface BrokerClients {
   /**

@@ -1,0 +1,35 @@
+import type { BrokerConfig } from '../config/broker-config.js'
+import type { MetadataImage } from '../metadata/image.js'
+import type { MetadataPublisher } from '../metadata/publisher.js'
+import type { RaftDriver } from '../raft/driver.js'
+import type { BufferPool } from '../runtime/buffer-pool.js'
+import type { MemoryBudget } from '../runtime/memory-budget.js'
+import type { Turn } from '../runtime/turn.js'
+import type { Dispatcher } from '../server/dispatcher.js'
+import type { Server } from '../server/server.js'
+import type { BrokerRole } from './broker-role.js'
+import type { ControllerRole } from './controller-role.js'
+import type { NodeDirectories } from './directories.js'
+import type { BrokerPorts } from './ports.js'
+import type { NodeServices } from './serving.js'
+
+/** The parts of a node, for metrics and test controls. Change their state through requests. */
+export interface NodeParts {
+  /** The published metadata. */
+  readonly image: () => MetadataImage
+  /** The options in force, dynamic ones included. */
+  readonly config: () => BrokerConfig
+  readonly ports: BrokerPorts
+  readonly publisher: MetadataPublisher
+  readonly directories: NodeDirectories
+  readonly quorum: RaftDriver
+  /** Null without the role `broker`. */
+  readonly broker: Pick<BrokerRole, 'replicas' | 'lifecycle' | 'groups' | 'transactions' | 'stateBudget'> | null
+  /** Null without the role `controller`. */
+  readonly controller: Pick<ControllerRole, 'driver'> | null
+  readonly server: Server
+  readonly dispatcher: Dispatcher<NodeServices>
+  readonly budget: MemoryBudget
+  readonly pool: BufferPool
+  readonly turn: Turn
+}

@@ -1,0 +1,126 @@
+/** A topic to create. What is not given comes from the broker's options. */
+export interface TopicDefinition {
+  readonly partitions?: number
+  readonly replicationFactor?: number
+  /** Topic options, for example `{ 'cleanup.policy': 'compact' }`. */
+  readonly config?: Readonly<Record<string, string | number | boolean>>
+}
+
+/** Topics by name, each with its number of partitions or its definition. Or only the names. */
+export type TopicDefinitions = Readonly<Record<string, number | TopicDefinition>> | readonly string[]
+
+/** Strings are written as UTF-8, bytes and null as they are, and everything else as JSON. */
+export type RecordContent = string | Uint8Array | number | boolean | object | null
+
+export interface RecordToProduce {
+  readonly key?: RecordContent | undefined
+  /** Null is a tombstone. */
+  readonly value: RecordContent
+  /** A list repeats the header. */
+  readonly headers?: Readonly<Record<string, RecordContent | undefined>> | undefined
+  /** By default chosen by the key, as Kafka's Java client does. Records without a key go to partition 0. */
+  readonly partition?: number | undefined
+  /** Milliseconds since 1970, or a date. By default the broker's time. */
+  readonly timestamp?: number | { getTime(): number } | undefined
+}
+
+/** Records by topic. A string is a record with only this value. */
+export type RecordsByTopic = Readonly<Record<string, readonly (RecordToProduce | string)[]>>
+
+/** Where a record was written. */
+export interface RecordPosition {
+  readonly partition: number
+  readonly offset: number
+}
+
+/** A record that was read. */
+export interface TopicRecord<Value = string | null, Text = string> {
+  readonly key: Text | null
+  readonly value: Value
+  /** Absent if the record has none. A repeated header is a list. */
+  readonly headers?: Record<string, Text | null | (Text | null)[]>
+}
+
+/** What `metadata: true` adds to each record. */
+export interface RecordMetadata extends RecordPosition {
+  /** Milliseconds since 1970. */
+  readonly timestamp: number
+}
+
+export interface WaitOptions {
+  /** How long to wait, in real time: milliseconds, or text such as '30s'. */
+  readonly timeout?: number | string
+}
+
+export interface RecordsOptions extends WaitOptions {
+  /** Waits until there are at least this many records. The result has all records, also if there are more. */
+  readonly count?: number
+  /** Reads only this partition. */
+  readonly partition?: number
+  /** Skips the records before this offset, in each partition. */
+  readonly fromOffset?: number
+  /** 'text' by default. 'json' parses the values. 'bytes' returns keys, values and headers as bytes. */
+  readonly format?: 'text' | 'json' | 'bytes'
+  /** Adds partition, offset and timestamp to each record. */
+  readonly metadata?: boolean
+  /** Includes the records of open and aborted transactions. */
+  readonly uncommitted?: boolean
+}
+
+/** The type of the records that `records` returns with these options. */
+export type RecordOf<Options> = (Options extends { readonly format: 'bytes' }
+  ? TopicRecord<Uint8Array | null, Uint8Array>
+  : Options extends { readonly format: 'json' }
+    ? TopicRecord<ReturnType<JSON['parse']>>
+    : TopicRecord) &
+  (Options extends { readonly metadata: true } ? RecordMetadata : unknown)
+
+export interface GroupStableOptions extends WaitOptions {
+  /** The exact number of members. By default at least one. With 0, waits until all members have left. */
+  readonly members?: number
+}
+
+export interface StableGroup {
+  readonly members: StableGroupMember[]
+}
+
+export interface StableGroupMember {
+  readonly memberId: string
+  readonly clientId: string
+  /** The member's partitions by topic. */
+  readonly assignment: Record<string, number[]>
+}
+
+export interface ConsumedOptions extends WaitOptions {
+  /** By default the topics that the group subscribes to; without members, those for which it has offsets. */
+  readonly topics?: readonly string[]
+}
+
+/** Reads and writes without a client. Needs no login, and faults and traces do not see it. */
+export interface DataControls {
+  /** Creates topics and waits until they have leaders. A topic that exists gets missing partitions and the config. */
+  createTopics(topics: TopicDefinitions, options?: WaitOptions): Promise<void>
+  /** Writes records with acks=all. A string is a record with only this value. */
+  produce(
+    topic: string,
+    records: RecordToProduce | string | readonly (RecordToProduce | string)[],
+    options?: WaitOptions,
+  ): Promise<RecordPosition[]>
+  /** Returns the records of a topic, ordered by partition and offset. */
+  records<const Options extends RecordsOptions = RecordsOptions>(
+    topic: string,
+    options?: Options,
+  ): Promise<RecordOf<Options>[]>
+  /** Waits until a group has finished rebalancing. */
+  groupStable(group: string, options?: GroupStableOptions): Promise<StableGroup>
+  /** Waits until a group has committed the offsets of all records of its topics. */
+  consumed(group: string, options?: ConsumedOptions): Promise<void>
+}
+
+/** The arguments that fill a broker or cluster at its start. */
+export interface SeedOptions {
+  /** Topics to create, for example `{ orders: 3 }`. */
+  readonly topics?: TopicDefinitions
+  /** The first records of topics. A data directory that has them already does not get them again. */
+  readonly records?: RecordsByTopic
+}
