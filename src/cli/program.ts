@@ -87,6 +87,10 @@ function addNodes(program: Command, around: Surroundings): void {
       ),
     )
     .option('--cluster-id <id>', 'cluster id for a new data directory (22 characters of base64)')
+    .option('--dev', 'for development: consumers do not wait for rebalances and expired sessions')
+    .option('--seed <file>', 'create the topics, users, ACLs and records of a YAML or JSON file (docs/seed.md)')
+    .option('--http <[host:]port>', 'serve /livez, /readyz and /metrics; on loopback unless a host is given')
+    .option('--controls', 'serve the test controls over HTTP; needs --http')
     .addOption(logLevel())
     .addOption(
       new Option('--log-format <format>', 'format of log lines (default: text on a terminal, otherwise json)').choices(
