@@ -1,6 +1,6 @@
 import type { CreateAclsRequest } from '#protocol/messages/create-acls.js'
 import { AclOperation, AclResourceType, CLUSTER_NAME, PatternType, PermissionType } from '../metadata/acl-codes.js'
-import type { AclOperationName, AclRule } from './security-options.js'
+import type { AclOperationName, AclRule } from '../testing/security-options.js'
 
 type Creation = CreateAclsRequest['creations'][number]
 
@@ -38,7 +38,7 @@ export function aclsOf(rules: readonly AclRule[]): Creation[] {
   })
 }
 
-function aclsOfRule(rule: AclRule): Creation[] {
+export function aclsOfRule(rule: AclRule): Creation[] {
   const known = ['user', ...Object.keys(PERMISSIONS), ...Object.keys(RESOURCES), 'host']
   const unknown = Object.keys(rule).find(name => !known.includes(name))
   if (unknown !== undefined) throw new Error(`${unknown} is not known; allowed are ${known.join(', ')}`)
