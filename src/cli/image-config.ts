@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { singleNodeProfile } from '../config/profiles.js'
+import type { ConfigSource } from '../config/sources.js'
 import { decodeText } from '../config/text-file.js'
 import { type Environment, type ImageOptions, readImageOptions } from './image-environment.js'
 import { configOf, type LoadedConfig } from './load-config.js'
@@ -19,8 +20,8 @@ export function loadImageConfig(
 ): { readonly ok: true; readonly config: ImageConfig } | { readonly ok: false; readonly lines: readonly string[] } {
   const options = readImageOptions(environment, assignments, { read: readIfThere })
   if (!options.ok) return options
-  // As in the apache/kafka image, any option replaces all defaults of the image.
-  const profile = options.sources.length === 0 ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
+  // As in the apache/kafka image, any option of Kafka replaces all defaults of the image.
+  const profile = options.sources.every(isOnlyMonitoring) ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
   const loaded = configOf(options.sources, profile)
   return loaded.ok ? { ok: true, config: { options, loaded } } : loaded
 }
@@ -36,6 +37,10 @@ export function loadRunningConfig(environment: Environment): ReturnType<typeof l
   }
   const reachable = listeners.replaceAll('://0.0.0.0:', '://localhost:')
   return loadImageConfig(environment, [`KAFKA_ADVERTISED_LISTENERS=${reachable}`])
+}
+
+function isOnlyMonitoring({ properties }: ConfigSource): boolean {
+  return properties.size > 0 && [...properties.keys()].every(name => /^(http|metrics\.otlp)\./.test(name))
 }
 
 function readIfThere(path: string): string | null {

@@ -3,9 +3,11 @@
  * set options and override a mounted server.properties. `CLUSTER_ID` is the id of the cluster. Unlike that image, it
  * writes no properties file.
  */
+import { closestName } from '../config/closest-name.js'
 import { parseProperties } from '../config/properties.js'
 import { type ConfigSource, fileSource, optionOfVariable } from '../config/sources.js'
 import { systemPropertiesOf } from '../config/system-properties.js'
+import { printable } from '../runtime/printable.js'
 import type { LogLevelName } from './logger.js'
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -54,12 +56,18 @@ export interface ImageFiles {
 export type ImageOptions =
   | {
       readonly ok: true
-      /** Later sources override earlier ones. If there is none, the defaults of the image apply. */
+      /** Later sources override earlier ones. */
       readonly sources: readonly ConfigSource[]
       readonly clusterId: string
       readonly logLevel: LogLevelName
       /** The value of KAFKA_OPTS, which may name a JAAS file. */
       readonly javaOptions: string
+      /** OTTLA_SEED: the path of a seed file. */
+      readonly seed: string | null
+      /** OTTLA_DEV. */
+      readonly dev: boolean
+      /** OTTLA_CLOCK. */
+      readonly clock: 'real' | 'virtual'
       /** Messages about ignored variables. */
       readonly warnings: readonly string[]
     }
@@ -101,7 +109,8 @@ export function readImageOptions(
     if (files.read(`${MOUNTED_DIRECTORY}/log4j2.yaml`) !== null) {
       warnings.push(`${MOUNTED_DIRECTORY}/log4j2.yaml is ignored: set the log level with KAFKA_LOG4J_ROOT_LOGLEVEL`)
     }
-    return { ok: true, sources: sourcesOf(variables, files), clusterId, logLevel, javaOptions, warnings }
+    const own = readOwnVariables(variables, warnings)
+    return { ok: true, sources: sourcesOf(variables, files), clusterId, logLevel, javaOptions, warnings, ...own }
   } catch (error) {
     if (error instanceof ImageError) return { ok: false, lines: error.message.split('\n') }
     throw error
@@ -128,6 +137,34 @@ function variablesOf(environment: Environment, assignments: readonly string[]): 
 
 function textOf(variables: Variables, name: string): string {
   return variables.get(name)?.value ?? ''
+}
+
+/** The variables that stand for flags of `ottla start`. */
+const OWN_VARIABLES = ['OTTLA_SEED', 'OTTLA_DEV', 'OTTLA_CLOCK', 'OTTLA_CONTROLS']
+
+function readOwnVariables(variables: Variables, warnings: string[]) {
+  for (const name of variables.keys()) {
+    // Other names are no mistake: Kubernetes sets OTTLA_PORT and more for a service named ottla.
+    const closest = name.startsWith('OTTLA_') ? closestName(name, OWN_VARIABLES) : null
+    if (closest !== null && closest !== name) warnings.push(`${printable(name)} is ignored: did you mean ${closest}?`)
+  }
+  const isOn = (name: string): boolean => ['true', '1'].includes(choiceOf(variables, name, ['false', 'true', '0', '1']))
+  if (isOn('OTTLA_CONTROLS')) {
+    variables.set('KAFKA_HTTP_CONTROLS_ENABLE', { ...variables.get('OTTLA_CONTROLS')!, value: 'true' })
+  }
+  return {
+    seed: textOf(variables, 'OTTLA_SEED').trim() || null,
+    dev: isOn('OTTLA_DEV'),
+    clock: choiceOf(variables, 'OTTLA_CLOCK', ['real', 'virtual']),
+  }
+}
+
+/** The first choice is the default. */
+function choiceOf<const T extends string>(variables: Variables, name: string, choices: readonly T[]): T {
+  const given = textOf(variables, name).trim()
+  const choice = choices.find(one => given === '' || one === given.toLowerCase())
+  if (choice === undefined) throw new ImageError(`${name}=${printable(given)}: expected one of ${choices.join(', ')}`)
+  return choice
 }
 
 /** A node that is only a controller must not advertise listeners. */
@@ -163,7 +200,7 @@ const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Options with secrets or certificates. Their values may have several lines, and never appear in messages. */
-const SECRET_OPTION = /(password|secret|\.key|jaas\.config|certificate\.chain|\.certificates)$/
+const SECRET_OPTION = /(password|secret|^http\.token|\.key|jaas\.config|certificate\.chain|\.certificates)$/
 
 /**
  * Sets the options for key stores from variables that name files in the folder for secrets. The apache/kafka image

@@ -1,0 +1,40 @@
+import { createHash, timingSafeEqual } from 'node:crypto'
+import { isLoopback } from './address.js'
+import { HttpError, type HttpRequest } from './route.js'
+
+/** Hosts that the owner of a web site cannot point at another machine: addresses, and localhost. */
+const FIXED_HOST = /^(localhost|\d+(\.\d+){3}|\[[\da-f:.]+\])(:\d+)?$/i
+
+export interface AccessRules {
+  /** The host that the server listens on. */
+  readonly host: string
+  /** `http.token`. */
+  readonly token?: string | null
+}
+
+/**
+ * Throws HttpError unless the request may use a route that is not public.
+ *
+ * Without a token, a web page in the user's browser could reach the server: directly, or by pointing its own host name
+ * at this machine. Browsers name the page in the headers Origin and Host.
+ */
+export function checkAccess(request: Pick<HttpRequest, 'header'>, rules: AccessRules): void {
+  if (rules.token) {
+    const given = /^Bearer +(\S+)$/i.exec(request.header('authorization') ?? '')?.[1] ?? ''
+    if (timingSafeEqual(hashOf(given), hashOf(rules.token))) return
+    const message = 'send the value of http.token in the header "Authorization: Bearer TOKEN"'
+    throw new HttpError(401, message, { 'www-authenticate': 'Bearer' })
+  }
+  const host = request.header('host') ?? 'localhost'
+  const origin = request.header('origin')
+  if (origin !== undefined && (origin !== `http://${host}` || !FIXED_HOST.test(host))) {
+    throw new HttpError(403, 'requests from web pages of other sites are not allowed')
+  }
+  if (isLoopback(rules.host) && !FIXED_HOST.test(host)) {
+    throw new HttpError(403, 'this server listens on loopback: call it as localhost or 127.0.0.1, or set http.token')
+  }
+}
+
+function hashOf(text: string): Buffer {
+  return createHash('sha256').update(text).digest()
+}

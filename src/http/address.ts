@@ -1,0 +1,25 @@
+const PORT_MAX = 65535
+
+export interface HttpAddress {
+  /** Empty for every interface. */
+  readonly host: string
+  /** 0 for any free port. */
+  readonly port: number
+}
+
+/** Parses `port`, `:port` or `host:port`. Returns null for anything else. */
+export function parseAddress(text: string, defaultHost: string): HttpAddress | null {
+  const match = /^(?:\[([\w:.%]+)\]:|([\w.-]*):)?(\d{1,5})$/.exec(text)
+  if (match === null || Number(match[3]) > PORT_MAX) return null
+  return { host: match[1] ?? match[2] ?? defaultHost, port: Number(match[3]) }
+}
+
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127(\.\d+){3}|::1)$/i.test(host)
+}
+
+/** The URL at which programs on the same machine reach a server. */
+export function urlOf({ host, port }: HttpAddress): string {
+  const reachable = host === '' || host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host
+  return `http://${reachable.includes(':') ? `[${reachable}]` : reachable}:${port}`
+}

@@ -1,0 +1,150 @@
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { AddressInfo, Socket } from 'node:net'
+import { MemoryBudget } from '../runtime/memory-budget.js'
+import type { Logger, Millis } from '../runtime/ports.js'
+import { type AccessRules, checkAccess } from './access.js'
+import { type HttpAddress, urlOf } from './address.js'
+import { RequestBody } from './body.js'
+import { HttpError, type HttpRequest, type HttpResponse, json, type Route } from './route.js'
+import { Router } from './router.js'
+
+const CONNECTIONS_MAX = 1000
+/** Requests of one connection that wait for an earlier response. */
+const PIPELINED_MAX = 16
+/** The bodies of all requests in progress. */
+const BODY_BYTES_MAX = 64 * 1048576
+/** Responses that clients have not read. Beyond this, the connections of the oldest ones are closed. */
+const UNSENT_BYTES_MAX = 64 * 1048576
+/** A connection is closed if it sends no request, or reads nothing, for this long. Longer than a scrape interval. */
+const IDLE_MS: Millis = 75_000
+
+export interface HttpServerOptions extends HttpAddress, AccessRules {
+  readonly routes: readonly Route[]
+  readonly logger: Logger
+}
+
+export interface HttpServer {
+  readonly port: number
+  readonly url: string
+  /** Closes all connections, also those with a request in progress. */
+  close(): Promise<void>
+}
+
+/** Rejects with the error of the operating system if it cannot listen. The server does not keep the process alive. */
+export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
+  const { host, logger } = options
+  const exchanges = new Exchanges(options)
+  const server = createServer({ keepAliveTimeout: IDLE_MS }, (incoming, outgoing) => {
+    exchanges.serve(incoming, outgoing).catch((error: unknown) => {
+      logger.error({ err: error }, 'cannot send an HTTP response')
+      outgoing.destroy()
+    })
+  })
+  server.maxConnections = CONNECTIONS_MAX
+  server.timeout = IDLE_MS
+  server.on('connection', socket => socket.unref())
+  await new Promise<void>((resolve, reject) => {
+    server.once('error', reject)
+    server.listen({ port: options.port, exclusive: true, ...(host === '' ? {} : { host }) }, resolve)
+  })
+  server.on('error', error => logger.warn({ error: error.message }, 'cannot accept an HTTP connection'))
+  server.unref()
+  const { port } = server.address() as AddressInfo
+  const close = (): Promise<void> =>
+    new Promise(resolve => {
+      server.close(() => resolve())
+      server.closeAllConnections()
+    })
+  return { port, url: urlOf({ host, port }), close }
+}
+
+/** Passes requests to their routes and sends the responses. */
+class Exchanges {
+  readonly #options: HttpServerOptions
+  readonly #router: Router
+  readonly #bodies = new MemoryBudget(BODY_BYTES_MAX)
+  /** The size of each response that is being sent, oldest first. */
+  readonly #unsent = new Map<ServerResponse, number>()
+  #unsentBytes = 0
+  readonly #pipelined = new WeakMap<Socket, number>()
+
+  constructor(options: HttpServerOptions) {
+    this.#options = options
+    this.#router = new Router(options.routes)
+  }
+
+  async serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+    const { socket } = incoming
+    if (outgoing.socket === null) await this.#waitForEarlierResponses(socket, outgoing)
+    const gone = new AbortController()
+    outgoing.once('close', () => {
+      this.#forget(outgoing)
+      gone.abort()
+    })
+    // A route may wait for as long as its client wants.
+    socket.setTimeout(0)
+    const body = new RequestBody(incoming, this.#bodies)
+    const response = await this.#respond(incoming, body, gone.signal)
+    body.release()
+    if (socket.destroyed) return
+    socket.setTimeout(IDLE_MS)
+    this.#send(outgoing, response)
+  }
+
+  /** Node.js would start any number of pipelined requests at once. Never resolves if the connection closes. */
+  async #waitForEarlierResponses(socket: Socket, outgoing: ServerResponse): Promise<void> {
+    const waiting = (this.#pipelined.get(socket) ?? 0) + 1
+    this.#pipelined.set(socket, waiting)
+    if (waiting > PIPELINED_MAX) socket.destroy()
+    await new Promise(resolve => outgoing.once('socket', resolve))
+    this.#pipelined.set(socket, this.#pipelined.get(socket)! - 1)
+  }
+
+  async #respond(incoming: IncomingMessage, body: RequestBody, signal: AbortSignal): Promise<HttpResponse> {
+    const { method = 'GET', url = '/', headers } = incoming
+    const [path = ''] = url.split('?', 1)
+    try {
+      const { route, params } = this.#router.find(method, path)
+      const request: HttpRequest = {
+        params,
+        query: new URLSearchParams(url.slice(path.length)),
+        signal,
+        header: name => headers[name]?.toString(),
+        bytes: () => body.bytes(),
+        json: () => body.json(),
+      }
+      if (route.isPublic !== true) checkAccess(request, this.#options)
+      return await route.handle(request)
+    } catch (error) {
+      if (error instanceof HttpError) {
+        const response = json({ error: error.message }, error.status)
+        return { ...response, headers: { ...response.headers, ...error.headers } }
+      }
+      if (!signal.aborted) this.#options.logger.error({ err: error, method }, 'unexpected error in an HTTP request')
+      return json({ error: 'unexpected error: see the log of the node' }, 500)
+    }
+  }
+
+  #send(outgoing: ServerResponse, { status, headers, body = [] }: HttpResponse): void {
+    const chunks = typeof body === 'string' ? [Buffer.from(body)] : body
+    const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
+    for (const oldest of this.#unsent.keys()) {
+      if (this.#unsentBytes <= UNSENT_BYTES_MAX || this.#unsent.size === 1) break
+      this.#forget(oldest)
+      oldest.req.socket.destroy()
+    }
+    this.#unsent.set(outgoing, bytes)
+    this.#unsentBytes += bytes
+    const length = status === 204 ? {} : { 'content-length': bytes }
+    const always = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' }
+    outgoing.writeHead(status, { ...always, ...headers, ...length })
+    outgoing.cork()
+    for (const chunk of chunks) outgoing.write(chunk)
+    outgoing.end()
+  }
+
+  #forget(outgoing: ServerResponse): void {
+    this.#unsentBytes -= this.#unsent.get(outgoing) ?? 0
+    this.#unsent.delete(outgoing)
+  }
+}
