@@ -17,11 +17,16 @@ export interface MemoryShares {
   readonly groupBytesMax: number
 }
 
+/** The memory of this machine or container, bytes. OTTLA_MEMORY_MIB lowers it for nodes that share a machine. */
+export function availableMemory(): number {
+  // Both are 0 or no number where there is no limit.
+  const limits = [process.constrainedMemory?.() ?? 0, Number(process.env.OTTLA_MEMORY_MIB) * MIB]
+  return Math.min(totalmem(), ...limits.filter(limit => limit > 0))
+}
+
 /** How much memory of this machine, or of this container, the parts of a broker may use. */
 export function memoryShares(): MemoryShares {
-  // The limit of a container; 0 or nothing where there is none.
-  const limit = process.constrainedMemory?.() ?? 0
-  const memory = limit > 0 ? Math.min(limit, totalmem()) : totalmem()
+  const memory = availableMemory()
   const flight = memory * FLIGHT_SHARE
   return {
     flightBytesMax: Math.round(Math.min(Math.max(flight, FLIGHT_BYTES_MIN), FLIGHT_BYTES_MAX)),
