@@ -12,6 +12,9 @@ const OUT_BYTES = 16384
 /** So many settled slots stay at the start of the array before they are removed. */
 const SLOTS_COMPACTED = 256
 
+/** Where responses go. Each write contains only whole responses. */
+export type ResponseOutput = Pick<Connection, 'write' | 'bytesWaiting'>
+
 export interface ResponseQueueEvents {
   /** There is something to send: call `flush` at the end of the turn. */
   onReady(): void
@@ -55,7 +58,7 @@ export class ResponseQueue implements Responses {
   /** Bytes of all responses so far. */
   totalBytes = 0
 
-  readonly #transport: Connection
+  #transport: ResponseOutput
   readonly #pool: BufferPool
   readonly #budget: MemoryBudget
   readonly #queued: QueuedRequests
@@ -85,6 +88,11 @@ export class ResponseQueue implements Responses {
     this.#budget = budget
     this.#queued = queued
     this.#events = events
+  }
+
+  /** Writes to `output` instead of the transport from now on. */
+  redirect(output: ResponseOutput): void {
+    this.#transport = output
   }
 
   /** Bytes of responses that the operating system has not taken. */

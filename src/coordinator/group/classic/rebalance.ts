@@ -24,6 +24,13 @@ import {
 /** The shortest time between two attempts of a rebalance that no member joins. */
 const JOIN_RETRY_MS_MIN: Millis = 1000
 
+/** The fields of the log line at the start of a rebalance. Traces recognize the line by them. */
+export interface RebalanceFields {
+  readonly group: string
+  readonly generation: number
+  readonly reason: string
+}
+
 /** Starts a rebalance, or completes one that is being prepared if all members have joined. */
 export function rebalance(turn: GroupTurn, group: ClassicGroup, reason: string): void {
   if (group.canRebalance) prepareRebalance(turn, group, reason)
@@ -37,7 +44,7 @@ export function prepareRebalance(turn: GroupTurn, group: ClassicGroup, reason: s
   turn.deadlines.clear(group.syncAlarm)
   const isInitial = group.isIn('Empty')
   group.transitionTo('PreparingRebalance', turn.wallTimeMs)
-  const fields = { group: group.groupId, generation: group.generationId, reason }
+  const fields: RebalanceFields = { group: group.groupId, generation: group.generationId, reason }
   log(turn, 'info', fields, `preparing to rebalance group ${group.groupId}: ${reason}`)
   if (isInitial) {
     const delayMs = turn.config.initialRebalanceDelayMs

@@ -1,0 +1,17 @@
+import type { MetadataImage } from '../metadata/image.js'
+import type { Turn } from '../runtime/turn.js'
+import type { FrameHandler } from './connection.js'
+
+/** What a tap may use of its node. */
+export interface TappedNode {
+  /** The dispatcher. */
+  readonly frames: FrameHandler
+  readonly turn: Turn
+  readonly image: () => MetadataImage
+}
+
+/**
+ * Puts a handler between the connections of a node and its dispatcher, for faults and traces. It gets the requests after
+ * TLS, and can see their responses with `ResponseQueue.redirect`.
+ */
+export type RequestTap = (node: TappedNode) => FrameHandler
