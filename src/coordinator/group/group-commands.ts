@@ -235,6 +235,7 @@ export type GroupCommand =
   | CommitTransactionalCommand
   | FetchCommand
   | DeleteOffsetsCommand
+  | { readonly type: 'expireOffsets' }
   | DescribeCommand
   | ListCommand
   | DeleteGroupsCommand
@@ -249,6 +250,7 @@ export interface GroupResponses {
   readonly commit: PartitionErrors
   readonly commitTransactional: PartitionErrors
   readonly fetch: FetchResponse
+  readonly expireOffsets: Record<string, never>
   readonly deleteOffsets: PartitionErrors
   readonly describe: DescribeResponse
   readonly list: ListResponse

@@ -85,6 +85,8 @@ export interface GroupCoordinatorControl {
   /** This broker has become the leader of a partition of `__consumer_offsets`. */
   lead(partition: number, log: ShardLog): void
   resign(partition: number): void
+  /** Removes expired offsets now, before the next regular check. Resolves when that is committed or has failed. */
+  expireOffsets(): Promise<void>
   /** Removes the offsets of deleted topics. */
   topicsDeleted(topics: TopicsDeletedCommand['topics']): void
   close(): void
@@ -254,6 +256,11 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
       const code = codeOf(error)
       return NOT_READY.has(code) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : code
     }
+  }
+
+  async expireOffsets(): Promise<void> {
+    const expire = (partition: number) => this.#runtime.submitWhenLoaded(partition, { type: 'expireOffsets' })
+    await Promise.allSettled([...this.#runtime.states().keys()].map(expire))
   }
 
   lead(partition: number, log: ShardLog): void {

@@ -177,6 +177,10 @@ function carryOut(turn: GroupTurn, ticket: Ticket, command: GroupCommand): void 
     case 'deleteOffsets':
       deleteOffsets(turn, ticket, command)
       break
+    case 'expireOffsets':
+      expire(turn)
+      response(turn, 'expireOffsets', ticket, {})
+      return
     case 'describe':
       describe(turn, ticket, command)
       break

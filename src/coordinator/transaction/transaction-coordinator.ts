@@ -117,6 +117,8 @@ export interface TransactionCoordinatorControl {
   /** This broker has become the leader of a partition of `__transaction_state`. */
   lead(partition: number, log: ShardLog): void
   resign(partition: number): void
+  /** Aborts transactions that have timed out, before the next regular check. Waits for their markers. */
+  abortTimedOut(): Promise<void>
   close(): void
 }
 
@@ -279,6 +281,10 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     this.#finishers.delete(partition)
     this.#runtime.resign(partition)
     this.#options.markers.forget(partition)
+  }
+
+  async abortTimedOut(): Promise<void> {
+    await Promise.all([...this.#finishers.values()].map(finisher => finisher.sweepNow(this.#options.commitTimeoutMs)))
   }
 
   close(): void {

@@ -37,8 +37,8 @@ export class TransactionFinisher {
   readonly #underway = new Map<string, Decision>()
   /** Requests that wait for the end of a transaction, by transactional id. */
   readonly #waiting = new Map<string, Set<() => void>>()
-  /** The offsets of decisions that were finished since the current sweep began. Its response may still list them. */
-  #finishedSince: Set<number> | null = null
+  /** For each running sweep, the offsets of decisions finished since it began. Its response may still list them. */
+  readonly #finishedSince = new Set<Set<number>>()
   #isClosed = false
   /** Ends the pause before the next sweep. */
   #sweepSoon: () => void = () => {}
@@ -73,6 +73,12 @@ export class TransactionFinisher {
     return !this.#underway.has(transactionalId)
   }
 
+  /** Sweeps at once, and waits up to `msMax` until the decided transactions are complete. */
+  async sweepNow(msMax: Millis): Promise<void> {
+    await this.#sweep()
+    await Promise.all([...this.#underway.keys()].map(transactionalId => this.waitFor(transactionalId, msMax)))
+  }
+
   /** A response was lost, and maybe a decision with it: sweeps soon. */
   hurry(): void {
     this.#sweepSoon()
@@ -93,7 +99,7 @@ export class TransactionFinisher {
     if (this.#underway.get(order.transactionalId) === decision) this.#underway.delete(order.transactionalId)
     for (const wake of this.#waiting.get(order.transactionalId) ?? []) wake()
     this.#waiting.delete(order.transactionalId)
-    this.#finishedSince?.add(offset)
+    for (const finished of this.#finishedSince) finished.add(offset)
   }
 
   /** Repeats the command until it succeeds. That is safe: the shard ignores it when the transaction is complete. */
@@ -133,7 +139,7 @@ export class TransactionFinisher {
   async #sweep(): Promise<boolean> {
     const { submit } = this.#parts
     const finished = new Set<number>()
-    this.#finishedSince = finished
+    this.#finishedSince.add(finished)
     try {
       let newProducerIds: readonly number[] = []
       for (;;) {
@@ -147,7 +153,7 @@ export class TransactionFinisher {
       if (!(error instanceof ApiError)) throw error
       return false
     } finally {
-      this.#finishedSince = null
+      this.#finishedSince.delete(finished)
     }
   }
 
