@@ -1,0 +1,75 @@
+import { messageCodec, requestCodec } from '#protocol/codec.js'
+import { decodeResponse, requestHeaderVersion } from '#protocol/frame.js'
+import { RequestHeader } from '#protocol/header.js'
+import { ProtocolError } from '#protocol/protocol-error.js'
+import { Reader } from '#protocol/reader.js'
+import { type Api, inRange } from '#protocol/schema.js'
+import { CLIENT_APIS, isFromNode, OPENING_APIS } from './client-apis.js'
+
+// biome-ignore lint/suspicious/noExplicitAny: decoded messages of all APIs
+export type Body = Record<string, any>
+
+/** The header of a request of a client, and the node that received it. */
+export interface ClientRequest {
+  readonly nodeId: number
+  readonly api: Api
+  readonly version: number
+  readonly correlationId: number
+  readonly clientId: string | null
+}
+
+const CLIENT_ID_AT = 10
+/** The limits of the dispatcher for array elements in a request. */
+const ELEMENTS_MAX = 500_000
+const LOGIN_ELEMENTS_MAX = 100
+
+const BY_KEY = new Map([...CLIENT_APIS.values()].map(api => [api.key, api]))
+
+/** Null for requests of nodes, and for those that the dispatcher will refuse. Frames begin after their size. */
+export function clientRequestOf(nodeId: number, frame: Buffer): ClientRequest | null {
+  if (frame.length < CLIENT_ID_AT) return null
+  const api = BY_KEY.get(frame.readInt16BE(0))
+  const version = frame.readInt16BE(2)
+  if (api === undefined || !inRange(api.versions, version)) return null
+  const idBytes = frame.readInt16BE(8)
+  const clientId = idBytes < 0 ? null : frame.toString('utf8', CLIENT_ID_AT, CLIENT_ID_AT + idBytes)
+  if (isFromNode(api, version, clientId ?? '')) return null
+  return { nodeId, api, version, correlationId: frame.readInt32BE(4), clientId }
+}
+
+/** Null if the request is malformed. Byte fields are views of the frame. */
+export function requestBodyOf(request: ClientRequest, frame: Buffer): Body | null {
+  return unlessMalformed(() => requestCodec(request.api, request.version).read(bodyReader(request, frame)))
+}
+
+export function responseBodyOf({ api, version }: ClientRequest, frame: Buffer): Body | null {
+  const read = (as: number) => unlessMalformed(() => decodeResponse(api, as, frame).response)
+  return read(version) ?? (api.name === 'ApiVersions' ? read(0) : null)
+}
+
+/** False for Produce with acks=0. */
+export function expectsResponse(request: ClientRequest, frame: Buffer): boolean {
+  if (request.api.name !== 'Produce') return true
+  const acks = unlessMalformed(() => {
+    const reader = bodyReader(request, frame)
+    const idBytes = inRange(request.api.flexible, request.version) ? reader.unsignedVarint() - 1 : reader.int16()
+    reader.take(Math.max(idBytes, 0))
+    return reader.int16()
+  })
+  return acks !== 0
+}
+
+function bodyReader({ api, version }: ClientRequest, frame: Buffer): Reader {
+  const reader = new Reader(frame, 0, frame.length, OPENING_APIS.has(api.name) ? LOGIN_ELEMENTS_MAX : ELEMENTS_MAX)
+  messageCodec(RequestHeader, requestHeaderVersion(api, version)).read(reader)
+  return reader
+}
+
+function unlessMalformed<T>(read: () => T): T | null {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof ProtocolError) return null
+    throw error
+  }
+}

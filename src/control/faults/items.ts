@@ -1,0 +1,130 @@
+/** Finds, removes and fails the groups, topics and partitions in messages of any API. */
+import { ZERO_UUID } from '#protocol/schema.js'
+import type { Body } from './client-request.js'
+import type { Layout, Level, Path } from './layouts.js'
+
+/** One thing that a message names, such as a partition of a topic, with its group if the message has one. */
+export interface Item {
+  readonly group?: string | undefined
+  /** The name, or the id if no topic has it. */
+  readonly topic?: string | undefined
+  readonly topicId?: string | undefined
+  readonly partition?: number | undefined
+  readonly resourceType?: number
+  readonly resourceName?: string
+}
+
+/** Failed items and their error codes, by `keyOf`. */
+export type Failures = Map<string, { readonly item: Item; readonly code: number }>
+
+export type TopicNames = (topicId: string) => string | undefined
+
+const TOPIC_RESOURCE = 2
+const GROUP_RESOURCE = 32
+
+export function keyOf({ group, topic, partition, resourceType, resourceName }: Item): string {
+  return JSON.stringify([group, topic, partition, resourceType, resourceName])
+}
+
+/** What a request names outside of its lists. */
+export function rootOf(request: Body): Item {
+  return { group: request.groupId || (request.keyType === 0 && request.key) || undefined }
+}
+
+/** The item for an element of a list. APIs differ in the names of the fields, and some lists have plain values. */
+function within(outer: Item, level: Level, element: Body | string | number, nameOf: TopicNames): Item {
+  if (typeof element !== 'object') return { ...outer, [level]: element }
+  switch (level) {
+    case 'group':
+      return { group: element.groupId ?? element.key }
+    case 'topic': {
+      const topicId = element.topicId === ZERO_UUID ? undefined : element.topicId
+      const name = element.name || element.topic || element.topicName
+      return { ...outer, topicId, topic: name || (topicId === undefined ? '' : (nameOf(topicId) ?? topicId)) }
+    }
+    case 'partition':
+      return {
+        ...outer,
+        partition: element.partitionIndex ?? element.partition ?? element.index ?? element.partitionId,
+      }
+    case 'resource': {
+      const { resourceType, resourceName } = element
+      const ofType = (type: number) => (resourceType === type ? resourceName : undefined)
+      return { resourceType, resourceName, topic: ofType(TOPIC_RESOURCE), group: ofType(GROUP_RESOURCE) }
+    }
+    case 'directory':
+      return outer
+  }
+}
+
+/** Calls `visit` for the message itself and for each element of its lists. */
+export function visitItems(
+  message: Body,
+  [step, ...deeper]: Path,
+  item: Item,
+  nameOf: TopicNames,
+  visit: (item: Item, element: Body, isInnermost: boolean) => void,
+): void {
+  const list: Body[] = step === undefined ? [] : (message[step[0]] ?? [])
+  visit(item, message, list.length === 0)
+  for (const element of list) visitItems(element, deeper, within(item, step![1], element, nameOf), nameOf, visit)
+}
+
+/** The innermost items of a request; at least one, which may be empty. */
+export function itemsOf(request: Body, { request: path }: Layout, nameOf: TopicNames): Item[] {
+  // The keys of FindCoordinator are groups only with key type 0.
+  if (request.keyType) return [{}]
+  const items: Item[] = []
+  visitItems(request, path, rootOf(request), nameOf, (item, _element, isInnermost) => {
+    if (isInnermost) items.push(item)
+  })
+  return items
+}
+
+/** A copy of the request without the failed items; null if nothing else is left. */
+export function withoutItems(request: Body, layout: Layout, failures: Failures, nameOf: TopicNames): Body | null {
+  const prune = (element: Body, [step, ...deeper]: Path, item: Item): Body | null => {
+    if (failures.has(keyOf(item))) return null
+    if (step === undefined || !element[step[0]]?.length) return element
+    const [field, level] = step
+    const left = (element[field] as Body[])
+      .map(inner => prune(inner, deeper, within(item, level, inner, nameOf)))
+      .filter(inner => inner !== null)
+    return left.length === 0 ? null : { ...element, [field]: left }
+  }
+  return prune(request, layout.request, rootOf(request))
+}
+
+/** Puts the errors into a response: replaces the elements of failed items, or adds them. */
+export function addFailures(response: Body, root: Item, layout: Layout, failures: Failures, nameOf: TopicNames): Body {
+  const elements = new Map<string, Body>()
+  visitItems(response, layout.response, root, nameOf, (item, element) => elements.set(keyOf(item), element))
+  for (const { item, code } of failures.values()) {
+    let element = response
+    let reached = root
+    for (const [field, level] of layout.response) {
+      if (level !== 'resource' && item[level as keyof Item] === undefined) {
+        element[field] = []
+        break
+      }
+      const added = elementOf(item)
+      reached = within(reached, level, added, nameOf)
+      const key = keyOf(reached)
+      if (!elements.has(key)) {
+        elements.set(key, added)
+        element[field] ??= []
+        element[field].push(added)
+      }
+      element = elements.get(key)!
+    }
+    Object.assign(element, layout.failed, { errorCode: code, partitionErrorCode: code, errorMessage: null })
+  }
+  return response
+}
+
+/** An element with all names that APIs have for the fields of an item. Codecs ignore the others. */
+function elementOf(item: Item): Body {
+  const { group, topic, partition } = item
+  const ofPartition = { index: partition, partitionIndex: partition, partitionId: partition }
+  return { ...item, ...ofPartition, groupId: group, key: group, name: topic, topicName: topic }
+}

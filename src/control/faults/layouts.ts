@@ -1,0 +1,120 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { Api } from '#protocol/schema.js'
+
+/** What the elements of a list stand for. A resource is a topic, a group or a node with options. */
+export type Level = 'group' | 'topic' | 'partition' | 'resource' | 'directory'
+
+/** Nested lists of a message, the outermost first: the field, and what its elements are. */
+export type Path = readonly (readonly [field: string, level: Level])[]
+
+/** Where the messages of an API name groups, topics and partitions. */
+export interface Layout {
+  readonly request: Path
+  /** Empty if the response has no error codes for them, so that the request fails only as a whole. */
+  readonly response: Path
+  /** The fields of a failed element, where Kafka does not use the defaults. */
+  readonly failed?: object
+  /** A level above the partitions that has error codes too. Errors go there unless a filter selects less. */
+  readonly outerErrors?: 'group' | 'topic'
+  /** Whether clients expect this error at topics or partitions, although the response has a code for the whole. */
+  readonly isInnerError?: (code: number) => boolean
+}
+
+const groups = (field: string): Path => [[field, 'group']]
+const topics = (field = 'topics'): Path => [[field, 'topic']]
+const resources = (field: string): Path => [[field, 'resource']]
+const partitions = (outer = 'topics', inner = 'partitions'): Path => [...topics(outer), [inner, 'partition']]
+
+const NOTHING: Layout = { request: [], response: [] }
+const PLAIN: Layout = { request: partitions(), response: partitions() }
+const INDEXES = partitions('topics', 'partitionIndexes')
+const ALTERED: Layout = { request: resources('resources'), response: resources('responses') }
+const DESCRIBED: Layout = { request: topics(), response: partitions(), outerErrors: 'topic', failed: { leaderId: -1 } }
+const SESSION_ERRORS: readonly number[] = [
+  ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
+  ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+  ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
+]
+const TOPIC_ERRORS: readonly number[] = [
+  ErrorCode.UNSTABLE_OFFSET_COMMIT,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC,
+]
+const isTopicError = (code: number): boolean => TOPIC_ERRORS.includes(code)
+
+const LAYOUTS: Readonly<Record<string, Layout | ((version: number) => Layout)>> = {
+  Produce: {
+    request: partitions('topicData', 'partitionData'),
+    response: partitions('responses', 'partitionResponses'),
+    failed: { baseOffset: -1 },
+  },
+  Fetch: {
+    request: partitions(),
+    response: partitions('responses'),
+    failed: { highWatermark: -1 },
+    isInnerError: code => !SESSION_ERRORS.includes(code),
+  },
+  ListOffsets: PLAIN,
+  Metadata: { ...DESCRIBED, isInnerError: code => code !== ErrorCode.REBOOTSTRAP_REQUIRED },
+  OffsetCommit: PLAIN,
+  OffsetFetch: version => {
+    const outer = version >= 8 ? groups('groups') : []
+    return {
+      request: [...outer, ...INDEXES],
+      response: [...outer, ...partitions()],
+      failed: { committedOffset: -1 },
+      outerErrors: 'group',
+      isInnerError: isTopicError,
+    }
+  },
+  FindCoordinator: version =>
+    version >= 4
+      ? { request: groups('coordinatorKeys'), response: groups('coordinators'), failed: { nodeId: -1, port: -1 } }
+      : NOTHING,
+  DescribeGroups: { request: groups('groups'), response: groups('groups') },
+  CreateTopics: { request: topics(), response: topics() },
+  DeleteTopics: version => ({ request: topics(version >= 6 ? 'topics' : 'topicNames'), response: topics('responses') }),
+  DeleteRecords: { ...PLAIN, failed: { lowWatermark: -1 } },
+  OffsetForLeaderEpoch: PLAIN,
+  AddPartitionsToTxn: {
+    request: partitions('v3AndBelowTopics'),
+    response: partitions('resultsByTopicV3AndBelow', 'resultsByPartition'),
+  },
+  TxnOffsetCommit: PLAIN,
+  DescribeConfigs: { request: resources('resources'), response: resources('results') },
+  AlterConfigs: ALTERED,
+  AlterReplicaLogDirs: { request: [['dirs', 'directory'], ...partitions()], response: partitions('results') },
+  DescribeLogDirs: { request: partitions(), response: [] },
+  CreatePartitions: { request: topics(), response: topics('results') },
+  DeleteGroups: { request: groups('groupsNames'), response: groups('results') },
+  ElectLeaders: {
+    request: partitions('topicPartitions'),
+    response: partitions('replicaElectionResults', 'partitionResult'),
+  },
+  IncrementalAlterConfigs: ALTERED,
+  AlterPartitionReassignments: { request: partitions(), response: partitions('responses') },
+  ListPartitionReassignments: { request: INDEXES, response: [] },
+  OffsetDelete: { ...PLAIN, isInnerError: isTopicError },
+  DescribeProducers: { request: INDEXES, response: partitions() },
+  DescribeTopicPartitions: DESCRIBED,
+}
+
+export function layoutOf({ name }: Api, version: number): Layout {
+  const layout = LAYOUTS[name] ?? NOTHING
+  return typeof layout === 'function' ? layout(version) : layout
+}
+
+export function hasLevel(path: Path, wanted: Level): boolean {
+  return path.some(([, level]) => level === wanted)
+}
+
+/** Whether a filter of this kind can match requests of the API. */
+export function canFilter(api: Api, filter: 'group' | 'topic' | 'partition'): boolean {
+  const { request, response } = layoutOf(api, api.versions.to)
+  if (hasLevel(request, filter) || hasLevel(response, filter)) return true
+  return (
+    (filter !== 'partition' && hasLevel(request, 'resource')) || (filter === 'group' && 'groupId' in api.request.fields)
+  )
+}
