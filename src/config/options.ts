@@ -1,9 +1,11 @@
 import { groupsOptions } from './broker-options/groups.js'
+import { httpOptions } from './broker-options/http.js'
 import { kraftOptions } from './broker-options/kraft.js'
 import { logOptions } from './broker-options/log.js'
 import { metadataOptions } from './broker-options/metadata.js'
 import { metricsOptions } from './broker-options/metrics.js'
 import { networkOptions } from './broker-options/network.js'
+import { noWaitingOptions } from './broker-options/no-waiting.js'
 import { oauthOptions } from './broker-options/oauth.js'
 import { quorumOptions } from './broker-options/quorum.js'
 import { quotaOptions } from './broker-options/quota.js'
@@ -46,6 +48,8 @@ export const brokerOptions = {
   ...saslOptions,
   ...oauthOptions,
   ...throttleOptions,
+  ...httpOptions,
+  ...noWaitingOptions,
 }
 
 type BrokerOptions = typeof brokerOptions

@@ -20,6 +20,20 @@ export const singleNodeProfile: Readonly<Record<string, string>> = {
   'transaction.state.log.min.isr': '1',
 }
 
+/** Shortens the waits of clients in tests and with `--dev`. See docs/faults.md. */
+export const noWaitingProfile: Readonly<Record<string, string>> = {
+  'consumer.fetch.max.wait.ms': '100',
+  'group.disconnect.timeout.ms': '500',
+  'group.fast.rebalance.enable': 'true',
+}
+
+/** Turns `noWaitingProfile` off. */
+export const kafkaTimingProfile: Readonly<Record<string, string>> = {
+  'consumer.fetch.max.wait.ms': '-1',
+  'group.disconnect.timeout.ms': '-1',
+  'group.fast.rebalance.enable': 'false',
+}
+
 /**
  * A broker inside a test. It listens on free ports of this machine, does not wait for more group members, creates few
  * partitions for internal topics, and writes nothing while it is idle.
@@ -41,6 +55,7 @@ export const embeddedProfile: Readonly<Record<string, string>> = {
   'transaction.state.log.min.isr': '1',
   'group.initial.rebalance.delay.ms': '0',
   'metadata.max.idle.interval.ms': '0',
+  ...noWaitingProfile,
 }
 
 /** One of several nodes inside a test. `replicas`: the replication factor of internal topics, and the default one. */

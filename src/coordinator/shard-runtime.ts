@@ -2,7 +2,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Clock, Logger } from '../runtime/ports.js'
 import { Shard, type ShardKind, type ShardState } from './shard.js'
 import type { ShardLog } from './shard-log.js'
-import type { ShardRecord, TransactionMarker } from './shard-machine.js'
+import type { ShardMachine, ShardRecord, TransactionMarker } from './shard-machine.js'
 
 /** Partitions that are loaded at the same time. Each needs a read buffer. */
 const LOADS_AT_ONCE_MAX = 2
@@ -65,6 +65,11 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
   /** The state of each shard, by partition. */
   states(): ReadonlyMap<number, ShardState> {
     return new Map([...this.#shards].map(([partition, shard]) => [partition, shard.state]))
+  }
+
+  /** The machine of a loaded partition, or null. Only for reading. */
+  machineOf(partition: number): ShardMachine<Command, Response, Rec> | null {
+    return this.#shards.get(partition)?.machine ?? null
   }
 
   /** Resigns from all partitions. */

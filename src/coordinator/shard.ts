@@ -116,6 +116,11 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     return this.#state
   }
 
+  /** Null unless the shard is active. Only for reading. */
+  get machine(): ShardMachine<Command, Response, Rec> | null {
+    return this.#state === 'active' ? this.#machine : null
+  }
+
   get log(): ShardLog {
     return this.#log
   }

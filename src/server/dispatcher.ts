@@ -357,6 +357,7 @@ function count(counters: ApiCounters, responses: number, elapsed: Millis): void 
   counters.responses += responses
   counters.timeMs += elapsed * responses
   if (elapsed > counters.timeMsMax) counters.timeMsMax = elapsed
+  counters.onTime?.(elapsed, responses)
 }
 
 interface Facts {

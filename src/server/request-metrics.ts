@@ -13,6 +13,8 @@ export interface ApiCounters {
   /** Total time from receiving requests to having their responses, ms. */
   timeMs: Millis
   timeMsMax: Millis
+  /** Set while metrics are on, for percentiles. */
+  onTime: ((elapsed: Millis, responses: number) => void) | null
 }
 
 export function newCounters(apiKey: number, apiName: string): ApiCounters {
@@ -26,5 +28,6 @@ export function newCounters(apiKey: number, apiName: string): ApiCounters {
     responses: 0,
     timeMs: 0,
     timeMsMax: 0,
+    onTime: null,
   }
 }

@@ -85,6 +85,8 @@ export interface GroupCoordinatorControl {
   /** This broker has become the leader of a partition of `__consumer_offsets`. */
   lead(partition: number, log: ShardLog): void
   resign(partition: number): void
+  /** The machines of the loaded partitions. Only for reading. */
+  machines(): readonly GroupMachine[]
   /** Removes expired offsets now, before the next regular check. Resolves when that is committed or has failed. */
   expireOffsets(): Promise<void>
   /** Removes the offsets of deleted topics. */
@@ -256,6 +258,14 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
       const code = codeOf(error)
       return NOT_READY.has(code) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : code
     }
+  }
+
+  machines(): readonly GroupMachine[] {
+    return [...this.#runtime.states().keys()].flatMap(partition => this.#machineOf(partition) ?? [])
+  }
+
+  #machineOf(partition: number): GroupMachine | null {
+    return this.#runtime.machineOf(partition) as GroupMachine | null
   }
 
   async expireOffsets(): Promise<void> {

@@ -1,0 +1,28 @@
+import { atLeast, boolean, int, password, string } from '../option.js'
+
+const OWN = { importance: 'LOW', internal: true, acts: true } as const
+
+/** The HTTP server and the export of metrics. */
+export const httpOptions = {
+  'http.listener': string(
+    null,
+    'Address of the HTTP server for health checks and metrics: a port on loopback, host:port, or :port for every ' +
+      'interface. Empty turns it off. Not in Kafka.',
+    OWN,
+  ),
+  'http.token': password('Bearer token that HTTP requests need, except /livez and /readyz. Not in Kafka.', OWN),
+  'http.controls.enable': boolean(
+    false,
+    'Serves the test controls over HTTP. They can read and delete all data. Not in Kafka.',
+    OWN,
+  ),
+  'metrics.otlp.endpoint': string(
+    null,
+    'URL of an OpenTelemetry collector that receives the metrics by OTLP/HTTP. Not in Kafka.',
+    OWN,
+  ),
+  'metrics.otlp.interval.ms': int(60_000, 'Pause between two exports to the OpenTelemetry collector. Not in Kafka.', {
+    ...OWN,
+    rule: atLeast(100),
+  }),
+}

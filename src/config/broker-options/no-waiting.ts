@@ -1,0 +1,24 @@
+import { atLeast, boolean, int } from '../option.js'
+
+const OWN = { importance: 'LOW', internal: true, acts: true } as const
+
+/** Shortcuts for tests and development. The defaults are Kafka's behaviour. */
+export const noWaitingOptions = {
+  'consumer.fetch.max.wait.ms': int(
+    -1,
+    'The longest time that a Fetch of a consumer waits for records, whatever it asks for; -1 for no limit. For ' +
+      'tests. Not in Kafka.',
+    { ...OWN, rule: atLeast(-1) },
+  ),
+  'group.disconnect.timeout.ms': int(
+    -1,
+    'A dynamic member whose client has been disconnected for this long is removed as soon as other members wait ' +
+      'for its partitions; -1 waits for its session timeout. For tests. Not in Kafka.',
+    { ...OWN, rule: atLeast(-1) },
+  ),
+  'group.fast.rebalance.enable': boolean(
+    false,
+    'Lets a rebalance end without waiting for the next heartbeats, where the clients allow it. For tests. Not in Kafka.',
+    OWN,
+  ),
+}
