@@ -1,0 +1,58 @@
+/** Registers a function with a test runner. */
+export type Hook = (run: () => Promise<void>, timeoutMs: number) => void
+
+export interface Hooks {
+  readonly beforeAll: Hook
+  readonly afterAll: Hook
+}
+
+/** The defaults of the runners are too short for a cluster with many records on a busy machine. */
+const HOOK_TIMEOUT_MS = 60_000
+
+/**
+ * Starts a broker or cluster before the tests and closes it after them. Test files are read before their hooks run, so
+ * the result is a proxy that forwards to the instance once it has started. `name` is the public function, for errors.
+ */
+export function setup<Instance extends { close(): Promise<void> }>(
+  name: string,
+  { beforeAll, afterAll }: Hooks,
+  start: () => Promise<Instance>,
+): Instance {
+  let starting: Promise<Instance> | undefined
+  let instance: Instance | undefined
+  let problem = 'has not started yet. Use it in a test, or in a hook that is declared after it'
+  beforeAll(async () => {
+    try {
+      starting = start()
+      instance = await starting
+    } catch (error) {
+      // Jest runs the other hooks also if this one fails.
+      problem = `failed: ${(error as Error).message}`
+      throw error
+    }
+  }, HOOK_TIMEOUT_MS)
+  afterAll(async () => {
+    // After a timeout of the first hook, the start is still under way. That hook has reported any error.
+    const started = await starting?.catch(() => undefined)
+    await started?.close()
+  }, HOOK_TIMEOUT_MS)
+
+  const get = (_: unknown, key: string | symbol): unknown => {
+    if (instance === undefined) {
+      // `await` and formatters look for these in any value.
+      if (key === 'then' || typeof key === 'symbol') return undefined
+      throw new Error(`cannot read "${key}": ${name}() ${problem}`)
+    }
+    const value: unknown = Reflect.get(instance, key)
+    return typeof value === 'function' ? value.bind(instance) : value
+  }
+  return new Proxy({} as Instance, {
+    get,
+    has: (_, key) => instance !== undefined && key in instance,
+    ownKeys: () => Reflect.ownKeys(instance ?? {}),
+    getOwnPropertyDescriptor: (target, key) =>
+      Object.hasOwn(instance ?? {}, key)
+        ? { value: get(target, key), enumerable: true, configurable: true }
+        : undefined,
+  })
+}
