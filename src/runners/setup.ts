@@ -46,7 +46,7 @@ export function setup<Instance extends { close(): Promise<void> }>(
     const value: unknown = Reflect.get(instance, key)
     return typeof value === 'function' ? value.bind(instance) : value
   }
-  return new Proxy({} as Instance, {
+  return new Proxy<Instance>({} as Instance, {
     get,
     has: (_, key) => instance !== undefined && key in instance,
     ownKeys: () => Reflect.ownKeys(instance ?? {}),
