@@ -36,6 +36,8 @@ export interface Broker {
   readonly failed: Promise<Error>
   /** Null until `start` is called. */
   readonly parts: NodeParts | null
+  /** 'stopping' from `leave`, `stop` or `abandon` on. */
+  readonly phase: 'starting' | 'running' | 'stopping'
   /** True from the end of `start` until `leave`, `stop` or `abandon`. */
   readonly isServing: boolean
   readonly nodeId: number
@@ -61,8 +63,8 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
     endStart = resolve
   })
   let clusterId = ''
-  let isServing = false
-  const logger = new NodeLogger(ports.logger, () => isServing)
+  let phase: Broker['phase'] = 'starting'
+  const logger = new NodeLogger(ports.logger, () => phase === 'running')
   return {
     failed,
     nodeId: config.node.nodeId,
@@ -71,7 +73,10 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
       return running?.parts ?? null
     },
     get isServing() {
-      return isServing
+      return phase === 'running'
+    },
+    get phase() {
+      return phase
     },
     get clusterId() {
       return clusterId
@@ -86,23 +91,23 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
       running = new Node(config, { ...ports, logger }, identity, fail)
       clusterId = running.clusterId
       await Promise.race([running.start(), Promise.race([failed, ended]).then(error => Promise.reject(error))])
-      isServing = true
+      if (phase === 'starting') phase = 'running'
     },
     callController: (api, request) => running!.callController(api, request),
     call: (nodeId, api, request) => running!.call(nodeId, api, request),
     catchUp: () => running!.catchUp(),
     leave: () => {
-      isServing = false
+      phase = 'stopping'
       return running?.leave() ?? Promise.resolve()
     },
     stop: () => {
-      isServing = false
+      phase = 'stopping'
       endStart(new Error('the node was stopped before it was ready'))
       stopping ??= running?.stop() ?? Promise.resolve()
       return stopping
     },
     abandon: () => {
-      isServing = false
+      phase = 'stopping'
       endStart(new Error('the node was abandoned before it was ready'))
       running?.abandon()
     },

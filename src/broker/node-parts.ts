@@ -4,6 +4,7 @@ import type { MetadataPublisher } from '../metadata/publisher.js'
 import type { RaftDriver } from '../raft/driver.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
+import type { Network } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
 import type { Dispatcher } from '../server/dispatcher.js'
 import type { Server } from '../server/server.js'
@@ -20,11 +21,13 @@ export interface NodeParts {
   /** The options in force, dynamic ones included. */
   readonly config: () => BrokerConfig
   readonly ports: BrokerPorts
+  /** Connects to other brokers, with TLS and SASL. */
+  readonly toBrokers: Network
   readonly publisher: MetadataPublisher
   readonly directories: NodeDirectories
   readonly quorum: RaftDriver
   /** Null without the role `broker`. */
-  readonly broker: Pick<BrokerRole, 'replicas' | 'lifecycle' | 'groups' | 'transactions' | 'stateBudget'> | null
+  readonly broker: BrokerRole | null
   /** Null without the role `controller`. */
   readonly controller: Pick<ControllerRole, 'driver'> | null
   readonly server: Server

@@ -162,7 +162,7 @@ export class Node {
     if (this.#hasLeft) return Promise.reject(new PeerError('this broker is stopping'))
     // An Envelope cannot carry the session of this node.
     if (FORWARDABLE_KEYS.has(api.key)) return this.callController(api, request)
-    this.#ownRequests ??= new OwnRequests(this.parts, this.#services, this.#security.toBrokers)
+    this.#ownRequests ??= new OwnRequests(this.parts, this.#services)
     return this.#ownRequests.call(nodeId, api, request)
   }
 
@@ -431,6 +431,7 @@ export class Node {
       ...this.#makeServer(),
       image: this.#image,
       config: this.#options,
+      toBrokers: this.#security.toBrokers,
       ports: this.#ports,
       publisher: this.#publisher,
       directories: this.#directories,

@@ -9,7 +9,6 @@ import { brokerHandlers } from '../handlers/broker.js'
 import { type ServedApi, servedApis } from '../request/api-table.js'
 import { ownRequestContext } from '../request/request-context.js'
 import { RequestRunner } from '../request/request-runner.js'
-import type { Network } from '../runtime/ports.js'
 import type { NodeParts } from './node-parts.js'
 import { OwnChannel } from './own-channel.js'
 import type { NodeServices } from './serving.js'
@@ -29,8 +28,7 @@ export class OwnRequests {
   readonly #brokers: BrokerClients
   readonly #inProgress = new Set<OwnChannel>()
 
-  /** `network`: connects to other brokers, with TLS and SASL. */
-  constructor(parts: NodeParts, services: NodeServices, network: Network) {
+  constructor(parts: NodeParts, services: NodeServices) {
     const config = parts.config()
     const idleMs = config.get('connections.max.idle.ms')
     this.#parts = parts
@@ -42,7 +40,7 @@ export class OwnRequests {
       local: { call: (api, request) => this.#callHere(api, request) },
       image: parts.image,
       interBrokerListener: config.node.interBrokerListenerName.toUpperCase(),
-      network,
+      network: parts.toBrokers,
       clock: parts.ports.clock,
       clientId: OWN_CLIENT_ID,
       connectTimeoutMs: config.get('socket.connection.setup.timeout.ms'),

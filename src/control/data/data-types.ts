@@ -48,8 +48,10 @@ export interface RecordMetadata extends RecordPosition {
 }
 
 export interface WaitOptions {
-  /** How long to wait, in real time: milliseconds, or text such as '30s'. */
+  /** How long to wait, in real time: milliseconds, or text such as '30s'. Default: 4 s, for writes 30 s. */
   readonly timeout?: number | string
+  /** An AbortSignal that ends the wait. */
+  readonly signal?: { readonly aborted: boolean; readonly reason?: unknown }
 }
 
 export interface RecordsOptions extends WaitOptions {
@@ -111,7 +113,7 @@ export interface DataControls {
     topic: string,
     options?: Options,
   ): Promise<RecordOf<Options>[]>
-  /** Waits until a group has finished rebalancing. */
+  /** Waits until a group has finished rebalancing, and its members have begun to fetch. */
   groupStable(group: string, options?: GroupStableOptions): Promise<StableGroup>
   /** Waits until a group has committed the offsets of all records of its topics. */
   consumed(group: string, options?: ConsumedOptions): Promise<void>
