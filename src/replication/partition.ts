@@ -391,6 +391,7 @@ export class Partition {
       options,
     )
     if (!info.isDuplicate) {
+      this.#count(info)
       if (info.needsSync) {
         this.#progress.require(info.lastOffset + 1)
         this.#wantsSync = true
@@ -429,12 +430,19 @@ export class Partition {
       verification,
     }
     const info = this.logWithEpoch.append(batch, 0, batch.length, options)
+    this.#count(info)
     if (info.needsSync) {
       this.#progress.require(info.lastOffset + 1)
       this.#wantsSync = true
     }
     this.#onWritten()
     return info
+  }
+
+  #count({ baseOffset, lastOffset, byteCount }: AppendInfo): void {
+    const { traffic } = this.topic
+    traffic.recordsIn += lastOffset - baseOffset + 1
+    traffic.bytesIn += byteCount
   }
 
   /** Writes the gathered batches. Throws LogError, and then the directory is offline. */

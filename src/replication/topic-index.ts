@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { Partition } from './partition.js'
+import { addTraffic, TopicTraffic } from './topic-traffic.js'
 
 /** A topic of the cluster, with the replicas that this broker has. */
 export interface HostedTopic {
@@ -14,6 +15,7 @@ export interface HostedTopic {
   readonly hosted: (Partition | undefined)[]
   /** Partitions assigned to this broker whose log directory is offline. */
   readonly offline: Set<number>
+  readonly traffic: TopicTraffic
   /** The topic was deleted. Whoever kept this object must look the topic up again. */
   isRemoved: boolean
 }
@@ -55,6 +57,8 @@ interface CacheEntry {
  * string on the hot path.
  */
 export class TopicIndex {
+  /** The sum of all deleted topics, so that the totals of the broker never decrease. */
+  readonly removedTraffic = new TopicTraffic()
   readonly #byName = new Map<string, HostedTopic>()
   readonly #byId = new Map<string, HostedTopic>()
   readonly #names: Cache = new Array<CacheEntry | undefined>(CACHE_SIZE).fill(undefined)
@@ -86,6 +90,7 @@ export class TopicIndex {
       partitionCount,
       hosted: [],
       offline: new Set(),
+      traffic: new TopicTraffic(),
       isRemoved: false,
     }
     this.#byName.set(name, topic)
@@ -95,6 +100,7 @@ export class TopicIndex {
 
   remove(topic: HostedTopic): void {
     topic.isRemoved = true
+    addTraffic(this.removedTraffic, topic.traffic)
     if (this.#byName.get(topic.name) === topic) this.#byName.delete(topic.name)
     this.#byId.delete(topic.id)
   }

@@ -7,7 +7,7 @@ import type { Channel, RawRequest } from '../../request/raw-handler.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { ParkingPlace } from '../../runtime/parked.js'
-import type { Clock, Logger } from '../../runtime/ports.js'
+import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { LeaderHint } from '../leader-hint.js'
 import type { Partition } from '../partition.js'
 import type { FetchChecks } from '../permission-checks.js'
@@ -70,6 +70,8 @@ const CATCHING_UP_BYTES = 32_768
  */
 export class FetchHandler {
   readonly parking: ParkingPlace
+  /** Gets the duration of each fetch while metrics are on. */
+  onTime: ((elapsed: Millis, isFollower: boolean) => void) | null = null
   readonly #options: FetchHandlerOptions
   readonly #preferred: PreferredReplicas
   readonly #throttle: LeaderThrottle
@@ -158,8 +160,9 @@ export class FetchHandler {
     }
     const partitions = context.kind === 'error' ? [] : context.partitions
     const { known, unknown } = this.#sortAll(partitions, raw.apiVersion, raw.channel, parameters)
-    const deadline = clock.now() + request.maxWaitMs
-    const wire = { version: raw.apiVersion, correlationId: raw.correlationId, deadline }
+    const startedAt = clock.now()
+    const deadline = startedAt + request.maxWaitMs
+    const wire = { version: raw.apiVersion, correlationId: raw.correlationId, startedAt, deadline }
     return new FetchOperation(this, raw.channel, wire, parameters, context, known, unknown)
   }
 
@@ -371,6 +374,8 @@ export class FetchHandler {
 
   #sendResponse(operation: FetchOperation, response: FetchResponse): void {
     const release = (): void => this.#release(response)
+    countTraffic(operation)
+    this.onTime?.(this.#options.clock.now() - operation.startedAt, operation.parameters.replicaId >= 0)
     const isBehind = operation.parkedAt === -1 && response.bufferBytes >= CATCHING_UP_BYTES
     if (isBehind && operation.parameters.replicaId < 0 && operation.channel.expectRequest?.() === true) {
       this.#readAhead(response.pieces)
@@ -400,6 +405,20 @@ export class FetchHandler {
   #release(response: FetchResponse): void {
     this.#options.budget.give(response.bufferBytes)
     response.release()
+  }
+}
+
+function countTraffic({ partitions, parameters, outcome }: FetchOperation): void {
+  // The response to a throttled consumer has no partitions.
+  if (outcome!.throttleMs > 0) return
+  for (const { topic, bytes, errorCode } of partitions) {
+    if (topic === undefined) continue
+    const { traffic } = topic
+    traffic.fetches++
+    if (parameters.replicaId >= 0) traffic.replicationBytesOut += bytes
+    else traffic.bytesOut += bytes
+    if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR || errorCode === ErrorCode.UNKNOWN_SERVER_ERROR)
+      traffic.failedFetches++
   }
 }
 

@@ -20,6 +20,7 @@ let lastNumber = 0
 
 /** One Fetch request, from its arrival to its response. */
 export class FetchOperation implements Parkable {
+  readonly startedAt: Millis
   readonly deadline: Millis
   parkedAt = -1
   readonly version: number
@@ -45,7 +46,7 @@ export class FetchOperation implements Parkable {
   constructor(
     handler: FetchHandler,
     channel: Channel,
-    wire: { readonly version: number; readonly correlationId: number; readonly deadline: Millis },
+    wire: Pick<FetchOperation, 'version' | 'correlationId' | 'startedAt' | 'deadline'>,
     parameters: FetchParameters,
     context: FetchContext,
     partitions: readonly FetchPartition[],
@@ -55,6 +56,7 @@ export class FetchOperation implements Parkable {
     this.channel = channel
     this.version = wire.version
     this.correlationId = wire.correlationId
+    this.startedAt = wire.startedAt
     this.deadline = wire.deadline
     this.parameters = parameters
     this.context = context

@@ -39,6 +39,12 @@ export class FetcherManager {
     this.#fetcherCount = parts.config.replicaFetchers
   }
 
+  /** The committed records that a follower lacks; -1 if unknown. */
+  lagOf(partition: Partition): number {
+    const place = this.#places.get(partition)
+    return place?.fetcher?.lagOf(place.replica) ?? -1
+  }
+
   /** All fetchers, for tests and metrics. */
   fetchers(): IterableIterator<Fetcher> {
     return this.#fetchers.values()

@@ -100,6 +100,11 @@ export class Fetcher {
     return this.#machine.size
   }
 
+  /** The committed records that a replica lacks; -1 if unknown. */
+  lagOf(replica: FollowerPartition): number {
+    return this.#machine.stateOf(replica)?.lag ?? -1
+  }
+
   get endpoint(): LeaderEndpoint {
     return this.#endpoint
   }

@@ -27,6 +27,7 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
     if (end > 0) {
       startWithinBatch(partition, records)
       needsSync = log.append(records, 0, end, options).needsSync
+      partition.topic.traffic.replicationBytesIn += end
     }
   }
   partition.followLeader(data.highWatermark, data.logStartOffset)

@@ -357,6 +357,7 @@ export class ProduceHandler {
     try {
       const info = partition.appendFromClient(raw.buffer, recordsAt[i]!, nowMs, acks === ACKS_ALL, checked, guard)
       const end = info.lastOffset + 1
+      partition.topic.traffic.produces++
       this.#results.add(ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
       this.#partitions[i] = partition
       this.#ends[i] = end
@@ -374,6 +375,13 @@ export class ProduceHandler {
       this.#options.logger.error({ err: error, partition: partition.name }, 'unexpected error while appending records')
     }
     const code = errorCodeOf(error)
+    const { traffic } = partition.topic
+    traffic.produces++
+    // A new leader is no failure: the client finds it.
+    if (code !== ErrorCode.NOT_LEADER_OR_FOLLOWER) {
+      traffic.failedProduces++
+      traffic.bytesRejected += this.#request.recordsBytes[i]!
+    }
     const details = error instanceof InvalidRecordError && error.recordErrors.length > 0 ? error : null
     const isSilent = details === null && WITHOUT_LOG_START.has(code)
     this.#fail(i, code, isSilent ? -1 : partition.log.logStartOffset, details)
