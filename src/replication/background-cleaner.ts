@@ -24,6 +24,8 @@ export class BackgroundCleaner {
   readonly #cleaner: LogCleaner
   #timer: Timer | null = null
   #isClosed = false
+  /** The end of the last round or other work that was queued. */
+  #idle: Promise<void> = Promise.resolve()
   /** Bytes compacted in the current second, for the rate limit. */
   #second: Millis = 0
   #bytesInSecond = 0
@@ -53,9 +55,16 @@ export class BackgroundCleaner {
     this.#timer?.cancel()
   }
 
+  /** Runs work that compacts or shortens logs, while no round is running. */
+  exclusively(work: () => Promise<void>): Promise<void> {
+    const done = this.#idle.then(() => (this.#isClosed ? undefined : work()))
+    this.#idle = done.catch(() => {})
+    return done
+  }
+
   #schedule(delayMs: Millis): void {
     if (this.#isClosed) return
-    this.#timer = this.#clock.at(this.#clock.now() + delayMs, () => void this.#round())
+    this.#timer = this.#clock.at(this.#clock.now() + delayMs, () => void this.exclusively(() => this.#round()))
   }
 
   /** Compacts the dirtiest log, then enforces the retention of all compacted logs. */

@@ -42,6 +42,8 @@ export interface ReplicaManagerOptions {
   /** The log directories of the broker, loaded, including offline ones. */
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
+  /** Its wall time checks and sets the timestamps of produced records. By default `clock`. */
+  readonly dataClock?: Clock | undefined
   readonly logger: Logger
   readonly random: Random
   readonly turn: Turn
@@ -82,12 +84,12 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly produceHandler: ProduceHandler
   readonly fetchHandler: FetchHandler
   readonly housekeeping: Housekeeping
+  readonly cleaner: BackgroundCleaner
   readonly futures: FutureReplicas
   readonly #options: ReplicaManagerOptions
   #image: MetadataImage | null = null
   readonly #brokers = brokerViewOf(() => this.#image)
   readonly #updater: ReplicaUpdater
-  readonly #cleaner: BackgroundCleaner
   readonly #deletions: DelayedDeletions
   readonly #placement: ReplicaPlacement
   readonly #cluster: ClusterReplication | null
@@ -109,7 +111,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.produceHandler = this.#createProduceHandler()
     this.fetchHandler = this.#createFetchHandler()
     this.housekeeping = new Housekeeping(clock, logger)
-    this.#cleaner = new BackgroundCleaner(this, options)
+    this.cleaner = new BackgroundCleaner(this, options)
     this.#placement = new ReplicaPlacement(options)
     const image = (): MetadataImage | null => this.#image
     this.#cluster = cluster === null ? null : new ClusterReplication({ ...options, cluster, topics, image })
@@ -140,12 +142,12 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   }
 
   #createProduceHandler(): ProduceHandler {
-    const { clock, logger, turn, config, verifier = NO_TRANSACTIONS } = this.#options
+    const { clock, dataClock, logger, turn, config, verifier = NO_TRANSACTIONS } = this.#options
     return new ProduceHandler({
       topics: this.topics,
       appends: this.appends,
       parking: this.parking,
-      clock,
+      clock: dataClock === undefined ? clock : { ...clock, wallTime: () => dataClock.wallTime() },
       turn,
       logger,
       leaderHint: (topic, partition, listenerName) => this.leaderHint(topic, partition, listenerName),
@@ -178,7 +180,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   /** Starts the periodic tasks and the log cleaner. Call this after the first metadata. */
   startHousekeeping(): void {
     addChores(this.housekeeping, this, this.#options)
-    this.#cleaner.start()
+    this.cleaner.start()
   }
 
   get brokers(): BrokerView {
@@ -394,7 +396,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.#isHalted = true
     this.#cluster?.close()
     this.housekeeping.close()
-    this.#cleaner.close()
+    this.cleaner.close()
     this.futures.close()
     this.parking.close()
   }
