@@ -1,0 +1,22 @@
+import { isIPv6 } from 'node:net'
+
+export interface Address {
+  readonly host: string
+  readonly port: number
+}
+
+const PORT_MAX = 65535
+/** Like Kafka's clients, ignores the name of a listener before the host. */
+const ADDRESS = /^(?:\w+:\/\/)?(?:([\w.-]+)|\[([^\]]+)\]):(\d{1,5})$/
+
+/** Null if the text is not host:port. */
+export function parseAddress(text: string): Address | null {
+  const [, name, ipv6, digits] = ADDRESS.exec(text.trim()) ?? []
+  const port = Number(digits)
+  if (!(port >= 1 && port <= PORT_MAX) || (ipv6 !== undefined && !isIPv6(ipv6))) return null
+  return { host: name ?? ipv6!, port }
+}
+
+export function addressText({ host, port }: Address): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`
+}

@@ -1,0 +1,66 @@
+import { lookup } from 'node:dns/promises'
+import { readFileSync } from 'node:fs'
+import { parseProperties } from '../../config/properties.js'
+import { decodeText } from '../../config/text-file.js'
+import { parseDuration } from '../../runtime/duration.js'
+import { printable } from '../../runtime/printable.js'
+import { accessOfFile } from '../health-access.js'
+import { say } from '../say.js'
+import { type Address, parseAddress } from './address.js'
+import type { Client } from './client.js'
+import { examine } from './examine.js'
+import { reportJson, reportText } from './report.js'
+
+export interface DoctorOptions {
+  readonly commandConfig?: string
+  readonly json?: boolean
+  /** A duration, as the user wrote it. */
+  readonly timeout: string
+}
+
+const ADDRESSES_MAX = 1000
+const TIMEOUT_MS_MIN = 100
+const TIMEOUT_MS_MAX = 3_600_000
+
+/** Prints the report. Resolves with the exit status: 1 if a finding is an error, 2 if the arguments are wrong. */
+export async function doctor(servers: string, options: DoctorOptions): Promise<number> {
+  let given: Parameters<typeof examine>
+  try {
+    given = [addressesOf(servers), await clientOf(options.commandConfig), timeoutOf(options.timeout)]
+  } catch (error) {
+    process.stderr.write(`ottla: ${printable((error as Error).message)}\n`)
+    return 2
+  }
+  const report = await examine(...given)
+  say(options.json ? reportJson(report) : reportText(report))
+  return report.ok ? 0 : 1
+}
+
+function addressesOf(servers: string): Address[] {
+  const texts = servers.split(',')
+  if (texts.length > ADDRESSES_MAX) throw new Error(`allowed are at most ${ADDRESSES_MAX} addresses`)
+  return texts.map(text => {
+    const address = parseAddress(text)
+    if (address !== null) return address
+    // A URL may contain a password.
+    throw new Error(`'${text.replace(/^.*@/s, '...@')}': allowed is host:port, such as localhost:9092 or [::1]:9092`)
+  })
+}
+
+function timeoutOf(text: string): number {
+  const timeoutMs = parseDuration(text, '--timeout')
+  if (timeoutMs >= TIMEOUT_MS_MIN && timeoutMs <= TIMEOUT_MS_MAX) return timeoutMs
+  throw new Error(`--timeout '${text}': allowed is 100ms to 1h, such as 30s`)
+}
+
+/** A client on this machine. `path`: the properties file of a Java client. */
+export async function clientOf(path: string | undefined): Promise<Client> {
+  const security = path === undefined ? { tls: null, mechanism: null } : await accessOfFile(path)
+  const file = path === undefined ? null : parseProperties(decodeText(readFileSync(path)), path)
+  return {
+    security,
+    options: file?.ok ? file.properties : new Map(),
+    resolve: async host => (await lookup(host, { all: true })).map(({ address }) => address),
+    wallTime: Date.now,
+  }
+}

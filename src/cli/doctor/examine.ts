@@ -1,0 +1,204 @@
+import { setMaxListeners } from 'node:events'
+import { ApiVersions } from '#protocol/messages/api-versions.js'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { UnsupportedVersionError } from '../../client/versioned-peer.js'
+import type { ConfigMap } from '../../config/layers.js'
+import type { Millis } from '../../runtime/ports.js'
+import { type Address, addressText } from './address.js'
+import { type VisitedBroker, visitBroker } from './advertised.js'
+import { brokerOptionFindings } from './broker-options.js'
+import { type Client, type Visit, within } from './client.js'
+import { clientOptionFindings } from './client-options.js'
+import { connect, type Link } from './connect.js'
+import { diskFindings } from './disks.js'
+import { counted, type Finding, listed, Skipped } from './finding.js'
+import { protocolOf } from './handshake.js'
+import { type Placement, partitionFindings, readPlacement } from './partitions.js'
+import { clockFindings, type Quorum, readQuorum, voterFindings } from './quorum.js'
+import type { Check, Report } from './report.js'
+
+/** One step may take this share of the time, so that time remains to find out why it failed. */
+const STEP_SHARE = 1 / 6
+const BROKERS_AT_ONCE = 64
+
+/** Examines a cluster with requests that only read. Resolves within the timeout, and closes its connections. */
+export async function examine(addresses: readonly Address[], client: Client, timeoutMs: Millis): Promise<Report> {
+  const end = new AbortController()
+  setMaxListeners(0, end.signal)
+  const visit = { ...client, stepMs: Math.ceil(timeoutMs * STEP_SHARE), signal: end.signal }
+  const examination = new Examination(visit)
+  const deadline = performance.now() + timeoutMs
+  const steps: Readonly<Record<string, () => Promise<string>>> = {
+    connection: () => examination.connection(addresses),
+    brokers: () => examination.brokers(),
+    disks: () => examination.disks(),
+    partitions: () => examination.partitions(),
+    options: () => examination.options(),
+    quorum: () => examination.quorum(),
+    clock: async () => examination.clock(),
+  }
+  const checks: Check[] = []
+  const findings: Finding[] = []
+  for (const [name, step] of Object.entries(steps)) {
+    const leftMs = Math.ceil(deadline - performance.now())
+    let detail = ''
+    let isSkipped = false
+    try {
+      if (leftMs <= 0) throw new Error('no time was left')
+      detail = await within(leftMs, step())
+    } catch (error) {
+      detail = (error as Error).message
+      isSkipped = error instanceof Skipped || error instanceof UnsupportedVersionError
+      if (!isSkipped) examination.findings.push(incomplete(name, detail))
+    }
+    const found = examination.findings.splice(0)
+    const worst = (found.find(isError) ?? found[0])?.severity
+    checks.push({ name, status: worst ?? (isSkipped ? 'skipped' : 'ok'), detail })
+    findings.push(...found)
+    if (!examination.isConnected || (performance.now() >= deadline && worst === 'error')) break
+  }
+  end.abort()
+  const errors = findings.filter(isError)
+  return { ok: errors.length === 0, checks, findings: [...errors, ...findings.filter(one => !isError(one))] }
+}
+
+function isError({ severity }: Finding): boolean {
+  return severity === 'error'
+}
+
+function incomplete(name: string, reason: string): Finding {
+  return {
+    id: 'incomplete',
+    severity: 'error',
+    problem: `The check of the ${name} did not finish: ${reason}.`,
+    fix: "Read the broker's log. For a large or slow cluster, raise --timeout.",
+  }
+}
+
+/** Each check adds its findings, keeps its facts for later checks, and returns a summary of what it saw. */
+class Examination {
+  readonly findings: Finding[] = []
+  readonly #visit: Visit
+  readonly #brokers: VisitedBroker[] = []
+  readonly #options = new Map<number, ConfigMap>()
+  #bootstrap: Link | null = null
+  #placement: Placement | null = null
+  #quorum: Quorum | null = null
+
+  constructor(visit: Visit) {
+    this.#visit = visit
+  }
+
+  get isConnected(): boolean {
+    return this.#bootstrap !== null
+  }
+
+  async connection(addresses: readonly Address[]): Promise<string> {
+    const results = await Promise.all(addresses.map(address => connect(address, this.#visit)))
+    const links = results.filter(result => 'peer' in result)
+    const [first] = links
+    // One working address is enough for a client.
+    const severity = first === undefined ? 'error' : 'warning'
+    for (const result of results) if ('problem' in result) this.findings.push({ ...result, severity })
+    if (first === undefined) return listed(addresses.map(addressText))
+    this.#bootstrap = first
+    const { clusterId } = first.metadata
+    const same = links.filter(({ metadata }) => metadata.clusterId === clusterId)
+    if (same.length < links.length) {
+      this.findings.push({
+        id: 'client-options',
+        severity: 'error',
+        problem: `The addresses lead to different clusters: ${listed(links.map(link => `${addressText(link)} to ${link.metadata.clusterId}`))}.`,
+        fix: 'Name only one cluster in the client, for example:',
+        settings: { 'bootstrap.servers': same.map(addressText).join(',') },
+      })
+    }
+    const { tls, mechanism } = this.#visit.security
+    return `${addressText(first)}, ${protocolOf(tls !== null, mechanism !== null)}, cluster ${clusterId}`
+  }
+
+  async brokers(): Promise<string> {
+    const bootstrap = await this.#link()
+    const brokers = [...bootstrap.metadata.brokers].sort((left, right) => left.nodeId - right.nodeId)
+    if (brokers.length === 0) {
+      this.findings.push({
+        id: 'no-brokers',
+        severity: 'error',
+        problem: `${addressText(bootstrap)} names no broker for its listener.`,
+        fix: 'If the brokers are not starting or fenced, they do not advertise this listener. Set on each:',
+        settings: { 'advertised.listeners': '<listener>://<host>:<port>,<other listeners>' },
+      })
+    }
+    for (let from = 0; from < brokers.length; from += BROKERS_AT_ONCE) {
+      const visits = brokers.slice(from, from + BROKERS_AT_ONCE).map(one => visitBroker(one, bootstrap, this.#visit))
+      for (const result of await Promise.allSettled(visits)) {
+        if (result.status === 'fulfilled') this.#keep(result.value)
+        else this.findings.push(incomplete('brokers', (result.reason as Error).message))
+      }
+      this.#visit.signal.throwIfAborted()
+    }
+    return listed(brokers.map(broker => `${broker.nodeId} at ${addressText(broker)}`)) || 'none'
+  }
+
+  #keep(broker: VisitedBroker): void {
+    this.#brokers.push(broker)
+    this.findings.push(...broker.findings)
+    if (broker.options !== null) this.#options.set(broker.nodeId, broker.options)
+  }
+
+  async disks(): Promise<string> {
+    const reached = this.#brokers.filter(({ link }) => link !== null)
+    if (reached.length === 0) throw new Skipped('no broker was reached')
+    const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, { topics: [] })))
+    for (const [index, { nodeId }] of reached.entries()) this.findings.push(...diskFindings(nodeId, responses[index]!))
+    return `log directories of ${counted(reached.length, 'broker')}`
+  }
+
+  async partitions(): Promise<string> {
+    this.#placement = await readPlacement(await this.#link())
+    this.findings.push(...partitionFindings(this.#placement))
+    const { partitions } = this.#placement
+    const topics = new Set(partitions.map(({ topic }) => topic))
+    return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}`
+  }
+
+  async options(): Promise<string> {
+    const { peer } = await this.#link()
+    const { apiKeys } = await peer.send(ApiVersions, 0, { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' })
+    const keys = apiKeys.map(({ apiKey }) => apiKey)
+    this.findings.push(...clientOptionFindings(this.#visit.options, this.#anyOptions(), keys))
+    if (this.#placement === null) throw new Skipped('needs the check of the partitions')
+    this.findings.push(...brokerOptionFindings(this.#options, this.#placement))
+    if (this.#options.size === 0) throw new Skipped('needs a broker, and the permission DescribeConfigs on the cluster')
+    return `of the client and ${counted(this.#options.size, 'broker')}`
+  }
+
+  async quorum(): Promise<string> {
+    const quorum = await readQuorum(await this.#link(), this.#visit)
+    if ('problem' in quorum) {
+      this.findings.push(quorum)
+      return 'no active controller'
+    }
+    this.#quorum = quorum
+    this.findings.push(...voterFindings(quorum))
+    return `${counted(quorum.voters.length, 'voter')}, node ${quorum.leaderId} is the active controller`
+  }
+
+  clock(): string {
+    if (this.#quorum === null) throw new Skipped('needs the check of the quorum')
+    this.findings.push(...clockFindings(this.#quorum, this.#anyOptions()))
+    return `${Math.round(Math.abs(this.#quorum.aheadMs) / 1000)} s from that of node ${this.#quorum.leaderId}`
+  }
+
+  #anyOptions(): ConfigMap {
+    return this.#options.values().next().value ?? new Map()
+  }
+
+  /** A request without a response closes its connection, so a later check may need a new one. */
+  async #link(): Promise<Link> {
+    const link = this.#bootstrap!.peer.isClosed ? await connect(this.#bootstrap!, this.#visit) : this.#bootstrap!
+    if ('problem' in link) throw new Error(link.problem.replace(/\.$/, ''))
+    this.#bootstrap = link
+    return link
+  }
+}

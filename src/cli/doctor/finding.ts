@@ -1,0 +1,65 @@
+/** Scripts rely on these names. docs/doctor.md explains each. */
+export const FINDING_IDS = [
+  'unknown-host',
+  'connection-refused',
+  'unreachable',
+  'no-response',
+  'not-kafka',
+  'controller-listener',
+  'wrong-protocol',
+  'certificate-untrusted',
+  'certificate-name',
+  'certificate-dates',
+  'client-certificate',
+  'tls-failed',
+  'sasl-mechanism',
+  'login-failed',
+  'no-brokers',
+  'advertised-unknown-host',
+  'advertised-unreachable',
+  'advertised-elsewhere',
+  'advertised-loopback',
+  'broker-down',
+  'partitions-offline',
+  'under-min-isr',
+  'under-replicated',
+  'single-rack',
+  'replication-factor',
+  'min-isr',
+  'broker-options',
+  'client-options',
+  'disk-offline',
+  'disk-full',
+  'no-controller',
+  'voter-behind',
+  'clock',
+  'incomplete',
+] as const
+
+export interface Finding {
+  readonly id: (typeof FINDING_IDS)[number]
+  /** An error makes clients fail now. A warning affects some uses, or the next failure. */
+  readonly severity: 'error' | 'warning'
+  readonly problem: string
+  /** What to do, and where `settings` belong. */
+  readonly fix: string
+  /** Missing if no option helps, as for a stopped broker. Words in <angle brackets> are for the user to fill in. */
+  readonly settings?: Readonly<Record<string, string>>
+}
+
+/** The cluster does not offer the facts of a check, or not to this user. */
+export class Skipped extends Error {
+  override readonly name = 'Skipped'
+}
+
+const NAMES_SHOWN_MAX = 5
+
+/** 'a, b, c, d, e and 7 more' */
+export function listed(names: readonly (string | number)[]): string {
+  const more = names.length - NAMES_SHOWN_MAX
+  return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}

@@ -1,0 +1,101 @@
+/** Finds out what listens at an address. Probes trust any certificate, so they never send credentials. */
+import type { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
+import net from 'node:net'
+import tls from 'node:tls'
+import { ErrorCode } from '#protocol/errors.js'
+import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
+import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
+import { ProtocolError } from '#protocol/protocol-error.js'
+import type { Address } from './address.js'
+import { CLIENT_ID, type Visit, within } from './client.js'
+
+/** An address, and the IP address at which it accepts connections. */
+export interface Resolved extends Address {
+  readonly ip: string
+}
+
+export type Reply =
+  /** `mechanisms` is null for a listener without SASL. */
+  | { readonly kind: 'kafka'; readonly mechanisms: readonly string[] | null }
+  | { readonly kind: 'other'; readonly isHttp: boolean }
+  /** `code`: the error of the socket, or ''. */
+  | { readonly kind: 'closed'; readonly code: string }
+  | { readonly kind: 'silent' }
+
+export interface Probed {
+  readonly isTls: boolean
+  readonly certificate: X509Certificate | null
+  readonly reply: Reply
+}
+
+const CORRELATION_ID = 0x6f74
+const HEADER_BYTES = FRAME_SIZE_BYTES + 4
+const REPLY_BYTES_MAX = 4096
+
+export async function probe(target: Resolved, visit: Visit): Promise<Probed> {
+  const plain = await ask(net.connect({ host: target.ip, port: target.port, signal: visit.signal }), visit)
+  if (plain.kind === 'kafka' || plain.kind === 'silent') return { isTls: false, certificate: null, reply: plain }
+  const socket = openTls(target, visit)
+  let certificate: X509Certificate | null = null
+  socket.once('secureConnect', () => {
+    certificate = socket.getPeerX509Certificate() ?? null
+  })
+  const reply = await ask(socket, visit)
+  const isTls = certificate !== null || (reply.kind === 'closed' && reply.code.includes('_ALERT_'))
+  return { isTls, certificate, reply: isTls ? reply : plain }
+}
+
+/** Null if the server ends the handshake first. */
+export async function certificateOf(target: Resolved, visit: Visit): Promise<X509Certificate | null> {
+  const socket = openTls(target, visit).on('error', () => {})
+  try {
+    await within(visit.stepMs, once(socket, 'secureConnect'))
+    return socket.getPeerX509Certificate() ?? null
+  } catch {
+    return null
+  } finally {
+    socket.destroy()
+  }
+}
+
+function openTls({ host, ip, port }: Resolved, { signal }: Visit): tls.TLSSocket {
+  const options = { host: ip, port, signal, rejectUnauthorized: false }
+  return tls.connect(net.isIP(host) === 0 ? { ...options, servername: host } : options)
+}
+
+/** Every listener responds to a SaslHandshake for an unknown mechanism, and the error shows whether it uses SASL. */
+async function ask(socket: net.Socket, { stepMs }: Visit): Promise<Reply> {
+  const header = { version: 1, correlationId: CORRELATION_ID, clientId: CLIENT_ID }
+  const replied = new Promise<Reply>(resolve => {
+    let received = Buffer.alloc(0)
+    socket.on('data', bytes => {
+      received = Buffer.concat([received, bytes])
+      const reply = replyOf(received)
+      if (reply !== null) resolve(reply)
+    })
+    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => resolve({ kind: 'closed', code }))
+    socket.on('close', () => resolve({ kind: 'closed', code: '' }))
+  })
+  socket.write(Buffer.concat(encodeRequest(SaslHandshake, header, { mechanism: 'OTTLA-DOCTOR' })))
+  const reply = await within(stepMs, replied).catch((): Reply => ({ kind: 'silent' }))
+  socket.destroy()
+  return reply
+}
+
+/** Null if more bytes are needed. */
+export function replyOf(bytes: Buffer): Reply | null {
+  if (bytes.length < FRAME_SIZE_BYTES) return null
+  const other: Reply = { kind: 'other', isHttp: bytes.toString('latin1', 0, 4) === 'HTTP' }
+  const end = FRAME_SIZE_BYTES + bytes.readUInt32BE(0)
+  if (end < HEADER_BYTES || end > REPLY_BYTES_MAX) return other
+  if (bytes.length < end) return null
+  if (bytes.readInt32BE(FRAME_SIZE_BYTES) !== CORRELATION_ID) return other
+  try {
+    const { errorCode, mechanisms } = decodeResponse(SaslHandshake, 1, bytes.subarray(FRAME_SIZE_BYTES, end)).response
+    return { kind: 'kafka', mechanisms: errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM ? mechanisms : null }
+  } catch (error) {
+    if (error instanceof ProtocolError) return other
+    throw error
+  }
+}

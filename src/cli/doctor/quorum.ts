@@ -1,0 +1,91 @@
+/** The state of the controllers, and the only clock that a cluster shows without a write: the active controller's. */
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { DescribeQuorum, type DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
+import { PeerError } from '../../client/peer.js'
+import type { ConfigMap } from '../../config/layers.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { Client } from './client.js'
+import type { Link } from './connect.js'
+import { type Finding, listed, Skipped } from './finding.js'
+
+export interface Quorum {
+  readonly leaderId: number
+  readonly voters: DescribeQuorumResponse['topics'][number]['partitions'][number]['currentVoters']
+  /** The leader reports its current time as that of its last fetch. */
+  readonly leaderTime: Millis
+  /** How far this machine's clock is ahead at least; negative if it is behind. */
+  readonly aheadMs: Millis
+}
+
+const VOTER_LAG_MS_MAX = 10_000
+const CLOCK_DIFFERENCE_MS_MAX = 5000
+
+export async function readQuorum({ peer }: Link, client: Client): Promise<Quorum | Finding> {
+  const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
+  const sentAt = client.wallTime()
+  let response: DescribeQuorumResponse
+  try {
+    response = await peer.send(DescribeQuorum, 1, { topics })
+  } catch (error) {
+    if (error instanceof PeerError) return noController(error.message)
+    throw error
+  }
+  const receivedAt = client.wallTime()
+  const partition = response.topics[0]?.partitions[0]
+  const errorCode = response.errorCode || (partition?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR)
+  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
+    throw new Skipped('needs the permission Describe on the cluster')
+  }
+  if (errorCode !== ErrorCode.NONE) return noController(errorName(errorCode))
+  const { leaderId, currentVoters: voters } = partition!
+  const leaderTime = voters.find(({ replicaId }) => replicaId === leaderId)?.lastFetchTimestamp ?? -1
+  if (leaderTime < 0) throw new Skipped('the active controller does not report times')
+  // The leader read its clock between the two times, so a slow response is no difference.
+  const aheadMs = Math.min(Math.max(leaderTime, sentAt), receivedAt) - leaderTime
+  return { leaderId, voters, leaderTime, aheadMs }
+}
+
+function noController(reason: string): Finding {
+  return {
+    id: 'no-controller',
+    severity: 'error',
+    problem: `No active controller responds (${reason}). Topics cannot be created, and failed leaders are not replaced.`,
+    fix:
+      'Start more than half of the voters. All nodes must reach them at the addresses in controller.quorum.voters ' +
+      'or controller.quorum.bootstrap.servers.',
+  }
+}
+
+export function* voterFindings({ voters, leaderTime }: Quorum): Generator<Finding> {
+  // A voter that fetches from a new leader has no time of catching up yet.
+  const behind = voters.filter(
+    ({ lastCaughtUpTimestamp: caughtUp = -1, lastFetchTimestamp: fetched = -1 }) =>
+      leaderTime - (caughtUp < 0 ? fetched : caughtUp) > VOTER_LAG_MS_MAX,
+  )
+  if (behind.length === 0) return
+  yield {
+    id: 'voter-behind',
+    severity: 'warning',
+    problem: `Of ${voters.length} voters, these do not follow the active controller: ${listed(behind.map(one => one.replicaId))}.`,
+    fix: 'Start them. If they run, check their controller.quorum.voters or controller.quorum.bootstrap.servers.',
+  }
+}
+
+export function* clockFindings({ leaderId, aheadMs }: Quorum, broker: ConfigMap): Generator<Finding> {
+  const differenceMs = Math.abs(aheadMs)
+  if (differenceMs <= CLOCK_DIFFERENCE_MS_MAX) return
+  const limit = `log.message.timestamp.${aheadMs > 0 ? 'after' : 'before'}.max.ms`
+  const isRejected =
+    differenceMs > Number(broker.get(limit)) && broker.get('log.message.timestamp.type') !== 'LogAppendTime'
+  const effect = isRejected
+    ? `That exceeds ${limit}, so records are rejected with INVALID_TIMESTAMP.`
+    : 'That shifts retention, searches by time and the expiry of tokens.'
+  const difference = `${Math.round(differenceMs / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`
+  yield {
+    id: 'clock',
+    severity: isRejected ? 'error' : 'warning',
+    problem: `The clock of this machine is ${difference} that of node ${leaderId}. ${effect}`,
+    fix: "Synchronize both clocks (timedatectl set-ntp true). To give records the broker's time instead, set on topics:",
+    settings: { 'message.timestamp.type': 'LogAppendTime' },
+  }
+}

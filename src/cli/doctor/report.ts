@@ -1,0 +1,47 @@
+import { printable } from '../../runtime/printable.js'
+import { counted, type Finding } from './finding.js'
+
+export interface Check {
+  readonly name: string
+  readonly status: 'ok' | 'skipped' | Finding['severity']
+  /** What the check saw, or why it was skipped. */
+  readonly detail: string
+}
+
+export interface Report {
+  /** No finding is an error. */
+  readonly ok: boolean
+  readonly checks: readonly Check[]
+  /** Errors come first. */
+  readonly findings: readonly Finding[]
+}
+
+/** Up to 100 characters that end with a word, or one longer word. */
+const LINE = /\S.{0,99}(?= |$)|\S+/g
+
+export function reportText({ checks, findings }: Report): string {
+  const lines = checks.map(({ name, status, detail }) => `${status.padEnd(9)}${name.padEnd(12)}${detail}`)
+  for (const { id, severity, problem, fix, settings = {} } of findings) {
+    lines.push('', `${severity}: ${id}`, ...paragraph(problem), ...paragraph(`Fix: ${fix}`))
+    for (const [name, value] of Object.entries(settings)) lines.push(`    ${name}=${value}`)
+  }
+  const errors = findings.filter(({ severity }) => severity === 'error').length
+  const skipped = checks.filter(({ status }) => status === 'skipped').length
+  const found = `${counted(errors, 'error')}, ${counted(findings.length - errors, 'warning')}`
+  const rest = skipped === 0 ? '' : `; ${counted(skipped, 'check')} skipped`
+  lines.push('', `${findings.length === 0 ? 'No problems found' : found}${rest}.`)
+  return lines.map(printable).join('\n')
+}
+
+function paragraph(text: string): string[] {
+  return [...printable(text).matchAll(LINE)].map(([line]) => `  ${line}`)
+}
+
+export function reportJson(report: Report): string {
+  const findings = report.findings.map(finding => ({ ...finding, settings: finding.settings ?? {} }))
+  // JSON.stringify keeps some characters that terminals interpret.
+  return JSON.stringify({ ...report, findings }, null, 2)
+    .split('\n')
+    .map(printable)
+    .join('\n')
+}
