@@ -3,19 +3,30 @@ import { existsSync } from 'node:fs'
 import { basename, relative } from 'node:path'
 import { Transform } from 'node:stream'
 import { fileURLToPath } from 'node:url'
+import { printable } from '../runtime/printable.js'
+import type { NodesFlags } from './cluster-layout.js'
+import { type NodeProcess, type PreparedNodes, prepareNodes } from './cluster-nodes.js'
 import { type ClusterEffect, type ClusterEvent, ClusterPlan } from './cluster-plan.js'
 import type { LogLevelName } from './logger.js'
 import { PrefixedLines } from './prefixed-lines.js'
 import { onSignals } from './signals.js'
 import { complain, type ReadyMessage } from './start.js'
 
-export interface ClusterOptions {
-  readonly override: Readonly<Record<string, string>>
+export interface ClusterOptions extends NodesFlags {
   readonly logLevel: LogLevelName
+}
+
+interface Supervision extends Pick<ClusterOptions, 'override' | 'logLevel'> {
+  readonly stopTimeoutMs: number
+  /** Printed first. */
+  readonly summary?: string
 }
 
 /** Nodes that have not stopped after this time are killed, ms. */
 const STOP_TIMEOUT_MS = 30_000
+/** The same with --nodes, where many nodes sync many partitions to one disk. */
+const NODES_STOP_TIMEOUT_MS = 600_000
+const NODES_FLAGS = ['data', 'port', 'host', 'machines', 'http'] as const
 /** After this time the command prints which nodes it waits for, ms. */
 const STOP_LATE_MS = 5000
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -32,24 +43,47 @@ function defaultFiles(folder: URL): readonly string[] {
 }
 
 /**
- * Runs one process for each properties file, and prints their logs side by side, until a signal stops them. Resolves
- * with the exit status. ClusterPlan decides what happens when a process ends by itself.
+ * Runs one process for each properties file, or --nodes processes, and prints their logs side by side, until a signal
+ * stops them. Resolves with the exit status.
  *
  * configFolder: the folder of the default files
  */
 export async function cluster(given: readonly string[], options: ClusterOptions, configFolder: URL): Promise<number> {
+  if (options.nodes !== undefined) {
+    return given.length > 0 ? complain(['allowed are properties files or --nodes, but not both']) : runNodes(options)
+  }
+  const stray = NODES_FLAGS.filter(flag => options[flag] !== undefined)
+  if (stray.length > 0) return complain(stray.map(flag => `--${flag} needs --nodes`))
   const files = given.length > 0 ? given : defaultFiles(configFolder)
   const missing = files.filter(file => !existsSync(file))
   if (missing.length > 0) return complain(missing.map(file => `${file} does not exist; allowed are properties files`))
-  const names = files.map(file => basename(file, '.properties'))
+  const nodes = files.map(file => ({ name: basename(file, '.properties'), args: [file], env: {} }))
+  return supervise(nodes, { ...options, stopTimeoutMs: STOP_TIMEOUT_MS })
+}
+
+async function runNodes(options: ClusterOptions): Promise<number> {
+  let prepared: PreparedNodes
+  try {
+    prepared = prepareNodes(options)
+  } catch (error) {
+    return complain([printable((error as Error).message)])
+  }
+  const { nodes, summary, lock } = prepared
+  // The files contain the overrides, so that a node that is restarted alone has them too.
+  const supervision = { override: {}, logLevel: options.logLevel, stopTimeoutMs: NODES_STOP_TIMEOUT_MS, summary }
+  return supervise(nodes, supervision).finally(() => lock.release())
+}
+
+/** ClusterPlan decides what happens when a process ends by itself. */
+function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise<number> {
+  const names = nodes.map(({ name }) => name)
   const width = Math.max(...names.map(name => name.length), 'cluster'.length)
   const hasColours = process.stdout.isTTY === true
   const prefix = (name: string, colour: number): string => {
     const text = `${name.padEnd(width)} | `
     return hasColours ? `\u001b[${colour}m${text}\u001b[0m` : text
   }
-  const self = ownCommand()
-  const plan = new ClusterPlan(files.map((file, i) => ({ name: names[i]!, startCommand: `${self} start ${file}` })))
+  const plan = new ClusterPlan(nodes.map(node => ({ name: node.name, startCommand: startCommand(node) })))
   const own = prefix('cluster', 1)
   return new Promise(resolve => {
     const children: ChildProcess[] = []
@@ -60,7 +94,7 @@ export async function cluster(given: readonly string[], options: ClusterOptions,
       if (plan.isStopping && !wasStopping) {
         timers = [
           setTimeout(() => happened({ type: 'late' }), STOP_LATE_MS),
-          setTimeout(() => happened({ type: 'overdue' }), STOP_TIMEOUT_MS),
+          setTimeout(() => happened({ type: 'overdue' }), options.stopTimeoutMs),
         ]
         for (const timer of timers) timer.unref()
       }
@@ -79,8 +113,11 @@ export async function cluster(given: readonly string[], options: ClusterOptions,
       for (const stream of children.flatMap(({ stdout, stderr }) => [stdout, stderr])) stream?.unpipe().resume()
     })
     const stopListening = onSignals(SIGNALS, signal => happened({ type: 'interrupt', signal }))
-    files.forEach((file, node) => {
-      const child = startNode(file, options, hasColours)
+    // Each node pipes two streams into it.
+    process.stdout.setMaxListeners(process.stdout.getMaxListeners() + 2 * nodes.length)
+    if (options.summary !== undefined) perform({ type: 'say', line: printable(options.summary) })
+    nodes.forEach((planned, node) => {
+      const child = startNode(planned, options, hasColours)
       children.push(child)
       showOutput(child, prefix(names[node]!, COLOURS[node % COLOURS.length]!))
       child.on('message', (message: ReadyMessage) => {
@@ -93,6 +130,13 @@ export async function cluster(given: readonly string[], options: ClusterOptions,
   })
 }
 
+/** The command that starts one node in a shell. */
+function startCommand({ args, env }: NodeProcess): string {
+  const quoted = (word: string) => (/[\s'"$&;|<>()[\]*?`]/.test(word) ? `'${word.replaceAll("'", "'\\''")}'` : word)
+  const variables = Object.entries(env).map(([name, value]) => `${name}=${quoted(value)}`)
+  return [...variables, ownCommand(), 'start', ...args.map(quoted)].join(' ')
+}
+
 /** The command that runs this program, which need not be installed globally. */
 function ownCommand(): string {
   const path = process.argv[1]!
@@ -100,13 +144,13 @@ function ownCommand(): string {
 }
 
 /** Starts a node in its own process group, so that it gets only the signals of this process, and Ctrl-C just once. */
-function startNode(file: string, options: ClusterOptions, hasColours: boolean): ChildProcess {
+function startNode(node: NodeProcess, options: Supervision, hasColours: boolean): ChildProcess {
   const overrides = Object.entries(options.override).flatMap(([name, value]) => ['--override', `${name}=${value}`])
-  const args = ['start', file, '--log-level', options.logLevel, '--log-format', 'text', ...overrides]
+  const args = ['start', ...node.args, '--log-level', options.logLevel, '--log-format', 'text', ...overrides]
   return fork(process.argv[1]!, args, {
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-    env: hasColours ? { ...process.env, FORCE_COLOR: '1' } : process.env,
+    env: { ...process.env, ...node.env, ...(hasColours && { FORCE_COLOR: '1' }) },
   })
 }
 

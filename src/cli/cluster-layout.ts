@@ -1,0 +1,160 @@
+/** The ids, ports and options of the nodes of `ottla cluster --nodes`. All functions throw messages for the user. */
+import { isIPv6 } from 'node:net'
+import { closestName } from '../config/closest-name.js'
+import { isLocal } from './exposure.js'
+
+/** The flags, as the user wrote them. */
+export interface NodesFlags {
+  readonly nodes?: string
+  readonly data?: string
+  readonly port?: string
+  readonly host?: string
+  readonly machines?: string
+  readonly http?: string
+  readonly override: Readonly<Record<string, string>>
+}
+
+export interface Layout {
+  readonly nodes: number
+  /** An IPv6 address has brackets. */
+  readonly host: string
+  /** Of the first node. */
+  readonly port: number
+  /** `prefix` is '' or a host with a colon. */
+  readonly http: { readonly prefix: string; readonly port: number } | null
+  /** The values for a new data directory. */
+  readonly shape: Shape
+}
+
+/** What the first start decides for good. */
+export interface Shape {
+  /** The position in --machines, from 1; 0 for a cluster on one machine. */
+  readonly machine: number
+  /** The machines whose first nodes are the voters; empty for a cluster on one machine. */
+  readonly voterHosts: readonly string[]
+  /** The replication factor of new topics. */
+  readonly replicas: number
+}
+
+/** Each machine has this many node ids, and controllers listen this far above the ports for clients. */
+const BLOCK = 100
+export const NODES_MAX = BLOCK - 1
+export const VOTERS = 3
+const PORT_MAX = 65535
+
+/** Options that --override must not change, and what sets them. */
+const RESERVED = new Map([
+  ['node.id', '--nodes'],
+  ['broker.id', '--nodes'],
+  ['process.roles', '--nodes'],
+  ['controller.listener.names', '--nodes'],
+  ['controller.quorum.voters', '--machines'],
+  ['controller.quorum.bootstrap.servers', '--machines'],
+  ['listeners', '--host and --port'],
+  ['advertised.listeners', '--host and --port'],
+  ['log.dir', '--data'],
+  ['log.dirs', '--data'],
+  ['metadata.log.dir', '--data'],
+])
+
+export function layoutOf(flags: NodesFlags): Layout {
+  for (const [name, flag] of RESERVED) {
+    if (name in flags.override) throw new Error(`--override ${name}: use ${flag}, or properties files without --nodes`)
+  }
+  const nodes = numberOf('--nodes', flags.nodes ?? '', NODES_MAX)
+  const port = numberOf('--port', flags.port ?? '9092', PORT_MAX - BLOCK - VOTERS + 1)
+  const host = hostOf('--host', flags.host ?? 'localhost')
+  const shape =
+    flags.machines === undefined
+      ? { machine: 0, voterHosts: [], replicas: Math.min(nodes, VOTERS) }
+      : shapeOfMachines(flags.machines, flags.host === undefined ? null : host)
+  return { nodes, host, port, shape, http: flags.http === undefined ? null : httpOf(flags.http, nodes, port) }
+}
+
+function numberOf(flag: string, text: string, max: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text)
+  throw new Error(`${flag} '${text}': allowed is a number from 1 to ${max}`)
+}
+
+function hostOf(flag: string, text: string): string {
+  const host = text
+    .trim()
+    .toLowerCase()
+    .replace(/^\[(.*)\]$/, '$1')
+  if (/^[0.:]*$/.test(host) || !(isIPv6(host) || /^[\w.-]+$/.test(host))) {
+    throw new Error(
+      `${flag} '${text}': allowed is a name or an address at which others reach a machine, without a port`,
+    )
+  }
+  return isIPv6(host) ? `[${host}]` : host
+}
+
+function shapeOfMachines(text: string, host: string | null): Shape {
+  const machines = text.split(',').map(machine => hostOf('--machines', machine))
+  if (new Set(machines).size < machines.length) throw new Error('--machines names a machine twice')
+  if (machines.length < VOTERS) {
+    throw new Error(`--machines: allowed are ${VOTERS} or more, because fewer cannot continue when one fails`)
+  }
+  if (new Set(machines.map(machine => isLocal({ host: machine.replace(/[[\]]/g, '') }))).size > 1) {
+    throw new Error('--machines: other machines cannot reach a loopback address')
+  }
+  if (host === null) throw new Error('--machines needs --host, to say which of them this machine is')
+  if (!machines.includes(host)) {
+    const closest = closestName(host, machines)
+    throw new Error(`--host ${host} is not in --machines${closest === null ? '' : `; did you mean ${closest}?`}`)
+  }
+  return { machine: machines.indexOf(host) + 1, voterHosts: machines.slice(0, VOTERS), replicas: VOTERS }
+}
+
+function httpOf(text: string, nodes: number, clientPort: number): Layout['http'] {
+  const prefix = text.slice(0, text.lastIndexOf(':') + 1)
+  const port = numberOf('the port of --http', text.slice(prefix.length), PORT_MAX - nodes + 1)
+  for (const [first, count] of [
+    [clientPort, nodes],
+    [clientPort + BLOCK, VOTERS],
+  ] as const) {
+    if (port >= first + count || port + nodes <= first) continue
+    throw new Error(
+      `--http needs the ports ${port} to ${port + nodes - 1}, but the nodes use ${first} to ${first + count - 1}`,
+    )
+  }
+  return { prefix, port }
+}
+
+/** `index`: the position of the node on its machine, from 0. */
+export function nodeIdOf({ machine }: Shape, index: number): number {
+  return machine * BLOCK + index + 1
+}
+
+/** Two voters tolerate no more failures than one. On one machine, controllers stay off the network. */
+function votersOf({ machine, voterHosts, replicas }: Shape, port: number): Map<number, string> {
+  if (machine > 0) return new Map(voterHosts.map((host, at) => [(at + 1) * BLOCK + 1, `${host}:${port + BLOCK}`]))
+  const length = replicas === VOTERS ? VOTERS : 1
+  return new Map(Array.from({ length }, (_, index) => [index + 1, `localhost:${port + BLOCK + index}`]))
+}
+
+/** The options of a node, except its directory. */
+export function nodeOptionsOf({ host, port, shape }: Layout, index: number): Record<string, string> {
+  const nodeId = nodeIdOf(shape, index)
+  const voters = votersOf(shape, port)
+  const controller = voters.get(nodeId)
+  const client = `CLIENT://${host}:${port + index}`
+  const replicas = String(shape.replicas)
+  const minIsr = String(Math.max(1, shape.replicas - 1))
+  return {
+    'node.id': String(nodeId),
+    'process.roles': controller === undefined ? 'broker' : 'broker,controller',
+    'broker.rack': host,
+    'controller.quorum.voters': [...voters].map(([id, address]) => `${id}@${address}`).join(','),
+    listeners: controller === undefined ? client : `${client},CONTROLLER://${controller}`,
+    'advertised.listeners': client,
+    'inter.broker.listener.name': 'CLIENT',
+    'controller.listener.names': 'CONTROLLER',
+    'listener.security.protocol.map': 'CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'default.replication.factor': replicas,
+    'min.insync.replicas': minIsr,
+    'offsets.topic.replication.factor': replicas,
+    'transaction.state.log.replication.factor': replicas,
+    'transaction.state.log.min.isr': minIsr,
+  }
+}
