@@ -1,0 +1,118 @@
+import { messageCodec } from '#protocol/codec.js'
+import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeGroups } from '#protocol/messages/describe-groups.js'
+import { ListGroups } from '#protocol/messages/list-groups.js'
+import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { ProtocolError } from '#protocol/protocol-error.js'
+import { Reader } from '#protocol/reader.js'
+import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import { GROUP_TOPIC } from '../../controller/internal-topics.js'
+import { subscribedTopicsOf } from '../../coordinator/group/consumer-subscription.js'
+import { partitionOf } from '../../coordinator/java-order.js'
+import type { StableGroupMember } from './data-types.js'
+import type { Operation } from './operation.js'
+import { counted, listed } from './place.js'
+
+export interface GroupView {
+  readonly state: string
+  /** Assignments and subscriptions are known only in the state Stable. */
+  readonly members: StableGroupMember[]
+  readonly subscribed: ReadonlySet<string>
+}
+
+/** Committed offsets by topic and partition. */
+export type GroupOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>
+
+/** Null if the group does not exist. May throw NotYet. */
+export async function describeGroup(operation: Operation, groupId: string): Promise<GroupView | null> {
+  const group = (await callCoordinator(operation, groupId, DescribeGroups, { groups: [groupId] }))?.groups[0]
+  if (group === undefined || group.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return null
+  operation.expect(group, 'the group coordinator')
+  if (group.groupState === 'Dead') return null
+  const isConsumer = group.protocolType === 'consumer'
+  return {
+    state: group.groupState,
+    members: group.members.map(({ memberId, clientId, memberAssignment }) => ({
+      memberId,
+      clientId,
+      assignment: isConsumer ? assignmentOf(memberAssignment) : {},
+    })),
+    subscribed: subscribedTopicsOf(isConsumer ? group.members.map(each => each.memberMetadata) : []) ?? new Set(),
+  }
+}
+
+/** Without the offsets of open transactions. May throw NotYet. */
+export async function committedOffsets(operation: Operation, groupId: string): Promise<GroupOffsets> {
+  const request = { groups: [{ groupId, topics: null }] }
+  const group = (await callCoordinator(operation, groupId, OffsetFetch, request))?.groups[0]
+  const offsets = new Map<string, Map<number, number>>()
+  if (group === undefined) return offsets
+  operation.expect(group, 'the group coordinator')
+  for (const { name, topicId, partitions } of group.topics) {
+    const topic = name || operation.image.topics.byId(topicId)?.name
+    const committed = partitions.filter(({ committedOffset }) => committedOffset >= 0)
+    if (topic !== undefined)
+      offsets.set(topic, new Map(committed.map(each => [each.partitionIndex, each.committedOffset])))
+  }
+  return offsets
+}
+
+/** The groups of the brokers that respond. With `states`, only those in these states. */
+export async function listGroups(operation: Operation, states: readonly string[] = []): Promise<string[]> {
+  const brokers = [...operation.image.cluster.brokers.values()].filter(({ fenced }) => !fenced)
+  const results = await Promise.allSettled(
+    brokers.map(({ id }) => operation.call(id, ListGroups, { statesFilter: states })),
+  )
+  const groups = results.flatMap(result => (result.status === 'fulfilled' ? result.value.groups : []))
+  return [...new Set(groups.map(({ groupId }) => groupId))].sort()
+}
+
+/** Repeats an attempt with the current state of a group. If that is missing, the TimeoutError names other groups. */
+export function watchGroup<T>(
+  operation: Operation,
+  groupId: string,
+  attempt: (group: GroupView | null) => Promise<T>,
+): Promise<T> {
+  let isMissing = false
+  return operation.retry(
+    async () => {
+      const group = await describeGroup(operation, groupId)
+      isMissing = group === null
+      return await attempt(group)
+    },
+    async () => (isMissing ? `\n  Groups: ${listed(await listGroups(operation))}` : ''),
+  )
+}
+
+export function stateText(group: GroupView | null): string {
+  if (group === null) return 'the group does not exist'
+  const { state, members } = group
+  const clients = members.length === 0 ? '' : ` (${listed(members.map(({ clientId }) => clientId))})`
+  return `the group is ${state} with ${counted(members.length, 'member')}${clients}`
+}
+
+/** Null if no group has ever existed. FindCoordinator would create the internal topic. */
+async function callCoordinator<Q extends Fields, R extends Fields>(
+  operation: Operation,
+  groupId: string,
+  api: Api<Q, R>,
+  request: Encodable<Q>,
+): Promise<Decoded<R> | null> {
+  const topic = operation.image.topics.byName(GROUP_TOPIC)
+  if (topic === undefined) return null
+  return await operation.callLeader(topic, partitionOf(groupId, topic.partitions.length), api, request)
+}
+
+/** Empty for a client with a format of its own. All versions begin like version 0. */
+function assignmentOf(bytes: Uint8Array): Record<string, number[]> {
+  try {
+    const reader = new Reader(Buffer.from(bytes))
+    reader.int16()
+    const { assignedPartitions } = messageCodec(ConsumerProtocolAssignment, 0).read(reader)
+    return Object.fromEntries(assignedPartitions.map(each => [each.topic, each.partitions.toSorted((a, b) => a - b)]))
+  } catch (error) {
+    if (error instanceof ProtocolError) return {}
+    throw error
+  }
+}

@@ -1,0 +1,87 @@
+import type { FetchPartition } from '../../replication/fetch/fetch-partition.js'
+import type { Partition } from '../../replication/partition.js'
+import type { WaitingFetch } from '../../replication/waiting-fetches.js'
+import { now } from '../../runtime/node/real-time.js'
+import type { StableGroup } from './data-types.js'
+import { committedOffsets, describeGroup, type GroupView, listGroups, stateText, watchGroup } from './group-requests.js'
+import { mapConcurrently, NotYet, type Operation } from './operation.js'
+import { counted } from './place.js'
+
+/** How long to wait for the first fetches. A member that is paused or busy sends none. */
+const FIRST_FETCH_MS_MAX = 1000
+/** With less time than this left, a stable group is accepted without its fetches. */
+const LAST_ATTEMPT_MS = 5
+
+/**
+ * Waits until a group is stable. A member without a committed offset then still has to look up the latest offset, and
+ * would skip a record that the test produces before that. So this also waits for a fetch of each such partition.
+ */
+export function groupStable(operation: Operation, groupId: string, members: number | null): Promise<StableGroup> {
+  let fetches: FirstFetches | null = null
+  return watchGroup(operation, groupId, async group => {
+    const count = group?.members.length ?? 0
+    if (members === 0 && count === 0) return { members: [] }
+    if (group?.state !== 'Stable' || count !== (members ?? count)) {
+      fetches = null
+      throw new NotYet(`${stateText(group)}${members === null ? '' : `; expected ${counted(members, 'member')}`}`)
+    }
+    fetches ??= await FirstFetches.of(operation, groupId, group)
+    if (fetches.areMissing() && operation.leftMs > LAST_ATTEMPT_MS) throw new NotYet('the members do not fetch yet')
+    return { members: group.members }
+  })
+}
+
+/** A fetch does not name its group. So a partition needs as many fetching connections as groups have it assigned. */
+class FirstFetches {
+  readonly #until = now() + FIRST_FETCH_MS_MAX
+  readonly #partitions = new Map<Partition, { groups: number; readonly connections: Set<number> }>()
+
+  static async of(operation: Operation, groupId: string, group: GroupView): Promise<FirstFetches> {
+    const fetches = new FirstFetches()
+    const offsets = await committedOffsets(operation, groupId)
+    for (const partition of assignedHere(operation, group)) {
+      if (offsets.get(partition.topic.name)?.has(partition.index)) continue
+      fetches.#partitions.set(partition, { groups: 1, connections: new Set() })
+    }
+    if (fetches.#partitions.size === 0) return fetches
+    const otherIds = (await listGroups(operation, ['Stable'])).filter(id => id !== groupId)
+    const others = await mapConcurrently(otherIds, id => describeGroup(operation, id))
+    for (const partition of others.flatMap(other => assignedHere(operation, other))) {
+      const watched = fetches.#partitions.get(partition)
+      if (watched !== undefined) watched.groups++
+    }
+    return fetches
+  }
+
+  areMissing(): boolean {
+    for (const [partition, { groups, connections }] of this.#partitions) {
+      for (const id of waitingConsumers(partition)) connections.add(id)
+      if (connections.size >= groups) this.#partitions.delete(partition)
+    }
+    return this.#partitions.size > 0 && now() < this.#until
+  }
+}
+
+/** The assigned partitions whose leaders run in this process. */
+function assignedHere({ nodes }: Operation, group: GroupView | null): Partition[] {
+  const assigned = (group?.members ?? []).flatMap(({ assignment }) => Object.entries(assignment))
+  return nodes.flatMap(node =>
+    assigned.flatMap(([topic, indexes]) => {
+      const hosted = node.parts!.broker?.replicas.topics.byName(topic)?.hosted
+      return indexes.flatMap(index => hosted?.[index] ?? []).filter(({ isLeader }) => isLeader)
+    }),
+  )
+}
+
+/** The ids of the connections on which consumers wait for records. An entry that is added leads to all others. */
+function waitingConsumers(partition: Partition): number[] {
+  const first: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved: () => {} }
+  const ids: number[] = []
+  partition.addWaiting(first)
+  for (let each = first.nextWaiting; each !== null; each = each.nextWaiting) {
+    const { operation } = each as Partial<FetchPartition>
+    if (operation && operation.parameters.replicaId < 0) ids.push(operation.channel.id)
+  }
+  partition.removeWaiting(first)
+  return ids
+}

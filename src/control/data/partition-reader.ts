@@ -1,0 +1,59 @@
+import * as batch from '#protocol/records/batch.js'
+import { loadCompression } from '#protocol/records/compression.js'
+import { readControlMarker } from '#protocol/records/control.js'
+import { describeBatch, readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { NotYet, yieldToOthers } from './operation.js'
+import type { Fetched, PartitionRequests } from './partition-requests.js'
+
+/** Reads a partition as a consumer does: without markers and, unless `uncommitted`, only committed records. */
+export class PartitionReader {
+  /** Whether the last `read` ended at an open transaction. */
+  isBlocked = false
+  readonly #partition: PartitionRequests
+  readonly #uncommitted: boolean
+  #offset: number
+
+  constructor(partition: PartitionRequests, offset: number, uncommitted: boolean) {
+    this.#partition = partition
+    this.#offset = offset
+    this.#uncommitted = uncommitted
+  }
+
+  /** Yields the records of each batch, from the end of the last call to the current end. May throw NotYet. */
+  async *read(): AsyncGenerator<StoredRecord[]> {
+    const partition = this.#partition
+    // Unlike Fetch, ListOffsets fails while the high watermark of a new leader is behind.
+    const end = await partition.offset('end')
+    this.isBlocked = false
+    while (this.#offset < end) {
+      const before = this.#offset
+      const fetched = await partition.fetch(before, this.#uncommitted)
+      if (fetched === null) this.#offset = Math.max(before, await partition.offset('start'))
+      else {
+        yield* this.#batchesOf(fetched)
+        const { lastStableOffset } = fetched
+        this.isBlocked = !this.#uncommitted && lastStableOffset < end && this.#offset >= lastStableOffset
+        if (this.isBlocked) return
+      }
+      if (this.#offset === before) throw new NotYet(`${partition.name} returns no records at offset ${before}`)
+      if (this.#offset < end) await yieldToOthers()
+    }
+  }
+
+  async *#batchesOf({ records: bytes, abortedTransactions }: Fetched): AsyncGenerator<StoredRecord[]> {
+    if (bytes === null) return
+    const upcoming = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset)
+    const aborting = new Set<number>()
+    for (const at of batch.batchPositions(bytes)) {
+      const { lastOffset, producerId, isControl, isTransactional, compressionType } = describeBatch(bytes, at)
+      while ((upcoming.at(-1)?.firstOffset ?? Infinity) <= lastOffset) aborting.add(upcoming.pop()!.producerId)
+      const from = this.#offset
+      this.#offset = Math.max(from, lastOffset + 1)
+      if (isControl && readControlMarker(bytes, at)?.type === 'ABORT') aborting.delete(producerId)
+      if (isControl || (isTransactional && aborting.has(producerId))) continue
+      await loadCompression(compressionType)
+      const records = [...readRecords(bytes, at)].filter(({ offset }) => offset >= from)
+      if (records.length > 0) yield records
+    }
+  }
+}

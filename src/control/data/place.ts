@@ -1,0 +1,103 @@
+import { closestName } from '../../config/closest-name.js'
+import { printable } from '../../runtime/printable.js'
+
+export type Path = readonly (string | number)[]
+
+/** Longer text of users is cut in messages. */
+const SHOWN_LENGTH_MAX = 250
+const LISTED_MAX = 20
+
+/** Where a value is in arguments or in a file. Checks throw a TypeError that names the place, but not the value. */
+export class Place {
+  readonly #path: Path
+  readonly #locate: ((path: Path) => string) | null
+
+  /** `locate` returns 'file:line:column'. */
+  constructor(path: Path, locate: ((path: Path) => string) | null = null) {
+    this.#path = path
+    this.#locate = locate
+  }
+
+  at(step: string | number): Place {
+    return new Place([...this.#path, step], this.#locate)
+  }
+
+  /** Like `at`, but messages show only the position of the step in the file, and not its name. */
+  unnamed(step: string): Place {
+    const locate = this.#locate
+    return new Place(this.#path, locate && (path => locate([...path, step])))
+  }
+
+  /** 'seed.yaml:3:5: topics.orders: ' and the message. */
+  describe(message: string): string {
+    const steps = this.#path.map(step => (typeof step === 'number' ? `[${step}]` : `.${shown(step)}`))
+    const parts = [this.#locate?.(this.#path), steps.join('').replace(/^\./, ''), message]
+    return printable(parts.filter(Boolean).join(': '))
+  }
+
+  error(message: string): TypeError {
+    return new TypeError(this.describe(message))
+  }
+
+  entries(value: unknown, example: string): [string, unknown][] {
+    if (kindOf(value) !== 'Object') throw this.error(`expected an object such as ${example}`)
+    return Object.entries(value as object)
+  }
+
+  /** An object that has no other properties than `names`. */
+  fields<Name extends string>(value: unknown, names: readonly Name[]): { readonly [N in Name]?: unknown } {
+    if (kindOf(value) !== 'Object') throw this.error(`expected an object with ${names.join(', ') || 'no properties'}`)
+    const unknown = Object.keys(value as object).find(name => !names.includes(name as Name))
+    if (unknown === undefined) return value as object
+    throw this.at(unknown).error(`unknown name${suggestion(unknown, names) || `; allowed: ${listed(names)}`}`)
+  }
+
+  list(value: unknown): unknown[] {
+    if (!Array.isArray(value)) throw this.error('expected a list')
+    // Turns holes into undefined.
+    return [...value]
+  }
+
+  text(value: unknown): string {
+    if (typeof value !== 'string' || value === '') throw this.error('expected text that is not empty')
+    return value
+  }
+
+  /** Null for undefined. */
+  integer(value: unknown, min: number, max = Infinity): number | null {
+    if (value === undefined) return null
+    if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min && value <= max) return value
+    throw this.error(`expected an integer ${max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`}`)
+  }
+
+  /** False for undefined. */
+  flag(value: unknown = false): boolean {
+    if (typeof value !== 'boolean') throw this.error('expected true or false')
+    return value
+  }
+}
+
+/** 'Object', 'Date', 'Map' and so on. Unlike `instanceof`, it works for values from Jest's sandbox. */
+export function kindOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice(8, -1)
+}
+
+/** The end of a message that proposes a similar name, or ''. */
+export function suggestion(name: string, names: Iterable<string>): string {
+  const closest = closestName(name.slice(0, SHOWN_LENGTH_MAX), names)
+  return closest === null ? '' : `; did you mean ${shown(closest)}?`
+}
+
+export function shown(text: string): string {
+  return printable(text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}...` : text)
+}
+
+/** The first items, and the number of the others. */
+export function listed(items: readonly string[], separator = ', '): string {
+  const rest = items.length > LISTED_MAX ? [`and ${items.length - LISTED_MAX} more`] : []
+  return [...items.slice(0, LISTED_MAX).map(shown), ...rest].join(separator) || 'none'
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}

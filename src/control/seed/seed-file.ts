@@ -1,0 +1,112 @@
+import { checkBrokerChange } from '../../config/broker-change.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { decodeText } from '../../config/text-file.js'
+import { parseRange } from '../../metadata/acl-hosts.js'
+import type { AclRule } from '../../testing/security-options.js'
+import { aclsOfRule } from '../acl-rules.js'
+import { recordsOfJson } from '../data/json-records.js'
+import { type Path, Place, shown } from '../data/place.js'
+import { recordsOf } from '../data/record-input.js'
+import { configOf } from '../data/topic-input.js'
+import { DocumentError, type ParsedDocument } from './document.js'
+import { parseJson } from './json-document.js'
+import { contentOf, type Seed, type SeedAcl, type SeedUser } from './seed.js'
+
+const MIB = 1048576
+export const SEED_BYTES_MAX = 64 * MIB
+/** The YAML parser needs more than a hundred times the size of a file as memory. */
+const YAML_LENGTH_MAX = 4 * MIB
+/** Strings of requests have at most 32767 bytes. */
+const NAME_BYTES_MAX = 32_000
+const SECTIONS = ['topics', 'records', 'config', 'users', 'acls'] as const
+const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId', 'cluster', 'host'] as const
+
+/** Parses and checks a seed file. Rejects with a TypeError that begins with 'path:line:column'. */
+export async function parseSeedFile(file: string, bytes: Uint8Array): Promise<Seed> {
+  const refusal = (where: string, message: string): TypeError => new Place([], () => where).error(message)
+  if (bytes.length > SEED_BYTES_MAX) throw refusal(file, `a seed file may have at most ${SEED_BYTES_MAX / MIB} MiB`)
+  const text = decodeText(bytes).replace(/\r\n?/g, '\n')
+  const positionOf = (offset: number): string => {
+    const lines = text.slice(0, offset).split('\n')
+    return `${file}:${lines.length}:${lines.at(-1)!.length + 1}`
+  }
+  try {
+    const { value, offsetOf } = await parse(file, text)
+    return seedOf(value, file, new Place([], path => positionOf(offsetOf(path))))
+  } catch (error) {
+    throw error instanceof DocumentError ? refusal(positionOf(error.offset), error.message) : error
+  }
+}
+
+async function parse(file: string, text: string): Promise<ParsedDocument> {
+  if (/\.json$/i.test(file)) return parseJson(text)
+  if (text.length > YAML_LENGTH_MAX) {
+    throw new DocumentError(0, `a YAML file may have at most ${YAML_LENGTH_MAX / MIB} MiB; use a .json file`)
+  }
+  const { parseYaml } = await import('./yaml-document.js')
+  return parseYaml(text, isText)
+}
+
+/** Where text is expected, so that YAML's 007 or 1.10 must stay as they were written. */
+function isText(path: Path): boolean {
+  const [section, item, field, recordField] = path
+  if (section === 'topics') return field === 'config' || typeof item === 'number'
+  if (section === 'acls') return field !== 'cluster'
+  if (section !== 'records') return true
+  if (recordField === 'partition' || recordField === 'timestamp') return false
+  const isHeader = String(recordField).startsWith('headers')
+  return path.length <= (isHeader ? (typeof path[5] === 'number' ? 6 : 5) : 4)
+}
+
+function seedOf(value: unknown, file: string, place: Place): Seed {
+  const { topics, records, config, users, acls } = place.fields(value ?? {}, SECTIONS)
+  return {
+    file,
+    place,
+    ...contentOf(topics, records, place, (list, at) => recordsOf(recordsOfJson(list, at), at)),
+    config: clusterConfigOf(config ?? {}, place.at('config')),
+    users: usersOf(users ?? {}, place.at('users')),
+    acls: place
+      .at('acls')
+      .list(acls ?? [])
+      .flatMap((rule, index) => ruleOf(rule, place.at('acls').at(index))),
+  }
+}
+
+function clusterConfigOf(given: unknown, place: Place): ConfigMap {
+  const config = configOf('broker', given, place)
+  for (const entry of config) {
+    const problem = checkBrokerChange(new Map([entry]), false, null)
+    if (problem !== null) throw place.at(entry[0]).error(`${problem}. Set it in the options of each node.`)
+  }
+  return config
+}
+
+function usersOf(given: unknown, place: Place): SeedUser[] {
+  return place.entries(given, "{ alice: 'secret' }").map(([name, password]) => {
+    // The message leaves out the name: after a typing mistake, as in { alice:secret }, it contains the password.
+    if (typeof password !== 'string' || password === '')
+      throw place.unnamed(name).error('a user needs a password, as text')
+    expectName(name, place.at(name))
+    return { name, password, place: place.at(name) }
+  })
+}
+
+function ruleOf(given: unknown, place: Place): SeedAcl[] {
+  const rule = place.fields(given, RULE_FIELDS)
+  place.at('cluster').flag(rule.cluster)
+  for (const [field, value] of Object.entries(rule)) {
+    if (field !== 'cluster') for (const name of [value].flat()) expectName(name, place.at(field))
+  }
+  const range = typeof rule.host === 'string' && rule.host.includes('/') ? parseRange(rule.host) : null
+  if (typeof range === 'string') throw place.at('host').error(shown(range))
+  try {
+    return aclsOfRule(rule as AclRule).map(creation => ({ creation, place }))
+  } catch (error) {
+    throw place.error(shown((error as Error).message))
+  }
+}
+
+function expectName(name: unknown, place: Place): void {
+  if (Buffer.byteLength(place.text(name)) > NAME_BYTES_MAX) throw place.error(`longer than ${NAME_BYTES_MAX} bytes`)
+}
