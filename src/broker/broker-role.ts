@@ -91,7 +91,8 @@ export class BrokerRole {
     const options = (): BrokerConfig => dynamic.current
     const budget = new StateBudget(ports.groupBytesMax)
     this.stateBudget = budget
-    this.groups = openGroups(options, this.#image, budget, ports)
+    const clock = ports.dataClock ?? ports.clock
+    this.groups = openGroups(options, this.#image, budget, { ...ports, clock })
     this.#producerIds = this.#makeProducerIds()
     this.transactions = new Transactions({
       config: options,
@@ -101,7 +102,7 @@ export class BrokerRole {
       nextProducerId: () => this.#producerIds.next(),
       ownRequests: parts.ownRequests,
     })
-    const wallTime = () => ports.clock.wallTime()
+    const wallTime = () => clock.wallTime()
     this.#coordinators = new CoordinatorLeadership(this.groups, this.transactions.coordinator, wallTime)
     this.replicas = this.#makeReplicas(options)
     this.lifecycle = this.#makeLifecycle()
@@ -225,13 +226,12 @@ export class BrokerRole {
 
   #makeReplicas(options: () => BrokerConfig): ReplicaManager {
     const { config, ports, directories, dynamic, turn, pool, budget, replicationChannel } = this.#parts
-    const { clock, random, logger, network } = ports
+    const { logger, network } = ports
     return new ReplicaManager({
+      ...ports,
       nodeId: config.node.nodeId,
       directories: directories.data,
-      clock,
       logger: logger.child({ component: 'replicas' }),
-      random,
       turn,
       pool,
       budget,

@@ -70,6 +70,14 @@ class LiveGroupConfig implements GroupConfig {
     return this.#config().get('group.initial.rebalance.delay.ms')
   }
 
+  get disconnectTimeoutMs() {
+    return this.#config().get('group.disconnect.timeout.ms')
+  }
+
+  get isFastRebalanceEnabled() {
+    return this.#config().get('group.fast.rebalance.enable')
+  }
+
   get membersMax() {
     return this.#config().get('group.max.size')
   }

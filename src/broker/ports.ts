@@ -2,14 +2,19 @@ import type { Disk } from '#storage/disk.js'
 import type { BrokerLoggers } from '../handlers/broker-loggers.js'
 import type { Clock, Logger, Network, Random } from '../runtime/ports.js'
 import type { Web } from '../security/sasl/ports.js'
+import type { RequestTap } from '../server/request-tap.js'
 
 /** Everything outside the broker that it uses. */
 export interface BrokerPorts {
   readonly clock: Clock
+  /** The time of groups, transactions and produced records, which tests can advance. By default `clock`. */
+  readonly dataClock?: Clock
   readonly random: Random
   readonly network: Network
   readonly disk: Disk
   readonly logger: Logger
+  /** Sees and changes the requests of clients. Only nodes with test controls have one. */
+  readonly tap?: RequestTap
   /** Requests to an OAuth provider. Only nodes with SASL need it. */
   readonly web?: Web
   /** The -D flags of `KAFKA_OPTS`. */

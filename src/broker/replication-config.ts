@@ -11,6 +11,10 @@ export class LiveReplicationConfig implements ReplicationConfig {
     this.#config = config
   }
 
+  get consumerFetchWaitMsMax() {
+    return this.#config().get('consumer.fetch.max.wait.ms')
+  }
+
   get fetchMaxBytes() {
     return this.#config().get('fetch.max.bytes')
   }

@@ -73,7 +73,7 @@ export function openServer(parts: ServingParts): Pick<NodeParts, 'server' | 'dis
     turn,
     pool,
     budget,
-    frames,
+    frames: ports.tap?.({ frames, turn, image: () => services.metadata.image }) ?? frames,
     limits,
     rates: parts.rates,
   })

@@ -61,7 +61,7 @@ export class Transactions {
       commitTimeoutMs: timeoutMs,
       loadBytesMax: start.get('transaction.state.log.load.buffer.size'),
       budget,
-      clock,
+      clock: parts.ports.dataClock ?? clock,
       logger,
     })
     this.verifier = createPartitionVerifier({
