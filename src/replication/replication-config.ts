@@ -2,6 +2,8 @@ import type { Millis } from '../runtime/ports.js'
 
 /** Broker options that replication uses. Dynamic options change, so read them each time. */
 export interface ReplicationConfig {
+  /** `consumer.fetch.max.wait.ms`; negative or missing for no limit. */
+  readonly consumerFetchWaitMsMax?: number
   /** `fetch.max.bytes`. */
   readonly fetchMaxBytes: number
   /** `max.incremental.fetch.session.cache.slots`. */

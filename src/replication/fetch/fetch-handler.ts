@@ -76,6 +76,7 @@ export class FetchHandler {
   readonly #preferred: PreferredReplicas
   readonly #throttle: LeaderThrottle
   readonly #ahead: ReadAhead
+  readonly #waitMsMax: Millis
   readonly #onUnexpected = (error: unknown): void => {
     this.#options.logger.error({ err: error }, 'unexpected error while handling a fetch')
   }
@@ -83,6 +84,7 @@ export class FetchHandler {
   constructor(options: FetchHandlerOptions) {
     this.#options = options
     this.parking = options.parking
+    this.#waitMsMax = options.config.consumerFetchWaitMsMax ?? -1
     this.#preferred = new PreferredReplicas(options)
     this.#throttle = new LeaderThrottle(options)
     this.#ahead = new ReadAhead(options.clock, this.#onUnexpected)
@@ -161,7 +163,8 @@ export class FetchHandler {
     const partitions = context.kind === 'error' ? [] : context.partitions
     const { known, unknown } = this.#sortAll(partitions, raw.apiVersion, raw.channel, parameters)
     const startedAt = clock.now()
-    const deadline = startedAt + request.maxWaitMs
+    const isLimited = this.#waitMsMax >= 0 && replicaId < 0
+    const deadline = startedAt + (isLimited ? Math.min(request.maxWaitMs, this.#waitMsMax) : request.maxWaitMs)
     const wire = { version: raw.apiVersion, correlationId: raw.correlationId, startedAt, deadline }
     return new FetchOperation(this, raw.channel, wire, parameters, context, known, unknown)
   }
