@@ -57,6 +57,7 @@ RUN ["node", "-e", \
      "/tmp/kraft-combined-logs", "/tmp/kafka-logs"]
 USER 1000:1000
 WORKDIR /home/ottla
+# 9404 (HTTP) is left out, so that `docker run -P` does not publish it and tools do not wait for it if it is off.
 EXPOSE 9092
 VOLUME ["/etc/kafka/secrets", "/mnt/shared/config", "/var/lib/kafka/data"]
 STOPSIGNAL SIGTERM

@@ -63,6 +63,9 @@ async function targetOfImage(): Promise<Target | string> {
   const read = loadRunningConfig(process.env)
   if (!read.ok) return read.lines.join('; ')
   const { config } = read.config.loaded
+  const { readinessProblems } = await import('./health-readiness.js')
+  const problems = await readinessProblems(config)
+  if (problems.length > 0) return problems.join('; ')
   const target = targetOfNode(config.node)
   if (typeof target === 'string') return target
   const endpoint = endpointOf(config.node)!

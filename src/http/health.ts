@@ -1,0 +1,79 @@
+import type { NodeParts } from '../broker/node-parts.js'
+import type { Broker } from '../broker.js'
+
+/** Why a node is not ready. Anybody can read it, so it has no names, paths or addresses. */
+export interface Reason {
+  readonly code: 'starting' | 'stopping' | 'failed' | 'no-controller' | 'fenced'
+  readonly message: string
+}
+
+const FAILED: Reason = { code: 'failed', message: 'the node cannot continue: see its log, then restart it' }
+const STOPPING: Reason = { code: 'stopping', message: 'the node is shutting down' }
+const NO_CONTROLLER: Reason = {
+  code: 'no-controller',
+  message: 'no active controller: start a majority of the controllers, and check that this node can reach them',
+}
+const FENCED: Reason = {
+  code: 'fenced',
+  message: 'the controller has fenced this broker: check its load and its connection to the controller',
+}
+
+/** Decides whether a node is alive and ready. */
+export class Health {
+  readonly #broker: () => Broker | null
+  /** What was seen of each run of the node. */
+  readonly #runs = new WeakMap<Broker, { hasServed: boolean; hasFailed: boolean }>()
+  /** The node has started and has applied its seed. */
+  hasStarted = false
+
+  constructor(broker: () => Broker | null) {
+    this.#broker = broker
+  }
+
+  onStarted(): void {
+    this.hasStarted = true
+    const broker = this.#broker()
+    if (broker !== null) this.#runOf(broker)
+  }
+
+  /** Empty unless a restart helps. */
+  whyNotAlive(): readonly Reason[] {
+    return this.whyNotReady().filter(reason => reason === FAILED)
+  }
+
+  whyNotReady(): readonly Reason[] {
+    const broker = this.#broker()
+    if (broker?.parts == null) return [starting('opening the log directories')]
+    const { parts, isServing, nodeId } = broker
+    const { hasServed, hasFailed } = this.#runOf(broker)
+    const state = parts.broker?.lifecycle.state
+    if (hasFailed) return [FAILED]
+    if (state === 'stopping' || state === 'stopped' || (hasServed && !isServing)) return [STOPPING]
+    const reasons: Reason[] = []
+    if (!isServing) reasons.push(starting(stepOf(parts)))
+    else if (!this.hasStarted) reasons.push(starting('applying the seed'))
+    else if (state !== undefined && parts.image().cluster.broker(nodeId)?.fenced !== false) reasons.push(FENCED)
+    // Nodes that are only brokers serve their partitions without a controller, so they must not all become unready.
+    if (broker.activeControllerId === -1 && (!isServing || parts.controller !== null)) reasons.push(NO_CONTROLLER)
+    return reasons
+  }
+
+  #runOf(broker: Broker) {
+    const run = this.#runs.get(broker) ?? { hasServed: false, hasFailed: false }
+    if (!this.#runs.has(broker)) {
+      this.#runs.set(broker, run)
+      void broker.failed.then(() => (run.hasFailed = true))
+    }
+    run.hasServed ||= broker.isServing
+    return run
+  }
+}
+
+function starting(step: string): Reason {
+  return { code: 'starting', message: `the node is starting: ${step}` }
+}
+
+function stepOf({ broker }: NodeParts): string {
+  if (broker?.lifecycle.state === 'registering') return 'registering with the controller'
+  return broker === null || broker.lifecycle.state === 'idle' ? 'opening its listeners' : 'loading metadata and logs'
+}

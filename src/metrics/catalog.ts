@@ -1,0 +1,135 @@
+/**
+ * All metrics. Those that end with `_total` are counters, the others gauges. Names with `kafka_` are those of the JMX
+ * exporter's example rules for Kafka, or of kafka_exporter for groups.
+ */
+export const METRICS = {
+  // The node
+  ottla_ready: metric('1 if /readyz answers 200.', 'node_id', 'cluster_id'),
+  kafka_server_kafkaserver_brokerstate: metric(
+    '1 starting, 2 recovering or fenced, 3 running, 6 in controlled shutdown, 7 stopping.',
+  ),
+
+  // The cluster
+  kafka_controller_kafkacontroller_activecontrollercount: metric('1 on the active controller.'),
+  kafka_controller_kafkacontroller_activebrokercount: metric('Brokers that are not fenced.'),
+  kafka_controller_kafkacontroller_fencedbrokercount: metric('Registered brokers that are fenced.'),
+  kafka_controller_kafkacontroller_globaltopiccount: metric('Topics of the cluster.'),
+  kafka_controller_kafkacontroller_globalpartitioncount: metric('Partitions of the cluster.'),
+  kafka_controller_kafkacontroller_offlinepartitionscount: metric('Partitions without a leader.'),
+  kafka_controller_kafkacontroller_preferredreplicaimbalancecount: metric(
+    'Partitions that their first replica does not lead.',
+  ),
+  kafka_controller_controllerstats_uncleanleaderelections_total: metric('Elections of a leader that may lack records.'),
+  kafka_server_raft_metrics_current_leader: metric('Id of the active controller; -1 if unknown.'),
+  kafka_server_raft_metrics_current_epoch: metric('Epoch of the metadata quorum.'),
+  kafka_server_raft_metrics_high_watermark: metric('End of the committed metadata.'),
+  kafka_server_raft_metrics_log_end_offset: metric('End of the metadata log.'),
+  kafka_server_broker_metadata_metrics_last_applied_record_offset: metric('Last metadata record in effect.'),
+
+  // Replicas
+  kafka_server_replicamanager_partitioncount: metric('Replicas on this broker.'),
+  kafka_server_replicamanager_leadercount: metric('Partitions that this broker leads.'),
+  kafka_server_replicamanager_underreplicatedpartitions: metric('Led partitions with a replica that is not in sync.'),
+  kafka_server_replicamanager_underminisrpartitioncount: metric('Led partitions below min.insync.replicas.'),
+  kafka_server_replicamanager_atminisrpartitioncount: metric('Led partitions exactly at min.insync.replicas.'),
+  kafka_server_replicamanager_reassigningpartitions: metric('Led partitions that are being reassigned.'),
+  kafka_server_replicamanager_offlinereplicacount: metric('Replicas in failed log directories.'),
+  kafka_server_replicamanager_isrshrinks_total: metric('Times that an ISR shrank.'),
+  kafka_server_replicamanager_isrexpands_total: metric('Times that an ISR grew.'),
+  kafka_server_replicamanager_failedisrupdates_total: metric('ISR changes that the controller rejected.'),
+  kafka_server_replicafetchermanager_maxlag: metric('Most records that a follower on this broker lacks.', 'clientId'),
+  kafka_cluster_partition_underreplicated: metric(
+    '1 if a replica is not in sync. From the leader.',
+    'topic',
+    'partition',
+  ),
+  kafka_cluster_partition_underminisr: metric('1 below min.insync.replicas. From the leader.', 'topic', 'partition'),
+  kafka_cluster_partition_insyncreplicascount: metric('Size of the ISR. From the leader.', 'topic', 'partition'),
+  kafka_cluster_partition_replicascount: metric('Assigned replicas. From the leader.', 'topic', 'partition'),
+
+  // Disks
+  kafka_log_log_size: metric('Bytes of a replica.', 'topic', 'partition'),
+  kafka_log_log_logstartoffset: metric('First offset of a replica.', 'topic', 'partition'),
+  kafka_log_log_logendoffset: metric('Next offset of a replica.', 'topic', 'partition'),
+  kafka_log_log_numlogsegments: metric('Segments of a replica.', 'topic', 'partition'),
+  kafka_log_logmanager_offlinelogdirectorycount: metric('Failed log directories.'),
+  ottla_log_directory_capacity_bytes: metric('Size of the file system.', 'directory'),
+  ottla_log_directory_free_bytes: metric('Usable space on the file system.', 'directory'),
+
+  // Traffic
+  kafka_server_brokertopicmetrics_messagesin_total: metric('Records appended as leader.', 'topic'),
+  kafka_server_brokertopicmetrics_bytesin_total: metric('Bytes appended as leader.', 'topic'),
+  kafka_server_brokertopicmetrics_bytesout_total: metric('Bytes of records sent to consumers.', 'topic'),
+  kafka_server_brokertopicmetrics_bytesrejected_total: metric('Bytes of refused batches.', 'topic'),
+  kafka_server_brokertopicmetrics_totalproducerequests_total: metric('Batches from producers.', 'topic'),
+  kafka_server_brokertopicmetrics_failedproducerequests_total: metric(
+    'Batches that the leader refused, also invalid and large ones.',
+    'topic',
+  ),
+  kafka_server_brokertopicmetrics_totalfetchrequests_total: metric('Reads of a partition.', 'topic'),
+  kafka_server_brokertopicmetrics_failedfetchrequests_total: metric(
+    'Reads that failed because of the broker or its disk.',
+    'topic',
+  ),
+  kafka_server_brokertopicmetrics_replicationbytesin_total: metric('Bytes copied from leaders.'),
+  kafka_server_brokertopicmetrics_replicationbytesout_total: metric('Bytes of records sent to followers.'),
+
+  // Requests
+  kafka_network_requestmetrics_requests_total: metric(
+    'Requests of an API. FetchConsumer and FetchFollower are parts of Fetch.',
+    'request',
+  ),
+  kafka_network_requestmetrics_totaltimems: metric('Recent time from request to response, ms.', 'request', 'quantile'),
+  kafka_network_requestchannel_requestqueuesize: metric('Requests in progress behind another one of their connection.'),
+  kafka_server_socket_server_metrics_connection_count: metric('Open connections.', 'listener'),
+  kafka_server_fetchsessioncache_numincrementalfetchsessions: metric('Fetch sessions.'),
+  ottla_request_failures_total: metric('Requests that failed as a whole.', 'request'),
+  ottla_delayed_requests: metric('Requests that wait for records or for replicas.'),
+  ottla_connections_accepted_total: metric('New connections.'),
+  ottla_connections_dropped_total: metric('Connections that the node closed.', 'reason'),
+
+  // Groups
+  kafka_coordinator_group_groupmetadatamanager_numgroups: metric('Groups that this broker coordinates.'),
+  kafka_coordinator_group_groupmetadatamanager_numgroupsstable: metric('Stable groups.'),
+  kafka_coordinator_group_groupmetadatamanager_numgroupsempty: metric('Groups without members.'),
+  kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance: metric(
+    'Groups that wait for members to join.',
+  ),
+  kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance: metric(
+    'Groups that wait for their assignment.',
+  ),
+  kafka_coordinator_group_groupmetadatamanager_numoffsets: metric('Committed offsets.'),
+  kafka_consumergroup_members: metric('Members of a group.', 'consumergroup'),
+  kafka_consumergroup_current_offset: metric('Committed offset.', 'consumergroup', 'topic', 'partition'),
+  kafka_consumergroup_lag: metric('High watermark minus committed offset.', 'consumergroup', 'topic', 'partition'),
+  kafka_consumergroup_lag_sum: metric('Lag of all partitions with a known lag.', 'consumergroup', 'topic'),
+  ottla_consumergroup_unknown_lags: metric('Committed offsets whose high watermark is not available.'),
+
+  // The process
+  ottla_event_loop_delay_seconds: metric('Recent delay of a timer that is due every 100 ms.', 'quantile'),
+  ottla_event_loop_blocked_seconds_total: metric('Sum of these delays.'),
+  ottla_memory_bytes: metric('Memory in use.', 'component'),
+  ottla_memory_limit_bytes: metric('Limit of the components that have one.', 'component'),
+  process_resident_memory_bytes: metric('Resident memory.'),
+  process_cpu_seconds_total: metric('CPU time.'),
+  process_start_time_seconds: metric('Start of the process, since 1970.'),
+  process_open_fds: metric('Open files and sockets. Only on Linux.'),
+  process_max_fds: metric('Limit of open files and sockets. Only on Linux.'),
+  ottla_metrics_omitted_series: metric('Series beyond the limit of their metric.'),
+}
+
+export type MetricName = keyof typeof METRICS
+
+/** Receives one series. `labels` has the values of the metric's labels; a total of all topics has none. */
+export type Report = (name: MetricName, value: number, ...labels: readonly (string | number)[]) => void
+
+/** Work that yields whenever the event loop may run. */
+export type Steps = Generator<void, void, void>
+
+export function isCounter(name: MetricName): boolean {
+  return name.endsWith('_total')
+}
+
+function metric(help: string, ...labels: readonly string[]) {
+  return { help, labels }
+}

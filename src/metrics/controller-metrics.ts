@@ -1,0 +1,26 @@
+import type { NodeParts } from '../broker/node-parts.js'
+import { NO_LEADER } from '../metadata/image.js'
+import type { Report, Steps } from './catalog.js'
+
+/** The state of the cluster. As in Kafka, every controller reports it, not only the active one. */
+export function* reportController({ controller, image }: NodeParts, report: Report): Steps {
+  if (controller === null) return
+  const { cluster, topics } = image()
+  const fenced = [...cluster.brokers.values()].filter(broker => broker.fenced).length
+  report('kafka_controller_kafkacontroller_activecontrollercount', Number(controller.driver.isActive))
+  report('kafka_controller_kafkacontroller_activebrokercount', cluster.brokers.size - fenced)
+  report('kafka_controller_kafkacontroller_fencedbrokercount', fenced)
+  report('kafka_controller_kafkacontroller_globaltopiccount', topics.topicCount)
+  report('kafka_controller_kafkacontroller_globalpartitioncount', topics.partitionCount)
+  let offline = 0
+  let imbalanced = 0
+  for (const { partitions } of [...topics.all()]) {
+    for (const { leader, replicas } of partitions) {
+      if (leader === NO_LEADER) offline++
+      if (leader !== replicas[0]) imbalanced++
+    }
+    yield
+  }
+  report('kafka_controller_kafkacontroller_offlinepartitionscount', offline)
+  report('kafka_controller_kafkacontroller_preferredreplicaimbalancecount', imbalanced)
+}

@@ -1,0 +1,32 @@
+import { isCounter, METRICS, type MetricName, type Report } from './catalog.js'
+
+export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
+/** Text becomes bytes in pieces of this length, so that no step is long and the heap stays small. */
+const PIECE_LENGTH = 32_768
+
+/** Writes series in Prometheus' text format, which needs all series of a metric together. */
+export class PrometheusText {
+  readonly #metrics = new Map<MetricName, { readonly pieces: Buffer[]; rest: string }>()
+
+  readonly report: Report = (name, value, ...labels) => {
+    const { help, labels: names } = METRICS[name]
+    let text = this.#metrics.get(name)
+    if (text === undefined) {
+      text = { pieces: [], rest: `# HELP ${name} ${help}\n# TYPE ${name} ${isCounter(name) ? 'counter' : 'gauge'}\n` }
+      this.#metrics.set(name, text)
+    }
+    const pairs = labels.map((label, i) => `${names[i]}="${escaped(label)}"`)
+    text.rest += pairs.length === 0 ? `${name} ${value}\n` : `${name}{${pairs.join(',')}} ${value}\n`
+    if (text.rest.length < PIECE_LENGTH) return
+    text.pieces.push(Buffer.from(text.rest))
+    text.rest = ''
+  }
+
+  finish(): Buffer[] {
+    return [...this.#metrics.values()].flatMap(({ pieces, rest }) => [...pieces, Buffer.from(rest)])
+  }
+}
+
+function escaped(label: string | number): string | number {
+  return typeof label === 'number' ? label : label.replace(/[\\"\n]/g, found => (found === '\n' ? '\\n' : `\\${found}`))
+}
