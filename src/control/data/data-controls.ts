@@ -17,7 +17,7 @@ const WAIT_MS = 4000
 /** Long enough for the election of new leaders. */
 const WRITE_MS = 30_000
 const WAIT_FIELDS = ['timeout', 'signal'] as const
-const RECORDS_FIELDS = ['count', 'partition', 'fromOffset', 'format', 'metadata', 'uncommitted'] as const
+export const RECORDS_FIELDS = ['count', 'partition', 'fromOffset', 'format', 'metadata', 'uncommitted'] as const
 const GROUP_BYTES_MAX = 0x7fff
 
 const at = (name: string): Place => new Place([name])

@@ -20,6 +20,9 @@ const CATCH_UP_MS_MAX = 1000
 /** The attempt may succeed later. The message says what is missing, and ends up in the TimeoutError. */
 export class NotYet extends Error {}
 
+/** The arguments are valid, but the state of the cluster does not allow the call. */
+export class OperationError extends Error {}
+
 export class TimeoutError extends Error {
   override readonly name = 'TimeoutError'
 }
@@ -93,7 +96,8 @@ export class Operation {
 
   /** The time of the brokers, which may be virtual. */
   get wallTime(): Millis {
-    return Math.floor(this.node.parts!.ports.clock.wallTime())
+    const { clock, dataClock = clock } = this.node.parts!.ports
+    return Math.floor(dataClock.wallTime())
   }
 
   get leftMs(): Millis {
@@ -106,7 +110,7 @@ export class Operation {
   }
 
   error(message: string): Error {
-    return new Error(`${this.#title}: ${printable(message)}`)
+    return new OperationError(`${this.#title}: ${printable(message)}`)
   }
 
   /** Throws for an error code: NotYet if it is retriable. */

@@ -1,0 +1,51 @@
+import { OperationError, TimeoutError } from '../../control/data/operation.js'
+import { Place } from '../../control/data/place.js'
+import { RefusedError } from '../../control/refused-error.js'
+import { HttpError, type HttpRequest, type HttpResponse, json, type Route } from '../route.js'
+
+/** The properties of the body. The controls check their types, as they do for callers in JavaScript. */
+// biome-ignore lint/suspicious/noExplicitAny: unchecked JSON
+export type Body = Readonly<Record<string, any>>
+
+export const BODY = new Place([])
+
+/** Some HTTP clients repeat a request after 408, 503 or 504. That could write records twice. */
+const STATUSES = [
+  [TypeError, 400],
+  [RangeError, 400],
+  [RefusedError, 409],
+  [OperationError, 409],
+  [TimeoutError, 424],
+] as const
+
+/**
+ * The route `POST /test/NAME`. `fields`: the allowed properties of the body, or null if the control checks them.
+ *
+ * Routes that only read use POST too. A browser sends Origin with every POST, but not with a GET to a host name that the
+ * page's owner has pointed at this machine.
+ */
+export function controlRoute(
+  name: string,
+  fields: readonly string[] | null,
+  handle: (body: Body, request: HttpRequest) => HttpResponse | undefined | Promise<HttpResponse | undefined>,
+): Route {
+  return {
+    method: 'POST',
+    path: `/test/${name}`,
+    handle: async request => {
+      if (request.header('origin') !== undefined || request.header('sec-fetch-site') !== undefined) {
+        throw new HttpError(403, 'web pages cannot call the test controls')
+      }
+      if (request.query.toString() !== '') throw new HttpError(400, 'send the arguments as a JSON object in the body')
+      const body = (await request.json()) ?? {}
+      if (typeof body !== 'object' || Array.isArray(body)) throw new HttpError(400, 'the body must be a JSON object')
+      try {
+        if (fields !== null) BODY.fields(body, fields)
+        return (await handle(body, request)) ?? json({})
+      } catch (error) {
+        const status = STATUSES.find(([type]) => error instanceof type)?.[1]
+        throw status === undefined ? error : new HttpError(status, (error as Error).message)
+      }
+    },
+  }
+}

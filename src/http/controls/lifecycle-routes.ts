@@ -1,0 +1,37 @@
+import type { LifecycleControls, Snapshot } from '../../control/lifecycle/lifecycle-types.js'
+import { HttpError, json, type Route } from '../route.js'
+import { controlRoute } from './control-route.js'
+import { Handles } from './handles.js'
+
+const SNAPSHOTS_MAX = 1000
+const SNAPSHOT_BYTES_MAX = 1024 * 1048576
+
+/** The clock, reset and snapshots. `onReset` is called after `reset` and `restore`. */
+export function lifecycleRoutes(controls: LifecycleControls, onReset: () => void): Route[] {
+  const snapshots = new Handles<Snapshot>('snapshot')
+  const keep = (snapshot: Snapshot): number => {
+    const bytes = [...snapshots.byId.values()].reduce((sum, each) => sum + each.bytes, snapshot.bytes)
+    if (snapshots.byId.size < SNAPSHOTS_MAX && bytes <= SNAPSHOT_BYTES_MAX) return snapshots.add(snapshot)
+    const limit = `${SNAPSHOTS_MAX} snapshots with ${SNAPSHOT_BYTES_MAX / 1048576} MiB`
+    throw new HttpError(409, `the node keeps at most ${limit}: call /test/snapshot/remove`)
+  }
+  return [
+    controlRoute('clock/now', [], () => json({ now: controls.clock.now() })),
+    controlRoute('clock/advance', ['duration'], async ({ duration }) => {
+      await controls.clock.advance(duration)
+    }),
+    controlRoute('reset', [], async () => {
+      await controls.reset()
+      onReset()
+    }),
+    controlRoute('snapshot', [], async () => json({ id: keep(await controls.snapshot()) })),
+    controlRoute('restore', ['id'], async ({ id }) => {
+      await controls.restore(snapshots.get(id))
+      onReset()
+    }),
+    controlRoute('snapshot/remove', ['id'], ({ id }) => {
+      snapshots.get(id)
+      snapshots.byId.delete(id)
+    }),
+  ]
+}

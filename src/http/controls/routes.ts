@@ -1,0 +1,22 @@
+import type { TestControls } from '../../control/control-types.js'
+import type { PartitionControls } from '../../control/faults/fault-types.js'
+import { json, type Route, text } from '../route.js'
+import { controlRoute } from './control-route.js'
+import { dataRoutes } from './data-routes.js'
+import { FaultRoutes } from './fault-routes.js'
+import { lifecycleRoutes } from './lifecycle-routes.js'
+
+/** The test controls over HTTP. See docs/http-controls.md. */
+export function controlRoutes(controls: TestControls & Partial<PartitionControls>): readonly Route[] {
+  const faults = new FaultRoutes(controls)
+  return [
+    ...dataRoutes(controls),
+    ...faults.routes,
+    ...lifecycleRoutes(controls, () => faults.onReset()),
+    controlRoute('trace', null, options => {
+      const trace = controls.trace(options)
+      return json({ requests: trace.requests, rebalances: trace.rebalances, dropped: trace.dropped })
+    }),
+    controlRoute('trace/text', null, options => text(`${controls.trace(options).text}\n`)),
+  ]
+}
