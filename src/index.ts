@@ -4,6 +4,26 @@
  * so that programs need no @types/node.
  */
 
+export type { TestControls } from './control/control-types.js'
+export type {
+  ConsumedOptions,
+  GroupStableOptions,
+  RecordContent,
+  RecordMetadata,
+  RecordPosition,
+  RecordsByTopic,
+  RecordsOptions,
+  RecordToProduce,
+  StableGroup,
+  StableGroupMember,
+  TopicDefinition,
+  TopicDefinitions,
+  TopicRecord,
+  WaitOptions,
+} from './control/data/data-types.js'
+export type { Fault, FaultOptions } from './control/faults/fault-types.js'
+export type { BrokerClock, Snapshot } from './control/lifecycle/lifecycle-types.js'
+export type { Trace, TracedMessage, TracedRebalance, TracedRequest, TraceOptions } from './control/trace/trace-types.js'
 export type { Logger } from './runtime/logger.js'
 export type { ConsoleLogger } from './testing/logger-of.js'
 export type { BrokerOptions, OptionValue } from './testing/option-texts.js'

@@ -21,5 +21,6 @@ export async function dockerStart(assignments: readonly string[]): Promise<numbe
   process.env.KAFKA_OPTS = options.javaOptions
   const logging = await createLogger(options.logLevel)
   for (const line of [...options.warnings, ...loaded.warnings]) logging.logger.warn({}, line)
-  return runBroker(loaded.config, options.clusterId, logging, stopRequests, { readyNote: READY_NOTE })
+  const choices = { readyNote: READY_NOTE, isImage: true, seed: options.seed ?? undefined, clock: options.clock }
+  return runBroker(loaded.config, options.clusterId, logging, stopRequests, choices)
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { BrokerConfig } from '../config/broker-config.js'
-import { singleNodeProfile } from '../config/profiles.js'
+import { noWaitingProfile, singleNodeProfile } from '../config/profiles.js'
 import { parseProperties } from '../config/properties.js'
 import { singleNodeOptions } from '../config/single-node.js'
 import { type ConfigSource, fileSource, mergeSources } from '../config/sources.js'
@@ -12,11 +12,20 @@ import { isLocal } from './exposure.js'
 /** The default data directory of `ottla start`, relative to the working directory. */
 export const DATA_DIRECTORY_DEFAULT = 'ottla-data'
 
+/** The defaults of --dev. */
+export const devProfile: Readonly<Record<string, string>> = {
+  ...noWaitingProfile,
+  'group.initial.rebalance.delay.ms': '0',
+}
+
 export interface ConfigChoices {
   readonly override: Readonly<Record<string, string>>
   readonly host?: string
   readonly port?: number
   readonly data?: string
+  readonly dev?: boolean
+  readonly http?: string
+  readonly controls?: boolean
 }
 
 export type LoadedConfig =
@@ -39,7 +48,7 @@ function readFile(path: string): ReturnType<typeof parseProperties> {
 }
 
 /**
- * Reads the options of a node: those of the file, overridden by --port and --data, overridden by --override. Without a
+ * Reads the options of a node: those of the file, overridden by the other flags, overridden by --override. Without a
  * file, the defaults of a single node apply.
  */
 export function loadConfig(file: string | undefined, choices: ConfigChoices): LoadedConfig {
@@ -53,9 +62,12 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
   }
   const overrides = optionSource(new Map(Object.entries(choices.override)), '--override')
   if (choices.data !== undefined) sources.push(optionSource(new Map([['log.dirs', choices.data]]), '--data'))
+  if (choices.http !== undefined) sources.push(optionSource(new Map([['http.listener', choices.http]]), '--http'))
+  if (choices.controls === true) sources.push(optionSource(new Map([['http.controls.enable', 'true']]), '--controls'))
+  const dev = choices.dev === true ? devProfile : {}
   if (file === undefined) {
     const { properties, origins } = mergeSources([...sources, overrides])
-    const profile = { ...singleNodeProfile, ...portProfile(choices.port), 'log.dirs': DATA_DIRECTORY_DEFAULT }
+    const profile = { ...singleNodeProfile, ...dev, ...portProfile(choices.port), 'log.dirs': DATA_DIRECTORY_DEFAULT }
     const listeners = properties.get('listeners') ?? singleNodeOptions(properties, profile).profile.listeners
     const bound = new Map([...properties, ...hostOptions(choices.host, listeners)])
     return checked({ ...singleNodeOptions(bound, profile), origins })
@@ -66,7 +78,7 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
   }
   sources.push(overrides)
   sources.push(optionSource(hostOptions(choices.host, mergeSources(sources).properties.get('listeners')), '--host'))
-  const loaded = configOf(sources, {})
+  const loaded = configOf(sources, dev)
   return loaded.ok ? { ...loaded, warnings: [...warnings, ...loaded.warnings] } : loaded
 }
 

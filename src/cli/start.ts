@@ -3,8 +3,9 @@ import { hostname, networkInterfaces, tmpdir } from 'node:os'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
 import { LogError } from '#storage/log-error.js'
 import { nodeDisk } from '#storage/node-disk.js'
+import type { BrokerPorts } from '../broker/ports.js'
 import { readyLine } from '../broker/ready-line.js'
-import { type Broker, createBroker } from '../broker.js'
+import type { Broker } from '../broker.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { systemPropertiesOf } from '../config/system-properties.js'
 import { createNodeClock } from '../runtime/node/clock.js'
@@ -15,15 +16,12 @@ import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node
 import { createNodeWeb } from '../runtime/node/web.js'
 import { exposureWarnings, whoCanConnect } from './exposure.js'
 import { clusterIdOfVoters, formatNewNode } from './first-format.js'
-import { loadConfig } from './load-config.js'
+import { type ConfigChoices, loadConfig } from './load-config.js'
 import { createLogger, type LogFormat, type Logging, type LogLevelName } from './logger.js'
+import { type NodeChoices, openNode, type ProcessNode } from './process-node.js'
 import { onSignals } from './signals.js'
 
-export interface StartOptions {
-  readonly override: Readonly<Record<string, string>>
-  readonly host?: string
-  readonly port?: number
-  readonly data?: string
+export interface StartOptions extends ConfigChoices, Pick<NodeChoices, 'seed' | 'clock'> {
   readonly ephemeral?: boolean
   readonly clusterId?: string
   readonly logLevel: LogLevelName
@@ -59,7 +57,8 @@ export async function start(file: string | undefined, options: StartOptions, onR
     if (!loaded.ok) return complain(loaded.lines)
     const logging = await createLogger(options.logLevel, options.logFormat)
     for (const warning of loaded.warnings) logging.logger.warn({}, warning)
-    return await runBroker(loaded.config, options.clusterId ?? null, logging, stopRequests, { onReady })
+    const choices = { onReady, seed: options.seed, clock: options.clock, temporary: temporary?.path }
+    return await runBroker(loaded.config, options.clusterId ?? null, logging, stopRequests, choices)
   } finally {
     await temporary?.remove()
   }
@@ -115,73 +114,85 @@ export interface ReadyActions {
 export async function runBroker(
   config: BrokerConfig,
   clusterId: string | null,
-  { logger, loggers }: Logging,
+  logging: Logging,
   stopRequests: StopRequests,
-  { onReady, readyNote }: ReadyActions = {},
+  { onReady, readyNote, ...choices }: ReadyActions & NodeChoices = {},
 ): Promise<number> {
-  const voters = config.node.quorumVoters
-  const newId = clusterId ?? (voters.length > 1 ? clusterIdOfVoters(voters) : null)
-  let broker: Broker
+  const { logger } = logging
+  let node: ProcessNode
   try {
-    if (newId !== null) {
-      const { lines, clusterIdThere } = formatNewNode(config, newId)
-      for (const line of lines) logger.debug({ clusterId: newId }, line)
-      if (clusterId !== null && clusterIdThere !== null && clusterIdThere !== clusterId) {
-        logger.warn({}, `ignoring the cluster id ${clusterId}: the data directory belongs to cluster ${clusterIdThere}`)
-      }
-    }
     loadCompressionsWhenNeeded(path => readFileSync(path))
-    broker = createBroker(config, {
-      clock: createNodeClock(),
-      random: createNodeRandom(),
-      network: createNodeNetwork(),
-      disk: nodeDisk(),
-      web: createNodeWeb(),
-      systemProperties: systemPropertiesOf(process.env.KAFKA_OPTS),
-      logger,
-      loggers,
-      hostname: hostname(),
-      ...memoryShares(),
-    })
+    node = await openNode(config, processPorts(logging), choices)
   } catch (error) {
     return complain([messageOf(error)])
   }
-  const started = broker.start().then(
+  const formatAndStart = async (): Promise<void> => {
+    formatIfNew(config, clusterId, logger)
+    await node.start()
+  }
+  const started = formatAndStart().then(
     () => null,
     (error: unknown) => messageOf(error),
   )
-  const late = setTimeout(() => logger.info({}, waitingLine(config, broker)), START_LATE_MS)
+  const late = setTimeout(() => logger.info({}, waitingLine(config, node.broker)), START_LATE_MS)
   // The process may be told to stop while the node waits for its quorum.
   const outcome = await Promise.race([started, stopRequests.first.then(reason => ({ reason }))])
   clearTimeout(late)
   if (typeof outcome === 'string') {
     complain([outcome])
-    await broker.stop()
+    await node.stop()
     return FAILED
   }
   if (outcome === null) {
     const notes = [
       whoCanConnect(config),
+      ...node.notes,
       ...(process.connected ? [`process ${process.pid}`] : []),
       ...(readyNote === undefined ? [] : [readyNote]),
     ]
-    logger.info({}, [readyLine(broker, process.uptime() * 1000), ...notes].join('; '))
-    tellParent(broker)
+    logger.info({}, [readyLine(node.broker, process.uptime() * 1000), ...notes].join('; '))
+    tellParent(node.broker)
     onReady?.()
     void warnOfExposure(config, logger)
   }
-  const ended = await Promise.race([stopRequests.first, broker.failed])
+  const ended = await Promise.race([stopRequests.first, node.failed])
   if (ended instanceof Error) {
     // The stack trace of a failed disk does not help the operator.
     logger.fatal(ended instanceof LogError ? {} : { err: ended }, `the broker failed: ${ended.message}`)
-    broker.abandon()
+    await node.abandon()
     return FAILED
   }
   logger.debug({}, `${ended}: stopping`)
   void stopRequests.second.then(() => process.exit(FAILED))
-  await broker.stop()
+  await node.stop()
   logger.info({}, `${ended}: stopped`)
   return 0
+}
+
+function processPorts({ logger, loggers }: Logging): BrokerPorts {
+  return {
+    clock: createNodeClock(),
+    random: createNodeRandom(),
+    network: createNodeNetwork(),
+    disk: nodeDisk(),
+    web: createNodeWeb(),
+    systemProperties: systemPropertiesOf(process.env.KAFKA_OPTS),
+    logger,
+    loggers,
+    hostname: hostname(),
+    ...memoryShares(),
+  }
+}
+
+function formatIfNew(config: BrokerConfig, clusterId: string | null, logger: Logging['logger']): void {
+  const voters = config.node.quorumVoters
+  const newId = clusterId ?? (voters.length > 1 ? clusterIdOfVoters(voters) : null)
+  if (newId === null) return
+  const { lines, clusterIdThere } = formatNewNode(config, newId)
+  for (const line of lines) logger.debug({ clusterId: newId }, line)
+  if (clusterId !== null && clusterIdThere !== null && clusterIdThere !== clusterId) {
+    logger.warn({}, `ignoring the cluster id ${clusterId}: the data directory belongs to cluster ${clusterIdThere}`)
+  }
 }
 
 async function warnOfExposure(config: BrokerConfig, logger: Logging['logger']): Promise<void> {
@@ -195,7 +206,8 @@ async function warnOfExposure(config: BrokerConfig, logger: Logging['logger']): 
   }
 }
 
-function waitingLine({ node }: BrokerConfig, { activeControllerId }: Broker): string {
+function waitingLine({ node }: BrokerConfig, { activeControllerId, isServing }: Broker): string {
+  if (isServing) return 'not ready yet: applying the seed file'
   if (activeControllerId !== -1) return `not ready yet: waiting for the active controller, node ${activeControllerId}`
   const voters = node.quorumVoters.map(({ nodeId, host, port }) => `${nodeId}@${host}:${port}`)
   const list = voters.length === 0 ? '' : ` (${voters.join(', ')})`

@@ -11,6 +11,7 @@ import {
 } from '../metadata/metadata-log.js'
 import type { MetadataState } from '../metadata/metadata-state.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
+import { LeaderRecovery } from '../metadata/partition-state.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { type Parkable, ParkingPlace } from '../runtime/parked.js'
@@ -75,6 +76,8 @@ const appendRecordsMax = 10_000
  *   inactive --leads--> loading (requests wait) --image is up to date--> active --lost leadership--> inactive
  */
 export class ControllerDriver implements MetadataLogListener, ControllerRequests {
+  /** How many unclean leader elections this node has decided. */
+  uncleanElections = 0
   readonly #parts: ControllerDriverParts
   readonly #parking: ParkingPlace
   /** The epoch in which this node leads; -1 if it does not lead. */
@@ -233,6 +236,11 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       const { lastOffset } = log.append(this.#epoch, part)
       this.#appendedOffset = lastOffset
       controller.replay(part, lastOffset, this.#epoch, clock.now())
+    }
+    for (const { type, value } of records) {
+      if (type === 'PartitionChangeRecord' && value.leaderRecoveryState === LeaderRecovery.RECOVERING) {
+        this.uncleanElections++
+      }
     }
     for (const { level, message, ...details } of notable) logger[level](details, message)
   }

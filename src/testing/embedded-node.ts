@@ -1,17 +1,30 @@
 import type { BrokerPorts } from '../broker/ports.js'
 import { readyLine } from '../broker/ready-line.js'
-import { type Broker, createBroker } from '../broker.js'
+import type { Broker } from '../broker.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import type { Logger } from '../runtime/logger.js'
+import type { Controls } from '../control/controls.js'
+import { directoriesOf } from '../control/lifecycle/node-set.js'
+import { RunDisk } from '../control/lifecycle/run-disk.js'
+import type { Monitoring } from '../http/monitoring.js'
 import { now } from '../runtime/node/real-time.js'
+import { whileAlive } from '../runtime/node/while-alive.js'
 import { NodeStart } from './node-start.js'
+import { monitorIfConfigured } from './optional-monitoring.js'
 import type { Roles } from './roles.js'
-import { RunDisk } from './run-disk.js'
-import { silentLogger } from './silent-logger.js'
 import type { ClusterNode } from './start-cluster.js'
-import { whileAlive } from './while-alive.js'
 
 export const HOST = '127.0.0.1'
+
+/** What a node gets from its cluster. */
+export interface NodeSetup {
+  readonly configOf: (brokerPort: number) => BrokerConfig
+  readonly ports: BrokerPorts
+  readonly controls: Controls
+  /** Resolves when the cluster has the topics and records of its arguments. */
+  readonly seeded: Promise<void>
+  readonly fail: (error: Error) => void
+  readonly replaceDisk: () => void
+}
 
 /** A node of an embedded cluster, which can stop and start again. */
 export class EmbeddedNode implements ClusterNode {
@@ -20,7 +33,8 @@ export class EmbeddedNode implements ClusterNode {
   readonly controllerPort: number
   readonly directoryId: string
   directory = ''
-  #logger: Logger = silentLogger
+  logDirectories: readonly string[] = []
+  httpUrl: string | null = null
   #brokerPort = 0
   /** Set from the start of the node until it is told to stop. */
   #broker: Broker | null = null
@@ -29,10 +43,8 @@ export class EmbeddedNode implements ClusterNode {
   #stopping: Broker | null = null
   /** Resolves when the previous broker has closed its files and ports. */
   #stopped: Promise<void> = Promise.resolve()
-  #replaceDisk: () => void = () => {}
-  #create: () => Broker = () => {
-    throw new Error(`node ${this.nodeId} has no data yet`)
-  }
+  #setup: NodeSetup | null = null
+  #monitoring: Promise<Monitoring | null> | null = null
 
   constructor(nodeId: number, roles: Roles, controllerPort: number, directoryId: string) {
     this.nodeId = nodeId
@@ -61,21 +73,9 @@ export class EmbeddedNode implements ClusterNode {
     return this.#broker?.activeControllerId ?? -1
   }
 
-  prepare(
-    directory: string,
-    configOf: (brokerPort: number) => BrokerConfig,
-    ports: BrokerPorts,
-    { fail, replaceDisk }: { readonly fail: (error: Error) => void; readonly replaceDisk: () => void },
-  ): void {
+  prepare(directory: string, setup: NodeSetup): void {
     this.directory = directory
-    this.#logger = ports.logger
-    this.#replaceDisk = replaceDisk
-    this.#create = () => {
-      this.#disk = new RunDisk(ports.disk)
-      const broker = createBroker(configOf(this.#brokerPort), { ...ports, disk: this.#disk.disk })
-      void broker.failed.then(fail)
-      return broker
-    }
+    this.#setup = setup
   }
 
   start(): Promise<void> {
@@ -87,11 +87,19 @@ export class EmbeddedNode implements ClusterNode {
     try {
       await this.#stopped
       own.expectNotEnded()
-      const broker = this.#create()
+      const { configOf, ports, controls, fail } = this.#expectSetup()
+      const config = configOf(this.#brokerPort)
+      this.logDirectories = directoriesOf(config)
+      this.#monitoring ??= this.#monitor(config)
+      await this.#monitoring
+      own.expectNotEnded()
+      this.#disk = new RunDisk(ports.disk)
+      const broker = controls.createBroker(config, { ...ports, disk: this.#disk.disk })
+      void broker.failed.then(fail)
       this.#broker = broker
       const startedAt = now()
-      await own.unlessEnded(broker.start())
-      this.#logger.info({}, readyLine(broker, now() - startedAt))
+      await own.unlessEnded(controls.lifecycle.start(broker))
+      ports.logger.info({}, readyLine(broker, now() - startedAt))
       this.#brokerPort = broker.listeners.find(({ kind }) => kind === 'broker')?.port ?? 0
     } catch (error) {
       // If another call has aborted this start, the node may already be starting again.
@@ -100,17 +108,37 @@ export class EmbeddedNode implements ClusterNode {
     }
   }
 
+  /** The HTTP server runs while the node belongs to the cluster, also when the node is stopped. */
+  async #monitor(config: BrokerConfig): Promise<Monitoring | null> {
+    const { ports, controls, seeded } = this.#expectSetup()
+    const options = { config, logger: ports.logger, broker: () => this.#broker }
+    const monitoring = await monitorIfConfigured(options, { ...controls.forTests, ...controls.forClusters })
+    this.httpUrl = monitoring?.url ?? null
+    void seeded.then(() => monitoring?.ready())
+    return monitoring
+  }
+
+  async closeMonitoring(): Promise<void> {
+    // `start` has reported the error.
+    const monitoring = this.#monitoring?.catch(() => null)
+    this.#monitoring = null
+    await (await monitoring)?.close()
+  }
+
   /** Prevents further starts. */
   retire(): void {
-    this.#create = () => {
-      throw new Error(`node ${this.nodeId} could not be added to the cluster`)
-    }
+    this.#setup = null
+  }
+
+  #expectSetup(): NodeSetup {
+    if (this.#setup === null) throw new Error(`node ${this.nodeId} could not be added to the cluster`)
+    return this.#setup
   }
 
   replaceDisk(): void {
     if (this.#broker !== null || this.#stopping !== null)
       throw new Error(`node ${this.nodeId} is running: stop it first`)
-    this.#replaceDisk()
+    this.#expectSetup().replaceDisk()
   }
 
   leave(): Promise<void> {

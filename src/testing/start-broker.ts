@@ -1,22 +1,28 @@
 import { readyLine } from '../broker/ready-line.js'
-import { type Broker, createBroker } from '../broker.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { embeddedProfile } from '../config/profiles.js'
 import { singleNodeOptions } from '../config/single-node.js'
 import { brokerConfigFrom } from '../config/start.js'
+import type { TestControls } from '../control/control-types.js'
+import { applySeed } from '../control/seed/apply-seed.js'
+import { seedOfArguments } from '../control/seed/seed.js'
+import { SingleNode } from '../control/single-node.js'
+import type { Monitoring } from '../http/monitoring.js'
 import type { Logger } from '../runtime/logger.js'
 import { nodeProviderSources } from '../runtime/node/provider-sources.js'
 import { now } from '../runtime/node/real-time.js'
 import { makeTemporaryDirectory } from '../runtime/node/temporary-directory.js'
+import { whileAlive } from '../runtime/node/while-alive.js'
+import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile } from './control-options.js'
 import { EmbeddedSecurity } from './embedded-security.js'
 import { type ConsoleLogger, loggerOf } from './logger-of.js'
 import { embeddedPorts } from './node-ports.js'
 import type { BrokerOptions } from './option-texts.js'
+import { monitorIfConfigured } from './optional-monitoring.js'
 import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './security-options.js'
 import { warn, warnOfUnknownArguments } from './warnings.js'
-import { whileAlive } from './while-alive.js'
 
-export interface StartBrokerOptions extends SecurityOptions {
+export interface StartBrokerOptions extends SecurityOptions, ControlOptions {
   /** The port for clients on 127.0.0.1. By default any free port. */
   readonly port?: number
   /** The directory of the data, which `close` keeps. By default a temporary directory, which `close` deletes. */
@@ -34,6 +40,7 @@ export interface StartBrokerOptions extends SecurityOptions {
 
 const ARGUMENTS: Readonly<Record<keyof StartBrokerOptions, true>> = {
   ...SECURITY_ARGUMENTS,
+  ...CONTROL_ARGUMENTS,
   port: true,
   dataDirectory: true,
   options: true,
@@ -42,12 +49,14 @@ const ARGUMENTS: Readonly<Record<keyof StartBrokerOptions, true>> = {
 }
 
 /** A broker in this process. */
-export interface EmbeddedBroker extends AsyncDisposable, EmbeddedTls {
+export interface EmbeddedBroker extends AsyncDisposable, EmbeddedTls, TestControls {
   /** 'host:port' of each listener for clients, separated by commas: the `bootstrap.servers` of clients. */
   readonly bootstrapServers: string
   /** 'host:port' of each listener for clients, for `new Kafka({ brokers })` of kafkajs. */
   readonly brokers: string[]
   readonly port: number
+  /** 'http://127.0.0.1:port' with the argument `http`; otherwise null. */
+  readonly httpUrl: string | null
   readonly clusterId: string
   /** Resolves with the error if the broker fails. */
   readonly failed: Promise<Error>
@@ -69,38 +78,45 @@ export async function startBroker(options: StartBrokerOptions = {}): Promise<Emb
 async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
   warnOfUnknownArguments('startBroker', options, ARGUMENTS)
   const startedAt = now()
+  const seed = seedOfArguments(options)
   const security = new EmbeddedSecurity(options)
   await security.prepare()
   const temporary = options.dataDirectory === undefined ? makeTemporaryDirectory() : null
+  let node: SingleNode | null = null
+  let monitoring: Monitoring | null = null
+  const stop = async (): Promise<void> => {
+    await node?.stop()
+    await monitoring?.close()
+    await temporary?.remove()
+  }
   try {
     const logger = loggerOf(options.logger)
     const config = configOf(options, options.dataDirectory ?? temporary!.path, security)
-    const broker = createBroker(config, { ...embeddedPorts(options.keepAlive), logger })
-    try {
-      await broker.start()
-      await security.store([broker])
-      logger.info({}, readyLine(broker, now() - startedAt))
-    } catch (error) {
-      await broker.stop()
-      throw error
-    }
-    return embedded(broker, security, async () => {
-      await broker.stop()
-      await temporary?.remove()
-    })
+    const ports = { ...embeddedPorts(options.keepAlive), logger }
+    const own = new SingleNode(config, ports, { clock: options.clock, temporary: temporary?.path })
+    node = own
+    monitoring = await monitorIfConfigured({ config, logger, broker: () => own.broker }, own.controls.forTests)
+    await own.start()
+    await security.store([own.broker])
+    await applySeed(seed, () => own.running())
+    own.controls.lifecycle.saveInitial()
+    monitoring?.ready()
+    logger.info({}, readyLine(own.broker, now() - startedAt))
+    return embedded(own, security, monitoring?.url ?? null, stop)
   } catch (error) {
-    await temporary?.remove()
+    await stop()
     throw error
   }
 }
 
 function configOf(
-  { port = 0, options }: StartBrokerOptions,
+  { port = 0, options, http }: StartBrokerOptions,
   directory: string,
   security: EmbeddedSecurity,
 ): BrokerConfig {
   const profile = {
     ...embeddedProfile,
+    ...httpProfile(http),
     listeners: `${security.brokerListeners('127.0.0.1', port)},CONTROLLER://127.0.0.1:0`,
     'log.dirs': directory,
   }
@@ -113,7 +129,12 @@ function configOf(
   return loaded.config
 }
 
-function embedded(broker: Broker, security: EmbeddedSecurity, stop: () => Promise<void>): EmbeddedBroker {
+function embedded(
+  { broker, controls, failed }: SingleNode,
+  security: EmbeddedSecurity,
+  httpUrl: string | null,
+  stop: () => Promise<void>,
+): EmbeddedBroker {
   const listeners = broker.listeners.filter(({ kind, name }) => kind === 'broker' && security.isForClients(name))
   const brokers = listeners.map(({ host, port }) => `${host}:${port}`)
   let closing: Promise<void> | null = null
@@ -122,13 +143,15 @@ function embedded(broker: Broker, security: EmbeddedSecurity, stop: () => Promis
     return closing
   }
   return {
+    ...controls.forTests,
+    httpUrl,
     bootstrapServers: brokers.join(','),
     brokers,
     port: listeners[0]!.port,
     clusterId: broker.clusterId,
     ca: security.ca,
     clientCertificate: user => security.clientCertificate(user),
-    failed: broker.failed,
+    failed,
     close,
     [Symbol.asyncDispose]: close,
   }

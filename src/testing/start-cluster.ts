@@ -5,12 +5,21 @@ import type { BrokerPorts } from '../broker/ports.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { clusterProfile } from '../config/profiles.js'
 import { brokerConfigFrom } from '../config/start.js'
+import type { TestControls } from '../control/control-types.js'
+import { Controls } from '../control/controls.js'
+import type { PartitionControls } from '../control/faults/fault-types.js'
+import { directoriesOf, type NodeSet } from '../control/lifecycle/node-set.js'
+import { unsyncedDisk } from '../control/lifecycle/unsynced-disk.js'
+import { applySeed } from '../control/seed/apply-seed.js'
+import { type Seed, seedOfArguments } from '../control/seed/seed.js'
 import { format, type InitialQuorum } from '../metadata/bootstrap.js'
 import { formatOptionsOf } from '../metadata/node-format.js'
 import type { Logger } from '../runtime/logger.js'
 import { nodeProviderSources } from '../runtime/node/provider-sources.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
+import { whileAlive } from '../runtime/node/while-alive.js'
 import { type ClusterFile, REPLICAS_MAX, readClusterFile, writeClusterFile } from './cluster-file.js'
+import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile } from './control-options.js'
 import { EmbeddedNode, HOST } from './embedded-node.js'
 import { EmbeddedSecurity } from './embedded-security.js'
 import { HeldListeners } from './held-listeners.js'
@@ -25,9 +34,8 @@ import {
   type SecurityOptions,
 } from './security-options.js'
 import { warn, warnOfUnknownArguments } from './warnings.js'
-import { whileAlive } from './while-alive.js'
 
-export interface StartClusterOptions extends SecurityOptions {
+export interface StartClusterOptions extends SecurityOptions, ControlOptions {
   /**
    * The number of nodes, each a broker and a controller, with the ids 1, 2, 3 … By default 3, or the number of nodes in
    * `dataDirectory`.
@@ -63,6 +71,7 @@ export interface AddNodeOptions {
 
 const CLUSTER_ARGUMENTS: Readonly<Record<keyof StartClusterOptions, true>> = {
   ...SECURITY_ARGUMENTS,
+  ...CONTROL_ARGUMENTS,
   brokers: true,
   hasStaticVoters: true,
   dataDirectory: true,
@@ -80,6 +89,8 @@ export interface ClusterNode {
   readonly bootstrapServers: string
   /** 'host:port' of the controller listener; '' for a node that is only a broker. */
   readonly bootstrapControllers: string
+  /** 'http://127.0.0.1:port' with the argument `http`; otherwise null. */
+  readonly httpUrl: string | null
   readonly directory: string
   readonly isRunning: boolean
   /** Stops the node with a controlled shutdown, which moves leadership to other nodes. */
@@ -93,13 +104,15 @@ export interface ClusterNode {
 }
 
 /** A cluster in this process. */
-export interface EmbeddedCluster extends AsyncDisposable, EmbeddedTls {
+export interface EmbeddedCluster extends AsyncDisposable, EmbeddedTls, TestControls, PartitionControls {
   /** 'host:port' of each broker, separated by commas: the `bootstrap.servers` of clients. */
   readonly bootstrapServers: string
   /** 'host:port' of each broker, for `new Kafka({ brokers })` of kafkajs. */
   readonly brokers: string[]
   /** 'host:port' of each controller, separated by commas, for admin tools. */
   readonly bootstrapControllers: string
+  /** The `httpUrl` of the first node. Its test controls work on the whole cluster. */
+  readonly httpUrl: string | null
   readonly clusterId: string
   readonly nodes: readonly ClusterNode[]
   /** The id of the active controller; -1 if the running nodes know none. */
@@ -127,8 +140,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<E
   const cluster = new Cluster(options)
   return whileAlive(async () => {
     try {
-      await cluster.start()
-      return cluster
+      return await cluster.start()
     } catch (error) {
       // Report why the start failed, not errors of closing.
       await cluster.close().catch(() => {})
@@ -139,7 +151,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<E
 
 const STATIC: InitialQuorum = { kind: 'static' }
 
-class Cluster implements EmbeddedCluster {
+class Cluster {
   readonly clusterId: string
   readonly nodes: EmbeddedNode[] = []
   readonly #options: StartClusterOptions
@@ -153,6 +165,12 @@ class Cluster implements EmbeddedCluster {
   readonly #network: HeldListeners
   readonly failed: Promise<Error>
   #fail: (error: Error) => void = () => {}
+  readonly #seed: Seed
+  readonly #controls: Controls
+  #onSeeded: () => void = () => {}
+  readonly #seeded = new Promise<void>(resolve => {
+    this.#onSeeded = resolve
+  })
   #replicasMax = 1
   #closing: Promise<void> | null = null
 
@@ -160,6 +178,8 @@ class Cluster implements EmbeddedCluster {
     this.#options = options
     this.#security = new EmbeddedSecurity(options)
     const ports = embeddedPorts(options.keepAlive)
+    this.#seed = seedOfArguments(options)
+    this.#controls = new Controls(this.#nodeSet, ports, options.clock)
     const { disk, random } = ports
     const { dataDirectory } = options
     if (dataDirectory === '') throw new Error('dataDirectory: allowed is the path of a directory')
@@ -173,6 +193,27 @@ class Cluster implements EmbeddedCluster {
     this.clusterId = this.#kept?.clusterId ?? random.uuid()
     this.#network = new HeldListeners(ports.network)
     this.#ports = { ...ports, network: this.#network }
+  }
+
+  readonly #nodeSet: NodeSet = {
+    running: () => this.nodes.flatMap(node => node.running ?? []),
+    directories: () => this.nodes.flatMap(node => node.logDirectories),
+    kill: async () => {
+      for (const node of this.nodes) node.kill()
+      await Promise.all(this.nodes.map(node => node.stop()))
+    },
+    save: () => {
+      const saved = [...this.nodes]
+      return async () => {
+        const removed = this.nodes.splice(0, this.nodes.length, ...saved).filter(node => !saved.includes(node))
+        this.#keep()
+        await Promise.all([...removed.map(node => node.closeMonitoring()), ...saved.map(node => node.start())])
+      }
+    },
+  }
+
+  get httpUrl(): string | null {
+    return this.nodes[0]!.httpUrl
   }
 
   get brokers(): string[] {
@@ -199,7 +240,7 @@ class Cluster implements EmbeddedCluster {
     return Math.max(-1, ...this.nodes.map(node => node.activeControllerId))
   }
 
-  async start(): Promise<void> {
+  async start(): Promise<EmbeddedCluster> {
     const { brokers } = this.#options
     if (brokers !== undefined && (!Number.isInteger(brokers) || brokers < 1)) {
       throw new RangeError(`brokers: ${brokers} is not a number of nodes`)
@@ -207,7 +248,11 @@ class Cluster implements EmbeddedCluster {
     await this.#security.prepare()
     if (this.#kept === null) await this.#begin(brokers ?? 3)
     else await this.#goOn(this.#kept)
-    await this.#security.store(this.nodes.flatMap(node => node.running ?? []))
+    await this.#security.store(this.#nodeSet.running())
+    await applySeed(this.#seed, this.#nodeSet.running)
+    this.#controls.lifecycle.saveInitial()
+    this.#onSeeded()
+    return Object.assign(this, this.#controls.forTests, this.#controls.forClusters)
   }
 
   async #begin(count: number): Promise<void> {
@@ -257,6 +302,7 @@ class Cluster implements EmbeddedCluster {
   }
 
   async #add({ roles = 'broker', options = {} }: AddNodeOptions = {}): Promise<ClusterNode> {
+    while (this.#controls.lifecycle.busy !== null) await this.#controls.lifecycle.busy
     this.#expectOpen()
     if (roles !== 'broker' && this.#hasStaticVoters)
       throw new Error('cannot add a controller to a cluster with static voters')
@@ -280,7 +326,10 @@ class Cluster implements EmbeddedCluster {
   async #takeBack(node: EmbeddedNode): Promise<void> {
     node.retire()
     await node.stop()
+    await node.closeMonitoring()
     await this.#network.release(node.controllerPort)
+    // A reset may have removed the node and its data.
+    if (!this.nodes.includes(node)) return
     this.nodes.splice(this.nodes.indexOf(node), 1)
     rmSync(this.#directoryOf(node), { recursive: true, force: true })
     this.#keep()
@@ -313,6 +362,11 @@ class Cluster implements EmbeddedCluster {
     if (this.#closing !== null) throw new Error('the cluster is closed')
   }
 
+  #expectMember(node: EmbeddedNode): void {
+    this.#expectOpen()
+    if (!this.nodes.includes(node)) throw new Error(`node ${node.nodeId} was removed by a reset or restore`)
+  }
+
   /** Throws if the directory contains data but no cluster.json, for example after a start that was interrupted. */
   #expectNew(): void {
     const first = join(this.#directory, 'node-1')
@@ -332,10 +386,12 @@ class Cluster implements EmbeddedCluster {
   }
 
   async #close(): Promise<void> {
+    await this.#controls.close()
     // Controlled shutdown of all brokers needs the active controller, so stop the controllers afterwards.
     const left = await Promise.allSettled(this.nodes.map(node => node.leave()))
     // An error of one node must not keep the others from stopping.
     const stopped = await Promise.allSettled(this.nodes.map(node => node.stop()))
+    await Promise.all(this.nodes.map(node => node.closeMonitoring()))
     await this.#network.release()
     await this.#temporary?.remove()
     for (const outcome of [...left, ...stopped]) if (outcome.status === 'rejected') throw outcome.reason
@@ -352,10 +408,10 @@ class Cluster implements EmbeddedCluster {
         ] as const)
       : (['controller.quorum.bootstrap.servers', addresses(controllers.map(one => one.bootstrapControllers))] as const)
     const own = { ...options, ...this.#options.nodeOptions?.(node.nodeId) }
-    const ports = { ...this.#ports, logger: loggerOf(this.#options.logger).child({ node: node.nodeId }) }
     const configOf = (brokerPort: number): BrokerConfig => {
-      this.#expectOpen()
+      this.#expectMember(node)
       const profile = {
+        ...httpProfile(this.#options.http, node.nodeId),
         ...clusterProfile(this.#replicasMax),
         ...placeOf(node, this.#security.brokerListeners(HOST, brokerPort)),
         [quorumOption[0]]: quorumOption[1],
@@ -374,15 +430,21 @@ class Cluster implements EmbeddedCluster {
       }
       return loaded.config
     }
+    const config = configOf(0)
+    const controls = this.#controls
+    controls.lifecycle.protectKeptData(directoriesOf(config))
+    const isTemporary = this.#temporary !== null && directoriesOf(config).every(path => path === directory)
+    const disk = isTemporary ? unsyncedDisk(this.#ports.disk) : this.#ports.disk
+    const ports = { ...this.#ports, disk, logger: loggerOf(this.#options.logger).child({ node: node.nodeId }) }
     const formatAs = (kind: InitialQuorum, directoryId: string): void =>
-      formatNode(configOf(0), this.clusterId, directoryId, kind, ports)
+      formatNode(config, this.clusterId, directoryId, kind, ports)
     const replaceDisk = (): void => {
-      this.#expectOpen()
+      this.#expectMember(node)
       rmSync(directory, { recursive: true, force: true })
       formatAs(this.#quorumOfJoining(node), this.#ports.random.uuid())
     }
     formatAs(quorum, node.directoryId)
-    node.prepare(directory, configOf, ports, { fail: this.#fail, replaceDisk })
+    node.prepare(directory, { configOf, ports, controls, seeded: this.#seeded, fail: this.#fail, replaceDisk })
   }
 }
 

@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test'
 import { decodeResponse } from '#protocol/frame.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { createBroker } from '#src/broker.js'
-import { embeddedProfile } from '#src/config/profiles.js'
+import { embeddedProfile, kafkaTimingProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
@@ -21,7 +21,12 @@ export async function startVirtualNode(t: TestContext, options: Readonly<Record<
   const network = new FakeNetwork()
   const logger = keepingLogger()
   const directory = makeTemporaryDirectory()
-  const profile = { ...embeddedProfile, 'log.dirs': directory.path, 'broker.session.timeout.ms': '3600000' }
+  const profile = {
+    ...embeddedProfile,
+    ...kafkaTimingProfile,
+    'log.dirs': directory.path,
+    'broker.session.timeout.ms': '3600000',
+  }
   const loaded = brokerConfigFrom(singleNodeOptions(new Map(Object.entries(options)), profile))
   if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
   const broker = createBroker(loaded.config, { ...embeddedPorts(false), clock, network, logger })

@@ -1,5 +1,5 @@
-import { keepProcessAlive } from '../runtime/node/real-time.js'
 import { useRealNextTick } from './real-next-tick.js'
+import { keepProcessAlive } from './real-time.js'
 
 /**
  * Runs work that starts or stops brokers. Until it is done, the process stays alive and `process.nextTick` is the real

@@ -1,0 +1,86 @@
+import { readFileSync } from 'node:fs'
+import type { BrokerPorts } from '../broker/ports.js'
+import { type Broker, createBroker } from '../broker.js'
+import type { BrokerConfig } from '../config/broker-config.js'
+import type { ClockOptions } from '../control/lifecycle/lifecycle-types.js'
+import type { Seed } from '../control/seed/seed.js'
+import type { SingleNode } from '../control/single-node.js'
+import { monitorIfConfigured } from '../testing/optional-monitoring.js'
+
+export interface NodeChoices {
+  /** The path of a seed file. */
+  readonly seed?: string | undefined
+  readonly clock?: ClockOptions['clock']
+  /** The directory of --ephemeral. */
+  readonly temporary?: string | undefined
+  readonly isImage?: boolean
+}
+
+/** The node of this process, with its seed, HTTP server and test controls. */
+export interface ProcessNode {
+  /** A reset replaces it. */
+  readonly broker: Broker
+  readonly failed: Promise<Error>
+  /** For the log line of a node that is ready. */
+  readonly notes: readonly string[]
+  start(): Promise<void>
+  stop(): Promise<void>
+  abandon(): Promise<void>
+}
+
+/** Loads only the parts that are asked for, and changes no file. Rejects with a message for the user. */
+export async function openNode(config: BrokerConfig, ports: BrokerPorts, choices: NodeChoices): Promise<ProcessNode> {
+  const seed = choices.seed === undefined ? null : await readSeed(choices.seed)
+  const controlled = await controlledNode(config, ports, choices)
+  const node = controlled ?? createBroker(config, ports)
+  const broker = (): Broker => ('broker' in node ? node.broker : node)
+  const options = { config, logger: ports.logger, broker, isImage: choices.isImage ?? false }
+  const monitoring = await monitorIfConfigured(options, controlled?.controls.forTests ?? null)
+  const url = monitoring?.url ?? null
+  return {
+    get broker() {
+      return broker()
+    },
+    failed: node.failed,
+    notes: url === null ? [] : [`HTTP on ${url}`],
+    start: async () => {
+      await node.start()
+      if (seed !== null) await (await import('../control/seed/apply-seed.js')).applySeed(seed, () => [broker()])
+      controlled?.controls.lifecycle.saveInitial()
+      monitoring?.ready()
+    },
+    stop: async () => {
+      await node.stop()
+      await monitoring?.close()
+    },
+    abandon: async () => {
+      if (controlled === null) broker().abandon()
+      else await controlled.controls.close().then(() => controlled.kill())
+      await monitoring?.close()
+    },
+  }
+}
+
+async function controlledNode(
+  config: BrokerConfig,
+  ports: BrokerPorts,
+  { clock, temporary, isImage }: NodeChoices,
+): Promise<SingleNode | null> {
+  if (config.get('http.controls.enable')) {
+    const { SingleNode } = await import('../control/single-node.js')
+    return new SingleNode(config, ports, { clock, temporary })
+  }
+  if (clock !== 'virtual') return null
+  throw new Error(isImage ? 'OTTLA_CLOCK=virtual needs OTTLA_CONTROLS=true' : '--clock virtual needs --controls')
+}
+
+async function readSeed(path: string): Promise<Seed> {
+  let bytes: Buffer
+  try {
+    bytes = readFileSync(path)
+  } catch (error) {
+    throw new Error(`cannot read the seed file ${path}: ${(error as Error).message}`, { cause: error })
+  }
+  const { parseSeedFile } = await import('../control/seed/seed-file.js')
+  return parseSeedFile(path, bytes)
+}

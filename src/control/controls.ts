@@ -1,0 +1,92 @@
+import type { BrokerPorts } from '../broker/ports.js'
+import { type Broker, createBroker } from '../broker.js'
+import type { BrokerConfig } from '../config/broker-config.js'
+import { whileAlive } from '../runtime/node/while-alive.js'
+import type { TestControls } from './control-types.js'
+import { createDataControls } from './data/data-controls.js'
+import type { DataControls } from './data/data-types.js'
+import type { PartitionControls } from './faults/fault-types.js'
+import { Traffic } from './faults/traffic.js'
+import { Lifecycle } from './lifecycle/lifecycle.js'
+import type { ClockOptions } from './lifecycle/lifecycle-types.js'
+import type { NodeSet } from './lifecycle/node-set.js'
+import { RefusedError } from './refused-error.js'
+
+/** Connects the test controls to a set of nodes. */
+export class Controls {
+  readonly lifecycle: Lifecycle
+  readonly forTests: TestControls
+  readonly forClusters: PartitionControls
+  readonly #nodes: NodeSet
+  readonly #traffic: Traffic
+  /** Ends the calls of `DataControls` that are in progress. */
+  readonly #interrupts = new Set<(reason: string) => void>()
+  #isClosed = false
+
+  /** Throws TypeError for an unknown kind of clock. */
+  constructor(nodes: NodeSet, ports: Pick<BrokerPorts, 'clock' | 'disk'>, kind: ClockOptions['clock'] = 'real') {
+    if (kind !== 'real' && kind !== 'virtual') throw new TypeError("clock: allowed are 'real' and 'virtual'")
+    this.#nodes = nodes
+    const traffic = new Traffic(ports.clock)
+    this.#traffic = traffic
+    const onRestore = (): void => this.#interrupt('the broker was reset or restored during this call')
+    this.lifecycle = new Lifecycle({ ...ports, nodes, isVirtual: kind === 'virtual', onRestore })
+    const { clock, reset, snapshot, restore } = this.lifecycle
+    this.forTests = {
+      createTopics: (...args) => this.#withData('createTopics', data => data.createTopics(...args)),
+      produce: (...args) => this.#withData('produce', data => data.produce(...args)),
+      records: (...args) => this.#withData('records', data => data.records(...args)),
+      groupStable: (...args) => this.#withData('groupStable', data => data.groupStable(...args)),
+      consumed: (...args) => this.#withData('consumed', data => data.consumed(...args)),
+      fault: options => traffic.fault(options),
+      trace: options => traffic.trace(options),
+      clock,
+      reset,
+      snapshot,
+      restore,
+    }
+    this.forClusters = { partition: (...sides) => traffic.partition(...sides), heal: () => traffic.heal() }
+  }
+
+  /** Creates a node that the controls work on. Start it with `lifecycle.start`. */
+  createBroker(config: BrokerConfig, ports: BrokerPorts): Broker {
+    const { nodeId } = config.node
+    return createBroker(config, this.#traffic.portsOf(nodeId, this.lifecycle.portsOf(nodeId, ports)))
+  }
+
+  /** Call it before the nodes stop. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#interrupt('the broker was closed during this call')
+    await this.lifecycle.close()
+  }
+
+  #interrupt(reason: string): void {
+    for (const interrupt of this.#interrupts) interrupt(reason)
+    this.#traffic.reset()
+  }
+
+  /** A call works on the data either before a reset or after it. A retry must not write into the next test. */
+  async #withData<T>(name: string, call: (data: DataControls) => Promise<T>): Promise<T> {
+    while (this.lifecycle.busy !== null) await this.lifecycle.busy
+    if (this.#isClosed) throw new RefusedError(`${name}: the broker is closed`)
+    let failure: Error | null = null
+    let interrupt: (reason: string) => void = () => {}
+    const interrupted = new Promise<never>((_resolve, reject) => {
+      interrupt = reason => {
+        failure = new RefusedError(`${name}: ${reason}`)
+        reject(failure)
+      }
+    })
+    const brokers = (): readonly Broker[] => {
+      if (failure !== null) throw failure
+      return this.#nodes.running()
+    }
+    this.#interrupts.add(interrupt)
+    try {
+      return await whileAlive(() => Promise.race([interrupted, call(createDataControls(brokers))]))
+    } finally {
+      this.#interrupts.delete(interrupt)
+    }
+  }
+}

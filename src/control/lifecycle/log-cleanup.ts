@@ -1,0 +1,69 @@
+import { CompactionAbortedError, compact, planCompaction } from '#storage/compaction.js'
+import { OffsetMap } from '#storage/offset-map.js'
+import type { NodeParts } from '../../broker/node-parts.js'
+import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
+import type { Partition } from '../../replication/partition.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { LogAges } from './log-ages.js'
+
+/** The usable replicas of a node, except those of coordinators. */
+export function* userReplicas({ broker }: NodeParts): Generator<Partition> {
+  for (const partition of broker?.replicas.onlinePartitions() ?? []) {
+    const { name } = partition.topic
+    if (name !== GROUP_TOPIC && name !== TRANSACTION_TOPIC && !partition.log.isClosed) yield partition
+  }
+}
+
+/** Applies retention and compaction to the logs of a node at a virtual time. Its own chores do that in real time. */
+export async function cleanLogs(node: NodeParts, ages: LogAges, wallTime: Millis): Promise<void> {
+  await node.broker?.replicas.cleaner.exclusively(async () => {
+    for (const partition of userReplicas(node)) {
+      enforceRetention(node, partition, ages, wallTime)
+      if (!partition.config.cleanupPolicy.compact || !node.config().get('log.cleaner.enable')) continue
+      try {
+        await compactAll(node, partition, ages, wallTime)
+      } catch (error) {
+        // The topic was deleted, or the node was stopped.
+        if (!(error instanceof CompactionAbortedError)) throw error
+      }
+    }
+  })
+}
+
+function enforceRetention({ broker, ports }: NodeParts, partition: Partition, ages: LogAges, wallTime: Millis): void {
+  const { log, config, highWatermark } = partition
+  const startBefore = log.logStartOffset
+  if (config.cleanupPolicy.delete && config.retentionMs >= 0) {
+    for (const segment of ages.segmentsOf(log)) {
+      if (wallTime - segment.wallTime < config.retentionMs || segment.endOffset > highWatermark) break
+      log.advanceStart(segment.endOffset)
+    }
+  }
+  log.deleteOldSegments(ports.clock.wallTime(), highWatermark)
+  if (log.logStartOffset !== startBefore) broker!.replicas.onLogStartMoved(partition)
+}
+
+/** Ignores the dirty ratio, so that the result does not depend on the sizes of records. */
+async function compactAll(node: NodeParts, partition: Partition, ages: LogAges, wallTime: Millis): Promise<void> {
+  const { log, config, directory } = partition
+  if (partition.future !== null) return
+  const segments = ages.segmentsOf(log)
+  const lagMs = config.minCompactionLagMs
+  const young = segments.find(segment => lagMs > 0 && wallTime - segment.wallTime < lagMs)
+  const endOffset = Math.min(partition.lastStableOffset, young?.baseOffset ?? segments.at(-1)?.endOffset ?? 0)
+  const options = node.config()
+  const pace = (): Promise<void> => new Promise(resolve => node.ports.clock.soon(resolve))
+  // One round ends early if its keys do not fit into the map.
+  for (let offset = log.logStartOffset; offset < endOffset && !log.isClosed; ) {
+    const plan = planCompaction(log.state, offset, endOffset, Number.POSITIVE_INFINITY)
+    if (plan.cleanableBytes === 0) return
+    const map = new OffsetMap(
+      options.get('log.cleaner.dedupe.buffer.size'),
+      options.get('log.cleaner.io.buffer.load.factor'),
+    )
+    const result = await compact(log.state, plan, { nowMs: wallTime, map, pace })
+    if (result.endOffset <= offset || log.isClosed) return
+    offset = result.endOffset
+    directory.checkpointCleanerOffset(log, offset)
+  }
+}

@@ -1,0 +1,18 @@
+import type { Broker } from '../../broker.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+
+/** The nodes that the controls work on: one, or those of an embedded cluster. */
+export interface NodeSet {
+  /** The nodes that run or are starting. */
+  running(): readonly Broker[]
+  /** The log directories of all nodes, also of stopped ones. */
+  directories(): readonly string[]
+  /** Ends all nodes without a shutdown. Resolves when nothing changes their files any more. */
+  kill(): Promise<void>
+  /** Returns a function that makes the set consist of its present nodes again, and starts them. Call that after `kill`. */
+  save(): () => Promise<void>
+}
+
+export function directoriesOf({ node }: BrokerConfig): readonly string[] {
+  return [...new Set([...node.logDirs, node.metadataLogDir])]
+}

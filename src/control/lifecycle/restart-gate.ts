@@ -1,0 +1,109 @@
+import type { Connection, ConnectOptions, Listener, ListenOptions, Network } from '../../runtime/ports.js'
+
+/** Connections that wait for the end of a restart. Further ones are closed. */
+const WAITING_MAX = 10_000
+
+type Accept = (connection: Connection) => void
+
+interface Port {
+  readonly nodeId: number
+  readonly options: ListenOptions
+  readonly listener: Listener
+  /** Null between the end of a node and its next start. */
+  accept: Accept | null
+}
+
+/**
+ * Keeps the ports of nodes open while they restart, so that no other process takes them and no client is refused.
+ * Clients wait until the data is complete. Only the nodes can reach each other meanwhile.
+ */
+export class RestartGate {
+  /** In the order in which they were opened. */
+  readonly #ports = new Set<Port>()
+  readonly #waiting = new Map<Connection, Port>()
+  /** Both port numbers of each connection that a node has opened during the restart. */
+  readonly #ownConnections = new Set<string>()
+  #isShut = false
+
+  networkOf(nodeId: number, network: Network): Network {
+    return {
+      listen: (options, accept) => this.#listen(network, nodeId, options, accept),
+      connect: options => (this.#isShut ? this.#connect(network, options) : network.connect(options)),
+      addressOf: host => network.addressOf(host),
+      loadTls: network.loadTls,
+    }
+  }
+
+  /** Call it before the nodes end. */
+  shut(): void {
+    this.#isShut = true
+  }
+
+  /** Lets the clients in, and closes the ports that no node has taken again. */
+  async open(): Promise<void> {
+    this.#isShut = false
+    this.#ownConnections.clear()
+    this.#admit()
+    for (const connection of this.#waiting.keys()) connection.destroy()
+    this.#waiting.clear()
+    await Promise.all([...this.#ports].filter(({ accept }) => accept === null).map(port => this.#close(port)))
+  }
+
+  async #listen(network: Network, nodeId: number, options: ListenOptions, accept: Accept): Promise<Listener> {
+    // A node opens its listeners in the same order each time, so those on "any port" get their previous ones.
+    const isSame = (kept: Port): boolean =>
+      kept.accept === null &&
+      kept.nodeId === nodeId &&
+      kept.options.host === options.host &&
+      [kept.options.port, kept.listener.port].includes(options.port)
+    let port = [...this.#ports].find(isSame)
+    if (port === undefined) {
+      // A reserved port hands over its waiting connections before `listen` resolves.
+      const listener = await network.listen(options, connection =>
+        port === undefined ? accept(connection) : this.#onConnection(connection, port),
+      )
+      port = { nodeId, options, listener, accept }
+      this.#ports.add(port)
+    }
+    const own = port
+    own.accept = accept
+    this.#admit()
+    return { port: own.listener.port, close: async () => (own.accept === accept ? this.#close(own) : undefined) }
+  }
+
+  async #close(port: Port): Promise<void> {
+    port.accept = null
+    if (!this.#isShut && this.#ports.delete(port)) await port.listener.close()
+  }
+
+  async #connect(network: Network, { tls, ...options }: ConnectOptions): Promise<Connection> {
+    // The other node must admit the connection before a handshake can succeed.
+    const connection = await network.connect(options)
+    if (this.#isShut) this.#ownConnections.add(`${connection.localPort} ${options.port}`)
+    this.#admit()
+    try {
+      return (await tls?.connect(connection, options.host, options.timeoutMs)) ?? connection
+    } catch (error) {
+      connection.destroy()
+      throw error
+    }
+  }
+
+  #onConnection(connection: Connection, port: Port): void {
+    if (this.#mayEnter(connection, port)) port.accept!(connection)
+    else if (this.#isShut && this.#waiting.size < WAITING_MAX) this.#waiting.set(connection, port)
+    else connection.destroy()
+  }
+
+  #admit(): void {
+    for (const [connection, port] of this.#waiting) {
+      if (!this.#mayEnter(connection, port)) continue
+      this.#waiting.delete(connection)
+      port.accept!(connection)
+    }
+  }
+
+  #mayEnter(connection: Connection, { accept, listener }: Port): boolean {
+    return accept !== null && (!this.#isShut || this.#ownConnections.has(`${connection.remotePort} ${listener.port}`))
+  }
+}
