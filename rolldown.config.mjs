@@ -8,6 +8,7 @@ import { join } from 'node:path'
  *   main.js                           the command
  *   index.js, index.cjs, library.cjs  the library for `import` and `require`
  *   index.d.ts, index.d.cts           its types
+ *   jest.*, vitest.*                  ottla/jest and ottla/vitest, with their types
  *   licenses.txt                      of the packages in the scripts
  *   program.cjs, broker.cjs, …        scripts that all of them load: src/cli/compiled-scripts.ts
  *
@@ -119,7 +120,38 @@ function bundleTypes(entry) {
   ].join('')
 }
 
+/** The entry for a test runner. It takes the library and its types from the entry with the same extension. */
+function runnerEntry(name, extension) {
+  const plugin = {
+    name: 'runner-entry',
+    resolveId: id => (id === '../index.js' ? { id: `./index.${extension}`, external: true } : null),
+    generateBundle() {
+      if (extension !== 'js') return
+      const source = readFileSync(`dist/src/runners/${name}.d.ts`, 'utf8')
+      this.emitFile({ type: 'asset', fileName: `${name}.d.ts`, source: source.replace('../index.js', './index.js') })
+      this.emitFile({ type: 'asset', fileName: `${name}.d.cts`, source: source.replace('../index.js', './index.cjs') })
+    },
+  }
+  return {
+    input: `dist/src/runners/${name}.js`,
+    platform: 'node',
+    external: ['vitest', '@jest/globals'],
+    makeAbsoluteExternalsRelative: false,
+    plugins: [plugin],
+    output: {
+      dir,
+      format: extension === 'js' ? 'esm' : 'cjs',
+      entryFileNames: `${name}.${extension}`,
+      comments: false,
+    },
+  }
+}
+
 export default [
+  runnerEntry('jest', 'js'),
+  runnerEntry('jest', 'cjs'),
+  // Vitest can only be imported.
+  runnerEntry('vitest', 'js'),
   {
     input: { program: 'dist/src/cli/program.js', library: 'dist/src/index.js' },
     platform: 'node',

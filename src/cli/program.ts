@@ -91,6 +91,9 @@ function addNodes(program: Command, around: Surroundings): void {
     .option('--seed <file>', 'create the topics, users, ACLs and records of a YAML or JSON file (docs/seed.md)')
     .option('--http <[host:]port>', 'serve /livez, /readyz and /metrics; on loopback unless a host is given')
     .option('--controls', 'serve the test controls over HTTP; needs --http')
+    .addOption(
+      new Option('--clock <kind>', 'virtual: the test controls can advance the time').choices(['real', 'virtual']),
+    )
     .addOption(logLevel())
     .addOption(
       new Option('--log-format <format>', 'format of log lines (default: text on a terminal, otherwise json)').choices(
