@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { Command, Option } from 'commander'
 import type { CertificatesOptions } from './certificates.js'
 import type { ClusterOptions } from './cluster.js'
+import type { DoctorOptions } from './doctor/doctor.js'
 import type { FormatOptions } from './format.js'
 import { say } from './say.js'
 import type { StartOptions } from './start.js'
@@ -110,6 +111,12 @@ function addNodes(program: Command, around: Surroundings): void {
     .description('start several nodes on this machine and print their logs side by side; Ctrl-C stops them')
     .argument('[properties...]', 'one file for each node; default: config/broker-{1,2,3}.properties')
     .option('--override <key=value>', 'override an option of all nodes (repeatable)', override, {})
+    .option('--nodes <number>', 'start this many nodes without files, up to one for each core (docs/scaling.md)')
+    .option('--data <directory>', 'with --nodes: data directory of all nodes; default: ottla-cluster')
+    .option('--host <address>', 'with --nodes: address to listen on and to advertise; default: localhost')
+    .option('--port <number>', "with --nodes: the first node's port for clients; default: 9092")
+    .option('--http <[host:]port>', "with --nodes: the first node's port for /livez, /readyz and /metrics")
+    .option('--machines <hosts>', 'with --nodes: the --host of each machine of the cluster, separated by commas')
     .addOption(logLevel())
     .action(async (files: string[], options: ClusterOptions) => {
       const { cluster } = await import('./cluster.js')
@@ -141,6 +148,18 @@ function addContainer(program: Command): void {
 
 /** Other commands. */
 function addTools(program: Command): void {
+  program
+    .command('doctor')
+    .description('explain why a client cannot connect or work, and how to fix it; changes nothing (docs/doctor.md)')
+    .argument('<address>', "host:port, or several separated by commas: the client's bootstrap.servers")
+    .option('--command-config <file>', "the client's properties, with TLS and SASL settings, as for Kafka's tools")
+    .option('--timeout <duration>', 'time for all checks', '30s')
+    .option('--json', 'print the report as JSON')
+    .action(async (address: string, options: DoctorOptions) => {
+      const { doctor } = await import('./doctor/doctor.js')
+      process.exitCode = await doctor(address, options)
+    })
+
   program
     .command('format')
     .description('format log directories, like kafka-storage format (`start` formats new directories itself)')
