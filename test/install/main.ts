@@ -5,6 +5,7 @@ import { npmPackages } from '../compat/cache.js'
 import { describeEnd, run } from '../compat/process.js'
 import { versions } from '../compat/versions.js'
 import { type NodeName, nodes, type Project, projects, tools } from './projects.js'
+import { runSteps, type Step } from './steps.js'
 
 /*
  * npm run compat -- install [TEXT]: installs the package as users do, without a lock file and outside of the working
@@ -21,11 +22,6 @@ const PROGRAMS = ['command.cjs', 'import.mjs', 'require.cjs']
 /** How many steps run at a time. */
 const JOBS = 2
 const COMMAND_MS_MAX = 300_000
-
-interface Step {
-  readonly name: string
-  readonly run: () => Promise<void>
-}
 
 /** Runs a command in a folder; the Node.js comes before all others in PATH. */
 type RunCommand = (node: NodeName, folder: string, command: readonly string[]) => Promise<void>
@@ -45,7 +41,10 @@ export async function installMain([text = '']: readonly string[]): Promise<numbe
       installer.newerNativePackage(),
       ...installer.projects(toolsFolder),
     ]
-    const failed = await runSteps(steps.filter(({ name }) => name.includes(text)))
+    const failed = await runSteps(
+      steps.filter(({ name }) => name.includes(text)),
+      JOBS,
+    )
     process.stdout.write(`\n${failed} failed (${Math.round((Date.now() - startedAt) / 1000)} s)\n`)
     return failed === 0 ? 0 : 1
   } finally {
@@ -145,24 +144,4 @@ class Installer {
     for (const [path, content] of Object.entries(files)) writeFileSync(join(folder, path), JSON.stringify(content))
     for (const command of commands) await this.#runCommand(node, folder, command)
   }
-}
-
-/** Returns how many failed. */
-async function runSteps(steps: readonly Step[]): Promise<number> {
-  const waiting = [...steps]
-  let failed = 0
-  const work = async () => {
-    for (let step = waiting.shift(); step !== undefined; step = waiting.shift()) {
-      const startedAt = Date.now()
-      const error = await step.run().then(
-        () => null,
-        (cause: unknown) => (cause instanceof Error ? cause.message : String(cause)),
-      )
-      if (error !== null) failed++
-      process.stdout.write(`${error === null ? 'ok  ' : 'FAIL'} ${step.name} (${Date.now() - startedAt} ms)\n`)
-      if (error !== null) process.stdout.write(`${error.replace(/^/gm, '       ')}\n`)
-    }
-  }
-  await Promise.all(Array.from({ length: JOBS }, work))
-  return failed
 }

@@ -1,0 +1,19 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { availableParallelism, cpus } from 'node:os'
+
+const PAGE = 'docs/testing.md'
+
+/** Replaces the text between `<!-- marker -->` and `<!-- /marker -->` in the page. */
+export function writeTable(marker: string, table: string): void {
+  const text = readFileSync(PAGE, 'utf8')
+  const between = new RegExp(`(?<=<!-- ${marker} -->\n)[\\s\\S]*?(?=<!-- /${marker} -->)`)
+  if (!between.test(text)) throw new Error(`${PAGE} has no marker "${marker}"`)
+  writeFileSync(
+    PAGE,
+    text.replace(between, () => `${table}\n`),
+  )
+}
+
+export function machine(): string {
+  return `${availableParallelism()} cores of ${cpus()[0]?.model.trim() ?? process.arch}`
+}

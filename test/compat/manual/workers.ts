@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict'
+import { copyFileSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { machine, writeTable } from '../../bench/testing/page.js'
+import { median } from '../../bench/works.js'
+import type { Step } from '../../install/steps.js'
+import { versions } from '../versions.js'
+import type { Project } from './project.js'
+
+const TEMPLATES = 'test/compat/manual/files'
+const WORKERS = 8
+const WORKER_MB_MAX = 100
+
+interface Run {
+  readonly name: string
+  readonly hasBroker: boolean
+  readonly files: number
+  readonly flags: readonly string[]
+}
+
+/** What files/report.mjs writes after each test file. */
+interface Report {
+  readonly pid: number
+  readonly peakMb: number
+  readonly privateMb: number
+  /** Heap and buffers; after a garbage collection if the run allows it. */
+  readonly liveMb: number
+}
+
+const RUNS: readonly Run[] = [
+  { name: 'a process per file (default)', hasBroker: true, files: 200, flags: [] },
+  { name: 'the same without a broker', hasBroker: false, files: 16, flags: [] },
+  {
+    name: 'reused processes (`--no-isolate`)',
+    hasBroker: true,
+    files: 200,
+    flags: ['--no-isolate', '--execArgv=--expose-gc'],
+  },
+  {
+    name: 'the same without a broker',
+    hasBroker: false,
+    files: 200,
+    flags: ['--no-isolate', '--execArgv=--expose-gc'],
+  },
+]
+
+/** Runs many test files in parallel, with a broker each and without. */
+export function workersStep(createProject: (name: string) => Project, shouldWrite: boolean): Step {
+  const run = async () => {
+    const rows = [
+      '| Workers | Files | Time | Peak resident memory of a worker | Without shared program code |',
+      '|---|---|---|---|---|',
+    ]
+    for (const [index, one] of RUNS.entries()) {
+      const startedAt = Date.now()
+      const reports = await runFiles(createProject(`workers-${index}`), one)
+      const seconds = Math.round((Date.now() - startedAt) / 1000)
+      const highest = (field: keyof Report) => Math.round(Math.max(...reports.map(report => report[field])))
+      rows.push(`| ${one.name} | ${one.files} | ${seconds} s | ${highest('peakMb')} MB | ${highest('privateMb')} MB |`)
+      console.log(rows.at(-1), WORKER_MB_MAX, median(reports.map(r => r.peakMb)), growthMb(reports))
+    }
+    const table = `${rows.join('\n')}\n\nThe highest values of all workers; Node.js ${versions.node}, ${machine()}.`
+    process.stdout.write(`${table}\n`)
+    if (shouldWrite) writeTable('workers', table)
+  }
+  return { name: `test files in ${WORKERS} workers of Vitest`, run }
+}
+
+async function runFiles({ folder, run }: Project, { hasBroker, files, flags }: Run): Promise<Report[]> {
+  const temporary = join(folder, 'temporary')
+  mkdirSync(temporary)
+  copyFileSync(join(TEMPLATES, 'report.mjs'), join(folder, 'report.mjs'))
+  const template = join(TEMPLATES, hasBroker ? 'with-broker.mjs' : 'without-broker.mjs')
+  for (let file = 0; file < files; file++) copyFileSync(template, join(folder, `${file}.test.mjs`))
+  // Extra certificates cost each process time and memory.
+  await run(['npx', 'vitest', 'run', '--pool=forks', `--maxWorkers=${WORKERS}`, ...flags], {
+    TMPDIR: temporary,
+    NODE_EXTRA_CA_CERTS: '',
+  })
+  assert.deepEqual(
+    readdirSync(temporary).filter(name => name.startsWith('ottla-')),
+    [],
+  )
+  const lines = readFileSync(join(folder, 'reports.jsonl'), 'utf8').trimEnd().split('\n')
+  assert.equal(lines.length, files)
+  return lines.map(line => JSON.parse(line) as Report)
+}
+
+/** The median growth of a worker's live memory from one file to its next. */
+function growthMb(reports: readonly Report[]): number {
+  const previous = new Map<number, number>()
+  const steps: number[] = []
+  for (const { pid, liveMb } of reports) {
+    if (previous.has(pid)) steps.push(liveMb - previous.get(pid)!)
+    previous.set(pid, liveMb)
+  }
+  return median(steps)
+}
