@@ -18,6 +18,12 @@ export interface ClientRequest {
   readonly clientId: string | null
 }
 
+/** The session epoch of a Fetch that wants no session. */
+export const SESSIONLESS = -1
+const SESSIONS_FROM = 7
+/** Where the body of a Fetch has its session epoch. Before version 15, it begins with a replica id. */
+const sessionEpochAt = (version: number): number => (version < 15 ? 21 : 17)
+
 const CLIENT_ID_AT = 10
 /** The limits of the dispatcher for array elements in a request. */
 const ELEMENTS_MAX = 500_000
@@ -57,6 +63,17 @@ export function expectsResponse(request: ClientRequest, frame: Buffer): boolean 
     return reader.int16()
   })
   return acks !== 0
+}
+
+/** Reads only this field of a Fetch. */
+export function sessionEpochOf(request: ClientRequest, frame: Buffer): number {
+  if (request.version < SESSIONS_FROM) return SESSIONLESS
+  const epoch = unlessMalformed(() => {
+    const reader = bodyReader(request, frame)
+    reader.take(sessionEpochAt(request.version))
+    return reader.int32()
+  })
+  return epoch ?? SESSIONLESS
 }
 
 function bodyReader({ api, version }: ClientRequest, frame: Buffer): Reader {

@@ -30,8 +30,12 @@ export interface FaultPlan {
   readonly amend?: (response: Body) => Body
 }
 
-/** The session epoch of a Fetch that wants no session (KIP-227). */
-const SESSIONLESS = -1
+/** Makes the client of an unknown fetch session name all of its partitions again. */
+export const NEW_SESSION: FaultPlan = {
+  hits: [],
+  effect: null,
+  response: { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND },
+}
 
 /** Decides which of the faults hit a request, and counts their hits. */
 export function planFaults(
@@ -40,20 +44,6 @@ export function planFaults(
   candidates: readonly ActiveFault[],
   topics: TopicsImage,
 ): FaultPlan {
-  const layout = layoutOf(request.api, request.version)
-  const needsPartitions = ({ rule }: ActiveFault) => hasTopicFilter(rule) || failsItems(rule, layout)
-  if (request.api.name !== 'Fetch' || body.sessionEpoch === SESSIONLESS || !candidates.some(needsPartitions)) {
-    return plan(request, body, candidates, topics)
-  }
-  // Requests of a fetch session do not name their partitions. Act like a broker without room for sessions.
-  if (body.sessionEpoch !== 0) {
-    return { hits: [], effect: null, response: { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND } }
-  }
-  const sessionless = { ...body, sessionEpoch: SESSIONLESS }
-  return { request: sessionless, ...plan(request, sessionless, candidates, topics) }
-}
-
-function plan(request: ClientRequest, body: Body, candidates: readonly ActiveFault[], topics: TopicsImage): FaultPlan {
   const { api, version } = request
   const layout = layoutOf(api, version)
   const nameOf: TopicNames = id => topics.byId(id)?.name

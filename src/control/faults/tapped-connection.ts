@@ -7,7 +7,8 @@ import type { ResponseOutput } from '../../server/response-queue.js'
 import type { RequestEntry, TraceLog } from '../trace/trace-log.js'
 import { type Body, type ClientRequest, expectsResponse, requestBodyOf, responseBodyOf } from './client-request.js'
 import type { ActiveFault, FaultList } from './fault-list.js'
-import { type FaultPlan, planFaults } from './fault-plan.js'
+import { type FaultPlan, NEW_SESSION, planFaults } from './fault-plan.js'
+import { SessionPartitions } from './session-partitions.js'
 
 export interface TapParts extends TappedNode {
   readonly faults: FaultList
@@ -39,6 +40,7 @@ export class TappedConnection implements ResponseOutput {
   readonly #parts: TapParts
   /** In the order of the requests. The server limits their number. */
   readonly #exchanges: Exchange[] = []
+  readonly #session = new SessionPartitions()
   /** Responses keep their order, so a request without a response is the last one that the connection handles. */
   isSilent = false
 
@@ -50,13 +52,14 @@ export class TappedConnection implements ResponseOutput {
 
   /** `frame` is valid only in this turn. */
   onRequest(request: ClientRequest, frame: Buffer): void {
-    const { faults, trace, image, wallTime } = this.#parts
+    const { faults, trace, wallTime } = this.#parts
     const entry = trace.addRequest(request, frame, wallTime())
     if (this.isSilent) return
+    if (request.api.name === 'Fetch') this.#session.onFetch(request, frame)
     const candidates = faults.candidatesFor(request)
     const kept = candidates.some(({ rule }) => rule.delayMs > 0) ? Buffer.from(frame) : frame
     const body = candidates.length === 0 ? null : requestBodyOf(request, kept)
-    const plan = body === null ? null : planFaults(request, body, candidates, image().topics)
+    const plan = body === null ? null : this.#plan(request, body, candidates)
     if (expectsResponse(request, frame)) this.#exchanges.push({ request, entry, plan, faultsAdded: faults.added })
     if (plan === null) {
       this.#dispatch(frame)
@@ -66,6 +69,11 @@ export class TappedConnection implements ResponseOutput {
     const delaying = plan.hits.filter(({ rule }) => rule.delayMs > 0)
     if (delaying.length === 0) this.#carryOut(request, kept, plan)
     else this.#delay(delaying, kept.length, () => this.#carryOut(request, kept, plan))
+  }
+
+  #plan(request: ClientRequest, body: Body, candidates: readonly ActiveFault[]): FaultPlan {
+    const whole = request.api.name === 'Fetch' ? this.#session.withoutSession(body) : body
+    return whole === null ? NEW_SESSION : planFaults(request, whole, candidates, this.#parts.image().topics)
   }
 
   #dispatch(frame: Buffer): void {

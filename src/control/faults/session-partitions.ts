@@ -1,0 +1,48 @@
+import { type Body, type ClientRequest, requestBodyOf, SESSIONLESS, sessionEpochOf } from './client-request.js'
+
+/** The limit of a broker for all of its fetch sessions. */
+const PARTITIONS_MAX = 500_000
+
+/** The partitions of the fetch session on one connection. Its requests name only those that changed (KIP-227). */
+export class SessionPartitions {
+  /** By topic name or id, then by index: the elements as the client last sent them. */
+  readonly #topics = new Map<string, { topic: string; topicId: string; partitions: Map<number, Body> }>()
+  #count = 0
+  /** Null if the partitions are not known, because the session began on another connection. */
+  #nextEpoch: number | null = null
+
+  onFetch(request: ClientRequest, frame: Buffer): void {
+    const epoch = sessionEpochOf(request, frame)
+    const isNext = epoch === this.#nextEpoch && this.#count <= PARTITIONS_MAX
+    if (!isNext) {
+      this.#topics.clear()
+      this.#count = 0
+    }
+    const body = isNext || epoch === 0 ? requestBodyOf(request, frame) : null
+    this.#nextEpoch = body === null ? null : epoch + 1
+    for (const topic of body?.topics ?? []) {
+      this.#change(topic, (partitions, element: Body) => partitions.set(element.partition, element))
+    }
+    for (const topic of body?.forgottenTopicsData ?? []) {
+      this.#change(topic, (partitions, index: number) => partitions.delete(index))
+    }
+  }
+
+  /** The latest request with all partitions. If the node gets it, it ends the session. Null if they are not known. */
+  withoutSession(body: Body): Body | null {
+    if (body.sessionEpoch === SESSIONLESS) return body
+    if (this.#nextEpoch === null) return null
+    const topics = [...this.#topics.values()].map(topic => ({ ...topic, partitions: [...topic.partitions.values()] }))
+    return { ...body, sessionEpoch: SESSIONLESS, topics, forgottenTopicsData: [] }
+  }
+
+  #change<T>({ topic, topicId, partitions: named }: Body, apply: (all: Map<number, Body>, one: T) => void): void {
+    const key = topic || topicId
+    const partitions = this.#topics.get(key)?.partitions ?? new Map<number, Body>()
+    this.#count -= partitions.size
+    for (const one of named) apply(partitions, one)
+    this.#count += partitions.size
+    if (partitions.size === 0) this.#topics.delete(key)
+    else this.#topics.set(key, { topic, topicId, partitions })
+  }
+}
