@@ -10,9 +10,10 @@ import { handler } from '../request/handler.js'
  */
 export const heartbeat = handler(
   Heartbeat,
-  async ({ groups }: { readonly groups: GroupCoordinator }, request, _context, permissions) => {
+  async ({ groups }: { readonly groups: GroupCoordinator }, request, context, permissions) => {
     permissions.require('READ', 'GROUP', request.groupId)
     const { groupId, generationId, memberId, groupInstanceId } = request
+    groups.connections?.onRequest(groupId, memberId, context)
     return { errorCode: await groups.heartbeat({ groupId, generationId, memberId, groupInstanceId }) }
   },
 )

@@ -17,6 +17,7 @@ export const joinGroup = handler(
   async ({ groups }: { readonly groups: GroupCoordinator }, request, context, permissions) => {
     permissions.require('READ', 'GROUP', request.groupId)
     const { apiVersion } = context
+    groups.connections?.onRequest(request.groupId, request.memberId, context)
     const joined = await groups.join({
       groupId: request.groupId,
       memberId: request.memberId,
@@ -31,6 +32,7 @@ export const joinGroup = handler(
       mustKnowMemberId: apiVersion >= 4,
       canSkipAssignment: apiVersion >= 9,
     })
+    groups.connections?.onRequest(request.groupId, joined.memberId, context)
     return { ...joined, protocolName: apiVersion < 7 ? (joined.protocolName ?? '') : joined.protocolName }
   },
 )

@@ -18,10 +18,12 @@ export const offsetCommit = handler(
   async (
     { groups, topics }: { readonly groups: GroupCoordinator; readonly topics: TopicLookup },
     request,
-    { apiVersion },
+    context,
     permissions,
   ) => {
     permissions.require('READ', 'GROUP', request.groupId)
+    const { apiVersion } = context
+    groups.connections?.onRequest(request.groupId, request.memberId, context)
     const { known, results } = committedPartitions(request.topics, topics, apiVersion >= 10, permissions)
     if (known.length === 0) return { topics: results.topics }
     const committed = await groups.commit({

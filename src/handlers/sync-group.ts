@@ -17,6 +17,7 @@ export const syncGroup = handler(
       return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL, assignment: Buffer.alloc(0) }
     }
     permissions.require('READ', 'GROUP', request.groupId)
+    groups.connections?.onRequest(request.groupId, request.memberId, context, true)
     return groups.sync({
       groupId: request.groupId,
       generationId: request.generationId,

@@ -26,9 +26,9 @@ export interface RequestContext {
   readonly connectionId: number
   /**
    * Calls `forget` once when the connection is closed, so that whatever waits for it can be dropped. Returns a function
-   * that cancels this.
+   * that cancels this. `isByClient`: the connection was not closed by this node.
    */
-  onClose(forget: () => void): () => void
+  onClose(forget: (isByClient?: boolean) => void): () => void
 }
 
 /** The context of a request that this process sends to itself. */

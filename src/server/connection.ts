@@ -118,6 +118,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** When it last made progress; see `checkProgress`. */
   lastProgress: Millis
   closed = false
+  isClosedByClient = false
   /** Whether it is in the server's lists for the end of the turn. */
   isFlushQueued = false
   isResumeQueued = false
@@ -296,7 +297,10 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   }
 
   onClose(error: Error | null): void {
-    if (!this.closed) this.#forget()
+    if (!this.closed) {
+      this.isClosedByClient = true
+      this.#forget()
+    }
     this.#host.onClosed(this, error)
   }
 

@@ -62,7 +62,7 @@ export class CurrentRequest implements RawRequest {
       login: channel.login,
       isForwarded: false,
       connectionId: channel.id,
-      onClose: forget => channel.onceClosed(forget),
+      onClose: forget => channel.onceClosed(() => forget(channel.isClosedByClient)),
     }
   }
 }

@@ -236,6 +236,7 @@ export type GroupCommand =
   | FetchCommand
   | DeleteOffsetsCommand
   | { readonly type: 'expireOffsets' }
+  | { readonly type: 'disconnected'; readonly groupId: string; readonly memberId: string }
   | DescribeCommand
   | ListCommand
   | DeleteGroupsCommand
@@ -250,6 +251,7 @@ export interface GroupResponses {
   readonly commit: PartitionErrors
   readonly commitTransactional: PartitionErrors
   readonly fetch: FetchResponse
+  readonly disconnected: Record<string, never>
   readonly expireOffsets: Record<string, never>
   readonly deleteOffsets: PartitionErrors
   readonly describe: DescribeResponse

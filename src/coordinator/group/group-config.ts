@@ -7,6 +7,10 @@ export interface GroupConfig {
   readonly sessionTimeoutMsMax: Millis
   /** `group.initial.rebalance.delay.ms`: how long an empty group waits for further members. */
   readonly initialRebalanceDelayMs: Millis
+  /** `group.disconnect.timeout.ms`; negative or missing for none. */
+  readonly disconnectTimeoutMs?: Millis
+  /** `group.fast.rebalance.enable`. */
+  readonly isFastRebalanceEnabled?: boolean
   /** `group.max.size`. */
   readonly membersMax: number
   /** `offset.metadata.max.bytes`; counted in UTF-16 units, as Kafka does. */

@@ -36,6 +36,7 @@ import type {
 } from './group-commands.js'
 import type { GroupConfig } from './group-config.js'
 import { GroupMachine } from './group-machine.js'
+import { MemberConnections } from './member-connections.js'
 import { makeMemberId } from './member-id.js'
 import { decodeGroupRecord, type GroupRecord } from './records.js'
 
@@ -53,6 +54,8 @@ interface Outcome {
  * once.
  */
 export interface GroupCoordinator {
+  /** Null without `group.disconnect.timeout.ms` and `group.fast.rebalance.enable`. */
+  readonly connections: MemberConnections | null
   /** The partition of `__consumer_offsets` for a group. */
   partitionOf(groupId: string): number
   /** Resolves when the rebalance is complete, which may take minutes. */
@@ -119,6 +122,7 @@ export function createGroupCoordinator(options: GroupCoordinatorOptions): GroupC
 }
 
 class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl {
+  readonly connections: MemberConnections | null
   readonly #options: GroupCoordinatorOptions
   readonly #runtime: ShardRuntime<GroupCommand, GroupResponse, GroupRecord>
 
@@ -129,6 +133,21 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     const common = { commitTimeoutMs, loadBytesMax, compression, ticketsMax }
     const kind = { topic: OFFSETS_TOPIC, createMachine, decode: decodeGroupRecord, baseSequence: 0, ...common }
     this.#runtime = new ShardRuntime(kind, clock, logger)
+    this.connections = this.#watchConnections(config)
+  }
+
+  #watchConnections(config: GroupConfig): MemberConnections | null {
+    const { disconnectTimeoutMs: timeoutMs = -1, isFastRebalanceEnabled = false } = config
+    if (timeoutMs < 0 && !isFastRebalanceEnabled) return null
+    return new MemberConnections({
+      clock: this.#options.clock,
+      timeoutMs,
+      isFastRebalanceEnabled,
+      groupOf: groupId => this.#machineOf(this.partitionOf(groupId))?.groups.get(groupId),
+      // If this fails, the session of the member expires.
+      remove: (groupId, memberId) =>
+        void this.#submit(this.partitionOf(groupId), { type: 'disconnected', groupId, memberId }, () => null),
+    })
   }
 
   partitionOf(groupId: string): number {
@@ -292,6 +311,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
   }
 
   close(): void {
+    this.connections?.close()
     this.#runtime.close()
   }
 

@@ -7,7 +7,7 @@ import type { StateAccount } from '../state-budget.js'
 import { ClassicGroup, type GroupDue } from './classic/group.js'
 import { join } from './classic/join.js'
 import { joinError, watchSession } from './classic/members.js'
-import { onJoinDue, onSessionDue, onSyncDue, prepareRebalance } from './classic/rebalance.js'
+import { onDisconnected, onJoinDue, onSessionDue, onSyncDue, prepareRebalance } from './classic/rebalance.js'
 import { heartbeat, leave, sync } from './classic/sync.js'
 import { deleteGroups, describe, list } from './group-admin.js'
 import type { GroupCommand, GroupResponse, JoinCommand } from './group-commands.js'
@@ -164,6 +164,10 @@ function carryOut(turn: GroupTurn, ticket: Ticket, command: GroupCommand): void 
       break
     case 'leave':
       leave(turn, ticket, command)
+      break
+    case 'disconnected':
+      onDisconnected(turn, command.groupId, command.memberId)
+      response(turn, 'disconnected', ticket, {})
       break
     case 'commit':
       commit(turn, ticket, command)

@@ -149,6 +149,18 @@ export function resetAssignment(turn: GroupTurn, group: ClassicGroup, errorCode:
   }
 }
 
+/** The client of a member, or of an id that has not joined, is gone. See member-connections.ts. */
+export function onDisconnected(turn: GroupTurn, groupId: string, memberId: string): void {
+  const group = turn.groups.get(groupId)
+  if (group === undefined) return
+  const wasMember = group.members.has(memberId)
+  const text = `removing member ${memberId} from group ${groupId}: its client has closed its connections`
+  log(turn, 'info', { group: groupId, member: memberId }, text)
+  removeMember(turn, group, memberId)
+  if (wasMember) rebalance(turn, group, `the client of member ${memberId} has closed its connections`)
+  else maybeCompleteJoin(turn, group)
+}
+
 /** The session of a member, or of an id that has not joined, has expired. */
 export function onSessionDue(turn: GroupTurn, group: ClassicGroup, memberId: string): void {
   const fields = { group: group.groupId, member: memberId }

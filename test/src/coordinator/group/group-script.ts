@@ -118,7 +118,7 @@ class GroupScript {
           if (name === 'batchBytesMax') this.#limits.batchBytesMax = Number(value)
           else if (name === 'stateBytesMax') this.#start(new StateBudget(Number(value)))
           else if (name === 'log') this.#showsLog = value === 'on'
-          else this.#config[name as keyof GroupConfig] = Number(value)
+          else this.#config[name as Exclude<keyof GroupConfig, 'isFastRebalanceEnabled'>] = Number(value)
         }
         break
       case 'advance':

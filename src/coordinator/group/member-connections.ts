@@ -1,0 +1,265 @@
+import { messageCodec } from '#protocol/codec.js'
+import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
+import { ProtocolError } from '#protocol/protocol-error.js'
+import { Reader } from '#protocol/reader.js'
+import type { FetchRequestData } from '../../replication/fetch/fetch-request.js'
+import type { TopicIndex } from '../../replication/topic-index.js'
+import type { RequestContext } from '../../request/request-context.js'
+import type { Clock, Millis, Timer } from '../../runtime/ports.js'
+import type { ClassicGroup, ClassicMember } from './classic/group.js'
+
+export type ClientConnection = Pick<RequestContext, 'connectionId' | 'clientId' | 'clientAddress' | 'onClose'>
+
+export interface MemberConnectionsParts {
+  readonly clock: Clock
+  /** `group.disconnect.timeout.ms`; negative if no member is removed. */
+  readonly timeoutMs: Millis
+  /** `group.fast.rebalance.enable`. */
+  readonly isFastRebalanceEnabled: boolean
+  /** A group that this broker coordinates now. */
+  readonly groupOf: (groupId: string) => ClassicGroup | undefined
+  readonly remove: (groupId: string, memberId: string) => void
+}
+
+interface Watched {
+  readonly groupId: string
+  readonly memberId: string
+  readonly client: string
+  /** Open connections with requests of this member, and the functions that stop watching them. */
+  readonly connections: Map<number, () => void>
+  /** When it last asked for its assignment. Earlier fetches of its partitions were those of another member. */
+  assignedAt: Millis
+  closedAt: Millis
+  /** A connection that fetched its partitions was closed too. */
+  hasStoppedFetching: boolean
+  /** For a kafkajs member, its group, until a Fetch has told it of the next rebalance. */
+  untold: ClassicGroup | null
+}
+
+/** A connection on which a consumer fetches. */
+interface Fetching {
+  readonly client: string
+  readonly partitions: Set<string>
+  fetchedAt: Millis
+  closedAt: Millis | null
+}
+
+/** The interval of checks while members are disconnected. */
+const CHECK_MS: Millis = 50
+/** Beyond these numbers, members keep their session timeout, and partitions of a connection are not noted. */
+const MEMBERS_MAX = 10_000
+const PARTITIONS_MAX = 100_000
+/** The assignment protocols of kafkajs, alone and inside NestJS. */
+const KAFKAJS_PROTOCOLS: readonly unknown[] = ['RoundRobinAssigner', 'NestReplyPartitionAssigner']
+
+/**
+ * Knows the connections of dynamic members, to shorten waits in tests. A Fetch names no group, so a connection counts
+ * as that of a member if it has the member's address and client id, and fetches its partitions.
+ *
+ * A member counts as crashed, and is removed before its session expires, if
+ *
+ * - its client, not the broker, has closed all connections with its group requests, at least `timeoutMs` ago,
+ * - it has no fetching connection either, as a client that only reconnects would,
+ * - and other members need that: they wait in a rebalance, or the client has closed its fetching connection too.
+ *
+ * When in doubt, the session timeout decides, as in Kafka.
+ */
+export class MemberConnections {
+  readonly #parts: MemberConnectionsParts
+  /** By member id. */
+  readonly #members = new Map<string, Watched>()
+  readonly #disconnected = new Set<Watched>()
+  /** By connection id. Closed ones stay for `timeoutMs`. */
+  readonly #fetching = new Map<number, Fetching>()
+  #timer: Timer | null = null
+  #isClosed = false
+
+  constructor(parts: MemberConnectionsParts) {
+    this.#parts = parts
+  }
+
+  /** A request of a member has arrived. `isSync`: it asks for its assignment. */
+  onRequest(groupId: string, memberId: string, connection: ClientConnection, isSync = false): void {
+    const { clock } = this.#parts
+    const watched = this.#members.get(memberId) ?? this.#watch(groupId, memberId, connection)
+    if (watched === null) return
+    if (isSync) {
+      const group = this.#parts.groupOf(groupId)
+      watched.assignedAt = clock.now()
+      watched.untold = KAFKAJS_PROTOCOLS.includes(group?.protocolName) ? group! : null
+    }
+    const { connectionId } = connection
+    if (watched.connections.has(connectionId)) return
+    this.#disconnected.delete(watched)
+    watched.hasStoppedFetching = false
+    let isOpen = true
+    const cancel = connection.onClose(isByClient => {
+      isOpen = false
+      watched.connections.delete(connectionId)
+      if (watched.connections.size > 0) return
+      if (isByClient !== true || this.#parts.timeoutMs < 0) return this.#forget(watched)
+      watched.closedAt = clock.now()
+      this.#disconnected.add(watched)
+      this.#checkLater()
+    })
+    if (isOpen) watched.connections.set(connectionId, cancel)
+  }
+
+  onFetch(request: FetchRequestData, connection: ClientConnection, topics: TopicIndex): void {
+    if (request.replicaId >= 0) return
+    const fetching = this.#fetching.get(connection.connectionId) ?? this.#watchFetching(connection)
+    const { partitions } = fetching
+    fetching.fetchedAt = this.#parts.clock.now()
+    // Later requests of a fetch session name only the changes.
+    if (request.sessionEpoch <= 0) partitions.clear()
+    for (const { topic, index } of request.partitions) {
+      if (topic !== undefined && partitions.size < PARTITIONS_MAX) partitions.add(partitionKey(topic.name, index))
+    }
+    for (const { topicName, topicId, index } of request.forgotten) {
+      partitions.delete(partitionKey(topics.byId(topicId)?.name ?? topicName, index))
+    }
+  }
+
+  /**
+   * Whether the last Fetch of a connection comes from a kafkajs member for which a rebalance waits. True once for each
+   * rebalance, and never if the connection could be that of another consumer.
+   */
+  takeRebalanceNotice(connectionId: number): boolean {
+    const fetching = this.#fetching.get(connectionId)
+    if (!this.#parts.isFastRebalanceEnabled || fetching === undefined) return false
+    const { client, partitions } = fetching
+    const [key = ''] = partitions
+    const members = [...this.#members.values()].filter(watched => watched.client === client)
+    if (!members.some(isAwaited)) return false
+    const [owner, ...others] = members.filter(({ groupId, memberId }) =>
+      assignedPartitions(this.#parts.groupOf(groupId)?.members.get(memberId)).includes(key),
+    )
+    if (owner === undefined || others.length > 0 || !isAwaited(owner)) return false
+    for (const other of this.#fetching.values()) {
+      if (other !== fetching && other.closedAt === null && other.partitions.has(key) && mayBeOf(owner, other))
+        return false
+    }
+    owner.untold = null
+    return true
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  #watch(groupId: string, memberId: string, connection: ClientConnection): Watched | null {
+    if (!this.#isDynamicMember(groupId, memberId)) return null
+    // The check forgets members that have left.
+    this.#checkLater()
+    if (this.#members.size >= MEMBERS_MAX) return null
+    const state = { assignedAt: -Infinity, closedAt: 0, hasStoppedFetching: false, untold: null }
+    const watched = { groupId, memberId, client: clientOf(connection), connections: new Map(), ...state }
+    this.#members.set(memberId, watched)
+    return watched
+  }
+
+  #watchFetching(connection: ClientConnection): Fetching {
+    const fetching: Fetching = { client: clientOf(connection), partitions: new Set(), fetchedAt: 0, closedAt: null }
+    this.#fetching.set(connection.connectionId, fetching)
+    connection.onClose(() => {
+      fetching.closedAt = this.#parts.clock.now()
+      this.#checkLater()
+    })
+    return fetching
+  }
+
+  #isDynamicMember(groupId: string, memberId: string): boolean {
+    const group = this.#parts.groupOf(groupId)
+    return group?.members.get(memberId)?.groupInstanceId === null || group?.pendingJoin.has(memberId) === true
+  }
+
+  #forget(watched: Watched): void {
+    for (const cancel of watched.connections.values()) cancel()
+    this.#members.delete(watched.memberId)
+    this.#disconnected.delete(watched)
+  }
+
+  #checkLater(): void {
+    const { clock } = this.#parts
+    if (!this.#isClosed) this.#timer ??= clock.at(clock.now() + CHECK_MS, () => this.#check())
+  }
+
+  #check(): void {
+    this.#timer = null
+    const { clock, timeoutMs, remove } = this.#parts
+    const longAgo = clock.now() - timeoutMs
+    for (const watched of this.#members.values()) {
+      if (!this.#isDynamicMember(watched.groupId, watched.memberId)) this.#forget(watched)
+    }
+    const fetchers = this.#disconnected.size === 0 ? null : this.#fetchersByPartition()
+    for (const watched of this.#disconnected) {
+      if (!this.#hasCrashed(watched, fetchers!, longAgo)) continue
+      this.#forget(watched)
+      remove(watched.groupId, watched.memberId)
+    }
+    for (const [connectionId, { closedAt }] of this.#fetching) {
+      if (closedAt === null) continue
+      if (closedAt <= longAgo) this.#fetching.delete(connectionId)
+      else this.#checkLater()
+    }
+    if (this.#disconnected.size > 0) this.#checkLater()
+  }
+
+  #fetchersByPartition(): ReadonlyMap<string, readonly Fetching[]> {
+    const fetchers = new Map<string, Fetching[]>()
+    for (const fetching of this.#fetching.values()) {
+      for (const key of fetching.partitions) {
+        if (!fetchers.has(key)) fetchers.set(key, [])
+        fetchers.get(key)!.push(fetching)
+      }
+    }
+    return fetchers
+  }
+
+  #hasCrashed(watched: Watched, fetchers: ReadonlyMap<string, readonly Fetching[]>, longAgo: Millis): boolean {
+    const group = this.#parts.groupOf(watched.groupId)!
+    const own = assignedPartitions(group.members.get(watched.memberId))
+      .flatMap(key => fetchers.get(key) ?? [])
+      .filter(fetching => mayBeOf(watched, fetching))
+    if (own.some(({ closedAt }) => closedAt === null || closedAt > longAgo)) return false
+    if (own.length > 0) watched.hasStoppedFetching = true
+    if (watched.closedAt > longAgo || (group.isIn('Stable') && !watched.hasStoppedFetching)) return false
+    for (const memberId of group.members.keys()) {
+      if (this.#members.get(memberId)?.connections.size !== 0) return true
+    }
+    return false
+  }
+}
+
+function mayBeOf(watched: Watched, { client, fetchedAt }: Fetching): boolean {
+  return client === watched.client && fetchedAt >= watched.assignedAt
+}
+
+function isAwaited({ untold: group, memberId, connections }: Watched): boolean {
+  return (
+    group?.state === 'PreparingRebalance' && group.members.get(memberId)?.joinTicket === null && connections.size > 0
+  )
+}
+
+function clientOf({ clientAddress, clientId }: ClientConnection): string {
+  return `${clientAddress} ${clientId ?? ''}`
+}
+
+function partitionKey(topic: string, index: number): string {
+  return `${topic}-${index}`
+}
+
+/** Empty if the assignment is not one of the consumer protocol. */
+function assignedPartitions(member: ClassicMember | undefined): string[] {
+  if (member === undefined || member.assignment.length === 0) return []
+  try {
+    const reader = new Reader(Buffer.from(member.assignment))
+    reader.int16()
+    const { assignedPartitions: topics } = messageCodec(ConsumerProtocolAssignment, 0).read(reader)
+    return topics.flatMap(({ topic, partitions }) => partitions.map(index => partitionKey(topic, index)))
+  } catch (error) {
+    if (error instanceof ProtocolError) return []
+    throw error
+  }
+}
