@@ -115,10 +115,10 @@ function remedy(broker: Advertised, options: ConfigMap | null, address: string) 
   const between = options?.get('inter.broker.listener.name') ?? options?.get('security.inter.broker.protocol')
   const caution =
     own !== undefined && nameOf(own) === between
-      ? 'Brokers use this listener too: if they cannot reach the new address, add a second listener for it. '
+      ? ' Brokers use this listener too: if they cannot reach the new address, add a second listener for it instead.'
       : ''
   return {
-    fix: `${caution}Set on broker ${broker.nodeId} (in a container: KAFKA_ADVERTISED_LISTENERS), and restart it:`,
+    fix: `Set this on broker ${broker.nodeId} (in a container: KAFKA_ADVERTISED_LISTENERS), and restart it.${caution}`,
     settings: { 'advertised.listeners': own === undefined ? `<listener>://${address},<other listeners>` : changed },
   }
 }

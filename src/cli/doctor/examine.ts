@@ -105,10 +105,11 @@ class Examination {
     const { clusterId } = first.metadata
     const same = links.filter(({ metadata }) => metadata.clusterId === clusterId)
     if (same.length < links.length) {
+      const targets = links.map(link => `${addressText(link)} to ${link.metadata.clusterId}`)
       this.findings.push({
         id: 'client-options',
         severity: 'error',
-        problem: `The addresses lead to different clusters: ${listed(links.map(link => `${addressText(link)} to ${link.metadata.clusterId}`))}.`,
+        problem: `The addresses lead to different clusters: ${listed(targets)}.`,
         fix: 'Name only one cluster in the client, for example:',
         settings: { 'bootstrap.servers': same.map(addressText).join(',') },
       })

@@ -85,7 +85,7 @@ export function* clockFindings({ leaderId, aheadMs }: Quorum, broker: ConfigMap)
     id: 'clock',
     severity: isRejected ? 'error' : 'warning',
     problem: `The clock of this machine is ${difference} that of node ${leaderId}. ${effect}`,
-    fix: "Synchronize both clocks (timedatectl set-ntp true). To give records the broker's time instead, set on topics:",
+    fix: "Synchronize both clocks (timedatectl set-ntp true). To use the broker's time instead, set on topics:",
     settings: { 'message.timestamp.type': 'LogAppendTime' },
   }
 }

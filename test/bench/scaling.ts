@@ -1,0 +1,157 @@
+/** Measures one node at a usual size and at ten times that, and writes the table of docs/scaling.md. */
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { availableParallelism, cpus, totalmem } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { ApiVersions } from '#protocol/messages/api-versions.js'
+import { ListOffsets } from '#protocol/messages/list-offsets.js'
+import { Peer } from '#src/client/peer.js'
+import { createNodeClock } from '#src/runtime/node/clock.js'
+import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { eventually } from '../compat/suite.js'
+import { askAddress } from '../support/cluster-client.js'
+import { freePort } from '../support/spawned-broker.js'
+import { OTTLA_MAIN, ottlaOf, type Running, start } from './brokers.js'
+import { createPartitions } from './partitions.js'
+import { compileLoad, temporaryFolder } from './table.js'
+import { measure } from './works.js'
+
+const usage = `npm run bench -- scaling [--partitions N]
+
+Measures one node with 10,000 and with 100,000 partitions, and writes the table into docs/scaling.md. Needs 6 GB of disk.
+
+  --partitions N   measure N (a multiple of 100) and ten times N, and only print the table
+`
+
+const PAGE = 'docs/scaling.md'
+const PARTITIONS_OF_A_TOPIC = 100
+const IDLE_MS = 3000
+const LOAD_SECONDS = 5
+const LOAD_MIB_MAX = 2048
+
+type Column = Map<string, string>
+
+export async function scalingBench(args: readonly string[]): Promise<void> {
+  const { values } = parseArgs({
+    args: [...args],
+    options: { partitions: { type: 'string' }, help: { type: 'boolean' } },
+  })
+  if (values.help) return void process.stdout.write(usage)
+  const partitions = Number(values.partitions ?? 10_000)
+  assert.ok(partitions > 0 && partitions % PARTITIONS_OF_A_TOPIC === 0, usage)
+  const folder = temporaryFolder()
+  const load = compileLoad(folder)
+  const usual = await measureNode(load, join(folder, 'usual'), partitions)
+  const large = await measureNode(load, join(folder, 'large'), 10 * partitions)
+  const machine = `${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 2 ** 30)} GiB`
+  const table = [
+    '| | Usual | Ten times |',
+    '|---|---|---|',
+    ...[...usual].map(([name, value]) => `| ${name} | ${value} | ${large.get(name)} |`),
+    '',
+    `One run on ${machine}, Node.js ${process.versions.node}.`,
+  ].join('\n')
+  console.log(table)
+  if (values.partitions !== undefined) return
+  writeFileSync(
+    PAGE,
+    readFileSync(PAGE, 'utf8').replace(/(?<=<!-- scaling -->\n).*(?=<!-- \/scaling -->)/s, `${table}\n`),
+  )
+}
+
+async function measureNode(load: string, directory: string, partitions: number): Promise<Column> {
+  const kind = ottlaOf('Ottla', OTTLA_MAIN, await freePort())
+  const producers = partitions / 100
+  const topics = partitions / PARTITIONS_OF_A_TOPIC
+  const options = {
+    'num.partitions': String(producers),
+    listeners: `PLAINTEXT://localhost:${kind.port},CONTROLLER://localhost:0`,
+  }
+  const column: Column = new Map([['**Partitions**', whole(partitions)]])
+  const timed = async (name: string, work: () => Promise<void>) => {
+    const startedAt = performance.now()
+    await work()
+    column.set(name, `${((performance.now() - startedAt) / 1000).toFixed(1)} s`)
+  }
+  let node = await start(kind, directory, options)
+  const stop = async () => {
+    await node.stop()
+    assert.equal(node.process.exitCode, 0)
+  }
+  await timed('create them', () =>
+    createPartitions(kind.port, topics, PARTITIONS_OF_A_TOPIC).then(() => untilServed(kind.port, topics)),
+  )
+  await timed('first stop, which syncs their new files', stop)
+  await timed('start, until all are served', async () => {
+    node = await start(kind, directory, options)
+    await untilServed(kind.port, topics)
+  })
+  await pause(IDLE_MS)
+  column.set('resident memory', `${whole(node.residentMib())} MiB`)
+  const peers = await holdConnections(node, partitions / 10, column)
+  await measureLoad(load, node, producers, column)
+  assert.ok(peers.every(peer => !peer.isClosed))
+  for (const peer of peers) peer.close()
+  await timed('stop after this load', stop)
+  return column
+}
+
+function untilServed(port: number, count: number): Promise<void> {
+  const partitions = Array.from({ length: PARTITIONS_OF_A_TOPIC }, (_, partitionIndex) => ({
+    partitionIndex,
+    timestamp: -1,
+  }))
+  let topics = Array.from({ length: count }, (_, index) => ({ name: `partitions-${index}`, partitions }))
+  return eventually(async () => {
+    for (; topics.length > 0; topics = topics.slice(10)) {
+      const response = await askAddress(
+        `127.0.0.1:${port}`,
+        ListOffsets,
+        { replicaId: -1, topics: topics.slice(0, 10) },
+        7,
+      )
+      assert.ok(response.topics.every(topic => topic.partitions.every(({ errorCode }) => errorCode === 0)))
+    }
+  }, 300_000)
+}
+
+async function holdConnections(node: Running, count: number, column: Column): Promise<Peer[]> {
+  const [network, clock] = [createNodeNetwork(), createNodeClock()]
+  const timeouts = { connectTimeoutMs: 60_000, requestTimeoutMs: 60_000 }
+  const peers: Peer[] = []
+  const startedAt = performance.now()
+  while (peers.length < count) {
+    const peer = await Peer.connect(network, clock, {
+      host: '127.0.0.1',
+      port: node.kind.port,
+      clientId: 'bench',
+      ...timeouts,
+    })
+    await peer.send(ApiVersions, 0, {})
+    peers.push(peer)
+  }
+  column.set('**Idle connections**', whole(count))
+  column.set('open them one by one, with a request each', `${((performance.now() - startedAt) / 1000).toFixed(1)} s`)
+  column.set('resident memory with them', `${whole(node.residentMib())} MiB`)
+  return peers
+}
+
+async function measureLoad(load: string, node: Running, producers: number, column: Column): Promise<void> {
+  const run = (args: string) => {
+    const work = { name: args, topic: 'load', args: `${args} --mib ${LOAD_MIB_MAX}`.split(' '), figures: [] }
+    return measure(load, node, work, LOAD_SECONDS, 0)
+  }
+  const megabytes = (mib: number) => `${whole(mib * 1.048576)} MB/s`
+  const written = await run(`produce --conns ${producers} --depth 1 --batch 65536 --record 1024`)
+  column.set('**Producers**, each with a connection and one more partition', whole(producers))
+  column.set('write 64 KiB batches at full speed', megabytes(written.mib_s))
+  column.set('p99 latency of these writes', `${whole(written.p99_ms)} ms`)
+  column.set('resident memory after them', `${whole(node.residentMib())} MiB`)
+  column.set('read them, 1 MiB at a time', megabytes((await run('fetch --fetch-max 1048576')).mib_s))
+}
+
+function whole(value: number): string {
+  return Math.round(value).toLocaleString('en-US')
+}

@@ -1,0 +1,97 @@
+/** The command, its output and its parsers. */
+import assert from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { after, test } from 'node:test'
+import { addressText, parseAddress } from '#src/cli/doctor/address.js'
+import { FINDING_IDS } from '#src/cli/doctor/finding.js'
+import { replyOf } from '#src/cli/doctor/probe.js'
+import { type Report, reportJson, reportText } from '#src/cli/doctor/report.js'
+import { run } from '../../../compat/process.js'
+import { SeededRandom, testSeed } from '../../../support/random.js'
+import { broker, refusing } from './setups.js'
+
+const page = readFileSync('docs/doctor.md', 'utf8')
+const blocks = (language: string) =>
+  [...page.matchAll(new RegExp(`\`{3}${language}\n([^\`]*)`, 'g'))].map(match => match[1]!)
+const cwd = mkdtempSync(join(tmpdir(), 'ottla-doctor-'))
+after(() => rmSync(cwd, { recursive: true }))
+
+function ottla(line: string) {
+  return run(process.execPath, [resolve('dist/bundle/main.js'), ...line.trim().split(' ').slice(1)], { cwd })
+}
+
+test('the first example of the page prints what the page shows', async context => {
+  const inside = await refusing(context)
+  const { port, clusterId } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${inside}` } })
+  const here = (text: string) =>
+    text
+      .replaceAll('localhost:29092', `localhost:${port}`)
+      .replaceAll('127.0.0.1:9092', inside)
+      .replace(/(?<=cluster )\S{22}/, clusterId)
+  const { code, stdout } = await ottla(here(blocks('sh')[0]!))
+  assert.equal(stdout, here(blocks('text')[0]!))
+  assert.equal(code, 1)
+})
+
+test('the second example logs in with a file from Windows, and prints JSON', async context => {
+  const { port, ca } = await broker(context, { tls: true, users: { alice: 'secret' } })
+  writeFileSync(join(cwd, 'ca.pem'), ca)
+  const properties = blocks('properties')[0]!
+  const examine = (text: string) => {
+    writeFileSync(join(cwd, 'client.properties'), `\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')
+    return ottla(blocks('sh')[1]!.replace(':9092', `:${port}`))
+  }
+  const [finding] = JSON.parse((await examine(properties)).stdout).findings
+  assert.deepEqual(finding, JSON.parse(blocks('json')[0]!))
+  const fixed = await examine(properties + Object.entries(finding.settings)[0]!.join('='))
+  assert.deepEqual([fixed.code, fixed.stderr, JSON.parse(fixed.stdout).findings], [0, '', []])
+})
+
+test('the page explains every finding', () => {
+  const table = page.split('## Findings')[1]!
+  assert.deepEqual(
+    [...table.matchAll(/^\| `([\w-]+)` \|/gm)].map(match => match[1]),
+    FINDING_IDS,
+  )
+})
+
+test('wrong arguments end with status 2', async () => {
+  for (const [args, message] of [
+    ['kafka.invalid', /allowed is host:port/],
+    ['alice:secret@kafka.invalid:9092', /^ottla: '\.\.\.@kafka/],
+    ['kafka.invalid:9092 --timeout 30', /allowed is 100ms to 1h/],
+    ['kafka.invalid:9092 --command-config missing', /missing: ENOENT/],
+  ] as const) {
+    const { code, stderr } = await ottla(`ottla doctor ${args}`)
+    assert.match(stderr, message)
+    assert.equal(code, 2)
+  }
+})
+
+test('text from a server cannot control the terminal', () => {
+  const text = 'a\u001b[2J\u009b\u202e\nok'
+  const report: Report = {
+    ok: false,
+    checks: [{ name: 'brokers', status: 'error', detail: text }],
+    findings: [{ id: 'clock', severity: 'error', problem: text, fix: text, settings: { name: text } }],
+  }
+  for (const output of [reportText(report), reportJson(report)]) assert.doesNotMatch(output, /[^ -~\n]|^\s*ok/m)
+  assert.deepEqual(JSON.parse(reportJson(report)), report)
+})
+
+test('random addresses and replies are understood or rejected', () => {
+  assert.deepEqual(parseAddress(' SASL_SSL://[::1]:9092'), { host: '::1', port: 9092 })
+  const random = new SeededRandom(testSeed())
+  const pieces = ['a', '.', ':', '[', ']', '[::1]', ':9092', '0', '65536', 'SSL://', ' ', '\n', '@']
+  for (let round = 0; round < 5000; round++) {
+    const address = parseAddress(Array.from({ length: random.below(5) }, () => random.pick(pieces)).join(''))
+    if (address !== null) assert.deepEqual(parseAddress(addressText(address)), address, `SEED=${random.seed}`)
+    const reply = Buffer.from('0000001100006f740021000000010005504c41494e', 'hex')
+    assert.deepEqual(replyOf(reply), { kind: 'kafka', mechanisms: ['PLAIN'] })
+    assert.equal(replyOf(reply.subarray(0, random.below(reply.length))), null)
+    reply[random.below(reply.length)] = random.below(256)
+    assert.doesNotThrow(() => replyOf(reply), `SEED=${random.seed}`)
+  }
+})

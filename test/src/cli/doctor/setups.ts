@@ -1,0 +1,110 @@
+/** Servers and clients for the tests of the doctor. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import net from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { parseAddress } from '#src/cli/doctor/address.js'
+import type { Client } from '#src/cli/doctor/client.js'
+import { clientOf } from '#src/cli/doctor/doctor.js'
+import { examine } from '#src/cli/doctor/examine.js'
+import type { Finding } from '#src/cli/doctor/finding.js'
+import { type Report, reportText } from '#src/cli/doctor/report.js'
+import { renderProperties } from '#src/config/properties.js'
+import { startBroker, startCluster } from '#src/index.js'
+import { askAddress } from '../../../support/cluster-client.js'
+
+export type Properties = Readonly<Record<string, string>>
+
+async function resolve(host: string): Promise<string[]> {
+  if (['localhost', '127.0.0.1', 'alias.invalid'].includes(host)) return ['127.0.0.1']
+  throw Object.assign(new Error(host), { code: 'ENOTFOUND' })
+}
+
+export async function diagnose(
+  servers: string,
+  properties: Properties = {},
+  { timeoutMs = 120_000, ...changes }: Partial<Client> & { timeoutMs?: number } = {},
+): Promise<Report> {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-doctor-'))
+  const file = join(folder, 'client.properties')
+  writeFileSync(file, renderProperties(Object.entries(properties), []))
+  const client = await clientOf(file).finally(() => rmSync(folder, { recursive: true }))
+  const addresses = servers.split(',').map(text => parseAddress(text)!)
+  return examine(addresses, { ...client, resolve, ...changes }, timeoutMs)
+}
+
+/** Asserts all findings, each as 'severity id', and returns the first. */
+export function expectFindings(report: Report, ...expected: readonly string[]): Finding {
+  assert.deepEqual(namesOf(report), expected, reportText(report))
+  assert.equal(report.ok, !expected.some(name => name.startsWith('error')))
+  return report.findings[0]!
+}
+
+export function namesOf({ findings }: Report): string[] {
+  return findings.map(({ severity, id }) => `${severity} ${id}`)
+}
+
+export async function broker(context: TestContext, options: Parameters<typeof startBroker>[0] = {}) {
+  const started = await startBroker(options)
+  context.after(() => started.close())
+  return started
+}
+
+export async function cluster(context: TestContext, options: Parameters<typeof startCluster>[0] = {}) {
+  const started = await startCluster(options)
+  context.after(() => started.close())
+  return started
+}
+
+/** Starts a server. Returns its host:port. */
+export async function serve(context: TestContext, server: net.Server): Promise<string> {
+  server.on('connection', socket => {
+    socket.on('error', () => {})
+    context.after(() => socket.destroy())
+  })
+  context.after(() => server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return `127.0.0.1:${(server.address() as net.AddressInfo).port}`
+}
+
+/** Forwards a port, like NAT. `allows` sees each piece that the client sends, and may discard it. */
+export function forward(context: TestContext, to: () => string, allows = (_: Buffer) => true): Promise<string> {
+  const server = net.createServer(outer => {
+    const inner = net.connect(parseAddress(to())!).on('error', () => outer.destroy())
+    outer.on('data', bytes => allows(bytes) && inner.write(bytes)).on('close', () => inner.destroy())
+    inner.pipe(outer)
+  })
+  return serve(context, server)
+}
+
+/** An address that refuses connections: the local end of a connection, where no other test can start to listen. */
+export async function refusing(context: TestContext): Promise<string> {
+  const socket = net.connect(parseAddress(await serve(context, net.createServer()))!).on('error', () => {})
+  await once(socket, 'connect')
+  return `127.0.0.1:${socket.localPort}`
+}
+
+/** Creates a topic with one partition on these brokers. */
+export async function createTopic(address: string, name: string, brokerIds: number[], minIsr = 1): Promise<void> {
+  const assignments = [{ partitionIndex: 0, brokerIds }]
+  const configs = [{ name: 'min.insync.replicas', value: String(minIsr) }]
+  const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
+  const [created] = (await askAddress(address, CreateTopics, { topics, timeoutMs: 30_000 })).topics
+  assert.equal(created!.errorCode, 0, created!.errorMessage ?? '')
+}
+
+export function trusting(ca: string): Properties {
+  return { 'security.protocol': 'SSL', 'ssl.truststore.type': 'PEM', 'ssl.truststore.certificates': ca }
+}
+
+export function login(password: string): Properties {
+  return {
+    'security.protocol': 'SASL_PLAINTEXT',
+    'sasl.mechanism': 'PLAIN',
+    'sasl.jaas.config': `org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="${password}";`,
+  }
+}
