@@ -3,7 +3,7 @@ import { singleNodeProfile } from '../config/profiles.js'
 import type { ConfigSource } from '../config/sources.js'
 import { decodeText } from '../config/text-file.js'
 import { type Environment, type ImageOptions, readImageOptions } from './image-environment.js'
-import { configOf, type LoadedConfig } from './load-config.js'
+import { configOf, devProfile, type LoadedConfig } from './load-config.js'
 
 /** Where the apache/kafka image keeps its data by default. */
 const DATA_DIRECTORY = '/tmp/kraft-combined-logs'
@@ -22,7 +22,7 @@ export function loadImageConfig(
   if (!options.ok) return options
   // As in the apache/kafka image, any option of Kafka replaces all defaults of the image.
   const profile = options.sources.every(isOnlyMonitoring) ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
-  const loaded = configOf(options.sources, profile)
+  const loaded = configOf(options.sources, options.dev ? { ...profile, ...devProfile } : profile)
   return loaded.ok ? { ok: true, config: { options, loaded } } : loaded
 }
 

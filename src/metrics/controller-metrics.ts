@@ -12,6 +12,7 @@ export function* reportController({ controller, image }: NodeParts, report: Repo
   report('kafka_controller_kafkacontroller_fencedbrokercount', fenced)
   report('kafka_controller_kafkacontroller_globaltopiccount', topics.topicCount)
   report('kafka_controller_kafkacontroller_globalpartitioncount', topics.partitionCount)
+  report('kafka_controller_controllerstats_uncleanleaderelections_total', controller.driver.uncleanElections)
   let offline = 0
   let imbalanced = 0
   for (const { partitions } of [...topics.all()]) {

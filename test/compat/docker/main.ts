@@ -9,6 +9,7 @@ import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
 import { startComposed } from './compose.js'
 import { containerChecks } from './containers.js'
 import { type Docker, startDocker } from './daemon.js'
+import { httpChecks } from './http.js'
 import { baseImage, buildImage, IMAGE } from './images.js'
 import { secureChecks } from './secure.js'
 import { installTestcontainers, testcontainersChecks } from './testcontainers.js'
@@ -72,6 +73,7 @@ export async function dockerMain(args: readonly string[]): Promise<number> {
 
 async function singleContainers(context: SuiteContext, docker: Docker): Promise<void> {
   await containerChecks(context, docker)
+  await httpChecks(context, docker)
   await testcontainersChecks(context, docker)
 }
 

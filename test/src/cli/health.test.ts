@@ -21,6 +21,7 @@ async function startNode(context: TestContext, changes: Variables, isBroker = tr
   const [port, controller] = [await freePort(), await freePort()]
   const env = {
     KAFKA_NODE_ID: '1',
+    KAFKA_HTTP_LISTENER: String(await freePort()),
     KAFKA_PROCESS_ROLES: isBroker ? 'broker,controller' : 'controller',
     KAFKA_LOG_DIRS: mkdtempSync(join(cwd, 'data-')),
     KAFKA_LISTENERS: `${isBroker ? `CLIENT://127.0.0.1:${port},` : ''}CONTROLLER://127.0.0.1:${controller}`,

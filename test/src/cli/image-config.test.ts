@@ -74,3 +74,13 @@ test('the three nodes of docker-compose.yml are one cluster, and no variable of 
     assert.equal(node.quorumVoters.find(({ nodeId }) => nodeId === node.nodeId)?.host, `node-${node.nodeId}`)
   }
 })
+
+test('the variables for tests and monitoring keep the default node', () => {
+  const own = { OTTLA_SEED: '/seed.json', OTTLA_DEV: 'TRUE', OTTLA_CONTROLS: '1', OTTLA_CLOCK: 'virtual' }
+  const { options, loaded } = load({ ...own, KAFKA_HTTP_TOKEN: 'secret', KAFKA_METRICS_OTLP_INTERVAL_MS: '1000' })
+  assert.deepEqual([options.seed, options.clock, options.warnings], ['/seed.json', 'virtual', []])
+  assert.deepEqual(loaded.config.node.logDirs, ['/tmp/kraft-combined-logs'])
+  assert.equal(loaded.config.get('http.controls.enable'), true)
+  assert.equal(loaded.config.get('consumer.fetch.max.wait.ms'), 100)
+  assert.equal(load({ OTTLA_CONTROLS: 'false' }).loaded.config.get('http.controls.enable'), false)
+})

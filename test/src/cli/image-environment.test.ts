@@ -207,3 +207,9 @@ test('the level of the log is that of log4j, by our names', () => {
   const files = filesOf({ '/mnt/shared/config/log4j2.yaml': '' })
   assert.match(read({}, [], files).warnings[0]!, /log4j2\.yaml is ignored/)
 })
+
+test('mistakes in the variables of Ottla are named, but not the variables of a Kubernetes service', () => {
+  assert.deepEqual(refused({ OTTLA_DEV: 'maybe' }), ['OTTLA_DEV=maybe: expected one of false, true, 0, 1'])
+  const { warnings } = read({ OTTLA_CONTROL: 'true', OTTLA_PORT: 'tcp://a:1', OTTLA_SERVICE_HOST: 'a' })
+  assert.deepEqual(warnings, ['OTTLA_CONTROL is ignored: did you mean OTTLA_CONTROLS?'])
+})

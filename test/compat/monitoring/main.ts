@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { SmallDisk } from '../../chaos/small-disk.js'
+import { batchOf, commit, produce } from '../../src/metrics/requests.js'
+import { freePort } from '../../support/spawned-broker.js'
+import { logDirectory, succeeds, systemPackages } from '../cache.js'
+import { PrintedResults } from '../printed-results.js'
+import { runOrThrow } from '../process.js'
+import { check, type SuiteContext } from '../suite.js'
+import { alertChecks } from './alerts.js'
+import { checkDashboard } from './dashboard.js'
+import { manualChecks } from './manual.js'
+import { checkMovingPartitions } from './moving-partitions.js'
+import { LOG, type Nodes, planNodes, startAll } from './nodes.js'
+import { Prometheus, RULES } from './prometheus.js'
+
+const usage = `npm run compat -- monitoring [options]
+
+Lets Prometheus scrape three nodes. Runs each query of the dashboard and each example of docs/monitoring.md, and causes
+and repairs the problem of each alert. Needs root, to mount a small file system and to install Debian's prometheus.
+
+  --match TEXT only checks whose name contains the text
+  --install    only install what is needed
+`
+
+/** `npm run compat -- monitoring`. Returns the exit status. */
+export async function monitoringMain(args: readonly string[]): Promise<number> {
+  const options = {
+    match: { type: 'string', default: '' },
+    install: { type: 'boolean' },
+    help: { type: 'boolean' },
+  } as const
+  const { values } = parseArgs({ args: [...args], options })
+  if (values.help) {
+    process.stdout.write(usage)
+    return 0
+  }
+  await systemPackages(
+    ['prometheus', 'promtool', 'curl'].map(name => ({
+      packages: [name],
+      present: () => succeeds(name, ['--version']),
+    })),
+  )
+  if (values.install) return 0
+  mkdirSync(logDirectory, { recursive: true })
+  writeFileSync(LOG, '')
+  const results = new PrintedResults()
+  const context = { bootstrap: '', prefix: '', match: values.match, report: results.report }
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-monitoring-'))
+  const disk = SmallDisk.mount(join(folder, 'disk'))
+  const nodes = await planNodes(join(folder, 'disk'))
+  const prometheus = new Prometheus(folder, await freePort(), nodes)
+  try {
+    assert.ok(disk !== null, 'cannot mount a tmpfs: this suite needs root')
+    await runChecks(context, nodes, prometheus, disk.path)
+  } finally {
+    await Promise.all([prometheus.child, ...nodes].map(one => one.stop('SIGKILL')))
+    disk?.unmount()
+    rmSync(folder, { recursive: true, force: true })
+  }
+  return results.end(LOG)
+}
+
+async function runChecks(context: SuiteContext, nodes: Nodes, prometheus: Prometheus, disk: string): Promise<void> {
+  const [one, two] = nodes
+  await check(context, 'a node that waits for its quorum is alive, and says why it is not ready', async () => {
+    one.start()
+    await one.expectReasons('starting', 'no-controller')
+    for (const path of ['/livez', '/metrics']) assert.equal((await fetch(one.httpUrl + path)).status, 200)
+  })
+  await startAll(nodes)
+  await manualChecks(context, one)
+  await check(context, 'every query of the dashboard returns data, also with a strange group id', async () => {
+    await one.createTopic('orders', [[1, 2, 3]])
+    assert.equal(await produce(one.address, 'orders', batchOf(10)), 0)
+    await commit(one.address, 'jobs"}\n\\ü', 'orders', [3])
+    await prometheus.query('sum(ottla_ready) == 3')
+    const [lag] = await prometheus.query('kafka_consumergroup_lag_sum == 7')
+    assert.match(lag!.metric.consumergroup!, /^jobs"\}\\n\\ü~\w+$/)
+    await checkDashboard(prometheus)
+  })
+  await alertChecks(context, { prometheus, nodes, disk })
+  await check(context, 'the rules are valid, and each has fired and resolved', async () => {
+    await runOrThrow('promtool', ['check', 'rules', RULES])
+    assert.deepEqual(prometheus.proven, new Set(readFileSync(RULES, 'utf8').match(/(?<=alert: )\w+/g)))
+  })
+  await prometheus.child.stop('SIGKILL')
+  await check(context, 'nodes serve metrics and requests while 10,000 partitions move', async () => {
+    await Promise.all(nodes.map(node => node.stop()))
+    for (const node of nodes) node.start(1024)
+    await startAll(nodes)
+    await checkMovingPartitions(nodes)
+  })
+  await check(context, 'a node that shuts down is alive, and says why it is not ready', async () => {
+    // The controlled shutdown waits for the frozen controllers.
+    for (const node of nodes) if (node !== two) process.kill(node.child!.pid, 'SIGSTOP')
+    process.kill(two.child!.pid, 'SIGTERM')
+    await two.expectReasons('stopping')
+    assert.equal((await fetch(`${two.httpUrl}/livez`)).status, 200)
+  })
+}

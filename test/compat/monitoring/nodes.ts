@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, openSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { askAddress } from '../../support/cluster-client.js'
+import { freePort } from '../../support/spawned-broker.js'
+import { logDirectory } from '../cache.js'
+import { eventually } from '../suite.js'
+
+export const LOG = join(logDirectory, 'monitoring.log')
+export const WAIT_MS = 60_000
+
+/** A process of this suite. */
+export class Child {
+  readonly #process: ChildProcess
+  readonly #ended: Promise<unknown>
+
+  constructor(command: string, args: readonly string[]) {
+    const log = openSync(LOG, 'a')
+    this.#process = spawn(command, args, { stdio: ['ignore', log, log] })
+    this.#ended = once(this.#process, 'exit')
+    closeSync(log)
+  }
+
+  get pid(): number {
+    return this.#process.pid!
+  }
+
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    this.#process.kill(signal)
+    await this.#ended
+  }
+}
+
+/** A broker and controller with two log directories. */
+export class MonitoredNode {
+  readonly address: string
+  /** The label that Prometheus gives it. */
+  readonly instance: string
+  readonly httpUrl: string
+  /** The log directory without the metadata. */
+  readonly secondDirectory: string
+  readonly #file: string
+  child: Child | null = null
+
+  constructor(folder: string, id: number, ports: readonly number[]) {
+    const [address, controller, http] = ports.slice(3 * id - 3).map(port => `127.0.0.1:${port}`)
+    this.address = address!
+    this.instance = http!
+    this.httpUrl = `http://${http}`
+    this.secondDirectory = join(folder, `second-${id}`)
+    this.#file = join(folder, `${id}.properties`)
+    const lines = [
+      `node.id=${id}`,
+      'process.roles=broker,controller',
+      `controller.quorum.voters=${[1, 2, 3].map(voter => `${voter}@127.0.0.1:${ports[3 * voter - 2]}`)}`,
+      'controller.listener.names=CONTROLLER',
+      `listeners=PLAINTEXT://${address},CONTROLLER://${controller}`,
+      `log.dirs=${join(folder, `first-${id}`)},${this.secondDirectory}`,
+      `http.listener=${http}`,
+      'offsets.topic.num.partitions=1',
+      'offset.metadata.max.bytes=30000',
+    ]
+    writeFileSync(this.#file, lines.join('\n'))
+  }
+
+  /** The heap is small, so that groups can fill their share. */
+  start(heapMib = 128): void {
+    const heap = [`--max-old-space-size=${heapMib}`, '--max-semi-space-size=4']
+    this.child ??= new Child(process.execPath, [...heap, 'dist/bundle/main.js', 'start', this.#file])
+  }
+
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+    await this.child?.stop(signal)
+    this.child = null
+  }
+
+  /** Waits until /readyz has exactly these reasons. */
+  async expectReasons(...codes: readonly string[]): Promise<void> {
+    const attempt = async () => {
+      const response = await fetch(`${this.httpUrl}/readyz`)
+      const { reasons } = (await response.json()) as { reasons: { code: string }[] }
+      assert.deepEqual([response.status, reasons.map(({ code }) => code)], [codes.length === 0 ? 200 : 503, codes])
+    }
+    await eventually(attempt, WAIT_MS, 20)
+  }
+
+  /** `replicas` has the brokers of each partition. */
+  async createTopic(name: string, replicas: number[][], config: Readonly<Record<string, string>> = {}): Promise<void> {
+    const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
+    const configs = Object.entries(config).map(([name, value]) => ({ name, value }))
+    const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
+    const [result] = (await askAddress(this.address, CreateTopics, { topics, timeoutMs: WAIT_MS })).topics
+    assert.equal(result!.errorCode, 0, result!.errorMessage ?? name)
+  }
+}
+
+export type Nodes = readonly [MonitoredNode, MonitoredNode, MonitoredNode]
+
+export async function planNodes(folder: string): Promise<Nodes> {
+  const ports = new Set<number>()
+  while (ports.size < 9) ports.add(await freePort())
+  const nodeOf = (id: number) => new MonitoredNode(folder, id, [...ports])
+  return [nodeOf(1), nodeOf(2), nodeOf(3)]
+}
+
+export async function startAll(nodes: readonly MonitoredNode[]): Promise<void> {
+  for (const node of nodes) node.start()
+  for (const node of nodes) await node.expectReasons()
+}

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { startBroker } from '#src/index.js'
+import { scrape } from '../metrics/scrape.js'
+
+const options = { 'http.listener': 0 }
+const END = 'kafka_log_log_logendoffset{topic="orders",partition="0"}'
+
+test('the server leaves the globals alone, answers during a reset, and ends with its broker', async t => {
+  const globals = () => [Reflect.ownKeys(globalThis), fetch, Request, Response, Headers]
+  // The first access loads them.
+  globals()
+  const before = globals()
+  const broker = await startBroker({ options })
+  t.after(() => broker.close())
+  assert.deepEqual(globals(), before)
+  const { httpUrl } = broker
+  assert.match(httpUrl!, /^http:\/\/127\.0\.0\.1:\d+$/)
+  await broker.produce('orders', ['a', 'b'])
+  assert.equal((await scrape(broker)).get(END), 2)
+  await Promise.all([scrape(broker), broker.reset(), scrape(broker)])
+  await broker.produce('orders', 'c')
+  assert.equal((await scrape(broker)).get(END), 1)
+  assert.deepEqual(await (await fetch(`${httpUrl}/readyz`)).json(), { ok: true, reasons: [] })
+  await assert.rejects(startBroker({ options: { 'http.listener': new URL(httpUrl!).port } }), /the port is in use/)
+  await broker.close()
+  await assert.rejects(fetch(`${httpUrl}/livez`))
+})
+
+test('a secured node names topics only to those who have its token', async t => {
+  const secured = { users: { alice: 'secret' }, records: { orders: ['a'] } }
+  const open = await startBroker({ ...secured, options })
+  t.after(() => open.close())
+  const series = await scrape(open)
+  assert.doesNotMatch([...series.keys()].join(), /orders|alice|topic=|consumergroup/)
+  assert.ok(series.get('kafka_server_brokertopicmetrics_messagesin_total')! >= 1)
+  const closed = await startBroker({ ...secured, options: { ...options, 'http.token': 'key' } })
+  t.after(() => closed.close())
+  const statusOf = async (path: string) => (await fetch(closed.httpUrl + path)).status
+  assert.deepEqual(await Promise.all(['/livez', '/readyz', '/metrics'].map(statusOf)), [200, 200, 401])
+  assert.equal((await scrape(closed, 'key')).get(END), 1)
+})
