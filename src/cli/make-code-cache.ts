@@ -44,8 +44,13 @@ async function make(scripts: CompiledScripts): Promise<void> {
 /** Runs an embedded broker, so that the cache contains its code, too. */
 async function runEmbedded(scripts: CompiledScripts): Promise<void> {
   const { startBroker } = scripts.load('library.cjs') as typeof import('../index.js')
-  const broker = await startBroker()
-  await broker.close()
+  const broker = await startBroker({ topics: { warm: 1 }, records: { warm: ['record'] } })
+  try {
+    await broker.records('warm')
+    await broker.reset()
+  } finally {
+    await broker.close()
+  }
 }
 
 /** Writes the bytecode of all scripts, or of none. */

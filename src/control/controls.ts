@@ -30,7 +30,9 @@ export class Controls {
     const traffic = new Traffic(ports.clock)
     this.#traffic = traffic
     const onRestore = (): void => this.#interrupt('the broker was reset or restored during this call')
-    this.lifecycle = new Lifecycle({ ...ports, nodes, isVirtual: kind === 'virtual', onRestore })
+    // Removing the saved members of groups has left rebalances in the trace.
+    const onRestored = (): void => traffic.reset()
+    this.lifecycle = new Lifecycle({ ...ports, nodes, isVirtual: kind === 'virtual', onRestore, onRestored })
     const { clock, reset, snapshot, restore } = this.lifecycle
     this.forTests = {
       createTopics: (...args) => this.#withData('createTopics', data => data.createTopics(...args)),
@@ -50,8 +52,7 @@ export class Controls {
 
   /** Creates a node that the controls work on. Start it with `lifecycle.start`. */
   createBroker(config: BrokerConfig, ports: BrokerPorts): Broker {
-    const { nodeId } = config.node
-    return createBroker(config, this.#traffic.portsOf(nodeId, this.lifecycle.portsOf(nodeId, ports)))
+    return createBroker(config, this.#traffic.portsOf(config.node.nodeId, this.lifecycle.portsOf(config, ports)))
   }
 
   /** Call it before the nodes stop. */

@@ -41,13 +41,18 @@ export class Continuity {
         offset = await runOnActive(nodes, command)
         return offset !== -1
       })
+    // A second election during the start ends the new sessions, too.
+    await until('the heartbeats of the brokers', () =>
+      nodes.every(({ broker, image }) => broker === null || !image().cluster.broker(broker.replicas.nodeId)?.fenced),
+    )
     await run(this.#skipProducerIds)
     const all = [...saved].flatMap(([topicId, partitions]) => partitions.map((was, index) => ({ topicId, index, was })))
     for (let at = 0; at < all.length; at += USER_RECORDS_MAX) {
       await run(this.#electAgain(all.slice(at, at + USER_RECORDS_MAX)))
     }
     await until('the metadata', () => nodes.every(({ publisher }) => publisher.publishedOffset >= offset))
-    for (const { broker } of nodes) {
+    for (const { broker, controller } of nodes) {
+      if (controller !== null) controller.driver.uncleanElections = 0
       if (broker === null) continue
       // A log accepts any sequence number of a producer that it does not know.
       for (const { log } of broker.replicas.onlinePartitions()) log.state.producers.expire(Number.POSITIVE_INFINITY, 0)

@@ -23,8 +23,8 @@ export interface Snapshot {
 export interface LifecycleControls {
   readonly clock: BrokerClock
   /**
-   * Returns to the state right after the start, with the topics, records and users of the arguments. Removes faults,
-   * empties the trace and closes the connections of clients. Addresses stay the same.
+   * Returns to the state right after the start, with the topics, records and users of the arguments. Removes faults and
+   * empties the trace. Addresses stay the same. Running consumers join their group again: wait with `groupStable`.
    */
   reset(): Promise<void>
   /** Saves topics, records, offsets, configs, users, ACLs and the clock. Clients notice nothing. */

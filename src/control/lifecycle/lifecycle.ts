@@ -2,6 +2,7 @@ import { metaPropertiesName } from '#storage/meta-properties.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import type { Broker } from '../../broker.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { parseDuration } from '../../runtime/duration.js'
 import { whileAlive } from '../../runtime/node/while-alive.js'
@@ -11,8 +12,9 @@ import { Continuity, endOldSessions, type SavedPartitions, savePartitions, type 
 import type { LifecycleControls, Snapshot } from './lifecycle-types.js'
 import type { NodeSet } from './node-set.js'
 import { RestartGate } from './restart-gate.js'
+import { restoreLogger } from './restore-logger.js'
 import { restoreFiles, type SavedFiles, saveFiles } from './saved-files.js'
-import { newestImage, settle, settleReplication } from './settle.js'
+import { newestImage, nextTurn, settle, settleReplication } from './settle.js'
 import { VirtualTime } from './virtual-time.js'
 
 /** How long one step of a restore may wait for the nodes. */
@@ -30,6 +32,8 @@ export interface LifecycleOptions extends Pick<BrokerPorts, 'clock' | 'disk'> {
   readonly isVirtual: boolean
   /** Called before the nodes end for a restore. */
   readonly onRestore: () => void
+  /** Called before clients reach the new nodes. */
+  readonly onRestored: () => void
 }
 
 /**
@@ -67,9 +71,14 @@ export class Lifecycle implements LifecycleControls {
     this.#keptDirectory ??= directories.find(path => this.#options.disk.exists(`${path}/${metaPropertiesName}`)) ?? null
   }
 
-  portsOf(nodeId: number, ports: BrokerPorts): BrokerPorts {
-    const network = this.#gate.networkOf(nodeId, ports.network)
-    return { ...ports, network, ...(this.#options.isVirtual ? { dataClock: this.#time.clock } : {}) }
+  portsOf({ node }: BrokerConfig, ports: BrokerPorts): BrokerPorts {
+    const isPlaintext = node.listeners.every(({ securityProtocol }) => securityProtocol === 'PLAINTEXT')
+    return {
+      ...ports,
+      network: this.#gate.networkOf(node.nodeId, ports.network, isPlaintext),
+      logger: restoreLogger(ports.logger, () => this.#gate.isShut),
+      ...(this.#options.isVirtual ? { dataClock: this.#time.clock } : {}),
+    }
   }
 
   /** Starts a node that has the ports of `portsOf`. */
@@ -124,7 +133,7 @@ export class Lifecycle implements LifecycleControls {
 
   readonly snapshot = (): Promise<Snapshot> =>
     this.#inOrder('snapshot', async () => {
-      await settleReplication(this.#options.clock, this.#serving)
+      await settleReplication(this.#options.clock, this.#serving, 'leaders')
       const state = this.#save()
       const snapshot = Object.freeze({ bytes: state.files.bytes })
       this.#snapshots.set(snapshot, state)
@@ -194,11 +203,13 @@ export class Lifecycle implements LifecycleControls {
 
   async #restore(state: SavedState): Promise<void> {
     this.#expectReplaceable()
-    const { clock, disk, nodes, onRestore } = this.#options
+    const { clock, disk, nodes, onRestore, onRestored } = this.#options
     this.#gate.shut()
     try {
       onRestore()
       await nodes.kill()
+      // The killed nodes close their connections, and end what they had scheduled for this turn.
+      await nextTurn(clock)
       for (const image of this.#images.values()) this.#continuity.remember(image())
       this.#images.clear()
       restoreFiles(disk, nodes.directories(), state.files)
@@ -207,7 +218,8 @@ export class Lifecycle implements LifecycleControls {
       await state.startNodes()
       this.#isRestoring = false
       await this.#continuity.resume(this.#serving, state.partitions, this.#until)
-      await settleReplication(clock, this.#serving)
+      await settleReplication(clock, this.#serving, 'leaders')
+      onRestored()
     } catch (error) {
       // Serve no half-restored data. The next restore can start the nodes again.
       await nodes.kill()
@@ -217,7 +229,7 @@ export class Lifecycle implements LifecycleControls {
       await this.#gate.open()
     }
     // Clients in this process must see that their connections are closed before the test uses them again.
-    for (let turn = 0; turn < 2; turn++) await new Promise<void>(resolve => clock.soon(resolve))
+    for (let turn = 0; turn < 2; turn++) await nextTurn(clock)
   }
 
   readonly #until: Until = async (what, holds) => {

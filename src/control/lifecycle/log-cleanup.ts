@@ -5,6 +5,7 @@ import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics
 import type { Partition } from '../../replication/partition.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { LogAges } from './log-ages.js'
+import { nextTurn } from './settle.js'
 
 /** The usable replicas of a node, except those of coordinators. */
 export function* userReplicas({ broker }: NodeParts): Generator<Partition> {
@@ -14,14 +15,16 @@ export function* userReplicas({ broker }: NodeParts): Generator<Partition> {
   }
 }
 
-/** Applies retention and compaction to the logs of a node at a virtual time. Its own chores do that in real time. */
-export async function cleanLogs(node: NodeParts, ages: LogAges, wallTime: Millis): Promise<void> {
+/** Does the retention and compaction of a span of virtual time. The chores of the node use real time. */
+export async function cleanLogs(node: NodeParts, ages: LogAges, from: Millis, wallTime: Millis): Promise<void> {
   await node.broker?.replicas.cleaner.exclusively(async () => {
     for (const partition of userReplicas(node)) {
       enforceRetention(node, partition, ages, wallTime)
       if (!partition.config.cleanupPolicy.compact || !node.config().get('log.cleaner.enable')) continue
       try {
-        await compactAll(node, partition, ages, wallTime)
+        // The first compaction of a tombstone starts its `delete.retention.ms`, and a later one removes it.
+        const first = Math.min(from + partition.config.minCompactionLagMs, wallTime)
+        for (const time of new Set([first, wallTime])) await compactAll(node, partition, ages, time)
       } catch (error) {
         // The topic was deleted, or the node was stopped.
         if (!(error instanceof CompactionAbortedError)) throw error
@@ -52,7 +55,7 @@ async function compactAll(node: NodeParts, partition: Partition, ages: LogAges, 
   const young = segments.find(segment => lagMs > 0 && wallTime - segment.wallTime < lagMs)
   const endOffset = Math.min(partition.lastStableOffset, young?.baseOffset ?? segments.at(-1)?.endOffset ?? 0)
   const options = node.config()
-  const pace = (): Promise<void> => new Promise(resolve => node.ports.clock.soon(resolve))
+  const pace = (): Promise<void> => nextTurn(node.ports.clock)
   // One round ends early if its keys do not fit into the map.
   for (let offset = log.logStartOffset; offset < endOffset && !log.isClosed; ) {
     const plan = planCompaction(log.state, offset, endOffset, Number.POSITIVE_INFINITY)

@@ -1,12 +1,17 @@
 import type { Connection, ConnectOptions, Listener, ListenOptions, Network } from '../../runtime/ports.js'
+import { MovableConnection } from './movable-connection.js'
 
 /** Connections that wait for the end of a restart. Further ones are closed. */
 const WAITING_MAX = 10_000
 
 type Accept = (connection: Connection) => void
 
-interface Port {
+interface Owner {
   readonly nodeId: number
+  readonly isPlaintext: boolean
+}
+
+interface Port extends Owner {
   readonly options: ListenOptions
   readonly listener: Listener
   /** Null between the end of a node and its next start. */
@@ -25,9 +30,14 @@ export class RestartGate {
   readonly #ownConnections = new Set<string>()
   #isShut = false
 
-  networkOf(nodeId: number, network: Network): Network {
+  get isShut(): boolean {
+    return this.#isShut
+  }
+
+  /** `isPlaintext`: the node has neither TLS nor logins, so its idle connections can stay open. */
+  networkOf(nodeId: number, network: Network, isPlaintext: boolean): Network {
     return {
-      listen: (options, accept) => this.#listen(network, nodeId, options, accept),
+      listen: (options, accept) => this.#listen(network, { nodeId, isPlaintext }, options, accept),
       connect: options => (this.#isShut ? this.#connect(network, options) : network.connect(options)),
       addressOf: host => network.addressOf(host),
       loadTls: network.loadTls,
@@ -49,11 +59,11 @@ export class RestartGate {
     await Promise.all([...this.#ports].filter(({ accept }) => accept === null).map(port => this.#close(port)))
   }
 
-  async #listen(network: Network, nodeId: number, options: ListenOptions, accept: Accept): Promise<Listener> {
+  async #listen(network: Network, owner: Owner, options: ListenOptions, accept: Accept): Promise<Listener> {
     // A node opens its listeners in the same order each time, so those on "any port" get their previous ones.
     const isSame = (kept: Port): boolean =>
       kept.accept === null &&
-      kept.nodeId === nodeId &&
+      kept.nodeId === owner.nodeId &&
       kept.options.host === options.host &&
       [kept.options.port, kept.listener.port].includes(options.port)
     let port = [...this.#ports].find(isSame)
@@ -62,7 +72,7 @@ export class RestartGate {
       const listener = await network.listen(options, connection =>
         port === undefined ? accept(connection) : this.#onConnection(connection, port),
       )
-      port = { nodeId, options, listener, accept }
+      port = { ...owner, options, listener, accept }
       this.#ports.add(port)
     }
     const own = port
@@ -89,10 +99,17 @@ export class RestartGate {
     }
   }
 
-  #onConnection(connection: Connection, port: Port): void {
+  #onConnection(accepted: Connection, port: Port): void {
+    const keep = (idle: Connection): boolean => port.accept === null && this.#hold(idle, port)
+    const connection = port.isPlaintext ? new MovableConnection(accepted, keep) : accepted
     if (this.#mayEnter(connection, port)) port.accept!(connection)
-    else if (this.#isShut && this.#waiting.size < WAITING_MAX) this.#waiting.set(connection, port)
-    else connection.destroy()
+    else if (!this.#hold(connection, port)) connection.destroy()
+  }
+
+  #hold(connection: Connection, port: Port): boolean {
+    if (!this.#isShut || this.#waiting.size >= WAITING_MAX) return false
+    this.#waiting.set(connection, port)
+    return true
   }
 
   #admit(): void {

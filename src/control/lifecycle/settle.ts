@@ -9,21 +9,30 @@ const POLL_MS = 2
 /** Followers that do not catch up in this time are stopped or cut off. */
 const REPLICATION_MS_MAX = 1000
 
+export function nextTurn(clock: Clock): Promise<void> {
+  return new Promise(resolve => clock.soon(resolve))
+}
+
 /** Waits until a condition holds. Returns false if that takes longer than `msMax`. */
 export async function settle(clock: Clock, msMax: Millis, holds: () => boolean | Promise<boolean>): Promise<boolean> {
   const deadline = clock.now() + msMax
   for (let turns = 0; !(await holds()); turns++) {
     if (clock.now() >= deadline) return false
-    if (turns < TURNS_MAX) await new Promise<void>(resolve => clock.soon(resolve))
+    if (turns < TURNS_MAX) await nextTurn(clock)
     else await pauseUntil(clock, clock.now() + POLL_MS)
   }
   return true
 }
 
 /** Gives the replicas a moment to learn that the records they have now are committed. */
-export async function settleReplication(clock: Clock, nodes: readonly NodeParts[]): Promise<void> {
+export async function settleReplication(
+  clock: Clock,
+  nodes: readonly NodeParts[],
+  which: 'leaders' | 'all',
+): Promise<void> {
   const ends = nodes
     .flatMap(({ broker }) => [...(broker?.replicas.onlinePartitions() ?? [])])
+    .filter(({ isLeader }) => isLeader || which === 'all')
     .map(partition => ({ partition, endOffset: partition.log.logEndOffset }))
   await settle(clock, REPLICATION_MS_MAX, () =>
     ends.every(({ partition, endOffset }) => partition.isRemoved || partition.highWatermark >= endOffset),

@@ -47,10 +47,9 @@ export class VirtualTime {
     if (this.clock.skippedMs + ms > YEARS_MAX * YEAR_MS) {
       throw new RangeError(`clock.advance: the clock can be at most ${YEARS_MAX} years ahead`)
     }
-    await settleReplication(this.#real, this.#nodes())
+    await settleReplication(this.#real, this.#nodes(), 'all')
     this.#closeSegments()
-    // The first compaction of a tombstone starts its `delete.retention.ms`.
-    await this.#cleanLogs()
+    const from = this.clock.wallTime()
     const deadline = this.#real.now() + COORDINATORS_MS_MAX
     // Coordinators that are loading start their sessions now, not after the first step.
     await this.#checkTimeouts(deadline)
@@ -60,7 +59,7 @@ export class VirtualTime {
       done += step
       await this.#checkTimeouts(deadline)
     }
-    await this.#cleanLogs()
+    for (const node of this.#nodes()) await cleanLogs(node, this.#ages, from, this.clock.wallTime())
   }
 
   /** Retention and compaction work on closed segments. */
@@ -73,10 +72,6 @@ export class VirtualTime {
     for (const log of logs) if (log.logEndOffset > log.activeBaseOffset) log.roll(this.#real.wallTime())
     const moment = { wallTime: this.clock.wallTime(), skippedMs: this.clock.skippedMs }
     this.#ages = this.#ages.marked(logs, moment, id => image === undefined || image.topics.byId(id) !== undefined)
-  }
-
-  async #cleanLogs(): Promise<void> {
-    for (const node of this.#nodes()) await cleanLogs(node, this.#ages, this.clock.wallTime())
   }
 
   async #checkTimeouts(deadline: Millis): Promise<void> {

@@ -1,0 +1,14 @@
+import type { Logger } from '../../runtime/ports.js'
+
+/** Nodes take a restore for a crash, and warn of lost records. Meanwhile this logger lowers all but errors to debug. */
+export function restoreLogger(logger: Logger, isRestoring: () => boolean): Logger {
+  return {
+    trace: (fields, message) => logger.trace(fields, message),
+    debug: (fields, message) => logger.debug(fields, message),
+    info: (fields, message) => logger[isRestoring() ? 'debug' : 'info'](fields, message),
+    warn: (fields, message) => logger[isRestoring() ? 'debug' : 'warn'](fields, message),
+    error: (fields, message) => logger.error(fields, message),
+    fatal: (fields, message) => logger.fatal(fields, message),
+    child: fields => restoreLogger(logger.child(fields), isRestoring),
+  }
+}
