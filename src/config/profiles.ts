@@ -25,6 +25,7 @@ export const noWaitingProfile: Readonly<Record<string, string>> = {
   'consumer.fetch.max.wait.ms': '100',
   'group.disconnect.timeout.ms': '500',
   'group.fast.rebalance.enable': 'true',
+  'transaction.fast.restart.enable': 'true',
 }
 
 /** Turns `noWaitingProfile` off. */
@@ -32,6 +33,7 @@ export const kafkaTimingProfile: Readonly<Record<string, string>> = {
   'consumer.fetch.max.wait.ms': '-1',
   'group.disconnect.timeout.ms': '-1',
   'group.fast.rebalance.enable': 'false',
+  'transaction.fast.restart.enable': 'false',
 }
 
 /**

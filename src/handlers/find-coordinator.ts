@@ -1,5 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
+import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { partitionOf } from '../coordinator/java-order.js'
 import { handler } from '../request/handler.js'
 import { DENIALS } from '../security/acl/authorizer.js'
@@ -27,6 +28,11 @@ export interface CoordinatorLocator {
   partitionCountOf(topic: string): number
   /** The leader of a partition on a listener; null if there is no live one. */
   leaderOf(topic: string, partition: number, listenerName: string): BrokerEndpoint | null
+}
+
+export interface FindCoordinatorServices {
+  readonly coordinators: CoordinatorLocator
+  readonly groups?: Pick<GroupCoordinator, 'starting'>
 }
 
 const NOWHERE: BrokerEndpoint = { nodeId: -1, host: '', port: -1 }
@@ -63,7 +69,7 @@ const UNAVAILABLE: Found = {
  */
 export const findCoordinator = handler(
   FindCoordinator,
-  async ({ coordinators }: { readonly coordinators: CoordinatorLocator }, request, context, permissions) => {
+  async ({ coordinators, groups }: FindCoordinatorServices, request, context, permissions) => {
     const { apiVersion, listenerName } = context
     const { keyType } = request
     const isBatch = apiVersion >= 4
@@ -78,6 +84,7 @@ export const findCoordinator = handler(
     if (topic !== null && keys.some(key => !denied.has(key))) await ensured(coordinators, topic)
     const find = (key: string): Found => {
       if (denied.has(key)) return { ...NOWHERE, ...DENIALS[type!] }
+      if (type === 'GROUP') groups?.starting?.onFindCoordinator(key, context)
       return topic === null ? refusal(keyType, isTooEarly) : locate(coordinators, topic, key, listenerName)
     }
     if (!isBatch) return find(request.key)

@@ -1,5 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
+import type { BrokerConfig } from '../config/broker-config.js'
 import type { IdentityResult, TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
 import type { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import { handler } from '../request/handler.js'
@@ -8,6 +9,7 @@ import { fencedErrorFor } from './fenced-error.js'
 export interface InitProducerIdServices {
   readonly producerIds: Pick<ProducerIdBlocks, 'next'>
   readonly transactions: Pick<TransactionCoordinator, 'initProducerId'>
+  readonly config?: () => BrokerConfig
 }
 
 /** The first version whose clients know PRODUCER_FENCED. */
@@ -24,7 +26,7 @@ const PRODUCER_FENCED_FROM = 4
  */
 export const initProducerId = handler(
   InitProducerId,
-  async ({ producerIds, transactions }: InitProducerIdServices, request, { apiVersion }, permissions) => {
+  async ({ producerIds, transactions, config }: InitProducerIdServices, request, { apiVersion }, permissions) => {
     const { transactionalId, producerId, producerEpoch } = request
     if (transactionalId !== null) {
       permissions.require('WRITE', 'TRANSACTIONAL_ID', transactionalId)
@@ -40,6 +42,7 @@ export const initProducerId = handler(
       enable2Pc: request.enable2Pc,
       keepPreparedTransaction: request.keepPreparedTxn,
       expected: producerId === -1 ? null : { producerId, producerEpoch },
+      ...(config?.().get('transaction.fast.restart.enable') ? { waitsForPrevious: true } : {}),
     })
     return { errorCode: fencedErrorFor(errorCode, apiVersion >= PRODUCER_FENCED_FROM), ...identity }
   },

@@ -18,7 +18,14 @@ export const noWaitingOptions = {
   ),
   'group.fast.rebalance.enable': boolean(
     false,
-    'Lets a rebalance end without waiting for the next heartbeats, where the clients allow it. For tests. Not in Kafka.',
+    'Consumers that start together join the same generation, and kafkajs learns of a rebalance from its next Fetch. ' +
+      'For tests. Not in Kafka.',
+    OWN,
+  ),
+  'transaction.fast.restart.enable': boolean(
+    false,
+    'InitProducerId waits up to a second for the end of the previous transaction, so that the producer need not ' +
+      'pause and retry. For tests. Not in Kafka.',
     OWN,
   ),
 }

@@ -39,6 +39,7 @@ import { GroupMachine } from './group-machine.js'
 import { MemberConnections } from './member-connections.js'
 import { makeMemberId } from './member-id.js'
 import { decodeGroupRecord, type GroupRecord } from './records.js'
+import { StartingMembers } from './starting-members.js'
 
 export const OFFSETS_TOPIC = '__consumer_offsets'
 
@@ -56,6 +57,8 @@ interface Outcome {
 export interface GroupCoordinator {
   /** Null without `group.disconnect.timeout.ms` and `group.fast.rebalance.enable`. */
   readonly connections: MemberConnections | null
+  /** Null without `group.fast.rebalance.enable`. */
+  readonly starting: StartingMembers | null
   /** The partition of `__consumer_offsets` for a group. */
   partitionOf(groupId: string): number
   /** Resolves when the rebalance is complete, which may take minutes. */
@@ -123,6 +126,7 @@ export function createGroupCoordinator(options: GroupCoordinatorOptions): GroupC
 
 class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl {
   readonly connections: MemberConnections | null
+  readonly starting: StartingMembers | null
   readonly #options: GroupCoordinatorOptions
   readonly #runtime: ShardRuntime<GroupCommand, GroupResponse, GroupRecord>
 
@@ -134,7 +138,10 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     const kind = { topic: OFFSETS_TOPIC, createMachine, decode: decodeGroupRecord, baseSequence: 0, ...common }
     this.#runtime = new ShardRuntime(kind, clock, logger)
     this.connections = this.#watchConnections(config)
+    this.starting = config.isFastRebalanceEnabled === true ? new StartingMembers(clock, this.#groupOf) : null
   }
+
+  readonly #groupOf = (groupId: string) => this.#machineOf(this.partitionOf(groupId))?.groups.get(groupId)
 
   #watchConnections(config: GroupConfig): MemberConnections | null {
     const { disconnectTimeoutMs: timeoutMs = -1, isFastRebalanceEnabled = false } = config
@@ -143,7 +150,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
       clock: this.#options.clock,
       timeoutMs,
       isFastRebalanceEnabled,
-      groupOf: groupId => this.#machineOf(this.partitionOf(groupId))?.groups.get(groupId),
+      groupOf: this.#groupOf,
       // If this fails, the session of the member expires.
       remove: (groupId, memberId) =>
         void this.#submit(this.partitionOf(groupId), { type: 'disconnected', groupId, memberId }, () => null),
@@ -171,6 +178,8 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     const protocols = [...byName.values()]
     const reason = shownReason(request.reason)
     const command = { ...request, type: 'join', newMemberId, protocols, reason } as const
+    const asksForId = memberId === '' && request.mustKnowMemberId && request.groupInstanceId === null
+    if (this.starting !== null && !asksForId) await this.starting.admit(groupId)
     return this.#submit(this.partitionOf(groupId), command, code => joinError('', code))
   }
 
@@ -312,6 +321,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
 
   close(): void {
     this.connections?.close()
+    this.starting?.close()
     this.#runtime.close()
   }
 

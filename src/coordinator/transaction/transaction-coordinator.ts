@@ -42,6 +42,8 @@ export interface InitRequest {
   readonly transactionTimeoutMs: number
   readonly enable2Pc: boolean
   readonly keepPreparedTransaction: boolean
+  /** Waits for the end of the previous transaction, instead of returning CONCURRENT_TRANSACTIONS at once. */
+  readonly waitsForPrevious?: boolean
   /** What a producer has that continues after an error. */
   readonly expected: ProducerIdentity | null
 }
@@ -199,7 +201,11 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
       return refused(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
     }
     const timeoutMs = enable2Pc ? NO_TIMEOUT_MS : transactionTimeoutMs
-    return this.#identify({ type: 'initialize', transactionalId, timeoutMs, expected, newProducerId: null })
+    const command = { type: 'initialize', transactionalId, timeoutMs, expected, newProducerId: null } as const
+    const result = await this.#identify(command)
+    if (result.errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS || request.waitsForPrevious !== true) return result
+    const finisher = this.#finishers.get(this.partitionOf(transactionalId))
+    return (await finisher?.waitFor(transactionalId, PREVIOUS_MS_MAX)) === true ? this.#identify(command) : result
   }
 
   async addPartitions(request: AddRequest): Promise<ErrorCode> {

@@ -1,0 +1,83 @@
+import type { RequestContext } from '../../request/request-context.js'
+import type { Clock, Millis, Timer } from '../../runtime/ports.js'
+import type { ClassicGroup } from './classic/group.js'
+
+/** How long after the first sign of a starting consumer others are waited for. */
+const WAIT_MS_MAX: Millis = 200
+/** Groups that start at the same time. Further ones do not wait. */
+const GROUPS_MAX = 1000
+
+interface Start {
+  /** Open connections that asked for the coordinator, and the functions that stop watching them. */
+  readonly seekers: Map<number, () => void>
+  readonly joins: (() => void)[]
+  readonly timer: Timer
+}
+
+/**
+ * Brings consumers that start together into the first generation of their group. Otherwise the fastest forms one alone,
+ * and the others wait for its next heartbeat. Unlike `group.initial.rebalance.delay.ms`, this waits only while another
+ * client has asked for the coordinator or has got a member id.
+ */
+export class StartingMembers {
+  readonly #clock: Clock
+  readonly #groupOf: (groupId: string) => ClassicGroup | undefined
+  readonly #starts = new Map<string, Start>()
+
+  constructor(clock: Clock, groupOf: (groupId: string) => ClassicGroup | undefined) {
+    this.#clock = clock
+    this.#groupOf = groupOf
+  }
+
+  onFindCoordinator(
+    groupId: string,
+    { connectionId, onClose }: Pick<RequestContext, 'connectionId' | 'onClose'>,
+  ): void {
+    // Requests of this process have a negative id.
+    const start = connectionId < 0 ? null : this.#startOf(groupId)
+    if (start === null || start.seekers.has(connectionId)) return
+    let isOpen = true
+    const cancel = onClose(() => {
+      isOpen = false
+      start.seekers.delete(connectionId)
+      this.#endIfComplete(groupId, start)
+    })
+    if (isOpen) start.seekers.set(connectionId, cancel)
+  }
+
+  /** Resolves when a JoinGroup that adds a member may continue. Null if the group has members. */
+  admit(groupId: string): Promise<void> | null {
+    const start = this.#startOf(groupId)
+    if (start === null) return null
+    return new Promise(resolve => {
+      start.joins.push(resolve)
+      this.#endIfComplete(groupId, start)
+    })
+  }
+
+  close(): void {
+    for (const groupId of this.#starts.keys()) this.#end(groupId)
+  }
+
+  #startOf(groupId: string): Start | null {
+    const known = this.#starts.get(groupId)
+    if (known !== undefined) return known
+    if (this.#groupOf(groupId)?.isIn('Empty') === false || this.#starts.size >= GROUPS_MAX) return null
+    const timer = this.#clock.at(this.#clock.now() + WAIT_MS_MAX, () => this.#end(groupId))
+    const start: Start = { seekers: new Map(), joins: [], timer }
+    this.#starts.set(groupId, start)
+    return start
+  }
+
+  #endIfComplete(groupId: string, { seekers, joins }: Start): void {
+    if (joins.length >= Math.max(seekers.size, this.#groupOf(groupId)?.pendingJoin.size ?? 0)) this.#end(groupId)
+  }
+
+  #end(groupId: string): void {
+    const { seekers, joins, timer } = this.#starts.get(groupId)!
+    this.#starts.delete(groupId)
+    timer.cancel()
+    for (const cancel of seekers.values()) cancel()
+    for (const proceed of joins) proceed()
+  }
+}
