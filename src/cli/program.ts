@@ -66,14 +66,19 @@ export async function run(args: readonly string[], around: Surroundings): Promis
     .description('A broker compatible with Apache Kafka: same protocol, same files')
     .version(version(around.root))
     .showHelpAfterError()
-  addNodes(program, around)
+  addStart(program, around)
+  const cluster = addCluster(program, around)
   addContainer(program)
   addTools(program)
+  // Nodes and health checks start without the script of the other commands.
+  if (!program.commands.some(command => command !== cluster && command.name() === args[0])) {
+    const { addAdminCommands } = await import('./admin/commands.js')
+    addAdminCommands(program, cluster, process)
+  }
   await program.parseAsync(args, { from: 'user' })
 }
 
-/** Commands that run nodes. */
-function addNodes(program: Command, around: Surroundings): void {
+function addStart(program: Command, around: Surroundings): void {
   program
     .command('start')
     .description('start a broker (and the controller in it)')
@@ -105,9 +110,12 @@ function addNodes(program: Command, around: Surroundings): void {
       const { start } = await import('./start.js')
       process.exitCode = await start(properties, options, around.onReady)
     })
+}
 
-  program
+function addCluster(program: Command, around: Surroundings): Command {
+  return program
     .command('cluster')
+    .summary('start several nodes on this machine, or inspect a running cluster')
     .description('start several nodes on this machine and print their logs side by side; Ctrl-C stops them')
     .argument('[properties...]', 'one file for each node; default: config/broker-{1,2,3}.properties')
     .option('--override <key=value>', 'override an option of all nodes (repeatable)', override, {})

@@ -1,0 +1,149 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { ErrorCode, isRetriable } from '#protocol/errors.js'
+import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
+import { Metadata } from '#protocol/messages/metadata.js'
+import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import { checked, Failure, hasCode, type Outcome, refusal, Status } from '../failure.js'
+import { Connections } from './connections.js'
+import { type Address, addressText, type ClientSettings } from './settings.js'
+
+export type ClusterMetadata = ResponseOutputOf<typeof Metadata>
+
+const BACKOFF_MS_MIN = 20
+const BACKOFF_MS_MAX = 500
+
+/** Finds the broker for each request, and retries. Uses only Kafka's public protocol. */
+export class Client {
+  readonly timeoutMs: number
+  readonly #settings: ClientSettings
+  readonly #connections: Connections
+  readonly #onRetry: (reason: string) => void
+  #brokers = new Map<number, Address>()
+  /** The broker that responded last to a request that any broker can serve. */
+  #known: Address | null = null
+
+  constructor(settings: ClientSettings, onRetry: (reason: string) => void) {
+    this.timeoutMs = settings.timeoutMs
+    this.#settings = settings
+    this.#connections = new Connections(settings)
+    this.#onRetry = onRetry
+  }
+
+  /** An address of the cluster, for messages. */
+  get address(): string {
+    return addressText(this.#known ?? this.#settings.bootstrap[0]!)
+  }
+
+  /** The timeout in requests. It is shorter than ours, so that the broker can still send its reason. */
+  get brokerTimeoutMs(): number {
+    return Math.ceil(this.timeoutMs * 0.8)
+  }
+
+  /** Repeats `attempt` after errors that may pass, until the timeout. */
+  async retrying<T>(attempt: () => Promise<T>): Promise<T> {
+    const since = performance.now()
+    for (;;) {
+      try {
+        return await attempt()
+      } catch (error) {
+        await this.backOff(error, since)
+      }
+    }
+  }
+
+  /** Waits before the next attempt at something that has failed `since` then. Throws the error if there is none. */
+  async backOff(error: unknown, since: number): Promise<void> {
+    const elapsedMs = performance.now() - since
+    if (!(error instanceof Failure) || !isRetriable(error.code) || elapsedMs >= this.timeoutMs) throw error
+    this.#onRetry(error.message)
+    await pause(Math.min(BACKOFF_MS_MIN + elapsedMs / 2, BACKOFF_MS_MAX))
+  }
+
+  /** `names`: null for all topics. Never creates a topic. */
+  async metadata(names: readonly string[] | null): Promise<ClusterMetadata> {
+    const topics = names?.map(name => ({ name })) ?? null
+    const metadata = await this.toAny(Metadata, { topics, allowAutoTopicCreation: false })
+    this.#brokers = new Map(metadata.brokers.map(broker => [broker.nodeId, broker]))
+    return metadata
+  }
+
+  /** For requests that may be repeated. A cluster that has never responded gets one attempt for each address. */
+  toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+    return this.retrying(async () => {
+      const { bootstrap, security } = this.#settings
+      const addresses = [this.#known ?? [], bootstrap, [...this.#brokers.values()]].flat()
+      const reasons: string[] = []
+      for (const address of new Map(addresses.map(one => [addressText(one), one])).values()) {
+        try {
+          const response = await this.#connections.send(address, api, request)
+          this.#known = address
+          return response
+        } catch (error) {
+          if (!hasCode(error, ErrorCode.NETWORK_EXCEPTION)) throw error
+          reasons.push((error as Error).message)
+        }
+      }
+      const reason = reasons.join('; ')
+      if (this.#known !== null) throw new Failure(reason, Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION)
+      const mayNeedConfig = security.tls === null && security.mechanism === null && !reason.startsWith('cannot connect')
+      const hint = mayNeedConfig ? '. If the listener uses TLS or SASL, add --command-config FILE' : ''
+      throw new Failure(reason + hint, Status.UNREACHABLE)
+    })
+  }
+
+  /** One attempt, with a broker of the latest `metadata`. */
+  async toBroker<Q extends Fields, R extends Fields>(id: number, api: Api<Q, R>, request: Encodable<Q>) {
+    const address = this.#brokers.get(id)
+    if (address === undefined) throw refusal({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, `broker ${id}`)
+    return this.#connections.send(address, api, request)
+  }
+
+  /** Sends a request to the coordinator of a group. Rejects if one of `outcomesOf` the response has an error. */
+  toCoordinator<Q extends Fields, R extends Fields>(
+    group: string,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+    outcomesOf: (response: Decoded<R>) => readonly Outcome[],
+  ): Promise<Decoded<R>> {
+    const subject = `group '${group}'`
+    return this.retrying(async () => {
+      const coordinator = checked(await this.toAny(FindCoordinator, { key: group }), subject)
+      const response = await this.#connections.send(coordinator, api, request)
+      for (const outcome of outcomesOf(response)) checked(outcome, subject)
+      return response
+    })
+  }
+
+  /** Like `toCoordinator`, for a change of the cluster. It is repeated only if it was certainly not made. */
+  toController<Q extends Fields, R extends Fields>(
+    subject: string,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+    outcomesOf: (response: Decoded<R>) => readonly Outcome[],
+  ): Promise<Decoded<R>> {
+    return this.retrying(async () => {
+      const { controllerId } = await this.metadata([])
+      const address = this.#brokers.get(controllerId) ?? this.#known!
+      await this.#connections.open(address)
+      try {
+        const response = await this.#connections.send(address, api, request)
+        for (const outcome of outcomesOf(response)) checked(outcome, subject)
+        return response
+      } catch (error) {
+        // A retry could hit a new topic of the same name.
+        if (hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)) {
+          throw new Failure((error as Error).message)
+        }
+        if (!hasCode(error, ErrorCode.NETWORK_EXCEPTION, ErrorCode.REQUEST_TIMED_OUT)) throw error
+        throw new Failure(
+          `${api.name} may or may not have taken effect: ${(error as Error).message}`,
+          Status.UNREACHABLE,
+        )
+      }
+    })
+  }
+
+  close(): void {
+    this.#connections.close()
+  }
+}

@@ -1,0 +1,105 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { ApiVersions } from '#protocol/messages/api-versions.js'
+import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import { createDialer } from '../../../client/dialer.js'
+import { Peer, PeerError } from '../../../client/peer.js'
+import { createNodeClock } from '../../../runtime/node/clock.js'
+import { createNodeNetwork } from '../../../runtime/node/network.js'
+import type { Network, Timer } from '../../../runtime/ports.js'
+import { checked, Failure, Status } from '../failure.js'
+import { type Address, addressText, type ClientSettings } from './settings.js'
+
+/** Later versions name topics by id or have another shape. Earlier ones create topics, or lack what commands need. */
+const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
+  Produce: [3, 11],
+  Fetch: [4, 12],
+  ListOffsets: [2, 7],
+  Metadata: [4, 12],
+  OffsetCommit: [2, 8],
+  OffsetFetch: [2, 7],
+  FindCoordinator: [0, 3],
+  InitProducerId: [0, 4],
+  DescribeGroups: [0, 5],
+}
+
+interface Link {
+  readonly peer: Peer
+  readonly apiKeys: ResponseOutputOf<typeof ApiVersions>['apiKeys']
+}
+
+/** One connection for each address, opened when a request needs it. */
+export class Connections {
+  readonly #settings: ClientSettings
+  readonly #clock = createNodeClock()
+  readonly #network = createNodeNetwork()
+  readonly #links = new Map<string, Promise<Link>>()
+  #isClosed = false
+
+  constructor(settings: ClientSettings) {
+    this.#settings = settings
+  }
+
+  /** Sends a request in the highest version that both sides support. Rejects with Failure. */
+  async send<Q extends Fields, R extends Fields>(
+    to: Address,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+  ): Promise<Decoded<R>> {
+    const { peer, apiKeys } = await this.open(to)
+    const [from, until] = VERSIONS[api.name] ?? [api.versions.from, api.versions.to]
+    const served = apiKeys.find(({ apiKey }) => apiKey === api.key)
+    if (served === undefined || served.maxVersion < from || served.minVersion > until) {
+      const hint = api.name === 'Metadata' ? '; use the address of a broker, not of a controller' : ''
+      const message = `${addressText(to)} does not support ${api.name} requests${hint}`
+      throw new Failure(message, Status.FAILED, ErrorCode.UNSUPPORTED_VERSION)
+    }
+    return peer.send(api, Math.min(served.maxVersion, until), request).catch(unreachable)
+  }
+
+  async open(address: Address): Promise<Link> {
+    const key = addressText(address)
+    for (let known = this.#links.get(key); known !== undefined; known = this.#links.get(key)) {
+      const link = await known
+      if (!link.peer.isClosed) return link
+      if (this.#links.get(key) === known) this.#links.delete(key)
+    }
+    if (this.#isClosed) throw new Failure('the command has ended')
+    const link = this.#connect(address).catch(error => {
+      this.#links.delete(key)
+      return unreachable(error)
+    })
+    this.#links.set(key, link)
+    return link
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const link of this.#links.values()) link.then(({ peer }) => peer.close()).catch(() => {})
+  }
+
+  async #connect({ host, port }: Address): Promise<Link> {
+    const { clientId, timeoutMs, security } = this.#settings
+    const clock = this.#clock
+    let limit: Timer | undefined
+    // The dialer allows handshakes more time than the user may have given.
+    const connect: Network['connect'] = async options => {
+      const connection = await this.#network.connect(options)
+      limit = clock.at(clock.now() + timeoutMs, () => connection.destroy())
+      return connection
+    }
+    const dialer = createDialer({ network: { ...this.#network, connect }, clock, security: () => security })
+    // A third of the time, so that there is some left for other brokers.
+    const options = { host, port, clientId, connectTimeoutMs: Math.ceil(timeoutMs / 3), requestTimeoutMs: timeoutMs }
+    const peer = await Peer.connect(dialer, clock, options).finally(() => limit?.cancel())
+    try {
+      return { peer, apiKeys: checked(await peer.send(ApiVersions, 0, {}), peer.address).apiKeys }
+    } catch (error) {
+      peer.close()
+      throw error
+    }
+  }
+}
+
+function unreachable(error: unknown): never {
+  throw error instanceof PeerError ? new Failure(error.message, Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION) : error
+}

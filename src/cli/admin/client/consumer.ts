@@ -1,0 +1,190 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { Fetch } from '#protocol/messages/fetch.js'
+import { batchPositions } from '#protocol/records/batch.js'
+import { loadCompression } from '#protocol/records/compression.js'
+import { readControlMarker } from '#protocol/records/control.js'
+import { describeBatch, readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { type ResponseOutputOf, ZERO_UUID } from '#protocol/schema.js'
+import { checked, Failure, refusal } from '../failure.js'
+import { groupBy, sortedBy } from '../lists.js'
+import type { Client } from './client.js'
+import { rangesOf } from './offsets.js'
+import { byTopic, findTopics, leaderless, nameOf, type Topic, type TopicPartition } from './partitions.js'
+
+const WAIT_MS = 500
+const RESPONSE_BYTES = 4 * 1024 * 1024
+const PARTITION_BYTES = 1024 * 1024
+const METADATA_AGE_MS = 5000
+
+/** The part of a partition that is still to be read. */
+export interface Cursor extends TopicPartition {
+  offset: number
+  readonly end: number
+}
+
+export interface ConsumerOptions {
+  readonly isCommitted: boolean
+  /** Also read partitions that are added later. */
+  readonly takesNewPartitions: boolean
+  readonly signal: AbortSignal
+  warn(message: string): void
+}
+
+/** Taking a record moves the cursor behind it. */
+export interface Portion {
+  readonly cursor: Cursor
+  readonly records: Iterable<StoredRecord>
+}
+
+type Fetched = ResponseOutputOf<typeof Fetch>['responses'][number]['partitions'][number]
+
+interface Reply {
+  readonly leader: number | null
+  readonly asked: readonly Cursor[]
+  readonly results: ReadonlyMap<string, Fetched>
+}
+
+/** Reads partitions without joining a group. Each leader has one request at a time, so an idle one delays no other. */
+export class Consumer {
+  readonly #client: Client
+  readonly #options: ConsumerOptions
+  /** Brokers fill a response in this order. A cursor that got records goes to the end, so that each has its turn. */
+  readonly #cursors: Map<string, Cursor>
+  readonly #busy = new Set<Cursor>()
+  readonly #failures = new Map<Cursor, { readonly since: number; readonly error: unknown }>()
+  readonly #requests = new Map<number | null, Promise<Reply>>()
+  readonly #topics = new Map<string, Topic>()
+  #refreshAt = 0
+
+  constructor(client: Client, cursors: readonly Cursor[], options: ConsumerOptions) {
+    this.#client = client
+    this.#options = options
+    this.#cursors = new Map(cursors.map(cursor => [nameOf(cursor), cursor]))
+  }
+
+  get cursors(): Cursor[] {
+    return [...this.#cursors.values()]
+  }
+
+  /** Yields the batches of one response after the other, until all cursors are at their ends. */
+  async *responses(): AsyncGenerator<AsyncIterable<Portion>> {
+    while (!this.#options.signal.aborted) {
+      if (performance.now() >= this.#refreshAt) await this.#refresh()
+      const idle = this.cursors.filter(cursor => cursor.offset < cursor.end && !this.#busy.has(cursor))
+      const leaderOf = ({ topic, partition }: Cursor) => this.#topics.get(topic)?.partitions[partition]?.leader ?? null
+      for (const [leader, cursors] of groupBy(idle, leaderOf)) {
+        if (!this.#requests.has(leader)) this.#requests.set(leader, this.#fetch(leader, cursors))
+      }
+      if (this.#requests.size === 0) return
+      const reply = await Promise.race(this.#requests.values())
+      this.#requests.delete(reply.leader)
+      yield this.#portionsOf(reply)
+      for (const cursor of reply.asked) this.#busy.delete(cursor)
+      const failures = reply.asked.flatMap(cursor => this.#failures.get(cursor) ?? [])
+      const [oldest] = sortedBy(failures, ({ since }) => since)
+      if (oldest === undefined) continue
+      await this.#client.backOff(oldest.error, oldest.since)
+      this.#refreshAt = 0
+    }
+  }
+
+  async #refresh(): Promise<void> {
+    const names = this.cursors.map(({ topic }) => topic)
+    for (const found of await findTopics(this.#client, names)) {
+      const id = this.#topics.get(found.name)?.id ?? ZERO_UUID
+      if (id !== ZERO_UUID && id !== found.id) throw new Failure(`topic '${found.name}' was deleted and created again`)
+      this.#topics.set(found.name, found)
+      for (const { topic, partition } of this.#options.takesNewPartitions ? found.partitions : []) {
+        const cursor = { topic, partition, offset: 0, end: Infinity }
+        if (!this.#cursors.has(nameOf(cursor))) this.#cursors.set(nameOf(cursor), cursor)
+      }
+    }
+    this.#refreshAt = performance.now() + METADATA_AGE_MS
+  }
+
+  /** Never rejects. */
+  async #fetch(leader: number | null, asked: readonly Cursor[]): Promise<Reply> {
+    for (const cursor of asked) this.#busy.add(cursor)
+    const entries = byTopic(asked, one => ({
+      partition: one.partition,
+      fetchOffset: one.offset,
+      partitionMaxBytes: PARTITION_BYTES,
+    }))
+    const results = new Map<string, Fetched>()
+    try {
+      if (leader === null) throw leaderless(asked[0]!)
+      const response = await this.#client.toBroker(leader, Fetch, {
+        maxWaitMs: Math.min(WAIT_MS, Math.floor(this.#client.timeoutMs / 3)),
+        minBytes: 1,
+        maxBytes: RESPONSE_BYTES,
+        isolationLevel: this.#options.isCommitted ? 1 : 0,
+        topics: entries.map(({ name, partitions }) => ({ topic: name, partitions })),
+      })
+      for (const { topic, partitions } of checked(response, `broker ${leader}`).responses) {
+        for (const fetched of partitions) results.set(nameOf({ topic, partition: fetched.partitionIndex }), fetched)
+      }
+    } catch (error) {
+      for (const cursor of asked) this.#fail(cursor, error)
+    }
+    return { leader, asked, results }
+  }
+
+  #fail(cursor: Cursor, error: unknown): void {
+    this.#failures.set(cursor, { since: this.#failures.get(cursor)?.since ?? performance.now(), error })
+  }
+
+  async *#portionsOf({ asked, results }: Reply): AsyncGenerator<Portion> {
+    const isEmpty = [...results.values()].every(({ records }) => !records?.length)
+    for (const cursor of asked) {
+      const name = nameOf(cursor)
+      const fetched = results.get(name)
+      // A throttled response has no partitions.
+      if (fetched === undefined) continue
+      if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#skipDeleted(cursor)
+      else if (fetched.errorCode !== ErrorCode.NONE) this.#fail(cursor, refusal(fetched, name))
+      else if (isEmpty && cursor.end < Infinity)
+        this.#fail(cursor, refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, name))
+      else this.#failures.delete(cursor)
+      if (!fetched.records?.length) continue
+      this.#cursors.delete(name)
+      this.#cursors.set(name, cursor)
+      yield* batchesOf(cursor, fetched.records, fetched.abortedTransactions)
+    }
+  }
+
+  async #skipDeleted(cursor: Cursor): Promise<void> {
+    const { start, end } = (await rangesOf(this.#client, [cursor]))[0]!
+    if (cursor.offset >= start) throw new Failure(`${nameOf(cursor)} has no offset ${cursor.offset}; it ends at ${end}`)
+    this.#options.warn(`${nameOf(cursor)}: offsets ${cursor.offset} to ${start - 1} were deleted before they were read`)
+    cursor.offset = start
+  }
+}
+
+/** Leaves out markers and aborted transactions. */
+async function* batchesOf(cursor: Cursor, bytes: Uint8Array, aborted: Fetched['abortedTransactions']) {
+  const upcoming = sortedBy(aborted ?? [], ({ firstOffset }) => -firstOffset)
+  const aborting = new Set<number>()
+  for (const position of batchPositions(bytes)) {
+    if (cursor.offset >= cursor.end) return
+    const batch = describeBatch(bytes, position)
+    if (!batch.isValid)
+      throw new Failure(`${nameOf(cursor)}: the batch at offset ${batch.baseOffset} has a wrong checksum`)
+    while ((upcoming.at(-1)?.firstOffset ?? Infinity) <= batch.lastOffset) aborting.add(upcoming.pop()!.producerId)
+    if (batch.isControl) {
+      if (readControlMarker(bytes, position)?.type === 'ABORT') aborting.delete(batch.producerId)
+    } else if (!batch.isTransactional || !aborting.has(batch.producerId)) {
+      await loadCompression(batch.compressionType)
+      yield { cursor, records: recordsOf(cursor, bytes, position) }
+    }
+    cursor.offset = Math.max(cursor.offset, Math.min(batch.lastOffset + 1, cursor.end))
+  }
+}
+
+function* recordsOf(cursor: Cursor, bytes: Uint8Array, position: number): Generator<StoredRecord> {
+  for (const record of readRecords(bytes, position)) {
+    if (record.offset >= cursor.end) return
+    if (record.offset < cursor.offset) continue
+    cursor.offset = record.offset + 1
+    yield record
+  }
+}

@@ -1,0 +1,177 @@
+import { randomInt } from 'node:crypto'
+import { ErrorCode, isRetriable } from '#protocol/errors.js'
+import { InitProducerId } from '#protocol/messages/init-producer-id.js'
+import { Produce } from '#protocol/messages/produce.js'
+import { incrementSequence } from '#protocol/records/batch.js'
+import { buildBatch, type NewRecord } from '#protocol/records/build.js'
+import { type CompressionType, loadCompression } from '#protocol/records/compression.js'
+import { partitionOfKey } from '../../../control/data/partitioner.js'
+import { checked, refusal } from '../failure.js'
+import { allFinished, groupBy, sum } from '../lists.js'
+import type { Client } from './client.js'
+import { findTopics, leaderless, partitionOf, type Topic } from './partitions.js'
+
+/** Half of the default max.message.bytes, before compression. A larger record gets its own batch. */
+const BATCH_BYTES = 512 * 1024
+const QUEUED_BYTES_MAX = 4 * 1024 * 1024
+/** Counted for each record and header, so that empty ones fill the queue, too. */
+const OVERHEAD_BYTES = 64
+
+interface BatchSettings {
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly compression: CompressionType
+}
+
+interface Batch {
+  readonly index: number
+  readonly records: Buffer
+  readonly count: number
+  readonly bytes: number
+}
+
+/**
+ * An idempotent producer for one topic, with acks=all. Each partition has at most one batch under way, and a retry
+ * sends the same bytes. So records are written once and in order. Records that arrive meanwhile form the next batch.
+ */
+export class Producer {
+  readonly #client: Client
+  readonly #settings: BatchSettings
+  readonly #queues = new Map<number, NewRecord[]>()
+  readonly #sequences = new Map<number, number>()
+  readonly #failure = new AbortController()
+  readonly #topic: Topic
+  /** The topic with its latest leaders. Keys keep their partitions even if it grows. */
+  #current: Topic
+  #batchBytes = BATCH_BYTES
+  #queuedBytes = 0
+  #keylessBytes: number
+  #acknowledged = 0
+  #sending: Promise<void> | null = null
+
+  private constructor(client: Client, topic: Topic, settings: BatchSettings) {
+    this.#client = client
+    this.#topic = topic
+    this.#current = topic
+    this.#settings = settings
+    this.#keylessBytes = randomInt(topic.partitions.length) * BATCH_BYTES
+  }
+
+  static async open(client: Client, topic: Topic, compression: CompressionType): Promise<Producer> {
+    await loadCompression(compression)
+    const request = { transactionalId: null, transactionTimeoutMs: client.timeoutMs }
+    const { producerId, producerEpoch } = await client.retrying(async () =>
+      checked(await client.toAny(InitProducerId, request), `writing to topic '${topic.name}'`),
+    )
+    return new Producer(client, topic, { producerId, producerEpoch, compression })
+  }
+
+  /** The number of records that brokers have confirmed. */
+  get acknowledged(): number {
+    return this.#acknowledged
+  }
+
+  /** Aborted when a batch has failed for good. */
+  get failure(): AbortSignal {
+    return this.#failure.signal
+  }
+
+  add(record: NewRecord, partition = this.#choosePartition(record)): void {
+    const queue = this.#queues.get(partition)
+    if (queue === undefined) this.#queues.set(partitionOf(this.#topic, partition).partition, [record])
+    else queue.push(record)
+    this.#queuedBytes += bytesOf(record)
+  }
+
+  /** Starts to send what was added. Resolves when there is room for more. */
+  async send(): Promise<void> {
+    this.failure.throwIfAborted()
+    if (this.#queues.size > 0) this.#sending ??= this.#sendAll()
+    if (this.#queuedBytes > QUEUED_BYTES_MAX) await this.#sending
+  }
+
+  async flush(): Promise<void> {
+    await this.send()
+    await this.#sending
+    this.failure.throwIfAborted()
+  }
+
+  /** Records without a key fill a batch of one partition, then go to the next. */
+  #choosePartition(record: NewRecord): number {
+    const { length } = this.#topic.partitions
+    if (record.key !== null) return partitionOfKey(Buffer.from(record.key), length)
+    this.#keylessBytes += bytesOf(record)
+    return Math.floor(this.#keylessBytes / BATCH_BYTES) % length
+  }
+
+  async #sendAll(): Promise<void> {
+    try {
+      while (this.#queues.size > 0) await this.#sendBatches()
+    } catch (error) {
+      this.#failure.abort(error)
+    }
+    this.#sending = null
+  }
+
+  async #sendBatches(): Promise<void> {
+    const pending = new Map([...this.#queues].map(([index, queue]) => [index, this.#batchOf(index, queue)]))
+    let attempts = 0
+    await this.#client.retrying(async () => {
+      if (attempts++ > 0) this.#current = (await findTopics(this.#client, [this.#topic.name]))[0] ?? this.#current
+      const led = groupBy(pending.values(), ({ index }) => partitionOf(this.#current, index).leader)
+      await allFinished([...led].map(([leader, batches]) => this.#sendTo(leader, batches, pending)))
+    })
+  }
+
+  /** Removes the batches from `pending` that need no retry. */
+  async #sendTo(leader: number | null, partitionData: readonly Batch[], pending: Map<number, Batch>): Promise<void> {
+    const { name } = this.#topic
+    if (leader === null) throw leaderless({ topic: name, partition: partitionData[0]!.index })
+    const request = { acks: -1, timeoutMs: this.#client.brokerTimeoutMs, topicData: [{ name, partitionData }] }
+    const results = (await this.#client.toBroker(leader, Produce, request)).responses[0]!.partitionResponses
+    for (const { index, errorCode } of results) {
+      const batch = pending.get(index)!
+      if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
+        this.#acknowledge(batch)
+        pending.delete(index)
+      } else if (errorCode === ErrorCode.MESSAGE_TOO_LARGE && batch.count > 1) {
+        this.#batchBytes = Math.min(this.#batchBytes, batch.bytes / 2)
+        pending.delete(index)
+      }
+    }
+    const failed = results.filter(({ index }) => pending.has(index))
+    const worst = failed.find(({ errorCode }) => !isRetriable(errorCode)) ?? failed[0]
+    if (worst === undefined) return
+    const errorMessage = worst.recordErrors[0]?.batchIndexErrorMessage ?? worst.errorMessage
+    throw refusal({ errorCode: worst.errorCode, errorMessage }, `${name}-${worst.index}`)
+  }
+
+  #batchOf(index: number, queue: readonly NewRecord[]): Batch {
+    let count = 1
+    let bytes = bytesOf(queue[0]!)
+    while (count < queue.length && bytes + bytesOf(queue[count]!) <= this.#batchBytes) bytes += bytesOf(queue[count++]!)
+    const baseSequence = this.#sequences.get(index) ?? 0
+    return {
+      index,
+      count,
+      bytes,
+      records: buildBatch({ ...this.#settings, baseSequence, records: queue.slice(0, count) }),
+    }
+  }
+
+  #acknowledge({ index, count, bytes }: Batch): void {
+    const queue = this.#queues.get(index)!
+    queue.splice(0, count)
+    if (queue.length === 0) this.#queues.delete(index)
+    this.#sequences.set(index, incrementSequence(this.#sequences.get(index) ?? 0, count))
+    this.#queuedBytes -= bytes
+    this.#acknowledged += count
+  }
+}
+
+function bytesOf({ key, value, headers }: NewRecord): number {
+  const ofHeaders = headers?.length
+    ? sum(headers.map(one => OVERHEAD_BYTES + one.key.length + (one.value?.length ?? 0)))
+    : 0
+  return OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders
+}

@@ -1,0 +1,295 @@
+/** The names, arguments and options of the commands for any Kafka cluster. docs/cli.md describes them. */
+import { type Command, Option } from 'commander'
+import { compressionTypes } from '#protocol/records/compression.js'
+import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
+import { printable } from '../../runtime/printable.js'
+import * as acls from './acls.js'
+import * as brokers from './brokers.js'
+import { addCompletion } from './completion.js'
+import * as configs from './configs.js'
+import { Status, suggestion } from './failure.js'
+import * as groups from './groups.js'
+import { consume } from './records/consume.js'
+import { produce } from './records/produce.js'
+import { runSession, type Session } from './session.js'
+import type { Stdio } from './terminal.js'
+import * as topics from './topics.js'
+import * as users from './users.js'
+import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from './values.js'
+
+/** What commands use of `process`. */
+export interface Host extends Stdio {
+  exitCode?: number | string | null | undefined
+  exit(status: number): never
+}
+
+/** Commander gives options and arguments no types, so each task declares those that it reads. */
+type Task = (session: Session, options: never, argument: never) => Promise<void>
+type Run = (task: Task) => (this: Command) => Promise<void>
+
+const TIMEOUT_MS = 30_000
+const INT16_MAX = 32767
+const POSITIONS = 'earliest, latest, an offset, -10 (before the end), 2h (ago) or a time'
+const names = repeated(nonEmpty)
+const numbers = listed(integer(0))
+
+/** `cluster` is the command that starts nodes. It gets subcommands. */
+export function addAdminCommands(program: Command, cluster: Command, host: Host): void {
+  const run: Run = task =>
+    async function () {
+      const options = this.optsWithGlobals<never>()
+      host.exitCode = await runSession(host, options, session => task(session, options, this.processedArgs[0] as never))
+    }
+  const add = (syntax: string, about: string, json?: string) =>
+    connecting(program.command(syntax), host, json).description(about).helpGroup('Commands for any Kafka cluster:')
+  const family = (name: string, about: string, list?: Task) => {
+    const command = add(name, about).configureHelp({ showGlobalOptions: true })
+    return list === undefined ? command : listing(command, run(list))
+  }
+  addTopics(family('topics', 'list, describe, create and delete topics', topics.list), run)
+  addProduce(
+    add(
+      'produce <topic>',
+      'write a record for each line of the input',
+      'each line is a record as `consume --json` prints it',
+    ),
+    run,
+  )
+  addConsume(add('consume <topics...>', 'print the records of topics', 'print each record as a line of JSON'), run)
+  addGroups(family('groups', 'show the lag of groups, and reset their offsets', groups.list), run)
+  addConfigs(family('configs', 'show and change options and quotas'), run)
+  addAcls(family('acls', 'list, create and delete ACLs', acls.list), run)
+  addUsers(family('users', 'list, set and delete SCRAM passwords', users.list), run)
+  addCluster(syntax => connecting(cluster.command(syntax), host), run)
+  cluster.hook('preSubcommand', refuseNodeOptions)
+  addCompletion(program, host)
+}
+
+/** `ottla cluster describe --port 9094` would silently describe the cluster at the default address. */
+function refuseNodeOptions(cluster: Command, subcommand: Command): void {
+  const given = cluster.options.find(option => cluster.getOptionValueSource(option.attributeName()) === 'cli')
+  if (given) subcommand.error(`error: ${given.long} is for starting nodes; choose a cluster with --bootstrap-server`)
+}
+
+function connecting(command: Command, host: Host, json = 'print JSON instead of a table'): Command {
+  const servers = 'brokers, separated by commas (default: localhost:9092)'
+  return command
+    .addOption(new Option('-b, --bootstrap-server <host:port>', servers).env('OTTLA_BOOTSTRAP_SERVER'))
+    .addOption(
+      new Option('--command-config <file>', "TLS and SASL settings, as for Kafka's tools").env('OTTLA_COMMAND_CONFIG'),
+    )
+    .addOption(
+      new Option('--timeout <duration>', 'how long to wait for a broker').argParser(timeout).default(TIMEOUT_MS, '30s'),
+    )
+    .option('--json', json)
+    .showHelpAfterError('Add --help to see all options.')
+    .configureOutput({
+      writeErr: text => host.stderr.write(text),
+      outputError: (text, write) => write(text.replace(/^error:/, 'ottla:').replace(/[^\n]+/g, printable)),
+    })
+    .exitOverride(({ exitCode }) => host.exit(exitCode === 0 ? Status.OK : Status.USAGE))
+}
+
+/** Without a subcommand, `command` lists. Commander's default subcommand would take a typing mistake for an argument. */
+function listing(command: Command, list: ReturnType<Run>): Command {
+  return command
+    .usage('[command] [options]')
+    .argument('[command...]')
+    .helpCommand(true)
+    .action(([word]: string[]) => {
+      if (word === undefined) return list.call(command)
+      const known = command.commands.map(one => one.name())
+      return command.error(`error: unknown command '${word}'${suggestion(word, known)}`)
+    })
+}
+
+/** For commands that call `Session.confirm`. */
+function careful(command: Command): Command {
+  return command.option('--dry-run', 'show the change, but do not make it').option('-y, --yes', 'do not ask')
+}
+
+function addTopics(parent: Command, run: Run): void {
+  parent
+    .command('list')
+    .description('list topics with their health')
+    .option('--internal', 'include internal topics')
+    .action(run(topics.list))
+  parent
+    .command('describe [topics...]')
+    .description('show options, leaders, replicas, offsets and health')
+    .option('--unhealthy', 'only partitions that are offline or lack in-sync replicas')
+    .action(run(topics.describe))
+  parent
+    .command('create <names...>')
+    .description('create topics, and wait until they have leaders')
+    .option('-p, --partitions <count>', "default: the broker's num.partitions", integer(1))
+    .option(
+      '-r, --replication-factor <count>',
+      "default: the broker's default.replication.factor",
+      integer(1, INT16_MAX),
+    )
+    .option('-c, --config <name=value>', 'an option of the topics (repeatable)', repeated(pair))
+    .option('--if-not-exists', 'leave existing topics as they are')
+    .action(run(topics.create))
+  careful(parent.command('alter <topic>'))
+    .description('add partitions')
+    .requiredOption('-p, --partitions <count>', 'the new total', integer(1))
+    .action(run(topics.alter))
+  careful(parent.command('truncate <topic>'))
+    .description('delete the oldest records')
+    .requiredOption('--before <position>', POSITIONS, position)
+    .option('-p, --partition <numbers>', 'only these partitions', numbers)
+    .action(run(topics.truncate))
+  careful(parent.command('delete <topics...>'))
+    .description('delete topics with their records')
+    .option('--if-exists', 'skip topics that do not exist')
+    .action(run(topics.remove))
+}
+
+function keySeparator(description: string): Option {
+  return new Option('--key-separator <text>', description)
+    .argParser(text => nonEmpty(text).replaceAll('\\t', '\t'))
+    .conflicts(['json', 'raw'])
+}
+
+function addProduce(command: Command, run: Run): void {
+  command
+    .option('--file <file>', 'read this file instead of standard input')
+    .option('-k, --key <text>', 'the key of all records')
+    .addOption(keySeparator('each line has a key, this text, and a value').conflicts('key'))
+    .option('-H, --header <name=value>', 'a header for all records (repeatable)', repeated(pair))
+    .option('-p, --partition <number>', "default: by the key, like Kafka's Java client", integer(0))
+    .addOption(
+      new Option('--compression <type>', 'compression of the batches').choices(compressionTypes).default('none'),
+    )
+    .addOption(new Option('--raw', 'the whole input is the value of one record').conflicts('json'))
+    .action(run(produce))
+}
+
+function addConsume(command: Command, run: Run): void {
+  command
+    .option('--from <position>', `${POSITIONS} (default: earliest)`, position)
+    .option('--until <position>', 'stop before this position (default: latest)', position)
+    .addOption(new Option('-f, --follow', 'wait for new records').conflicts('until'))
+    .option('-n, --count <number>', 'stop after printing this many records', integer(1, Number.MAX_SAFE_INTEGER))
+    .option('-p, --partition <numbers>', 'only these partitions', numbers)
+    .option('-k, --key <text>', 'only records with this key')
+    .option('-H, --header <name=value>', 'only records with this header (repeatable)', repeated(pair))
+    .option('--grep <pattern>', 'only records whose value matches this regular expression')
+    .option('-g, --group <group>', 'continue at the offsets of a group without members, and commit them', nonEmpty)
+    .option('--uncommitted', 'include records of open and aborted transactions')
+    .addOption(keySeparator('print the key and this text before each value'))
+    .addOption(
+      new Option('-v, --verbose', 'print partition, offset, time, key and headers').conflicts([
+        'json',
+        'raw',
+        'keySeparator',
+      ]),
+    )
+    .addOption(new Option('--raw', 'print values without line ends').conflicts('json'))
+    .action(run(consume))
+}
+
+function addGroups(parent: Command, run: Run): void {
+  parent
+    .command('list')
+    .description('list groups with their state and lag')
+    .option('--topic <topic>', 'only groups that read this topic, with their lag in it', nonEmpty)
+    .action(run(groups.list))
+  parent.command('describe <groups...>').description('show members, offsets and lag').action(run(groups.describe))
+  careful(parent.command('reset-offsets <group>'))
+    .description('set the offsets of a group without members')
+    .option('--to <position>', POSITIONS, position)
+    .addOption(
+      new Option('--shift-by <number>', 'add this to each offset; negative to read again')
+        .argParser(integer(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER))
+        .conflicts('to'),
+    )
+    .option('--topic <topic>', 'default: all topics of the group (repeatable)', names)
+    .option('-p, --partition <numbers>', 'only these partitions', numbers)
+    .action(run(groups.resetOffsets))
+  careful(parent.command('delete-offsets <group>'))
+    .description('delete the offsets of topics that a group no longer reads')
+    .requiredOption('--topic <topic>', 'a topic (repeatable)', names)
+    .action(run(groups.deleteOffsets))
+  careful(parent.command('delete <groups...>')).description('delete groups without members').action(run(groups.remove))
+}
+
+function addConfigs(parent: Command, run: Run): void {
+  const add = (syntax: string) =>
+    parent
+      .command(syntax)
+      .option('--topic <topic>', 'options of a topic', once(nonEmpty))
+      .option('--broker <id>', 'options of a broker', once(integer(0)))
+      .option('--cluster', 'defaults of all brokers')
+      .option('--group <group>', 'options of a group', once(nonEmpty))
+      .option('--user <name>', "quotas of a user, or of '<default>'", once(nonEmpty))
+      .option('--client <id>', "quotas of a client id, or of '<default>'", once(nonEmpty))
+  add('list [names...]')
+    .description('show the options that are set, or the named ones')
+    .option('--all', 'include defaults')
+    .action(run(configs.list))
+  careful(add('set <name=value...>')).description('set options').action(run(configs.set))
+  careful(add('unset <names...>')).description('return options to their defaults').action(run(configs.unset))
+}
+
+function addAcls(parent: Command, run: Run): void {
+  const add = (name: string) =>
+    parent
+      .command(name)
+      .addOption(
+        new Option('--principal <name>', 'alice or User:alice')
+          .argParser(once(nonEmpty))
+          .makeOptionMandatory(name === 'create'),
+      )
+      .option('--topic <topic>', "a topic, or '*' (repeatable)", names)
+      .option('--group <group>', "a group, or '*' (repeatable)", names)
+      .option('--transactional-id <id>', "a transactional id, or '*' (repeatable)", names)
+      .option('--cluster', 'the cluster')
+      .option('--prefixed', 'the names are prefixes')
+      .option('--operation <names>', 'read, write, create, delete, alter, describe, all, ...', listed(nonEmpty))
+      .option('--host <address>', "the client's IP address", once(nonEmpty))
+      .addOption(new Option('--allow', 'ACLs that allow').conflicts('deny'))
+      .option('--deny', 'ACLs that deny')
+  add('list').description('list all ACLs, or those that apply to a resource').action(run(acls.list))
+  add('create')
+    .description('allow or deny operations')
+    .option('--producer', 'the operations that a producer needs')
+    .option('--consumer', 'the operations that a consumer needs')
+    .action(run(acls.create))
+  careful(add('delete')).description('delete the ACLs that match the options exactly').action(run(acls.remove))
+}
+
+function addUsers(parent: Command, run: Run): void {
+  const mechanism = () =>
+    new Option('--mechanism <name>', 'default: both').choices(SCRAM_MECHANISMS.map(({ name }) => name))
+  parent.command('list').description('list the users that have SCRAM passwords').action(run(users.list))
+  parent
+    .command('set <user>')
+    .description('create a user or change its password; asks for it, or reads it from standard input')
+    .addOption(mechanism())
+    .option(
+      '--iterations <number>',
+      'rounds of hashing',
+      integer(SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX),
+      SCRAM_ITERATIONS_MIN,
+    )
+    .action(run(users.set))
+  careful(parent.command('delete <users...>'))
+    .description('delete the passwords of users; their ACLs stay')
+    .addOption(mechanism())
+    .action(run(users.remove))
+}
+
+function addCluster(add: (syntax: string) => Command, run: Run): void {
+  add('describe').description('show the brokers and the health of a running cluster').action(run(brokers.describe))
+  add('quorum').description('show the nodes that replicate the metadata, with their lag').action(run(brokers.quorum))
+  add('log-dirs [topics...]').description('show used and free disk space').action(run(brokers.logDirs))
+  add('elect-leaders [topics...]')
+    .description('return partitions to their preferred leaders')
+    .action(run(brokers.electLeaders))
+  add('reassignments')
+    .description('show the partitions that are moving between brokers')
+    .option('--wait', 'wait until all have moved')
+    .action(run(brokers.reassignments))
+}

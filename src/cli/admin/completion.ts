@@ -1,0 +1,117 @@
+/** Shell completion. The scripts only pass the words to `ottla __complete`, so they work with every later version. */
+import { homedir } from 'node:os'
+import { Argument, type Command, type Option } from 'commander'
+import { say } from '../say.js'
+import { Client } from './client/client.js'
+import { groupNames } from './client/groups.js'
+import { topicNames } from './client/partitions.js'
+import { settingsOf } from './client/settings.js'
+import { type Stdio, Terminal } from './terminal.js'
+
+const SCRIPTS = {
+  bash: `_ottla() {
+  # COMP_WORDS would split host:port.
+  local line=\${COMP_LINE:0:COMP_POINT} words word
+  read -ra words <<< "$line"
+  [[ $line == *' ' ]] && words+=('')
+  local current=\${words[\${#words[@]}-1]}
+  COMPREPLY=()
+  while IFS= read -r word; do
+    COMPREPLY+=("\${word#"\${current%"$2"}"}")
+  done < <(ottla __complete -- "\${words[@]:1}" 2>/dev/null)
+}
+complete -o default -F _ottla ottla`,
+  zsh: `#compdef ottla
+_ottla() {
+  local -a found
+  found=(\${(f)"$(ottla __complete -- "\${(@)words[2,CURRENT]}" 2>/dev/null)"})
+  if (( $#found )); then compadd -a found; else _files; fi
+}
+if [[ $funcstack[1] == _ottla ]]; then _ottla; else compdef _ottla ottla; fi`,
+  fish: `function __ottla_complete
+  set -l words (commandline -opc)
+  set -e words[1]
+  set -l current (commandline -ct)
+  ottla __complete -- $words "$current" 2>/dev/null | string match -r '.+'
+  or __fish_complete_path "$current"
+end
+complete -c ottla -f -a '(__ottla_complete)'`,
+}
+
+const LOOKUP_MS = 2000
+/** Anyone can name a group, and bash inserts a candidate into the command line as it is. */
+const PLAIN_WORD = /^[\w.:@/+][\w.:@/+-]*$/
+
+export function addCompletion(program: Command, stdio: Stdio): void {
+  program
+    .command('completion')
+    .description('print a script that completes commands, options, topics and groups')
+    .addArgument(new Argument('<shell>').choices(Object.keys(SCRIPTS)))
+    .action((shell: keyof typeof SCRIPTS) => say(SCRIPTS[shell]))
+  program.command('__complete [words...]', { hidden: true }).action(async (words: string[]) => {
+    const current = words.at(-1) ?? ''
+    const all = await candidates(placeAfter(program, words.slice(0, -1)), current)
+    await new Terminal(stdio).print(all.filter(word => word.startsWith(current)))
+  })
+}
+
+interface Place {
+  command: Command
+  /** The option whose value comes next. */
+  option: Option | undefined
+  argumentCount: number
+  readonly values: Map<Option, string>
+}
+
+function optionsOf(command: Command): Option[] {
+  const help = command.createHelp()
+  return [...help.visibleOptions(command), ...help.visibleGlobalOptions(command)]
+}
+
+function placeAfter(program: Command, words: readonly string[]): Place {
+  const place: Place = { command: program, option: undefined, argumentCount: 0, values: new Map() }
+  for (const word of words.flatMap(one => /^(--[^=]+)=(.*)/.exec(one)?.slice(1) ?? one)) {
+    const subcommand = place.command.commands.find(one => one.name() === word)
+    if (place.option !== undefined) {
+      place.values.set(
+        place.option,
+        word.replace(/^(['"])(.*)\1$/, '$2').replace(/^~(?=\/)/, () => homedir()),
+      )
+      place.option = undefined
+    } else if (word.startsWith('-')) {
+      place.option = optionsOf(place.command).find(one => one.required && (one.long === word || one.short === word))
+    } else if (subcommand !== undefined && place.argumentCount === 0) place.command = subcommand
+    else place.argumentCount++
+  }
+  return place
+}
+
+async function candidates(place: Place, current: string): Promise<readonly string[]> {
+  const { command, option, argumentCount } = place
+  if (option !== undefined) return option.argChoices ?? valuesFor(/<(.*)>/.exec(option.flags)?.[1], place)
+  if (current.startsWith('-')) return optionsOf(command).flatMap(({ long }) => long ?? [])
+  const subcommands = command.createHelp().visibleCommands(command)
+  if (subcommands.length > 0 && argumentCount === 0) return subcommands.map(one => one.name())
+  const argument = command.registeredArguments.find(({ variadic }, at) => variadic || at === argumentCount)
+  return argument?.argChoices ?? valuesFor(argument?.name(), place)
+}
+
+/** The values for a placeholder of the help, such as <topic>. */
+async function valuesFor(placeholder: string | undefined, { command, values }: Place): Promise<string[]> {
+  if (placeholder === 'position') return ['earliest', 'latest']
+  const lookUp = { topic: topicNames, topics: topicNames, group: groupNames, groups: groupNames }[placeholder ?? '']
+  const [server, config] = ['--bootstrap-server', '--command-config'].map(flag =>
+    optionsOf(command).find(({ long }) => long === flag),
+  )
+  if (lookUp === undefined || server === undefined || config === undefined) return []
+  const [bootstrapServer, commandConfig] = [server, config].map(
+    option => values.get(option) ?? process.env[option.envVar!],
+  )
+  try {
+    const client = new Client(await settingsOf({ bootstrapServer, commandConfig, timeout: LOOKUP_MS }), () => {})
+    return (await lookUp(client).finally(() => client.close())).filter(name => PLAIN_WORD.test(name))
+  } catch {
+    // The command itself will say what is wrong.
+    return []
+  }
+}

@@ -1,0 +1,67 @@
+import { ErrorCode, type ErrorName, errorName } from '#protocol/errors.js'
+import { closestName } from '../../config/closest-name.js'
+
+export const Status = { OK: 0, FAILED: 1, USAGE: 2, UNREACHABLE: 3, INTERRUPTED: 130 } as const
+
+/** Ends a command with a message and an exit status. */
+export class Failure extends Error {
+  override readonly name = 'Failure'
+  readonly status: number
+  /** The error code of the broker, if it sent one. */
+  readonly code: number
+
+  constructor(message: string, status: number = Status.FAILED, code: number = ErrorCode.NONE) {
+    super(message)
+    this.status = status
+    this.code = code
+  }
+}
+
+export interface Outcome {
+  readonly errorCode: number
+  readonly errorMessage?: string | null
+}
+
+const HAS_MEMBERS = 'The group has members; stop its consumers first.'
+const NOT_ALLOWED = 'This user lacks an ACL for it; see `ottla acls list`.'
+const HINTS: Partial<Record<ErrorName, string>> = {
+  CLUSTER_AUTHORIZATION_FAILED: NOT_ALLOWED,
+  GROUP_AUTHORIZATION_FAILED: NOT_ALLOWED,
+  TOPIC_AUTHORIZATION_FAILED: NOT_ALLOWED,
+  NON_EMPTY_GROUP: HAS_MEMBERS,
+  UNKNOWN_MEMBER_ID: HAS_MEMBERS,
+  GROUP_SUBSCRIBED_TO_TOPIC: HAS_MEMBERS,
+  MESSAGE_TOO_LARGE: "The record is larger than the topic's max.message.bytes.",
+  SECURITY_DISABLED: 'Set authorizer.class.name on all nodes.',
+}
+
+/** The failure for an error in a response. `subject` is what was refused, such as "topic 'orders'". */
+export function refusal({ errorCode, errorMessage }: Outcome, subject: string): Failure {
+  const name = errorName(errorCode)
+  const parts = [`${subject}: ${name}.`, errorMessage?.replace(/([^.])$/, '$1.'), HINTS[name]]
+  return new Failure(parts.filter(Boolean).join(' '), Status.FAILED, errorCode)
+}
+
+/** Returns the outcome unless it has an error. */
+export function checked<T extends Outcome>(outcome: T, subject: string): T {
+  if (outcome.errorCode !== ErrorCode.NONE) throw refusal(outcome, subject)
+  return outcome
+}
+
+export function hasCode(error: unknown, ...codes: readonly number[]): boolean {
+  return error instanceof Failure && codes.includes(error.code)
+}
+
+export function usage(message: string): Failure {
+  return new Failure(message, Status.USAGE)
+}
+
+/** The end of a message about an unknown name; empty if no name is similar. */
+export function suggestion(name: string, names: Iterable<string>): string {
+  const closest = closestName(name.slice(0, 256), names)
+  return closest === null ? '' : `. Did you mean '${closest}'?`
+}
+
+export function missing(kind: string, name: string, names: Iterable<string>): Failure {
+  return new Failure(`${kind} '${name}' does not exist${suggestion(name, names)}`)
+}

@@ -1,0 +1,187 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { DeleteGroups } from '#protocol/messages/delete-groups.js'
+import { OffsetDelete } from '#protocol/messages/offset-delete.js'
+import type { Client } from './client/client.js'
+import { commitOffsets, committedOffsets, expectNoMembers, findGroup, type Group, groupNames } from './client/groups.js'
+import { LATEST, listOffsets, offsetsAt, rangesOf, within } from './client/offsets.js'
+import { byTopic, getPartitions, inOrder, nameOf, type TopicPartition } from './client/partitions.js'
+import { Failure, hasCode, missing, usage } from './failure.js'
+import { allFinished, sum, unique } from './lists.js'
+import type { Session } from './session.js'
+import { counted, table } from './table.js'
+import type { Position } from './values.js'
+
+const GROUPS_AT_ONCE = 50
+
+export async function list(session: Session, options: { readonly topic?: string }): Promise<void> {
+  const { client, terminal } = session
+  const names = await groupNames(client)
+  const find = (name: string) =>
+    findGroup(client, name).catch(error => {
+      if (!hasCode(error, ErrorCode.GROUP_AUTHORIZATION_FAILED)) throw error
+      terminal.note(`Left out ${error.message}`)
+      return null
+    })
+  const rows = []
+  for (let at = 0; at < names.length; at += GROUPS_AT_ONCE) {
+    terminal.progress(`${at} of ${names.length} groups`)
+    const found = (await allFinished(names.slice(at, at + GROUPS_AT_ONCE).map(find))).flatMap(one => one ?? [])
+    for (const { group, type, state, members, lag, partitions } of await withLag(client, found, options.topic)) {
+      if (options.topic !== undefined && partitions.length === 0) continue
+      rows.push({ group, type, state, members: members.length, lag, topics: unique(partitions.map(one => one.topic)) })
+    }
+  }
+  await session.show(
+    rows,
+    table(rows, {
+      GROUP: row => row.group,
+      TYPE: row => row.type,
+      STATE: row => row.state,
+      MEMBERS: row => row.members,
+      LAG: row => row.lag,
+      TOPICS: row => row.topics,
+    }),
+  )
+}
+
+export async function describe(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
+  const groups = await withLag(session.client, await getGroups(session.client, names))
+  const lines = groups.flatMap(({ group, state, members, lag, partitions }) => {
+    const clientIds = new Map<string | null, string>(members.map(({ id, clientId }) => [id, clientId]))
+    const memberLines = table(members, {
+      MEMBER: row => row.id,
+      CLIENT: row => row.clientId,
+      HOST: row => row.host,
+      PARTITIONS: row => row.partitions.map(nameOf),
+    })
+    return [
+      '',
+      `Group ${group}: ${state}, ${counted(members.length, 'member')}, lag ${lag ?? 'unknown'}`,
+      ...table(partitions, {
+        TOPIC: row => row.topic,
+        PARTITION: row => row.partition,
+        OFFSET: row => row.offset,
+        END: row => row.end,
+        LAG: row => row.lag,
+        CLIENT: row => clientIds.get(row.member) ?? null,
+      }),
+      ...(members.length > 0 ? ['', ...memberLines] : []),
+    ]
+  })
+  await session.show(groups, lines.slice(1))
+}
+
+async function getGroups(client: Client, names: readonly string[]): Promise<Group[]> {
+  const groups: Group[] = []
+  for (const name of unique(names)) {
+    const group = await findGroup(client, name)
+    if (group === null) throw missing('group', name, await groupNames(client))
+    groups.push(group)
+  }
+  return groups
+}
+
+/** The partitions that have a committed offset or a member. */
+async function partitionsOf(client: Client, { group, type, members }: Group, onlyTopic: string | undefined) {
+  const rows = new Map<string, TopicPartition & { offset: number | null; member: string | null }>()
+  const committed = type === 'share' ? [] : await committedOffsets(client, group)
+  for (const one of committed) rows.set(nameOf(one), { ...one, member: null })
+  for (const { id, partitions } of members) {
+    for (const one of partitions)
+      rows.set(nameOf(one), { ...one, offset: rows.get(nameOf(one))?.offset ?? null, member: id })
+  }
+  return inOrder(rows.values()).filter(({ topic }) => topic === (onlyTopic ?? topic))
+}
+
+async function withLag(client: Client, groups: readonly Group[], onlyTopic?: string) {
+  const consumed = await allFinished(groups.map(group => partitionsOf(client, group, onlyTopic)))
+  // Only topics that the user may describe have committed offsets here. Asking for others would fail.
+  const withOffset = consumed.flat().filter(({ offset }) => offset !== null)
+  const ends = await listOffsets(client, withOffset, LATEST, { skipsOffline: true })
+  return groups.map((group, at) => {
+    const partitions = consumed[at]!.map(one => {
+      const end = ends.get(nameOf(one)) ?? null
+      return { ...one, end, lag: end === null || one.offset === null ? null : Math.max(end - one.offset, 0) }
+    })
+    const lags = partitions.filter(({ offset }) => offset !== null).map(({ lag }) => lag)
+    return { ...group, lag: lags.length > 0 && lags.every(lag => lag !== null) ? sum(lags) : null, partitions }
+  })
+}
+
+interface ResetOptions {
+  readonly topic?: readonly string[]
+  readonly partition?: readonly number[]
+  readonly to?: Position
+  readonly shiftBy?: number
+  readonly dryRun?: boolean
+}
+
+export async function resetOffsets(session: Session, options: ResetOptions, group: string): Promise<void> {
+  const { client, terminal } = session
+  const { to, shiftBy } = options
+  if (to === undefined && shiftBy === undefined) throw usage('add --to POSITION or --shift-by NUMBER')
+  const found = await findGroup(client, group)
+  if (found === null && options.topic === undefined) throw missing('group', group, await groupNames(client))
+  if (found === null) terminal.note(`Group ${group} does not exist yet.`)
+  if (!options.dryRun) expectNoMembers(found)
+  else if (found?.members.length) terminal.note(`Group ${group} has members. Stop them before the real run.`)
+  const committed = await committedOffsets(client, group)
+  const topics = options.topic ?? committed.map(({ topic }) => topic)
+  if (topics.length === 0) throw new Failure(`group '${group}' has no offsets; add --topic`)
+  const offsets = new Map(committed.map(one => [nameOf(one), one.offset]))
+  const all = await rangesOf(client, await getPartitions(client, topics, options.partition))
+  const ranges = all.filter(range => to !== undefined || offsets.has(nameOf(range)))
+  if (ranges.length === 0) throw new Failure(`group '${group}' has no offsets to shift in these partitions; use --to`)
+  const targets = to
+    ? await offsetsAt(client, ranges, to)
+    : ranges.map(one => within(one, offsets.get(nameOf(one))! + shiftBy!))
+  const rows = ranges.map((range, at) => ({
+    topic: range.topic,
+    partition: range.partition,
+    previous: offsets.get(nameOf(range)) ?? null,
+    offset: targets[at]!,
+    lag: range.end - targets[at]!,
+  }))
+  const lines = table(rows, {
+    TOPIC: row => row.topic,
+    PARTITION: row => row.partition,
+    PREVIOUS: row => row.previous,
+    OFFSET: row => row.offset,
+    LAG: row => row.lag,
+  })
+  const what = `${counted(rows.length, 'offset')} of group ${group}`
+  if (!(await session.confirm(`reset ${what}`, rows, lines))) return
+  await commitOffsets(client, group, rows)
+  await session.show(rows, [...lines, `Reset ${what}.`])
+}
+
+export async function deleteOffsets(session: Session, options: { readonly topic: readonly string[] }, group: string) {
+  const { client } = session
+  await getGroups(client, [group])
+  const rows = (await committedOffsets(client, group)).filter(({ topic }) => options.topic.includes(topic))
+  const absent = options.topic.find(name => !rows.some(({ topic }) => topic === name))
+  if (absent !== undefined) throw new Failure(`group '${group}' has no offsets of topic '${absent}'`)
+  const lines = table(rows, { TOPIC: row => row.topic, PARTITION: row => row.partition, OFFSET: row => row.offset })
+  const what = `${counted(rows.length, 'offset')} of group ${group}`
+  if (!(await session.confirm(`delete ${what}`, rows, lines))) return
+  const topics = byTopic(rows, ({ partition }) => ({ partitionIndex: partition }))
+  await client.toCoordinator(group, OffsetDelete, { groupId: group, topics }, response => [
+    response,
+    ...response.topics.flatMap(({ partitions }) => partitions),
+  ])
+  await session.show(rows, [...lines, `Deleted ${what}.`])
+}
+
+export async function remove(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
+  const { client } = session
+  const groups = await getGroups(client, names)
+  groups.forEach(expectNoMembers)
+  const rows = groups.map(({ group }) => ({ group }))
+  const action = `delete ${counted(rows.length, 'group')} with all offsets`
+  if (!(await session.confirm(action, rows, table(rows, { GROUP: row => row.group })))) return
+  const deleteOne = async ({ group }: { readonly group: string }) => {
+    await client.toCoordinator(group, DeleteGroups, { groupsNames: [group] }, ({ results }) => results)
+    return { group }
+  }
+  await session.changeEach(rows, deleteOne, ({ group }) => `Deleted group ${group}.`)
+}

@@ -1,0 +1,48 @@
+import { AlterClientQuotas } from '#protocol/messages/alter-client-quotas.js'
+import { DescribeClientQuotas } from '#protocol/messages/describe-client-quotas.js'
+import type { Client } from './client/client.js'
+import type { ConfigChange, ConfigResource } from './configs.js'
+import { checked, suggestion, usage } from './failure.js'
+import { sortedBy } from './lists.js'
+
+export interface QuotaOwner {
+  readonly user?: string
+  readonly client?: string
+}
+
+/** Stands for each user or client without its own quota. */
+const DEFAULT_NAME = '<default>'
+const Match = { EXACT: 0, DEFAULT: 1 } as const
+const QUOTAS = ['producer_byte_rate', 'consumer_byte_rate', 'request_percentage', 'controller_mutation_rate']
+
+/** Quotas have their own requests. `ottla configs` shows them as options, like kafka-configs. */
+export function quotaResource(client: Client, owner: QuotaOwner): ConfigResource {
+  const parts = Object.entries({ user: owner.user, 'client-id': owner.client }).filter(([, name]) => name !== undefined)
+  const subject = parts.map(part => part.join(' ')).join(' with ')
+  const entity = parts.map(([entityType, name]) => ({ entityType, entityName: name === DEFAULT_NAME ? null : name! }))
+  const source = 'quota'
+  return {
+    subject,
+    source,
+    read: async () => {
+      const components = entity.map(({ entityType, entityName: match }) => ({
+        entityType,
+        matchType: match === null ? Match.DEFAULT : Match.EXACT,
+        match,
+      }))
+      const { entries } = checked(await client.toAny(DescribeClientQuotas, { components, strict: true }), subject)
+      const values = sortedBy(entries?.[0]?.values ?? [], ({ key }) => key)
+      return values.map(({ key, value }) => ({ name: key, value: String(value), source, sensitive: false }))
+    },
+    change: (changes, validateOnly) => {
+      const request = { entries: [{ entity, ops: changes.map(operationOf) }], validateOnly }
+      return client.toController(subject, AlterClientQuotas, request, ({ entries }) => entries)
+    },
+  }
+}
+
+function operationOf({ name, value }: ConfigChange) {
+  if (!QUOTAS.includes(name)) throw usage(`there is no quota '${name}'${suggestion(name, QUOTAS)}`)
+  if (value !== null && !/^\d+(\.\d+)?$/.test(value)) throw usage(`${name}=${value}: allowed is a positive number`)
+  return { key: name, value: Number(value), remove: value === null }
+}

@@ -1,0 +1,99 @@
+import { createReadStream } from 'node:fs'
+import type { Readable } from 'node:stream'
+import type { CompressionType } from '#protocol/records/compression.js'
+import type { InputRecord } from '../../../control/data/record-input.js'
+import { getTopics, partitionOf } from '../client/partitions.js'
+import { Producer } from '../client/producer.js'
+import { Failure } from '../failure.js'
+import { interruptible, type Session } from '../session.js'
+import { counted } from '../table.js'
+import type { Pair } from '../values.js'
+import { readAll, readLines } from './input.js'
+import { recordOfJson } from './json.js'
+
+interface ProduceOptions {
+  readonly file?: string
+  readonly key?: string
+  readonly keySeparator?: string
+  readonly header?: readonly Pair[]
+  readonly partition?: number
+  readonly compression: CompressionType
+  readonly raw?: boolean
+  readonly json?: boolean
+}
+
+/** Brokers accept 1 MiB by default. */
+const RECORD_BYTES_MAX = 64 * 1024 * 1024
+
+export async function produce(session: Session, options: ProduceOptions, name: string): Promise<void> {
+  const { client, terminal } = session
+  const topic = (await getTopics(client, [name]))[0]!
+  if (options.partition !== undefined) partitionOf(topic, options.partition)
+  const producer = await Producer.open(client, topic, options.compression)
+  const { stdin } = terminal.stdio
+  const input = options.file === undefined || options.file === '-' ? stdin : createReadStream(options.file)
+  const isTyped = input === stdin && stdin.isTTY
+  if (isTyped) terminal.note('Type the records. Ctrl-D ends the input.')
+  const summary = () => `Wrote ${counted(producer.acknowledged, 'record')} to ${name}.`
+  try {
+    await interruptible(async signal => {
+      for (const stop of [signal, producer.failure]) stop.addEventListener('abort', () => input.destroy())
+      try {
+        await copy(input, producer, options, () => isTyped || terminal.progress(summary()))
+      } catch (error) {
+        if (!signal.aborted) throw error
+      } finally {
+        // Also after an invalid line: the user can then continue with exactly that line.
+        await producer.flush()
+      }
+    })
+  } finally {
+    await session.show({ topic: name, records: producer.acknowledged }, [summary()])
+  }
+}
+
+async function copy(
+  input: Readable,
+  producer: Producer,
+  options: ProduceOptions,
+  onProgress: () => void,
+): Promise<void> {
+  const key = options.key === undefined ? null : Buffer.from(options.key)
+  const headers = (options.header ?? []).map(([name, value]) => ({ key: name, value: Buffer.from(value) }))
+  const add = (record: Partial<InputRecord>) => {
+    const { value = null } = record
+    const timestamp = record.timestamp ?? Date.now()
+    const all = record.headers?.concat(headers) ?? headers
+    producer.add(
+      { timestamp, key: key ?? record.key ?? null, value, headers: all },
+      options.partition ?? record.partition ?? undefined,
+    )
+  }
+  if (options.raw) return add({ value: await readAll(input, RECORD_BYTES_MAX) })
+  const parse = parserOf(options)
+  let number = 0
+  for await (const lines of readLines(input, RECORD_BYTES_MAX)) {
+    try {
+      for (const line of lines) {
+        number++
+        if (line.length > 0) add(parse(line))
+        else if (!options.json && options.keySeparator === undefined) add({ value: line })
+      }
+    } catch (error) {
+      throw new Failure(`line ${number}: ${(error as Error).message}`)
+    }
+    await producer.send()
+    onProgress()
+  }
+}
+
+function parserOf({ json, keySeparator }: ProduceOptions): (line: Buffer) => Partial<InputRecord> {
+  if (json) return recordOfJson
+  if (keySeparator === undefined) return value => ({ value })
+  const separator = Buffer.from(keySeparator)
+  return line => {
+    const at = line.indexOf(separator)
+    if (at < 0) throw new Failure(`there is no '${keySeparator}' between key and value`)
+    return { key: line.subarray(0, at), value: line.subarray(at + separator.length) }
+  }
+}

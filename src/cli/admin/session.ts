@@ -1,0 +1,102 @@
+import { ErrorCode, isRetriable } from '#protocol/errors.js'
+import { onSignals } from '../signals.js'
+import { Client } from './client/client.js'
+import { type ConnectionOptions, settingsOf } from './client/settings.js'
+import { Failure, Status, usage } from './failure.js'
+import { type Stdio, Terminal } from './terminal.js'
+
+export interface SessionOptions extends ConnectionOptions {
+  readonly json?: boolean
+  readonly yes?: boolean
+  readonly dryRun?: boolean
+}
+
+/** One run of a command: its cluster and its user. */
+export class Session {
+  readonly client: Client
+  readonly terminal: Terminal
+  readonly #options: SessionOptions
+
+  constructor(client: Client, terminal: Terminal, options: SessionOptions) {
+    this.client = client
+    this.terminal = terminal
+    this.#options = options
+  }
+
+  /** Prints the result: `data` for programs, or `lines` for people. */
+  show(data: unknown, lines: readonly string[]): Promise<void> {
+    return this.terminal.print(this.#options.json ? [JSON.stringify(data)] : lines)
+  }
+
+  /**
+   * Comes before each change that cannot be undone. `data` and `lines` describe the change. Resolves with false after a
+   * dry run, and rejects unless the user agrees.
+   */
+  async confirm(action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
+    const { terminal } = this
+    if (this.#options.dryRun) {
+      await this.show(data, [...lines, `Dry run: would ${action}.`])
+      return false
+    }
+    if (this.#options.yes) return true
+    for (const line of lines) terminal.note(line)
+    if (!terminal.stdio.stdin.isTTY) throw usage(`nothing was changed: add --yes to ${action}`)
+    const answer = await terminal.ask(`On ${this.client.address}, ${action}? [y/N]`)
+    if (!/^y(es)?$/i.test(answer.trim())) throw new Failure('nothing was changed')
+    return true
+  }
+
+  /** Changes one item after the other until one fails, and shows those that were changed in any case. */
+  async changeEach<T, R>(items: readonly T[], change: (item: T) => Promise<R>, lineOf: (done: R) => string) {
+    const done: R[] = []
+    try {
+      for (const item of items) {
+        this.terminal.progress(`${done.length} of ${items.length} done`)
+        done.push(await change(item))
+      }
+    } finally {
+      if (done.length > 0 || items.length === 0) await this.show(done, done.map(lineOf))
+    }
+  }
+}
+
+/** Lets `work` finish in order after Ctrl-C. A second Ctrl-C ends the process. */
+export async function interruptible(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  const stop = new AbortController()
+  const forget = onSignals(['SIGINT', 'SIGTERM'], () => {
+    if (stop.signal.aborted) process.exit(Status.INTERRUPTED)
+    stop.abort(new Failure('interrupted', Status.INTERRUPTED))
+  })
+  try {
+    await work(stop.signal)
+    stop.signal.throwIfAborted()
+  } finally {
+    forget()
+  }
+}
+
+/** Runs a command, reports its failure, and resolves with the exit status. */
+export async function runSession(
+  stdio: Stdio,
+  options: SessionOptions,
+  command: (session: Session) => Promise<void>,
+): Promise<number> {
+  const terminal = new Terminal(stdio)
+  let client: Client | undefined
+  try {
+    client = new Client(await settingsOf(options), reason => terminal.progress(`Retrying: ${reason}`))
+    await command(new Session(client, terminal, options))
+    return Status.OK
+  } catch (error) {
+    const { status, code } = error instanceof Failure ? error : { status: Status.FAILED, code: ErrorCode.NONE }
+    terminal.note(`ottla: ${(error as Error).message}`)
+    if (client !== undefined && (status === Status.UNREACHABLE || isRetriable(code))) {
+      const config = options.commandConfig ? ` --command-config ${options.commandConfig}` : ''
+      terminal.note(`To find the cause, run: ottla doctor ${client.address}${config}`)
+    }
+    return status
+  } finally {
+    terminal.endProgress()
+    client?.close()
+  }
+}

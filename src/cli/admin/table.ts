@@ -1,0 +1,39 @@
+import { printable } from '../../runtime/printable.js'
+
+export type Cell = string | number | null | readonly (string | number)[]
+/** The cell of a row for each heading. */
+export type Columns<Row> = Readonly<Record<string, (row: Row) => Cell>>
+
+/** A longer cell is printed in full, but does not widen the other rows. */
+const WIDTH_MAX = 80
+
+/** The lines of a table. Numbers are aligned to the right, and '-' stands for nothing. */
+export function table<Row>(rows: readonly Row[], columns: Columns<Row>): string[] {
+  const texts = Object.entries(columns).map(([heading, cellOf]) => {
+    const cells = rows.map(cellOf)
+    const column = [heading, ...cells.map(textOf)]
+    const width = column.reduce((most, { length }) => (length > WIDTH_MAX ? most : Math.max(most, length)), 0)
+    const isNumeric = cells.some(cell => typeof cell === 'number')
+    return column.map(text => (isNumeric ? text.padStart(width) : text.padEnd(width)))
+  })
+  return texts[0]!.map((_, line) =>
+    texts
+      .map(column => column[line])
+      .join('  ')
+      .trimEnd(),
+  )
+}
+
+function textOf(cell: Cell): string {
+  return printable(String(cell ?? '')) || '-'
+}
+
+/** '1 topic', '2 topics' */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+export function sizeText(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 5)
+  return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMGTP'[power - 1]}iB`
+}

@@ -1,0 +1,100 @@
+import { Socket } from 'node:net'
+import { createInterface } from 'node:readline'
+import { type Readable, Writable } from 'node:stream'
+import { printable } from '../../runtime/printable.js'
+import { Failure, Status } from './failure.js'
+
+/** What commands use of `process`. */
+export interface Stdio {
+  readonly stdin: Readable & { readonly isTTY?: boolean }
+  readonly stdout: Writable & { readonly isTTY?: boolean }
+  readonly stderr: Writable & { readonly isTTY?: boolean; readonly columns?: number }
+}
+
+const PROGRESS_INTERVAL_MS = 200
+const ERASE_LINE = '\r\x1b[K'
+
+/** Results go to standard output. Progress, questions and errors go to standard error. */
+export class Terminal {
+  readonly stdio: Stdio
+  #isClosed = false
+  #showsProgress = false
+  #progressText = ''
+  #progressTimer: NodeJS.Timeout | undefined
+
+  constructor(stdio: Stdio) {
+    this.stdio = stdio
+    // `write` gets the error through its callback. Errors of standard error cannot be reported.
+    for (const stream of [stdio.stdout, stdio.stderr]) stream.on('error', () => {})
+  }
+
+  /** Whether the reader of the output has exited, as `head` does. */
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Whether another program reads the output. It may write to the terminal, where progress would mix with that. */
+  get isPiped(): boolean {
+    const { stdout } = this.stdio
+    return !stdout.isTTY && stdout instanceof Socket
+  }
+
+  /** Resolves when the system has taken the bytes, so a slow reader slows the command down. */
+  async write(data: string | Uint8Array): Promise<void> {
+    if (this.#isClosed || data.length === 0) return
+    if (this.stdio.stdout.isTTY || this.isPiped) this.endProgress()
+    const error = await new Promise<NodeJS.ErrnoException | null | undefined>(done =>
+      this.stdio.stdout.write(data, done),
+    )
+    if (error?.code === 'EPIPE' || error?.code === 'ECONNRESET') this.#isClosed = true
+    else if (error) throw new Failure(`cannot write to standard output: ${error.message}`)
+  }
+
+  print(lines: readonly string[]): Promise<void> {
+    return this.write(lines.map(line => `${printable(line)}\n`).join(''))
+  }
+
+  note(line: string): void {
+    this.endProgress()
+    this.stdio.stderr.write(`${printable(line)}\n`)
+  }
+
+  /** Replaces the line of progress. Only terminals get one, and only when a command takes a while. */
+  progress(text: string): void {
+    const { stderr } = this.stdio
+    if (!stderr.isTTY) return
+    this.#progressText = text
+    this.#progressTimer ??= setTimeout(() => {
+      this.#progressTimer = undefined
+      this.#showsProgress = true
+      stderr.write(ERASE_LINE + printable(this.#progressText).slice(0, (stderr.columns || 80) - 1))
+    }, PROGRESS_INTERVAL_MS).unref()
+  }
+
+  endProgress(): void {
+    clearTimeout(this.#progressTimer)
+    this.#progressTimer = undefined
+    if (this.#showsProgress) this.stdio.stderr.write(ERASE_LINE)
+    this.#showsProgress = false
+  }
+
+  /** Reads one line from the user; empty at the end of the input. */
+  async ask(question: string, isSecret = false): Promise<string> {
+    const { stdin: input, stderr } = this.stdio
+    // For a secret, readline takes over the echo from the terminal, and writes it nowhere.
+    const output = new Writable({ write: (_chunk, _encoding, done) => done() })
+    const lines = createInterface({ input, output, terminal: isSecret })
+    try {
+      return await new Promise((resolve, reject) => {
+        lines.once('line', resolve)
+        lines.once('close', () => resolve(''))
+        lines.once('SIGINT', () => reject(new Failure('interrupted', Status.INTERRUPTED)))
+        this.endProgress()
+        stderr.write(`${printable(question)} `)
+      })
+    } finally {
+      lines.close()
+      if (isSecret) stderr.write('\n')
+    }
+  }
+}

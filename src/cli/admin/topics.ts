@@ -1,0 +1,209 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { CreatePartitions } from '#protocol/messages/create-partitions.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { DeleteRecords } from '#protocol/messages/delete-records.js'
+import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import type { Client } from './client/client.js'
+import { LATEST, listOffsets, offsetsAt, rangesOf } from './client/offsets.js'
+import {
+  byTopic,
+  findTopics,
+  getPartitions,
+  getTopics,
+  leaderless,
+  nameOf,
+  type Topic,
+  toLeaders,
+} from './client/partitions.js'
+import { topicConfigs, withOptionHint } from './configs.js'
+import { checked, Failure, hasCode } from './failure.js'
+import { sum, unique } from './lists.js'
+import { healthOf, worstHealth } from './partition-health.js'
+import type { Session } from './session.js'
+import { counted, table } from './table.js'
+import type { Pair, Position } from './values.js'
+
+export async function list(session: Session, options: { readonly internal?: boolean }): Promise<void> {
+  const topics = (await findTopics(session.client, null)).filter(({ isInternal }) => options.internal || !isInternal)
+  const configs = await topicConfigs(session.client, topics, ['min.insync.replicas'])
+  const rows = topics.map(({ name, partitions }) => ({
+    topic: name,
+    partitions: partitions.length,
+    replicationFactor: partitions[0]?.replicas.length ?? 0,
+    health: worstHealth(partitions.map(partition => healthOf(partition, configs))),
+  }))
+  await session.show(
+    rows,
+    table(rows, {
+      TOPIC: row => row.topic,
+      PARTITIONS: row => row.partitions,
+      REPLICAS: row => row.replicationFactor,
+      HEALTH: row => row.health,
+    }),
+  )
+}
+
+export async function describe(session: Session, options: { readonly unhealthy?: boolean }, names: readonly string[]) {
+  const { client } = session
+  const topics = await (names.length > 0 ? getTopics(client, names) : findTopics(client, null))
+  const configs = await topicConfigs(client, topics, null)
+  const ranges = await onlineRanges(client, topics)
+  const described = topics
+    .map(({ name, id, partitions }) => ({
+      topic: name,
+      id,
+      config: Object.fromEntries(
+        (configs.get(name) ?? []).filter(({ source }) => source === 'topic').map(one => [one.name, one.value]),
+      ),
+      partitions: partitions
+        .map(one => {
+          const { partition, leader, replicas, isr } = one
+          const { start = null, end = null } = ranges.get(nameOf(one)) ?? {}
+          return { partition, leader, replicas, isr, start, end, health: healthOf(one, configs) }
+        })
+        .filter(({ health }) => !options.unhealthy || health !== 'ok'),
+    }))
+    .filter(({ partitions }) => partitions.length > 0)
+  const lines = described.flatMap(({ topic, config, partitions }) => [
+    '',
+    `Topic ${topic}`,
+    ...Object.entries(config).map(([name, value]) => `  ${name}=${value}`),
+    ...table(partitions, {
+      PARTITION: row => row.partition,
+      LEADER: row => row.leader,
+      REPLICAS: row => row.replicas,
+      ISR: row => row.isr,
+      START: row => row.start,
+      END: row => row.end,
+      HEALTH: row => row.health,
+    }),
+  ])
+  const nothing = options.unhealthy ? 'All partitions are healthy.' : 'There are no topics.'
+  await session.show(described, lines.length > 0 ? lines.slice(1) : [nothing])
+}
+
+async function onlineRanges(client: Client, topics: readonly Topic[]) {
+  const partitions = topics.flatMap(topic => topic.partitions)
+  return new Map((await rangesOf(client, partitions, { skipsOffline: true })).map(range => [nameOf(range), range]))
+}
+
+interface CreateOptions {
+  readonly partitions?: number
+  readonly replicationFactor?: number
+  readonly config?: readonly Pair[]
+  readonly ifNotExists?: boolean
+}
+
+export function create(session: Session, options: CreateOptions, names: readonly string[]): Promise<void> {
+  const { client } = session
+  const { partitions: numPartitions = -1, replicationFactor = -1, config = [] } = options
+  const configs = config.map(([name, value]) => ({ name, value }))
+  const createOne = async (name: string) => {
+    const topics = [{ name, numPartitions, replicationFactor, assignments: [], configs }]
+    const request = { topics, timeoutMs: client.brokerTimeoutMs }
+    try {
+      const response = await client.toController(`topic '${name}'`, CreateTopics, request, one => one.topics)
+      await untilLed(session, name, Math.max(response.topics[0]!.numPartitions, numPartitions, 1))
+      return { topic: name, created: true }
+    } catch (error) {
+      if (options.ifNotExists && hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) return { topic: name, created: false }
+      throw withOptionHint(error, configs)
+    }
+  }
+  return session.changeEach(unique(names), createOne, ({ topic, created }) =>
+    created ? `Created topic ${topic}.` : `Topic ${topic} exists already.`,
+  )
+}
+
+/** Waits until the leaders serve new partitions, so that the next command can use them. */
+async function untilLed({ client, terminal }: Session, topic: string, count: number): Promise<void> {
+  const partitions = Array.from({ length: count }, (_, partition) => ({ topic, partition }))
+  try {
+    await listOffsets(client, partitions, LATEST)
+  } catch (error) {
+    // A user may be allowed to create a topic, but not to describe it.
+    if (hasCode(error, ErrorCode.TOPIC_AUTHORIZATION_FAILED)) return
+    terminal.note(`Topic ${topic} is not ready yet: ${(error as Error).message}`)
+  }
+}
+
+export async function alter(session: Session, { partitions }: { readonly partitions: number }, topic: string) {
+  const { client } = session
+  const previous = (await getPartitions(client, [topic])).length
+  const result = { topic, previous, partitions }
+  if (partitions < previous) throw new Failure(`topic '${topic}' has ${previous} partitions, and none can be removed`)
+  if (partitions > previous) {
+    const warning = 'New records of a key may go to another partition than its old ones. Partitions cannot be removed.'
+    if (!(await session.confirm(`add ${counted(partitions - previous, 'partition')} to ${topic}`, result, [warning])))
+      return
+    const topics = [{ name: topic, count: partitions, assignments: null }]
+    const request = { topics, timeoutMs: client.brokerTimeoutMs, validateOnly: false }
+    await client.toController(`topic '${topic}'`, CreatePartitions, request, ({ results }) => results)
+    await untilLed(session, topic, partitions)
+  }
+  await session.show(result, [`Topic ${topic} has ${counted(partitions, 'partition')}.`])
+}
+
+interface TruncateOptions {
+  readonly partition?: readonly number[]
+  readonly before: Position
+}
+
+export async function truncate(session: Session, options: TruncateOptions, topic: string): Promise<void> {
+  const { client } = session
+  expectNotInternal(await getTopics(client, [topic]))
+  const ranges = await rangesOf(client, await getPartitions(client, [topic], options.partition))
+  const { before } = options
+  const tooShort = ranges.find(({ end }) => 'offset' in before && before.offset > end)
+  if (tooShort) throw new Failure(`${nameOf(tooShort)} ends at offset ${tooShort.end}; nothing was deleted`)
+  const offsets = await offsetsAt(client, ranges, before)
+  const rows = ranges.map(({ partition, start, end }, at) => ({
+    topic,
+    partition,
+    previous: start,
+    start: offsets[at]!,
+    end,
+  }))
+  const lines = table(rows, {
+    PARTITION: row => row.partition,
+    PREVIOUS: row => row.previous,
+    START: row => row.start,
+    END: row => row.end,
+  })
+  const what = `${counted(sum(rows.map(row => row.start - row.previous)), 'record')} of ${topic}`
+  if (!(await session.confirm(`delete ${what}`, rows, lines))) return
+  await toLeaders(client, rows, async (leader, led) => {
+    if (leader === null) throw leaderless(led[0]!)
+    const topics = byTopic(led, ({ partition, start }) => ({ partitionIndex: partition, offset: start }))
+    const response = await client.toBroker(leader, DeleteRecords, { topics, timeoutMs: client.brokerTimeoutMs })
+    return response.topics[0]!.partitions.map(result => checked(result, `${topic}-${result.partitionIndex}`))
+  })
+  await session.show(rows, [...lines, `Deleted ${what}.`])
+}
+
+export async function remove(session: Session, options: { readonly ifExists?: boolean }, names: readonly string[]) {
+  const { client } = session
+  const topics = await (options.ifExists ? findTopics : getTopics)(client, names)
+  if (topics.length === 0) return session.show([], ['There is nothing to delete.'])
+  expectNotInternal(topics)
+  const ranges = await onlineRanges(client, topics)
+  const rows = topics.map(({ name, id, partitions }) => {
+    const known = partitions.flatMap(partition => ranges.get(nameOf(partition)) ?? [])
+    const records = known.length < partitions.length ? null : sum(known.map(({ start, end }) => end - start))
+    return { topic: name, id, partitions: partitions.length, records }
+  })
+  const lines = table(rows, { TOPIC: row => row.topic, PARTITIONS: row => row.partitions, RECORDS: row => row.records })
+  if (!(await session.confirm(`delete ${counted(rows.length, 'topic')}`, rows, lines))) return
+  const deleteOne = async (row: (typeof rows)[number]) => {
+    // By id where the broker can: the name may belong to another topic by the time the user agrees.
+    const request = { topics: [{ topicId: row.id }], topicNames: [row.topic], timeoutMs: client.brokerTimeoutMs }
+    await client.toController(`topic '${row.topic}'`, DeleteTopics, request, ({ responses }) => responses)
+    return row
+  }
+  await session.changeEach(rows, deleteOne, ({ topic }) => `Deleted topic ${topic}.`)
+}
+
+function expectNotInternal(topics: readonly Topic[]): void {
+  const internal = topics.find(({ isInternal }) => isInternal)
+  if (internal) throw new Failure(`topic '${internal.name}' is internal, and the cluster needs its records`)
+}

@@ -1,0 +1,83 @@
+/** Parsers for the values of options. They throw InvalidArgumentError, to which commander adds the option. */
+import { InvalidArgumentError } from 'commander'
+import { parseDuration } from '../../runtime/duration.js'
+
+/** A place in a partition. */
+export type Position = { readonly offset: number } | { readonly beforeEnd: number } | { readonly timeMs: number }
+export type Pair = readonly [key: string, value: string]
+
+const INT32_MAX = 2 ** 31 - 1
+const DAY_MS = 86_400_000
+const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+-]\d\d:\d\d)?)?$/
+
+export function integer(min: number, max = INT32_MAX): (text: string) => number {
+  return text => {
+    if (/^[+-]?\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text)
+    throw new InvalidArgumentError(`Allowed are whole numbers from ${min} to ${max}.`)
+  }
+}
+
+/** An empty name usually comes from a shell variable that is not set. It must not mean "all". */
+export function nonEmpty(text: string): string {
+  if (text === '') throw new InvalidArgumentError('It must not be empty.')
+  return text
+}
+
+/** For options that users may expect to be repeatable. Commander would silently keep only the last value. */
+export function once<T>(parse: (text: string) => T): (text: string, previous?: T) => T {
+  return (text, previous) => {
+    if (previous !== undefined) throw new InvalidArgumentError('This option may be given only once.')
+    return parse(text)
+  }
+}
+
+export function repeated<T>(parse: (text: string) => T): (text: string, previous?: T[]) => T[] {
+  return (text, previous = []) => [...previous, parse(text)]
+}
+
+/** Like `repeated`, and commas separate values, too. */
+export function listed<T>(parse: (text: string) => T): (text: string, previous?: T[]) => T[] {
+  return (text, previous = []) => [...previous, ...text.split(',').map(part => parse(part.trim()))]
+}
+
+export function pair(text: string): Pair {
+  const at = text.indexOf('=')
+  if (at <= 0) throw new InvalidArgumentError('Allowed is key=value.')
+  return [text.slice(0, at), text.slice(at + 1)]
+}
+
+export function timeout(text: string): number {
+  const ms = durationOf(text)
+  if (ms >= 1 && ms <= DAY_MS) return ms
+  throw new InvalidArgumentError('Allowed is a duration from 1ms to 1d, such as 30s.')
+}
+
+export function position(text: string): Position {
+  if (text === 'earliest') return { offset: 0 }
+  if (text === 'latest') return { beforeEnd: 0 }
+  if (/^\d{1,15}$/.test(text)) return { offset: Number(text) }
+  if (/^-\d{1,15}$/.test(text)) return { beforeEnd: Number(text.slice(1)) }
+  const timeMs = /[smhd]$/.test(text) ? Date.now() - durationOf(text) : timeOf(text)
+  // Negative times have other meanings in requests.
+  if (!Number.isNaN(timeMs)) return { timeMs: Math.max(timeMs, 0) }
+  throw new InvalidArgumentError(
+    'Allowed are earliest, latest, an offset, -10 (before the end), 2h (ago), or a time such as 2025-01-31T12:00Z.',
+  )
+}
+
+/** NaN for invalid text. */
+function durationOf(text: string): number {
+  try {
+    return parseDuration(text)
+  } catch {
+    return Number.NaN
+  }
+}
+
+/** NaN for invalid text. */
+function timeOf(text: string): number {
+  const [, day = '', time = '00:00', zone = 'Z'] = TIME.exec(text) ?? []
+  // Date.parse takes February 30 for a day in March.
+  const isDay = new Date(day).getUTCDate() === Number(day.slice(-2))
+  return isDay ? Date.parse(`${day}T${time}${zone}`) : Number.NaN
+}
