@@ -109,7 +109,7 @@ export interface DataControls {
     options?: WaitOptions,
   ): Promise<RecordPosition[]>
   /** Returns the records of a topic, ordered by partition and offset. */
-  records<const Options extends RecordsOptions = RecordsOptions>(
+  records<Options extends RecordsOptions = RecordsOptions>(
     topic: string,
     options?: Options,
   ): Promise<RecordOf<Options>[]>

@@ -4,31 +4,38 @@ import type { WaitingFetch } from '../../replication/waiting-fetches.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { StableGroup } from './data-types.js'
 import { committedOffsets, describeGroup, type GroupView, listGroups, stateText, watchGroup } from './group-requests.js'
-import { mapConcurrently, NotYet, type Operation } from './operation.js'
+import { mapConcurrently, NotYet, type Operation, TimeoutError } from './operation.js'
 import { counted } from './place.js'
 
 /** How long to wait for the first fetches. A member that is paused or busy sends none. */
 const FIRST_FETCH_MS_MAX = 1000
-/** With less time than this left, a stable group is accepted without its fetches. */
-const LAST_ATTEMPT_MS = 5
 
 /**
  * Waits until a group is stable. A member without a committed offset then still has to look up the latest offset, and
  * would skip a record that the test produces before that. So this also waits for a fetch of each such partition.
  */
-export function groupStable(operation: Operation, groupId: string, members: number | null): Promise<StableGroup> {
+export async function groupStable(operation: Operation, groupId: string, members: number | null): Promise<StableGroup> {
+  let stable: StableGroup | null = null
   let fetches: FirstFetches | null = null
-  return watchGroup(operation, groupId, async group => {
-    const count = group?.members.length ?? 0
-    if (members === 0 && count === 0) return { members: [] }
-    if (group?.state !== 'Stable' || count !== (members ?? count)) {
-      fetches = null
-      throw new NotYet(`${stateText(group)}${members === null ? '' : `; expected ${counted(members, 'member')}`}`)
-    }
-    fetches ??= await FirstFetches.of(operation, groupId, group)
-    if (fetches.areMissing() && operation.leftMs > LAST_ATTEMPT_MS) throw new NotYet('the members do not fetch yet')
-    return { members: group.members }
-  })
+  try {
+    return await watchGroup(operation, groupId, async group => {
+      const count = group?.members.length ?? 0
+      if (members === 0 && count === 0) return { members: [] }
+      if (group?.state !== 'Stable' || count !== (members ?? count)) {
+        stable = null
+        fetches = null
+        throw new NotYet(`${stateText(group)}${members === null ? '' : `; expected ${counted(members, 'member')}`}`)
+      }
+      stable = { members: group.members }
+      fetches ??= await FirstFetches.of(operation, groupId, group)
+      if (fetches.areMissing()) throw new NotYet('the members do not fetch yet')
+      return stable
+    })
+  } catch (error) {
+    // Only the fetches were missing.
+    if (error instanceof TimeoutError && stable !== null) return stable
+    throw error
+  }
 }
 
 /** A fetch does not name its group. So a partition needs as many fetching connections as groups have it assigned. */
@@ -45,7 +52,8 @@ class FirstFetches {
     }
     if (fetches.#partitions.size === 0) return fetches
     const otherIds = (await listGroups(operation, ['Stable'])).filter(id => id !== groupId)
-    const others = await mapConcurrently(otherIds, id => describeGroup(operation, id))
+    // The coordinator of another group may be down.
+    const others = await mapConcurrently(otherIds, id => describeGroup(operation, id).catch(() => null))
     for (const partition of others.flatMap(other => assignedHere(operation, other))) {
       const watched = fetches.#partitions.get(partition)
       if (watched !== undefined) watched.groups++

@@ -21,8 +21,8 @@ const STATUSES = [
 /**
  * The route `POST /test/NAME`. `fields`: the allowed properties of the body, or null if the control checks them.
  *
- * Routes that only read use POST too. A browser sends Origin with every POST, but not with a GET to a host name that the
- * page's owner has pointed at this machine.
+ * Routes that only read use POST too. A browser sends Origin with every POST, but not with a GET to a host name that
+ * the page's owner has pointed at this machine.
  */
 export function controlRoute(
   name: string,

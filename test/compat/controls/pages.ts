@@ -1,0 +1,100 @@
+/** Runs every example of docs/seed.md and docs/http-controls.md, on free ports. */
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
+import { freePort } from '../../support/spawned-broker.js'
+import { succeeds, systemPackages } from '../cache.js'
+import { kafkaClasspath } from '../java.js'
+import { run, runOrThrow } from '../process.js'
+import { confluentPython } from '../suites/confluent.js'
+import { JAVA_FLAGS } from './faults.js'
+import { loadKafkajs } from './kafkajs.js'
+import { type Checks, OTTLA, type StartedNodes } from './started-node.js'
+
+/** The code blocks of a page by language. Fails if the page has others, which would not be tested. */
+function examplesOf<Language extends string>(page: string, languages: Language[]): Record<Language, string> {
+  const blocks = [...readFileSync(`docs/${page}`, 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)]
+  assert.deepEqual(
+    blocks.map(([, language]) => language),
+    languages,
+  )
+  return Object.fromEntries(blocks.map(([, language, code]) => [language, code]))
+}
+
+const seedExamples = () => examplesOf('seed.md', ['yaml', 'sh', 'json', 'text', 'js'])
+const flagsOf = (command: string): string[] =>
+  /^npx ottla start (.*)/.exec(command)![1]!.replace(' --http 9404', '').split(' ')
+
+export function saved({ directory }: StartedNodes, name: string, text: string): string {
+  writeFileSync(join(directory, name), text)
+  return join(directory, name)
+}
+
+export const pageChecks: Checks = {
+  'the examples for controls over HTTP': async nodes => {
+    await systemPackages([{ packages: ['curl'], present: () => succeeds('curl', ['--version']) }])
+    const examples = examplesOf('http-controls.md', ['sh', 'console', 'python', 'java'])
+    const { url, bootstrap } = await nodes.single(flagsOf(examples.sh))
+    const here = (code: string) =>
+      code.replaceAll('localhost:9404', new URL(url).host).replaceAll('localhost:9092', bootstrap)
+    for (const [, command, output] of here(examples.console).matchAll(/^\$ (.*)\n(.*\n)/gm)) {
+      assert.equal((await runOrThrow('sh', ['-c', command!])).stdout, output)
+    }
+    await runOrThrow(await confluentPython(), ['-c', here(examples.python)])
+    await runOrThrow('java', [
+      ...JAVA_FLAGS,
+      '-cp',
+      await kafkaClasspath(),
+      saved(nodes, 'Example.java', here(examples.java)),
+    ])
+  },
+  'the examples for seeds; the controls are off by default': async nodes => {
+    const { yaml, sh, text, js } = seedExamples()
+    const file = saved(nodes, 'seed.yaml', yaml.replace('partitions', 'partition'))
+    const refused = await run(process.execPath, [OTTLA, 'start', ...flagsOf(sh), '--ephemeral', '--port', '0'], {
+      cwd: nodes.directory,
+    })
+    assert.ok(refused.code !== 0 && refused.stderr.includes(text), refused.stderr + refused.stdout)
+    writeFileSync(file, yaml)
+    const flags = flagsOf(sh).map(flag => flag.replace('seed.yaml', file))
+    const first = await nodes.single(flags)
+    await assert.rejects(first.control('records', { topic: 'prices' }), /404/)
+    await first.kill()
+    const { control } = await nodes.single([...flags, '--controls'])
+    assert.deepEqual(await control('records', { topic: 'prices' }), [{ key: 'tea', value: '3.50' }])
+    await runOrThrow(process.execPath, ['--input-type=module'], { input: js })
+  },
+  'the user of the example seed logs in and has only its permissions': async nodes => {
+    const [port, controller] = [await freePort(), await freePort()]
+    const options = `process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@127.0.0.1:${controller}
+controller.listener.names=CONTROLLER
+listeners=CLIENT://127.0.0.1:${port},NODES://127.0.0.1:0,CONTROLLER://127.0.0.1:${controller}
+listener.security.protocol.map=CLIENT:SASL_PLAINTEXT,NODES:PLAINTEXT,CONTROLLER:PLAINTEXT
+inter.broker.listener.name=NODES
+sasl.enabled.mechanisms=SCRAM-SHA-512
+listener.name.client.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+authorizer.class.name=${STANDARD_AUTHORIZER}
+log.dirs=${nodes.directory}/data`
+    const flags = [
+      saved(nodes, 'server.properties', options),
+      '--controls',
+      '--seed',
+      saved(nodes, 'seed.json', seedExamples().json),
+    ]
+    const { bootstrap, control } = await nodes.start(flags, port)
+    await control('createTopics', { topics: ['orders-eu', 'secrets'] })
+    const sasl = { mechanism: 'scram-sha-512', username: 'alice', password: 'change-me' }
+    const { Kafka } = await loadKafkajs()
+    const producer = new Kafka({ brokers: [bootstrap], sasl, logLevel: 0 }).producer()
+    try {
+      await producer.connect()
+      await producer.send({ topic: 'orders-eu', messages: [{ value: 'a' }] })
+      await assert.rejects(producer.send({ topic: 'secrets', messages: [{ value: 'a' }] }), /authoriz/)
+    } finally {
+      await producer.disconnect()
+    }
+  },
+}
