@@ -1,23 +1,29 @@
 import type { Clock, Connection, ConnectOptions, Network, TlsEngine } from '../../runtime/ports.js'
 import { CuttableConnection, type Link } from './cuttable-connection.js'
+import type { NodeAddresses } from './node-addresses.js'
 import { knownNodeId } from './request-filter.js'
 
 /**
- * Cuts between the nodes of this process. A cut drops packets and tells nobody: connections stay open and silent, new
- * ones time out, and after `heal` the open ones continue where they stopped. The side that connects does all of this.
+ * Cuts between nodes. A cut drops packets and tells nobody: connections stay open and silent, new
+ * ones time out, and after `heal` the open ones continue where they stopped. The side that connects does all of this,
+ * so nodes in different processes must each be told of the cut.
  */
 export class NetworkCuts {
-  /** The node that listens on a port, or did so last. */
-  readonly #owners = new Map<number, number>()
+  readonly #addresses: NodeAddresses
   /** 'from to', in both directions. */
   readonly #cuts = new Set<string>()
   readonly #waiting = new Set<() => void>()
 
+  constructor(addresses: NodeAddresses) {
+    this.#addresses = addresses
+  }
+
   /** Throws, and cuts nothing, if the sides are invalid. */
-  cut(sides: readonly unknown[], nodeIds: ReadonlySet<number>): void {
+  cut(sides: readonly unknown[]): void {
     if (sides.length < 2 || sides.some(side => !Array.isArray(side) || side.length === 0)) {
       throw new TypeError('partition: pass at least two lists of node ids, such as partition([1], [2, 3])')
     }
+    const nodeIds = this.#addresses.nodeIds()
     const sideOf = new Map<number, number>()
     for (const [index, side] of sides.entries()) {
       for (const given of side as unknown[]) {
@@ -45,12 +51,12 @@ export class NetworkCuts {
       addressOf: host => network.addressOf(host),
       listen: async (options, onConnection) => {
         const listener = await network.listen(options, onConnection)
-        this.#owners.set(listener.port, nodeId)
+        this.#addresses.onListen(nodeId, listener.port)
         return listener
       },
       connect: async options => {
         const link: Link = {
-          isCut: () => this.#cuts.size > 0 && this.#cuts.has(`${nodeId} ${this.#owners.get(options.port)}`),
+          isCut: () => this.#cuts.size > 0 && this.#cuts.has(`${nodeId} ${this.#addresses.nodeAt(options)}`),
           onceHealed: proceed => this.#waiting.add(proceed),
           clock,
         }

@@ -1,4 +1,5 @@
 import type { BrokerPorts } from '../../broker/ports.js'
+import type { QuorumVoter } from '../../config/broker-config.js'
 import type { Clock } from '../../runtime/ports.js'
 import type { FrameHandler, ServerConnection } from '../../server/connection.js'
 import type { RequestTap } from '../../server/request-tap.js'
@@ -11,6 +12,7 @@ import { FaultList } from './fault-list.js'
 import { faultRuleOf } from './fault-rule.js'
 import type { Fault, FaultControls, FaultOptions, PartitionControls } from './fault-types.js'
 import { NetworkCuts } from './network-cuts.js'
+import { NodeAddresses } from './node-addresses.js'
 import { FILTER_OPTIONS, filterOf, optionsOf } from './request-filter.js'
 import { type TapParts, TappedConnection } from './tapped-connection.js'
 
@@ -19,7 +21,8 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
   readonly #clock: Clock
   readonly #nodeIds = new Set<number>()
   readonly #faults = new FaultList()
-  readonly #cuts = new NetworkCuts()
+  readonly #addresses = new NodeAddresses()
+  readonly #cuts = new NetworkCuts(this.#addresses)
   readonly #trace: TraceLog
 
   /** `clock`: real time, for delays and durations. */
@@ -28,12 +31,13 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
     this.#trace = new TraceLog(clock)
   }
 
-  /** The ports with which a node has to be created. */
-  portsOf(nodeId: number, ports: BrokerPorts): BrokerPorts {
+  /** The ports with which a node has to be created. `voters`: its `controller.quorum.voters`. */
+  portsOf(nodeId: number, ports: BrokerPorts, voters: readonly QuorumVoter[] = []): BrokerPorts {
     this.#nodeIds.add(nodeId)
     const trace = this.#trace
     const wallTime = () => ports.clock.wallTime()
     const tap: RequestTap = node => {
+      this.#addresses.onNode(nodeId, node.image, voters)
       trace.topicNames.setImage(nodeId, node.image)
       return tappedFrames(nodeId, { ...node, faults: this.#faults, trace, clock: this.#clock, wallTime })
     }
@@ -49,7 +53,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
   }
 
   partition(...sides: readonly (readonly number[])[]): void {
-    this.#cuts.cut(sides, this.#nodeIds)
+    this.#cuts.cut(sides)
   }
 
   heal(): void {

@@ -3,13 +3,15 @@ import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import type { ClassicGroup } from './classic/group.js'
 
 /** How long after the first sign of a starting consumer others are waited for. */
-const WAIT_MS_MAX: Millis = 200
+const WAIT_MS_MAX: Millis = 300
 /** Groups that start at the same time. Further ones do not wait. */
 const GROUPS_MAX = 1000
 
 interface Start {
   /** Open connections that asked for the coordinator, and the functions that stop watching them. */
   readonly seekers: Map<number, () => void>
+  /** The most of them at one time. librdkafka closes its first connection and asks again on another one. */
+  expected: number
   readonly joins: (() => void)[]
   readonly timer: Timer
 }
@@ -40,9 +42,9 @@ export class StartingMembers {
     const cancel = onClose(() => {
       isOpen = false
       start.seekers.delete(connectionId)
-      this.#endIfComplete(groupId, start)
     })
     if (isOpen) start.seekers.set(connectionId, cancel)
+    start.expected = Math.max(start.expected, start.seekers.size)
   }
 
   /** Resolves when a JoinGroup that adds a member may continue. Null if the group has members. */
@@ -64,13 +66,13 @@ export class StartingMembers {
     if (known !== undefined) return known
     if (this.#groupOf(groupId)?.isIn('Empty') === false || this.#starts.size >= GROUPS_MAX) return null
     const timer = this.#clock.at(this.#clock.now() + WAIT_MS_MAX, () => this.#end(groupId))
-    const start: Start = { seekers: new Map(), joins: [], timer }
+    const start: Start = { seekers: new Map(), expected: 0, joins: [], timer }
     this.#starts.set(groupId, start)
     return start
   }
 
-  #endIfComplete(groupId: string, { seekers, joins }: Start): void {
-    if (joins.length >= Math.max(seekers.size, this.#groupOf(groupId)?.pendingJoin.size ?? 0)) this.#end(groupId)
+  #endIfComplete(groupId: string, { expected, joins }: Start): void {
+    if (joins.length >= Math.max(expected, this.#groupOf(groupId)?.pendingJoin.size ?? 0)) this.#end(groupId)
   }
 
   #end(groupId: string): void {
