@@ -73,10 +73,12 @@ export async function quorum(session: Session): Promise<void> {
       end: logEndOffset < 0 ? null : logEndOffset,
     })),
   )
-  await session.show(
-    rows,
-    table(rows, { NODE: row => row.node, ROLE: row => row.role, LAG: row => row.lag, END: row => row.end }),
-  )
+  await session.showTable(rows, {
+    NODE: row => row.node,
+    ROLE: row => row.role,
+    LAG: row => row.lag,
+    END: row => row.end,
+  })
 }
 
 export async function logDirs(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
@@ -97,17 +99,14 @@ export async function logDirs(session: Session, _options: unknown, names: readon
       rows.push({ broker: nodeId, state, replicas: sizes.length, bytes: sum(sizes), freeBytes, directory: logDir })
     }
   }
-  await session.show(
-    rows,
-    table(rows, {
-      BROKER: row => row.broker,
-      STATE: row => row.state,
-      REPLICAS: row => row.replicas,
-      SIZE: row => sizeText(row.bytes),
-      FREE: row => (row.freeBytes === null ? null : sizeText(row.freeBytes)),
-      DIRECTORY: row => row.directory,
-    }),
-  )
+  await session.showTable(rows, {
+    BROKER: row => row.broker,
+    STATE: row => row.state,
+    REPLICAS: row => row.replicas,
+    SIZE: row => sizeText(row.bytes),
+    FREE: row => (row.freeBytes === null ? null : sizeText(row.freeBytes)),
+    DIRECTORY: row => row.directory,
+  })
 }
 
 export async function electLeaders(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
@@ -133,16 +132,13 @@ export async function electLeaders(session: Session, _options: unknown, names: r
     const error = failure ? errorName(failure.errorCode) : null
     return { topic, partition, previous: leader, leader: failure ? leader : replicas[0]!, error }
   })
-  await session.show(
-    rows,
-    table(rows, {
-      TOPIC: row => row.topic,
-      PARTITION: row => row.partition,
-      PREVIOUS: row => row.previous,
-      LEADER: row => row.leader,
-      ERROR: row => row.error,
-    }),
-  )
+  await session.showTable(rows, {
+    TOPIC: row => row.topic,
+    PARTITION: row => row.partition,
+    PREVIOUS: row => row.previous,
+    LEADER: row => row.leader,
+    ERROR: row => row.error,
+  })
   for (const [name, failure] of failures) checked(failure, name)
 }
 

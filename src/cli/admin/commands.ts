@@ -90,7 +90,7 @@ function connecting(command: Command, host: Host, json = 'print JSON instead of 
     .exitOverride(({ exitCode }) => host.exit(exitCode === 0 ? Status.OK : Status.USAGE))
 }
 
-/** Without a subcommand, `command` lists. Commander's default subcommand would take a typing mistake for an argument. */
+/** Without a subcommand, `command` lists. Commander's default subcommand would take a typo for an argument. */
 function listing(command: Command, list: ReturnType<Run>): Command {
   return command
     .usage('[command] [options]')

@@ -63,14 +63,11 @@ export async function list(session: Session, options: ResourceOptions, names: re
   const rows = entries.filter(({ name, source }) =>
     names.length > 0 ? names.includes(name) : options.all || source !== 'default',
   )
-  await session.show(
-    rows,
-    table(rows, {
-      NAME: row => row.name,
-      SOURCE: row => row.source,
-      VALUE: row => (row.sensitive ? HIDDEN : row.value),
-    }),
-  )
+  await session.showTable(rows, {
+    NAME: row => row.name,
+    SOURCE: row => row.source,
+    VALUE: row => (row.sensitive ? HIDDEN : row.value),
+  })
 }
 
 export function set(session: Session, options: ResourceOptions, pairs: readonly string[]): Promise<void> {

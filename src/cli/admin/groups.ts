@@ -31,17 +31,14 @@ export async function list(session: Session, options: { readonly topic?: string 
       rows.push({ group, type, state, members: members.length, lag, topics: unique(partitions.map(one => one.topic)) })
     }
   }
-  await session.show(
-    rows,
-    table(rows, {
-      GROUP: row => row.group,
-      TYPE: row => row.type,
-      STATE: row => row.state,
-      MEMBERS: row => row.members,
-      LAG: row => row.lag,
-      TOPICS: row => row.topics,
-    }),
-  )
+  await session.showTable(rows, {
+    GROUP: row => row.group,
+    TYPE: row => row.type,
+    STATE: row => row.state,
+    MEMBERS: row => row.members,
+    LAG: row => row.lag,
+    TOPICS: row => row.topics,
+  })
 }
 
 export async function describe(session: Session, _options: unknown, names: readonly string[]): Promise<void> {

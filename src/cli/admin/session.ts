@@ -3,6 +3,7 @@ import { onSignals } from '../signals.js'
 import { Client } from './client/client.js'
 import { type ConnectionOptions, settingsOf } from './client/settings.js'
 import { Failure, Status, usage } from './failure.js'
+import { type Columns, table } from './table.js'
 import { type Stdio, Terminal } from './terminal.js'
 
 export interface SessionOptions extends ConnectionOptions {
@@ -26,6 +27,10 @@ export class Session {
   /** Prints the result: `data` for programs, or `lines` for people. */
   show(data: unknown, lines: readonly string[]): Promise<void> {
     return this.terminal.print(this.#options.json ? [JSON.stringify(data)] : lines)
+  }
+
+  showTable<Row>(rows: readonly Row[], columns: Columns<Row>): Promise<void> {
+    return this.show(rows, table(rows, columns))
   }
 
   /**

@@ -32,15 +32,12 @@ export async function list(session: Session, options: { readonly internal?: bool
     replicationFactor: partitions[0]?.replicas.length ?? 0,
     health: worstHealth(partitions.map(partition => healthOf(partition, configs))),
   }))
-  await session.show(
-    rows,
-    table(rows, {
-      TOPIC: row => row.topic,
-      PARTITIONS: row => row.partitions,
-      REPLICAS: row => row.replicationFactor,
-      HEALTH: row => row.health,
-    }),
-  )
+  await session.showTable(rows, {
+    TOPIC: row => row.topic,
+    PARTITIONS: row => row.partitions,
+    REPLICAS: row => row.replicationFactor,
+    HEALTH: row => row.health,
+  })
 }
 
 export async function describe(session: Session, options: { readonly unhealthy?: boolean }, names: readonly string[]) {

@@ -16,7 +16,7 @@ const WRITE_BYTES = 64 * 1024
 const NEWLINE = Buffer.from('\n')
 const NULL = Buffer.from('null')
 
-/** Formats records and joins them into large writes. Files and pipes get the exact bytes, terminals get escaped text. */
+/** Formats records and joins them into large writes. Files and pipes get the exact bytes, terminals escaped text. */
 export class RecordPrinter {
   readonly #terminal: Terminal
   readonly #options: PrintOptions

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict'
+import type { ChildProcess } from 'node:child_process'
+import { compressionTypes } from '#protocol/records/compression.js'
+import { commandsFor, numbered } from '../../src/cli/admin/run.js'
+import { oracleScript } from '../broker.js'
+import { run, runOrThrow } from '../process.js'
+import { check, eventually, type SuiteContext } from '../suite.js'
+
+/** The commands exchange records with Kafka's own clients and codecs, and describe their groups. */
+export async function checkJavaClients(context: SuiteContext): Promise<void> {
+  const { ok, fails, json } = commandsFor({ bootstrapServers: context.bootstrap })
+  const tool = (line: string) => [oracleScript, 'tool', ...line.split(' '), '--bootstrap-server', context.bootstrap]
+  const input = numbered(200).replaceAll('\n', '\tvalue\n')
+  await check(context, 'Kafka reads and writes each compression type', async () => {
+    for (const [at, type] of compressionTypes.entries()) {
+      // The broker compresses the records again, with another type.
+      await ok(`topics create ${type} -c compression.type=${compressionTypes[at + 1] ?? 'uncompressed'}`)
+      await ok(`produce ${type} --compression ${type}`, { input })
+      assert.equal(await ok(`consume ${type}`), input)
+    }
+  })
+  await check(context, 'keys go to the same partitions as with the Java client', async () => {
+    await ok('topics create ours theirs -p 3')
+    await ok('produce ours --key-separator \\t', { input })
+    await runOrThrow('bash', tool('console-producer --topic theirs --reader-property parse.key=true'), { input })
+    for (const partition of [0, 1, 2]) {
+      const read = (topic: string) => ok(`consume ${topic} -p ${partition} --key-separator :`)
+      assert.equal(await read('ours'), await read('theirs'))
+    }
+  })
+  await check(context, 'a group of the consumer protocol starts at reset offsets, and is described', async () => {
+    await ok('groups reset-offsets java --topic ours --to -1 --yes')
+    const settings = '--command-property group.protocol=consumer --command-property auto.commit.interval.ms=100'
+    let child: ChildProcess | undefined
+    const onStart = (started: ChildProcess) => {
+      child = started
+    }
+    const ended = run('bash', tool(`console-consumer --topic ours --group java ${settings}`), { onStart })
+    try {
+      await eventually(async () => {
+        const [{ type, lag, members }] = await json('groups describe java')
+        assert.deepEqual([type, lag, members[0]?.partitions.length], ['consumer', 0, 3])
+      }, 90_000)
+      await fails('groups delete java --yes', 1, /has 1 member/)
+    } finally {
+      child?.kill()
+    }
+    assert.equal((await ended).stdout.match(/^value$/gm)?.length, 3)
+  })
+}

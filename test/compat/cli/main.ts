@@ -1,0 +1,38 @@
+/** npm run compat -- cli: the commands of docs/cli.md against Apache Kafka, and their completion in real shells. */
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { examples, prepareExamples, stable } from '../../src/cli/admin/manual.js'
+import { freePort } from '../../support/spawned-broker.js'
+import { freePortOfTwo, oracleScript } from '../broker.js'
+import { javaPackages } from '../cache.js'
+import { PrintedResults } from '../printed-results.js'
+import { run, runOrThrow } from '../process.js'
+import { check, eventually } from '../suite.js'
+import { checkJavaClients } from './java-clients.js'
+import { checkShells } from './shells.js'
+
+export async function cliMain(): Promise<number> {
+  await javaPackages()
+  const port = await freePortOfTwo()
+  const place = prepareExamples(port, port + 1, await freePort())
+  const directory = ['--dir', join(place.cwd, 'kafka')]
+  const results = new PrintedResults()
+  const context = { bootstrap: `localhost:${port}`, prefix: '', match: '', report: results.report }
+  try {
+    const options = place.options.flatMap(option => ['--set', option])
+    await runOrThrow('bash', [oracleScript, 'start', '--port', String(port), ...directory, ...options], {
+      timeoutMs: 900_000,
+    })
+    for (const { command, output } of examples) {
+      const compare = async () => assert.equal(stable(await place.shell(command)), stable(output))
+      // Kafka confirms a change before its brokers have it.
+      await check(context, command, () => (/ (list|describe|quorum)\b/.test(command) ? eventually(compare) : compare()))
+    }
+    await checkJavaClients(context)
+    await checkShells(context, place)
+  } finally {
+    await run('bash', [oracleScript, 'stop', ...directory])
+    place.remove()
+  }
+  return results.end()
+}

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { startBroker } from '#src/index.js'
+import { commandsFor } from './run.js'
+
+const kafka = await startBroker()
+after(() => kafka.close())
+const { run, ok, fails, json } = commandsFor(kafka)
+
+await ok('topics create orders')
+
+test('options of each kind of resource are set and unset', async () => {
+  for (const [resource, name, source] of [
+    ['--topic orders', 'segment.ms', 'topic'],
+    ['--broker 1', 'log.cleaner.backoff.ms', 'broker'],
+    ['--cluster', 'log.cleaner.backoff.ms', 'cluster'],
+    ['--group jobs', 'consumer.session.timeout.ms', 'group'],
+    ['--user <default> --client app', 'consumer_byte_rate', 'quota'],
+  ]) {
+    const before = await ok(`configs list ${resource}`)
+    await ok(`configs set ${resource} ${name}=50000 --dry-run`)
+    assert.equal(await ok(`configs list ${resource}`), before)
+    await ok(`configs set ${resource} ${name}=50000`)
+    assert.deepEqual(await json(`configs list ${resource} ${name}`), [
+      { name, value: '50000', source, sensitive: false },
+    ])
+    await ok(`configs unset ${resource} ${name}`)
+    assert.equal(await ok(`configs list ${resource}`), before)
+  }
+})
+
+test('only changes that may delete records need consent', async () => {
+  await ok('configs set --topic orders retention.ms=-1 cleanup.policy=delete')
+  for (const change of [
+    'set retention.ms=5',
+    'set retention.bytes=5',
+    'set cleanup.policy=compact',
+    'unset retention.ms',
+  ]) {
+    await fails(`configs ${change} --topic orders`, 2, /may delete records/)
+  }
+  await fails('configs set --cluster log.retention.ms=5', 2, /may delete records/)
+  assert.equal((await json('configs set --topic orders retention.ms=5 -y'))[0].previous, '-1')
+})
+
+test('mistakes are explained', async () => {
+  for (const words of ['set retention.sm=1', 'unset retention.sm', 'list retention.sm']) {
+    await fails(`configs ${words} --topic orders`, 1, /Did you mean 'retention.ms'/)
+  }
+  await fails('configs set --topic orders segment.ms=soon --dry-run', 1, /INVALID_CONFIG/)
+  await fails('configs set --user a producer_bytes_rate=1', 2, /Did you mean 'producer_byte_rate'/)
+  await fails('configs list', 2, /choose one of/)
+  await fails('configs list --topic a --topic b', 2, /only once/)
+  await fails('configs list --broker 7', 1, /broker 7 is not running; these are: 1/)
+  assert.match(
+    (await run('configs set --cluster log.retention.sm=1 --dry-run')).stderr,
+    /Did you mean 'log.retention.ms'/,
+  )
+})
+
+test('passwords are not printed', async () => {
+  const name = 'listener.name.other.ssl.key.password'
+  assert.deepEqual(await json(`configs set --broker 1 ${name}=hush --dry-run`), [
+    { name, previous: null, value: '(hidden)' },
+  ])
+})

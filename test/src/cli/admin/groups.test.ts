@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { encodeMessage } from '#protocol/codec.js'
+import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
+import { JoinGroup } from '#protocol/messages/join-group.js'
+import { SyncGroup } from '#protocol/messages/sync-group.js'
+import { Client } from '#src/cli/admin/client/client.js'
+import { settingsOf } from '#src/cli/admin/client/settings.js'
+import { startBroker } from '#src/index.js'
+import { commandsFor, numbered } from './run.js'
+
+const kafka = await startBroker()
+after(() => kafka.close())
+const { ok, fails, json } = commandsFor(kafka)
+
+await ok('topics create jobs -p 2')
+await ok('produce jobs -p 0', { input: numbered(10) })
+
+test('a group with a member is described, and cannot be changed', async context => {
+  await ok('consume jobs --group busy -n 4')
+  const client = new Client(await settingsOf({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 }), () => {})
+  context.after(() => client.close())
+  const protocols = [{ name: 'range', metadata: Buffer.from('00000000000100046a6f6273ffffffff', 'hex') }]
+  const join = {
+    groupId: 'busy',
+    sessionTimeoutMs: 120_000,
+    rebalanceTimeoutMs: 60_000,
+    protocolType: 'consumer',
+    protocols,
+  }
+  const { memberId } = await client.toAny(JoinGroup, { ...join, memberId: '' })
+  const { generationId } = await client.toAny(JoinGroup, { ...join, memberId })
+  const body = encodeMessage(ConsumerProtocolAssignment, 0, {
+    assignedPartitions: [{ topic: 'jobs', partitions: [0] }],
+  })
+  const assignments = [{ memberId, assignment: Buffer.concat([Buffer.alloc(2), body]) }]
+  await client.toAny(SyncGroup, {
+    groupId: 'busy',
+    generationId,
+    memberId,
+    protocolType: 'consumer',
+    protocolName: 'range',
+    assignments,
+  })
+  for (const line of ['groups reset-offsets busy --to 0 -y', 'groups delete busy -y', 'consume jobs -g busy']) {
+    await fails(line, 1, /has 1 member; stop its consumers first/)
+  }
+  await fails('groups delete-offsets busy --topic jobs -y', 1, /GROUP_SUBSCRIBED_TO_TOPIC/)
+  assert.match(await ok('groups reset-offsets busy --to 0 --dry-run'), /Dry run/)
+  assert.deepEqual((await ok('groups describe busy')).replace(/ +/g, ' ').split('\n'), [
+    'Group busy: Stable, 1 member, lag 6',
+    'TOPIC PARTITION OFFSET END LAG CLIENT',
+    'jobs 0 4 10 6 ottla',
+    'jobs 1 0 0 0 -',
+    '',
+    'MEMBER CLIENT HOST PARTITIONS',
+    `${memberId} ottla 127.0.0.1 jobs-0`,
+    '',
+  ])
+})
+
+test('offsets are reset within the partition, and only with consent', async () => {
+  const offset = async () => (await json('groups describe idle'))[0].partitions[0].offset
+  const cases = {
+    '--to 3': 3,
+    '--shift-by 2': 5,
+    '--shift-by -9': 0,
+    '--to 99': 10,
+    '--to 1h': 0,
+    '--to 2999-01-01': 10,
+    '--to -2': 8,
+  }
+  for (const [option, expected] of Object.entries(cases)) {
+    await ok(`groups reset-offsets idle --topic jobs -p 0 ${option} -y`)
+    assert.equal(await offset(), expected, option)
+  }
+  for (const line of ['reset-offsets idle --to 0', 'delete idle', 'delete-offsets idle --topic jobs']) {
+    await fails(`groups ${line}`, 2, /add --yes/)
+    await ok(`groups ${line} --dry-run`)
+  }
+  await fails('groups reset-offsets idel --to 0 -y', 1, /Did you mean 'idle'/)
+  await fails('groups reset-offsets idle --topic= --to 0 -y', 2, /must not be empty/)
+  assert.equal(await offset(), 8)
+  await ok('groups delete-offsets idle --topic jobs -y')
+  assert.doesNotMatch(await ok('groups list --topic jobs'), /idle/)
+})
+
+test('control characters in names stay text', async () => {
+  const name = '\x1b[2J\n\x9b'
+  await ok(`consume jobs --group ${name}`)
+  assert.match(await ok('groups'), /^\\u001b\[2J\\n\\u009b +classic/m)
+  assert.match(await ok('groups --json'), /^[ -~]+\n$/)
+  assert.equal((await json('groups'))[0].group, name)
+})

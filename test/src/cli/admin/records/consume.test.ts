@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { startBroker } from '#src/index.js'
+import { TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { commandsFor, numbered } from '../run.js'
+
+const kafka = await startBroker()
+after(() => kafka.close())
+const { run, ok, fails } = commandsFor(kafka)
+
+test('positions and filters choose records within a batch', async () => {
+  await ok('topics create days')
+  const record = (day: number) => ({
+    value: `${day}`,
+    key: `k${day % 2}`,
+    timestamp: Date.UTC(2025, 0, day + 1),
+    headers: { third: day % 3 },
+  })
+  await ok('configs set --topic days retention.ms=-1')
+  await ok('produce days --json', { input: [0, 1, 2, 3, 4, 5].map(day => JSON.stringify(record(day))).join('\n') })
+  for (const [options, expected] of Object.entries({
+    '--from 2 --until 4': '23',
+    '--from -2': '45',
+    '--from latest': '',
+    '--from 2025-01-02 --until 2025-01-04T01:00+01:00': '12',
+    '--key k1 -n 2': '13',
+    '--key k1 -H third=0': '3',
+    '--grep [04]': '04',
+  })) {
+    assert.equal(await ok(`consume days --raw ${options}`), expected, options)
+  }
+  await fails('consume days --grep (', 2, /--grep: /)
+  await fails('consume days -p 1', 1, /no partition 1/)
+})
+
+test('aborted and open transactions are left out', async () => {
+  await ok('topics create money')
+  const producer = new TransactionalProducer(() => kafka.brokers, 'bank', 0)
+  await producer.init()
+  for (const value of 'aBcD') {
+    await producer.send('money', 0, [value])
+    await producer.end(value === value.toUpperCase())
+  }
+  await producer.send('money', 0, ['e'])
+  assert.equal(await ok('consume money --raw'), 'BD')
+  assert.equal(await ok('consume money --raw --uncommitted'), 'aBcDe')
+})
+
+test('a group continues after the last printed record, and is told of deleted ones', async () => {
+  await ok('topics create queue')
+  await ok('produce queue', { input: numbered(8) })
+  assert.equal(await ok('consume queue --raw -g worker -n 2'), '01')
+  assert.equal(await ok('consume queue --raw -g worker -n 2'), '23')
+  await ok('topics truncate queue --before 6 -y')
+  const { stdout, stderr } = await run('consume queue --raw -g worker')
+  assert.deepEqual([stdout, stderr], ['67', 'Warning: queue-0: offsets 4 to 5 were deleted before they were read\n'])
+})
+
+test('--follow prints new records, also of new partitions', async () => {
+  await ok('topics create news')
+  await ok('produce news', { input: 'old' })
+  const grow = async () => {
+    await ok('topics alter news -p 2 -y')
+    await ok('produce news -p 1', { input: 'new' })
+    // An error makes the command read the metadata sooner.
+    kafka.fault({ api: 'Fetch', topic: 'news', error: 'NOT_LEADER_OR_FOLLOWER', times: 1 })
+  }
+  assert.equal(await ok('consume news -f -n 2', { onOutput: text => text === 'old\n' && grow() }), 'old\nnew\n')
+})
+
+test('terminals get no control characters', async () => {
+  await ok('topics create wild')
+  await ok('produce wild -k \x07 -H \x1b=\x1b', { input: Buffer.from('\x1b[2J\n\xff\x9b', 'latin1') })
+  assert.equal(await ok('consume wild', { isTTY: true }), '\\u001b[2J\n\\xff\\x9b\n')
+  for (const form of ['-v', '--json', '--raw', '--key-separator :']) {
+    assert.match(await ok(`consume wild ${form}`, { isTTY: true }), /^[ -~\n]+$/)
+  }
+})
