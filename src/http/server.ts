@@ -81,14 +81,12 @@ class Exchanges {
       this.#forget(outgoing)
       gone.abort()
     })
-    // A route may wait for as long as its client wants.
-    socket.setTimeout(0)
+    // A route may wait for as long as its client wants. With a listener, Node.js keeps an idle connection open.
+    outgoing.on('timeout', () => outgoing.headersSent && socket.destroy())
     const body = new RequestBody(incoming, this.#bodies)
     const response = await this.#respond(incoming, body, gone.signal)
     body.release()
-    if (socket.destroyed) return
-    socket.setTimeout(IDLE_MS)
-    this.#send(outgoing, response)
+    if (!socket.destroyed) this.#send(outgoing, response)
   }
 
   /** Node.js would start any number of pipelined requests at once. Never resolves if the connection closes. */

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
-import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
@@ -28,11 +27,10 @@ export async function alertChecks(context: SuiteContext, setup: Setup): Promise<
   await Promise.all([
     expect('a group stops consuming', stoppedGroup),
     expect('a producer sends batches that are too large', largeBatches),
-    expect('a file fills the disk', fullDisk),
     expect('a client does not close its connections', leakedConnections),
     expect('unused groups fill the memory', manyGroups),
   ])
-  await expect('a node gets little CPU time', starvedNode)
+  await Promise.all([expect('a disk is too small', fullDisk), expect('a node gets little CPU time', starvedNode)])
   await expect('a log directory disappears', lostDirectory)
   await expect('a node is killed', killedNode)
   await expect('an operator elects a replica that is not in sync', uncleanElection)
@@ -74,9 +72,8 @@ async function largeBatches({ prometheus, nodes: [one] }: Setup): Promise<void> 
 
 function fullDisk({ prometheus, disk }: Setup): Promise<void> {
   const { blocks, bavail, bsize } = statfsSync(disk)
-  const file = join(disk, 'filler')
-  const fill = () => runOrThrow('fallocate', ['--length', String(Math.round(bavail - blocks * 0.08) * bsize), file])
-  return prometheus.expectAlerts(['OttlaDiskAlmostFull'], fill, () => rmSync(file))
+  const resize = (count: number) => runOrThrow('mount', ['-o', `remount,size=${Math.ceil(count) * bsize}`, disk])
+  return prometheus.expectAlerts(['OttlaDiskAlmostFull'], () => resize((blocks - bavail) * 1.1), () => resize(blocks))
 }
 
 async function leakedConnections({ prometheus, nodes: [, two] }: Setup): Promise<void> {
@@ -145,7 +142,8 @@ function lostDirectory({ prometheus, nodes: [, , three] }: Setup): Promise<void>
 }
 
 async function killedNode({ prometheus, nodes: [, , three] }: Setup): Promise<void> {
-  await three.createTopic('fragile', [[3], [1, 3]], { 'min.insync.replicas': '2' })
+  await three.createTopic('single', [[3]])
+  await three.createTopic('fragile', [[1, 3]], { 'min.insync.replicas': '2' })
   const names = ['NodeDown', 'BrokerFenced', 'PartitionsOffline', 'PartitionsUnderMinIsr', 'PartitionsUnderReplicated']
   await prometheus.expectAlerts(
     names.map(name => `Ottla${name}`),

@@ -39,7 +39,7 @@ export async function monitoringMain(args: readonly string[]): Promise<number> {
     return 0
   }
   await systemPackages(
-    ['prometheus', 'promtool', 'curl'].map(name => ({
+    ['prometheus', 'curl'].map(name => ({
       packages: [name],
       present: () => succeeds(name, ['--version']),
     })),

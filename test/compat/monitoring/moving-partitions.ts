@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { setTimeout as pause } from 'node:timers/promises'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { commit } from '../../src/metrics/requests.js'
@@ -30,6 +31,7 @@ export async function checkMovingPartitions(nodes: Nodes): Promise<void> {
       const lags = Math.max(...counts('kafka_consumergroup_lag{consumergroup="many"'))
       if (replicas[0] === 0 && replicas[1] === PARTITIONS && lags === PARTITIONS) return
       assert.ok(Date.now() < deadline, `replicas: ${replicas}; lags: ${lags}`)
+      await pause(1000)
     }
   }
   await Promise.all([watch(), ...moves])
