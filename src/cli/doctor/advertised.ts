@@ -72,7 +72,12 @@ function says(broker: Advertised): string {
 }
 
 function isLoopbackOnly(broker: Advertised, bootstrap: Link): boolean {
-  return isLocal(broker) && !isLocal({ host: bootstrap.ip })
+  return isLocal(broker) && !isLocal({ host: withoutWildcard(bootstrap.ip) })
+}
+
+/** A client that connects to 0.0.0.0 reaches its own machine, but a broker must not advertise that address. */
+function withoutWildcard(host: string): string {
+  return host === '0.0.0.0' || host === '::' ? 'localhost' : host
 }
 
 /** If the bootstrap address leads to this broker, it is the address to advertise, and later checks can use it. */
@@ -86,7 +91,8 @@ async function misdirected(
   const read = await brokerOptions(bootstrap, nodeId)
   const options = typeof read === 'string' ? null : read
   const isBootstrap = options !== null || (read === 'hidden' && bootstrap.metadata.brokers.length === 1)
-  const address = isBootstrap ? addressText(bootstrap) : `<host and port at which clients reach broker ${nodeId}>`
+  const working = addressText({ host: withoutWildcard(bootstrap.host), port: bootstrap.port })
+  const address = isBootstrap ? working : `<host and port at which clients reach broker ${nodeId}>`
   const { fix, settings } = remedy(broker, options, address)
   const isLoopback = isLoopbackOnly(broker, bootstrap)
   const mayBeDown = id === 'advertised-unreachable' && !isBootstrap && !isLoopback

@@ -7,7 +7,7 @@ import type { Millis } from '../../runtime/ports.js'
 import { type Address, addressText } from './address.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
 import { brokerOptionFindings } from './broker-options.js'
-import { type Client, type Visit, within } from './client.js'
+import type { Client, Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
 import { connect, type Link } from './connect.js'
 import { diskFindings } from './disks.js'
@@ -27,7 +27,10 @@ export async function examine(addresses: readonly Address[], client: Client, tim
   setMaxListeners(0, end.signal)
   const visit = { ...client, stepMs: Math.ceil(timeoutMs * STEP_SHARE), signal: end.signal }
   const examination = new Examination(visit)
-  const deadline = performance.now() + timeoutMs
+  const timer = setTimeout(() => end.abort(), timeoutMs)
+  const expired = new Promise<never>((_, reject) => {
+    end.signal.addEventListener('abort', () => reject(new Error(`the time of ${timeoutMs} ms is over`)))
+  })
   const steps: Readonly<Record<string, () => Promise<string>>> = {
     connection: () => examination.connection(addresses),
     brokers: () => examination.brokers(),
@@ -40,12 +43,10 @@ export async function examine(addresses: readonly Address[], client: Client, tim
   const checks: Check[] = []
   const findings: Finding[] = []
   for (const [name, step] of Object.entries(steps)) {
-    const leftMs = Math.ceil(deadline - performance.now())
     let detail = ''
     let isSkipped = false
     try {
-      if (leftMs <= 0) throw new Error('no time was left')
-      detail = await within(leftMs, step())
+      detail = await Promise.race([expired, step()])
     } catch (error) {
       detail = (error as Error).message
       isSkipped = error instanceof Skipped || error instanceof UnsupportedVersionError
@@ -55,8 +56,9 @@ export async function examine(addresses: readonly Address[], client: Client, tim
     const worst = (found.find(isError) ?? found[0])?.severity
     checks.push({ name, status: worst ?? (isSkipped ? 'skipped' : 'ok'), detail })
     findings.push(...found)
-    if (!examination.isConnected || (performance.now() >= deadline && worst === 'error')) break
+    if (!examination.isConnected || end.signal.aborted) break
   }
+  clearTimeout(timer)
   end.abort()
   const errors = findings.filter(isError)
   return { ok: errors.length === 0, checks, findings: [...errors, ...findings.filter(one => !isError(one))] }

@@ -106,6 +106,7 @@ async function fromInside(context: SuiteContext, docker: Docker): Promise<void> 
   }
   for (const [name, where, host, ...expected] of [
     ["a client in the broker's container", beside, 'localhost'],
+    ['the same client with the wildcard address', beside, '0.0.0.0'],
     ['the same client with the name of the container', beside, 'kafka.invalid', 'warning advertised-loopback'],
     ['a client in another container is sent to localhost', client(NAME), 'kafka.invalid', 'error advertised-loopback'],
     ['a client in another container connects to localhost', client(NAME), 'localhost', 'error connection-refused'],
