@@ -41,6 +41,8 @@ export function prepareNodes(flags: NodesFlags): PreparedNodes {
   if (flags.data === '' || resolve(flags.data ?? '').includes(',')) {
     throw new Error('--data: allowed is one directory, without a comma in its path')
   }
+  // With the default, a start from another working directory would bring an empty voter into the cluster.
+  if (flags.machines !== undefined && flags.data === undefined) throw new Error('--machines needs --data')
   const directory = resolve(flags.data ?? 'ottla-cluster')
   const disk = nodeDisk()
   if (!disk.exists(directory)) makeDurableDirectory(disk, directory)

@@ -26,7 +26,7 @@ Measures one node with 10,000 and with 100,000 partitions, and writes the table 
 `
 
 const PAGE = 'docs/scaling.md'
-const PARTITIONS_OF_A_TOPIC = 100
+const PARTITIONS_OF_A_TOPIC = 50
 const IDLE_MS = 3000
 const LOAD_SECONDS = 5
 const LOAD_MIB_MAX = 2048
@@ -40,7 +40,7 @@ export async function scalingBench(args: readonly string[]): Promise<void> {
   })
   if (values.help) return void process.stdout.write(usage)
   const partitions = Number(values.partitions ?? 10_000)
-  assert.ok(partitions > 0 && partitions % PARTITIONS_OF_A_TOPIC === 0, usage)
+  assert.ok(partitions > 0 && partitions % 100 === 0, usage)
   const folder = temporaryFolder()
   const load = compileLoad(folder)
   const usual = await measureNode(load, join(folder, 'usual'), partitions)

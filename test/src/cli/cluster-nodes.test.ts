@@ -111,6 +111,7 @@ test('invalid flags decide nothing, and overrides go into private files', contex
   ] as const) {
     assert.throws(() => prepare(2, flags), message)
   }
+  assert.throws(() => prepareNodes({ nodes: '1', machines: 'a,b,c', host: 'a', override: {} }), /needs --data/)
   assert.equal(prepare(1, { override: { 'num.partitions': '7' } })[0]!.get('num.partitions'), 7)
   assert.equal(statSync(join(data, 'node-1.properties')).mode & 0o777, 0o600)
 })

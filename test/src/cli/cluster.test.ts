@@ -96,7 +96,8 @@ test('nodes on one machine restart alone, recover a lost folder, grow, and do no
 test('machines form one cluster, keep replicas apart, and continue without one of them', async context => {
   const port = await freePorts()
   const { run } = shell(context)
-  const start = (line: string, index: number) => run(`${line} --port ${port} --data machine-${index}`)
+  const start = (line: string, index: number) =>
+    run(`${line.replace(/--data \S+/, `--data machine-${index}`)} --port ${port}`)
   const machines = threeMachines!.map(start)
   for (const machine of machines) await machine.printed(READY)
   await start(fourthMachine![0]!, 3).printed(READY)
@@ -112,6 +113,9 @@ test('machines form one cluster, keep replicas apart, and continue without one o
   await eventually(async () => {
     for (const { leaderId, isrNodes } of await partitions()) assert.ok(leaderId > 200 && isrNodes.length >= 2)
   }, WAIT_MS)
+  // A replacement with an empty directory
+  await start(threeMachines![0]!, 4).printed(READY)
+  await untilHealthy(address)
 })
 
 test('overrides secure the listeners', async context => {
