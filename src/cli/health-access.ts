@@ -17,10 +17,10 @@ import type { ClientMechanism } from '../security/sasl/mechanism.js'
 import type { SaslPorts } from '../security/sasl/ports.js'
 import { silentLogger } from '../testing/silent-logger.js'
 
-/** Reads the properties file of a Java client. */
-export async function accessOfFile(path: string): Promise<DialSecurity> {
+/** Reads the properties file of a Java client. `bytes`: its content, if the caller has read it. */
+export async function accessOfFile(path: string, bytes?: Uint8Array): Promise<DialSecurity> {
   try {
-    const file = parseProperties(decodeText(readFileSync(path)), path)
+    const file = parseProperties(decodeText(bytes ?? readFileSync(path)), path)
     // The problems quote lines, which may contain passwords.
     if (!file.ok) throw new Error('not a properties file; write a backslash as \\\\')
     const name = file.properties.get('security.protocol')?.trim() ?? 'PLAINTEXT'
