@@ -11,7 +11,7 @@ export interface TappedNode {
 }
 
 /**
- * Puts a handler between the connections of a node and its dispatcher, for faults and traces. It gets the requests after
+ * Puts a handler between the connections of a node and its dispatcher, for faults and traces. It gets requests after
  * TLS, and can see their responses with `ResponseQueue.redirect`.
  */
 export type RequestTap = (node: TappedNode) => FrameHandler

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict'
+import type { TestContext } from 'node:test'
+import { errorName } from '#protocol/errors.js'
+import { Fetch } from '#protocol/messages/fetch.js'
+import { Produce } from '#protocol/messages/produce.js'
+import { buildBatch } from '#protocol/records/build.js'
+import { createDialer } from '#src/client/dialer.js'
+import { Peer } from '#src/client/peer.js'
+import type { EmbeddedBroker } from '#src/index.js'
+import { createNodeClock } from '#src/runtime/node/clock.js'
+import { createNodeNetwork } from '#src/runtime/node/network.js'
+import { pauseUntil } from '#src/runtime/pause.js'
+import { plainClient } from '#src/security/sasl/plain.js'
+
+const network = createNodeNetwork()
+const clock = createNodeClock()
+
+export const SECURED = { tls: true, users: { alice: 'open sesame' } }
+
+/** Connects to a node; with `ca`, as the user of SECURED. */
+export async function connect(
+  t: TestContext,
+  { bootstrapServers, ca = '' }: { bootstrapServers: string; ca?: string },
+  clientId = 'test',
+) {
+  const settings = { minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none', checksHost: true } as const
+  const engine = ca === '' ? null : await network.loadTls!()
+  const tls = engine?.createContext({ ...settings, cipherSuites: [], identities: [], trusted: [ca] }) ?? null
+  const security = () => ({ tls, mechanism: tls && plainClient('alice', SECURED.users.alice) })
+  const [host = '', port] = bootstrapServers.split(':')
+  const options = { host, port: Number(port), clientId, connectTimeoutMs: 30_000, requestTimeoutMs: 30_000 }
+  const peer = await Peer.connect(createDialer({ network, clock, security }), clock, options)
+  t.after(() => peer.close())
+  return peer
+}
+
+export async function eventually(isDone: () => boolean | Promise<boolean>): Promise<void> {
+  for (const deadline = clock.now() + 60_000; !(await isDone()); await pauseUntil(clock, clock.now() + 5)) {
+    assert.ok(clock.now() < deadline, `this did not happen: ${isDone}`)
+  }
+}
+
+/** One record for each of these partitions of the topic 'a'. */
+export function produceRequest(value: string, partitions = [0], acks = -1) {
+  const records = buildBatch({ records: [{ timestamp: Date.now(), key: null, value: Buffer.from(value) }] })
+  const partitionData = partitions.map(index => ({ index, records }))
+  return { transactionalId: null, acks, timeoutMs: 30_000, topicData: [{ name: 'a', partitionData }] }
+}
+
+/** Returns the name of the error. */
+export async function produce(peer: Peer, value: string): Promise<string> {
+  return errorName((await peer.send(Produce, 9, produceRequest(value))).responses[0]!.partitionResponses[0]!.errorCode)
+}
+
+export function fetchRequest(indexes: readonly number[]) {
+  const partitions = indexes.map(partition => ({ partition, fetchOffset: 0, partitionMaxBytes: 1_000_000 }))
+  return { maxWaitMs: 0, minBytes: 1, topics: indexes.length === 0 ? [] : [{ topic: 'a', partitions }] }
+}
+
+export function fetchFrom(peer: Peer, indexes: readonly number[], fields = {}) {
+  return peer.send(Fetch, 12, { ...fetchRequest(indexes), ...fields })
+}
+
+export async function valuesOf(kafka: Pick<EmbeddedBroker, 'records'>, partition = 0) {
+  return (await kafka.records('a', { partition })).map(({ value }) => value)
+}
