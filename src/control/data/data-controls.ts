@@ -22,9 +22,11 @@ const GROUP_BYTES_MAX = 0x7fff
 
 const at = (name: string): Place => new Place([name])
 
-/** The controls for topics, records and groups. They check their arguments, and reject with TypeError. */
-export function createDataControls(brokers: () => readonly Broker[]): DataControls {
-  const producer = new OwnProducer()
+/**
+ * The controls for topics, records and groups. They check their arguments, and reject with TypeError. All controls of
+ * one cluster must share the producer, which keeps the order of their calls.
+ */
+export function createDataControls(brokers: () => readonly Broker[], producer = new OwnProducer()): DataControls {
   const begin = (title: string, options: unknown, names: readonly string[], defaultMs: Millis): Operation =>
     new Operation(title, brokers, limitsOf(at('options').fields(options, [...names, ...WAIT_FIELDS]), defaultMs))
   return {

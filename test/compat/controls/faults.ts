@@ -66,7 +66,11 @@ export const faultChecks: Checks = {
         await kafka.createTopics([topic])
         const fault = kafka.fault({ ...options, topic })
         const startedAt = performance.now()
-        const failed = await send(topic, [{ value: 'tea' }]).then(
+        // After a timeout, kafkajs retries on the same connection. That stays silent until the fault is removed.
+        const onTimeout = (): void => {
+          if (options.noResponse && fault.hits > 0) fault.remove()
+        }
+        const failed = await send(topic, [{ value: 'tea' }], onTimeout).then(
           () => false,
           () => true,
         )

@@ -10,7 +10,7 @@ export const PATIENT = { timeout: '60s' } as const
 
 interface Clients {
   /** Sends with a new idempotent producer. */
-  send(topic: string, messages: readonly object[]): Promise<void>
+  send(topic: string, messages: readonly object[], onTimeout?: () => void): Promise<void>
   /** Starts a consumer. Returns the list to which it adds values. */
   consume(groupId: string, topic: string, fromBeginning: boolean): Promise<string[]>
 }
@@ -27,9 +27,10 @@ export async function withKafkajs(body: (kafka: EmbeddedBroker, clients: Clients
   const opened: { disconnect(): Promise<void> }[] = []
   try {
     await body(kafka, {
-      send: async (topic, messages) => {
+      send: async (topic, messages, onTimeout = () => {}) => {
         const producer = new Kafka({ ...common, requestTimeout: 1500 }).producer({ idempotent: true })
         opened.push(producer)
+        producer.on(producer.events.REQUEST_TIMEOUT, onTimeout)
         await producer.connect()
         await producer.send({ topic, messages })
       },

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm'
 import { Produce } from '#protocol/messages/produce.js'
 import { PeerError } from '#src/client/peer.js'
 import { createDataControls } from '#src/control/data/data-controls.js'
-import { startCluster } from '#src/index.js'
+import { startBroker, startCluster } from '#src/index.js'
 import { readCommitted } from '../../../support/transactional-producer.js'
 import { numbered, ownNodes, PATIENT, valuesOf } from './own-nodes.js'
 
@@ -64,7 +64,8 @@ test('one invalid record writes nothing', async t => {
 })
 
 test('a large list and calls that overlap keep their order', async t => {
-  const kafka = await ownNodes(t, 1)
+  const kafka = await startBroker()
+  t.after(() => kafka.close())
   const [many, single] = [numbered(150_000, 20), numbered(50)]
   await Promise.all([kafka.produce('t', many), ...single.map(value => kafka.produce('t', value))])
   assert.deepEqual(valuesOf(await kafka.records('t')), [...many, ...single])
