@@ -47,7 +47,6 @@ async function runEmbedded(scripts: CompiledScripts): Promise<void> {
   const broker = await startBroker({ topics: { warm: 1 }, records: { warm: ['record'] } })
   try {
     await broker.records('warm')
-    await broker.reset()
   } finally {
     await broker.close()
   }

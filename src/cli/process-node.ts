@@ -35,7 +35,7 @@ export async function openNode(config: BrokerConfig, ports: BrokerPorts, choices
   const node = controlled ?? createBroker(config, ports)
   const broker = (): Broker => ('broker' in node ? node.broker : node)
   const options = { config, logger: ports.logger, broker, isImage: choices.isImage ?? false }
-  const monitoring = await monitorIfConfigured(options, controlled?.controls.forTests ?? null)
+  const monitoring = await monitorIfConfigured(options, controlled?.controls.forClusters ?? null)
   const url = monitoring?.url ?? null
   return {
     get broker() {

@@ -16,7 +16,7 @@ import { RefusedError } from './refused-error.js'
 export class Controls {
   readonly lifecycle: Lifecycle
   readonly forTests: TestControls
-  readonly forClusters: PartitionControls
+  readonly forClusters: TestControls & PartitionControls
   readonly #nodes: NodeSet
   readonly #traffic: Traffic
   /** Ends the calls of `DataControls` that are in progress. */
@@ -47,12 +47,17 @@ export class Controls {
       snapshot,
       restore,
     }
-    this.forClusters = { partition: (...sides) => traffic.partition(...sides), heal: () => traffic.heal() }
+    this.forClusters = {
+      ...this.forTests,
+      partition: (...sides) => traffic.partition(...sides),
+      heal: () => traffic.heal(),
+    }
   }
 
   /** Creates a node that the controls work on. Start it with `lifecycle.start`. */
   createBroker(config: BrokerConfig, ports: BrokerPorts): Broker {
-    return createBroker(config, this.#traffic.portsOf(config.node.nodeId, this.lifecycle.portsOf(config, ports)))
+    const { nodeId, quorumVoters } = config.node
+    return createBroker(config, this.#traffic.portsOf(nodeId, this.lifecycle.portsOf(config, ports), quorumVoters))
   }
 
   /** Call it before the nodes stop. */

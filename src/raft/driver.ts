@@ -275,6 +275,7 @@ export class RaftDriver implements MetadataLog {
     this.#state = state
     this.#timer?.cancel()
     this.#flushTimer?.cancel()
+    void this.#snapshotter.close()
     try {
       this.#receiver.discard()
     } catch (error) {

@@ -6,8 +6,8 @@ const PART = /(\d+(?:\.\d+)?) ?(ms|s|m|h|d) ?/gy
 const SHOWN_LENGTH_MAX = 40
 
 /**
- * Converts milliseconds, or text such as '8d' or '1h30m', to milliseconds. Throws TypeError or RangeError with a message
- * that starts with `name`.
+ * Converts milliseconds, or text such as '8d' or '1h30m', to milliseconds. Throws TypeError or RangeError with a
+ * message that starts with `name`.
  */
 export function parseDuration(value: unknown, name = 'duration'): Millis {
   const ms = typeof value === 'string' ? parseText(value.trim()) : value

@@ -112,7 +112,7 @@ export class EmbeddedNode implements ClusterNode {
   async #monitor(config: BrokerConfig): Promise<Monitoring | null> {
     const { ports, controls, seeded } = this.#expectSetup()
     const options = { config, logger: ports.logger, broker: () => this.#broker }
-    const monitoring = await monitorIfConfigured(options, { ...controls.forTests, ...controls.forClusters })
+    const monitoring = await monitorIfConfigured(options, controls.forClusters)
     this.httpUrl = monitoring?.url ?? null
     void seeded.then(() => monitoring?.ready())
     return monitoring

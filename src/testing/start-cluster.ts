@@ -252,7 +252,7 @@ class Cluster {
     await applySeed(this.#seed, this.#nodeSet.running)
     this.#controls.lifecycle.saveInitial()
     this.#onSeeded()
-    return Object.assign(this, this.#controls.forTests, this.#controls.forClusters)
+    return Object.assign(this, this.#controls.forClusters)
   }
 
   async #begin(count: number): Promise<void> {

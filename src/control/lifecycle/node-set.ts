@@ -9,7 +9,7 @@ export interface NodeSet {
   directories(): readonly string[]
   /** Ends all nodes without a shutdown. Resolves when nothing changes their files any more. */
   kill(): Promise<void>
-  /** Returns a function that makes the set consist of its present nodes again, and starts them. Call that after `kill`. */
+  /** Returns a function that goes back to the present list of nodes, and starts them. Call that after `kill`. */
   save(): () => Promise<void>
 }
 

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { parseDuration } from '#src/runtime/duration.js'
+import { SeededRandom, testSeed } from '../../support/random.js'
+
+test('durations are milliseconds, or amounts with units', () => {
+  const given = [0, '250', '5ms', '1.5s', '1h30m', ' 1m 1s ', '8d']
+  assert.deepEqual(
+    given.map(one => parseDuration(one)),
+    [0, 250, 5, 1500, 5_400_000, 61_000, 691_200_000],
+  )
+  for (const wrong of ['', 'd', '8 days', '1M', '1s2', Number.NaN, null, {}]) {
+    assert.throws(() => parseDuration(wrong, 'delay'), /^TypeError: delay: .* is not a duration/)
+  }
+  for (const wrong of [-1, '-1s', Infinity]) assert.throws(() => parseDuration(wrong), RangeError)
+})
+
+test('random text gives a duration or a printable error', () => {
+  const random = new SeededRandom(testSeed())
+  for (let round = 0; round < 5000; round++) {
+    const text = Array.from({ length: random.below(7) }, () => random.pick([...'019.- msdhe\n\x1b'])).join('')
+    let outcome: string
+    try {
+      outcome = String(parseDuration(text))
+    } catch (error) {
+      outcome = String(error)
+    }
+    assert.match(outcome, /^(\d+|(Type|Range)Error: duration: [ -~]+)$/, `SEED=${random.seed}`)
+  }
+})
