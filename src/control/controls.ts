@@ -5,6 +5,7 @@ import { whileAlive } from '../runtime/node/while-alive.js'
 import type { TestControls } from './control-types.js'
 import { createDataControls } from './data/data-controls.js'
 import type { DataControls } from './data/data-types.js'
+import { OwnProducer } from './data/produce.js'
 import type { PartitionControls } from './faults/fault-types.js'
 import { Traffic } from './faults/traffic.js'
 import { Lifecycle } from './lifecycle/lifecycle.js'
@@ -19,6 +20,7 @@ export class Controls {
   readonly forClusters: TestControls & PartitionControls
   readonly #nodes: NodeSet
   readonly #traffic: Traffic
+  readonly #producer = new OwnProducer()
   /** Ends the calls of `DataControls` that are in progress. */
   readonly #interrupts = new Set<(reason: string) => void>()
   #isClosed = false
@@ -90,7 +92,7 @@ export class Controls {
     }
     this.#interrupts.add(interrupt)
     try {
-      return await whileAlive(() => Promise.race([interrupted, call(createDataControls(brokers))]))
+      return await whileAlive(() => Promise.race([interrupted, call(createDataControls(brokers, this.#producer))]))
     } finally {
       this.#interrupts.delete(interrupt)
     }
