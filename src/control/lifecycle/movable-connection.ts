@@ -107,6 +107,8 @@ export class MovableConnection implements Connection {
     const isAnswered = this.#requests.begun === this.#responses.begun && this.#responses.isBetweenFrames
     const isIdle = isAnswered && this.bytesWaiting === 0 && !this.#isEnding && this.#handler !== null
     if (isIdle && this.#keep(this)) {
+      // For its node the connection is closed. Otherwise each node would keep its successor in memory.
+      void Promise.resolve(this.#handler).then(handler => handler?.onClose(null))
       this.#handler = null
       this.#inner.resume()
     } else {

@@ -11,9 +11,11 @@ interface Owner {
   readonly isPlaintext: boolean
 }
 
+/** An open port. It refers only to its current node, so that earlier ones do not stay in memory. */
 interface Port extends Owner {
-  readonly options: ListenOptions
-  readonly listener: Listener
+  options: ListenOptions
+  /** Null while the port is being opened. */
+  listener: Listener | null
   /** Null between the end of a node and its next start. */
   accept: Accept | null
 }
@@ -65,25 +67,24 @@ export class RestartGate {
       kept.accept === null &&
       kept.nodeId === owner.nodeId &&
       kept.options.host === options.host &&
-      [kept.options.port, kept.listener.port].includes(options.port)
-    let port = [...this.#ports].find(isSame)
-    if (port === undefined) {
-      // A reserved port hands over its waiting connections before `listen` resolves.
-      const listener = await network.listen(options, connection =>
-        port === undefined ? accept(connection) : this.#onConnection(connection, port),
-      )
-      port = { ...owner, options, listener, accept }
-      this.#ports.add(port)
-    }
-    const own = port
-    own.accept = accept
+      [kept.options.port, kept.listener?.port].includes(options.port)
+    const port: Port = [...this.#ports].find(isSame) ?? { ...owner, options, listener: null, accept }
+    port.options = options
+    port.accept = accept
+    port.listener ??= await this.#openListener(network, port)
+    this.#ports.add(port)
     this.#admit()
-    return { port: own.listener.port, close: async () => (own.accept === accept ? this.#close(own) : undefined) }
+    return { port: port.listener.port, close: async () => (port.accept === accept ? this.#close(port) : undefined) }
+  }
+
+  #openListener(network: Network, port: Port): Promise<Listener> {
+    const onAcceptError = (error: Error): void => port.options.onAcceptError?.(error)
+    return network.listen({ ...port.options, onAcceptError }, connection => this.#onConnection(connection, port))
   }
 
   async #close(port: Port): Promise<void> {
     port.accept = null
-    if (!this.#isShut && this.#ports.delete(port)) await port.listener.close()
+    if (!this.#isShut && this.#ports.delete(port)) await port.listener?.close()
   }
 
   async #connect(network: Network, { tls, ...options }: ConnectOptions): Promise<Connection> {
@@ -120,7 +121,7 @@ export class RestartGate {
     }
   }
 
-  #mayEnter(connection: Connection, { accept, listener }: Port): boolean {
-    return accept !== null && (!this.#isShut || this.#ownConnections.has(`${connection.remotePort} ${listener.port}`))
+  #mayEnter({ remotePort, localPort }: Connection, { accept }: Port): boolean {
+    return accept !== null && (!this.#isShut || this.#ownConnections.has(`${remotePort} ${localPort}`))
   }
 }

@@ -79,3 +79,12 @@ test('the clock refuses to go backwards or too far, and a real one to move', asy
   await using real = await startBroker()
   await assert.rejects(real.clock.advance(1), /start with clock: 'virtual'/)
 })
+
+test('the clock and resets work while the timers of the test stand still', async t => {
+  t.mock.timers.enable()
+  await using kafka = await startBroker({ clock, records: { orders: ['seed'] } })
+  await kafka.clock.advance('8d')
+  assert.deepEqual(await valuesOf(kafka, 'orders'), [])
+  await kafka.reset()
+  assert.deepEqual(await valuesOf(kafka, 'orders'), ['seed'])
+})
