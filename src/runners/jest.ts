@@ -7,20 +7,23 @@ import {
   startBroker,
   startCluster,
 } from '../index.js'
+import { runningLast } from './jest-hook-order.js'
 import { setup } from './setup.js'
+
+const hooks = { beforeAll, afterAll: runningLast(afterAll) }
 
 /**
  * Starts a broker before the tests of this file or `describe` block, and closes it after them. Use the result in tests
- * and hooks. Jest runs `afterAll` hooks in the order of their declaration, so stop clients in an inner `describe`.
+ * and hooks.
  *
  *     const kafka = setupBroker({ topics: { orders: 3 } })
  *     beforeEach(() => kafka.reset())
  */
 export function setupBroker(options?: StartBrokerOptions): EmbeddedBroker {
-  return setup('setupBroker', { beforeAll, afterAll }, () => startBroker(options))
+  return setup('setupBroker', hooks, () => startBroker(options))
 }
 
 /** Like `setupBroker`, for a cluster. */
 export function setupCluster(options?: StartClusterOptions): EmbeddedCluster {
-  return setup('setupCluster', { beforeAll, afterAll }, () => startCluster(options))
+  return setup('setupCluster', hooks, () => startCluster(options))
 }

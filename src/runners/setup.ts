@@ -34,7 +34,12 @@ export function setup<Instance extends { close(): Promise<void> }>(
   afterAll(async () => {
     // After a timeout of the first hook, the start is still under way. That hook has reported any error.
     const started = await starting?.catch(() => undefined)
-    await started?.close()
+    if (started === undefined) return
+    // A worker that runs many files keeps their variables, and with them the proxy.
+    starting = undefined
+    instance = undefined
+    problem = 'was closed after the tests of its block'
+    await started.close()
   }, HOOK_TIMEOUT_MS)
 
   const get = (_: unknown, key: string | symbol): unknown => {

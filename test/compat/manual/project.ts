@@ -84,5 +84,8 @@ export async function installPackage(root: string): Promise<(name: string) => Pr
     return projectIn(folder, node)
   }
   await create(join(root, 'projects')).run(['npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', tarball])
+  // The bytecode must be that of this Node.js, as after an installation from the git URL.
+  const bundle = join(root, 'projects/node_modules/ottla/dist/bundle')
+  await projectIn('.', node).run(['node', 'dist/src/cli/make-code-cache.js', bundle])
   return name => create(join(root, 'projects', name))
 }

@@ -9,7 +9,11 @@ import type { Project } from './project.js'
 
 const TEMPLATES = 'test/compat/manual/files'
 const WORKERS = 8
-const WORKER_MB_MAX = 100
+/** Resident memory also has about 50 MB of Node.js itself, which all workers share. */
+const PRIVATE_MB_MAX = 100
+/** Vitest keeps each file, and V8 compiles more code over time. A broker that stays in memory needs more than this. */
+const GROWTH_MB_MAX = 0.3
+const REUSED = ['--no-isolate', '--execArgv=--expose-gc']
 
 interface Run {
   readonly name: string
@@ -31,16 +35,16 @@ const RUNS: readonly Run[] = [
   { name: 'a process per file (default)', hasBroker: true, files: 200, flags: [] },
   { name: 'the same without a broker', hasBroker: false, files: 16, flags: [] },
   {
-    name: 'reused processes (`--no-isolate`)',
+    name: 'reused processes (`--no-isolate`), garbage collected after each file',
     hasBroker: true,
     files: 200,
-    flags: ['--no-isolate', '--execArgv=--expose-gc'],
+    flags: REUSED,
   },
   {
     name: 'the same without a broker',
     hasBroker: false,
     files: 200,
-    flags: ['--no-isolate', '--execArgv=--expose-gc'],
+    flags: REUSED,
   },
 ]
 
@@ -57,7 +61,12 @@ export function workersStep(createProject: (name: string) => Project, shouldWrit
       const seconds = Math.round((Date.now() - startedAt) / 1000)
       const highest = (field: keyof Report) => Math.round(Math.max(...reports.map(report => report[field])))
       rows.push(`| ${one.name} | ${one.files} | ${seconds} s | ${highest('peakMb')} MB | ${highest('privateMb')} MB |`)
-      console.log(rows.at(-1), WORKER_MB_MAX, median(reports.map(r => r.peakMb)), growthMb(reports))
+      assert.ok(highest('privateMb') < PRIVATE_MB_MAX, `a worker needs too much memory: ${rows.at(-1)}`)
+      if (one.flags === REUSED) {
+        const growth = growthMb(reports)
+        process.stdout.write(`${one.name}: live memory grows by ${growth.toFixed(2)} MB per file\n`)
+        assert.ok(growth < GROWTH_MB_MAX, 'closed brokers stay in memory')
+      }
     }
     const table = `${rows.join('\n')}\n\nThe highest values of all workers; Node.js ${versions.node}, ${machine()}.`
     process.stdout.write(`${table}\n`)

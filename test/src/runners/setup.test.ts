@@ -23,7 +23,8 @@ function declared(start = async () => new Instance()) {
 }
 
 test('the result forwards fields, getters and methods to the started instance', async () => {
-  const { proxy, beforeAll, afterAll } = declared()
+  const instance = new Instance()
+  const { proxy, beforeAll, afterAll } = declared(async () => instance)
   await beforeAll()
   assert.deepEqual({ ...proxy }, { port: 7 })
   assert.ok('close' in proxy)
@@ -31,7 +32,8 @@ test('the result forwards fields, getters and methods to the started instance', 
   await close()
   assert.equal(proxy.closes, 1)
   await afterAll()
-  assert.equal(proxy.closes, 2)
+  assert.equal(instance.closes, 2)
+  assert.throws(() => proxy.port, /was closed/)
 })
 
 test('before the start, the result can be awaited, and reading it says where to use it', async () => {
@@ -49,9 +51,10 @@ test('a failed start is reported by its hook and by later uses, but not by the c
 
 test('an instance that starts after the timeout of its hook is closed', async () => {
   let finishStart!: (instance: Instance) => void
-  const { proxy, beforeAll, afterAll } = declared(() => new Promise(resolve => (finishStart = resolve)))
+  const { beforeAll, afterAll } = declared(() => new Promise(resolve => (finishStart = resolve)))
   const hooks = [beforeAll(), afterAll()]
-  finishStart(new Instance())
+  const instance = new Instance()
+  finishStart(instance)
   await Promise.all(hooks)
-  assert.equal(proxy.closes, 1)
+  assert.equal(instance.closes, 1)
 })

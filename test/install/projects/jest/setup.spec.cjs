@@ -8,6 +8,8 @@ describe.each([['setupBroker', setupBroker], ['setupCluster', setupCluster]])('%
     return kafka.reset()
   })
   afterEach(() => jest.useRealTimers())
+  // The broker closes after the other hooks, in which clients disconnect.
+  afterAll(async () => expect(await kafka.records('letters', { timeout })).toHaveLength(2))
 
   test.each(['b', 'c'])('the controls work with fake timers: %s', async letter => {
     await kafka.produce('letters', { key: Uint8Array.of(107), value: { letter } }, { timeout })
@@ -18,4 +20,13 @@ describe.each([['setupBroker', setupBroker], ['setupCluster', setupCluster]])('%
     expect(await kafka.records('letters', { timeout })).toStrictEqual([{ key: null, value: 'a' }, { key: 'k', value: `{"letter":"${letter}"}` }])
     await expect(kafka.consumed('nobody', { timeout: 50 })).rejects.toThrow('nobody')
   })
+})
+
+describe('after its block', () => {
+  let kafka
+  describe('a broker', () => {
+    kafka = setupBroker()
+    test('has served', () => expect(kafka.produce('letters', 'a')).resolves.toHaveLength(1))
+  })
+  test('it is closed', () => expect(() => kafka.port).toThrow(/closed/))
 })

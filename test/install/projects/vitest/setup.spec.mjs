@@ -1,5 +1,5 @@
 import { setupBroker, setupCluster } from 'ottla/vitest'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 
 describe.each([
   ['setupBroker', setupBroker],
@@ -12,6 +12,8 @@ describe.each([
     return kafka.reset()
   })
   afterEach(() => vi.useRealTimers())
+  // The broker closes after the other hooks, in which clients disconnect.
+  afterAll(async () => expect(await kafka.records('letters', { timeout })).toHaveLength(2))
 
   test.each(['b', 'c'])('the controls work with fake timers: %s', async letter => {
     await kafka.produce('letters', { key: Uint8Array.of(107), value: { letter } }, { timeout })
