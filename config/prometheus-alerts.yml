@@ -58,7 +58,7 @@ groups:
           summary: >-
             {{ $value }} partitions of {{ $labels.job }} have no leader. Nobody can write or read them.
           description: >-
-            `ottla doctor HOST:PORT` names the partitions. Start the brokers that have their replicas. Use an unclean
+            `ottla topics describe --unhealthy` names the partitions. Start the brokers that have their replicas. Use an unclean
             election only if those disks are lost, because it drops records.
 
       - alert: OttlaPartitionsUnderMinIsr
@@ -69,7 +69,7 @@ groups:
           summary: >-
             {{ $value }} partitions on {{ $labels.instance }} refuse writes with acks=all.
           description: >-
-            Start the missing brokers; `ottla doctor HOST:PORT` names the partitions. A lower min.insync.replicas allows
+            Start the missing brokers; `ottla topics describe --unhealthy` names the partitions. A lower min.insync.replicas allows
             writes again, but one more failure then loses records.
 
       - alert: OttlaPartitionsUnderReplicated

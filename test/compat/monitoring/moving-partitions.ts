@@ -20,9 +20,14 @@ export async function checkMovingPartitions(nodes: Nodes): Promise<void> {
     await commit(one.address, 'many', name, new Array(PER_TOPIC).fill(0))
   }
   const partitions = Array.from({ length: PER_TOPIC }, (_, partitionIndex) => ({ partitionIndex, replicas: [2] }))
-  const moves = TOPICS.map(name =>
-    askAddress(one.address, AlterPartitionReassignments, { topics: [{ name, partitions }] }),
-  )
+  const move = async () => {
+    for (const name of TOPICS) {
+      const request = { topics: [{ name, partitions }] }
+      // The request may time out on a slow machine. To repeat it changes nothing.
+      const send = async () => assert.equal((await askAddress(one.address, AlterPartitionReassignments, request)).errorCode, 0)
+      await eventually(send, WAIT_MS)
+    }
+  }
   const watch = async () => {
     for (const deadline = Date.now() + 3 * WAIT_MS; ; ) {
       const keys = await Promise.all(nodes.map(async node => [...(await scrape(node)).keys()]))
@@ -34,7 +39,7 @@ export async function checkMovingPartitions(nodes: Nodes): Promise<void> {
       await pause(1000)
     }
   }
-  await Promise.all([watch(), ...moves])
+  await Promise.all([watch(), move()])
   await eventually(async () => {
     const startedAt = performance.now()
     const waits: number[] = []
