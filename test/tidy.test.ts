@@ -14,6 +14,8 @@ const WORLD = [
   /^src\/runtime\/node\//,
   /^src\/cli\//,
   /^src\/console\//,
+  /^src\/http\/server\.ts$/,
+  /^src\/metrics\/process-metrics\.ts$/,
   /^src\/testing\//,
   /^src\/main\.ts$/,
   /^test\//,

@@ -3,12 +3,17 @@
  * npm run bench -- cluster [options]     compares three nodes with Apache Kafka
  * npm run bench -- transactions [options] compares one broker with Apache Kafka, with transactional producers
  * npm run bench -- security [options]    measures TLS, SCRAM, ACLs and quotas
+ * npm run bench -- testing [options]     writes the table of docs/testing.md
+ * npm run bench -- scaling [options]     writes the table of docs/scaling.md
  * npm run bench -- --against REV         compares this version with an older commit
  */
+
 import { compareWithCommit } from './against/main.js'
 import { clusterBench } from './cluster/main.js'
 import { brokerBench } from './one-broker.js'
+import { scalingBench } from './scaling.js'
 import { securityBench } from './security.js'
+import { testingBench } from './testing/main.js'
 import { transactionBench } from './transactions.js'
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
@@ -18,4 +23,6 @@ if (args.some(arg => /^--against(=|$)/.test(arg))) await compareWithCommit(args)
 else if (args[0] === 'cluster') await clusterBench(args.slice(1))
 else if (args[0] === 'transactions') await transactionBench(args.slice(1))
 else if (args[0] === 'security') await securityBench(args.slice(1))
+else if (args[0] === 'testing') await testingBench(args.slice(1))
+else if (args[0] === 'scaling') await scalingBench(args.slice(1))
 else await brokerBench(args)

@@ -3,12 +3,17 @@ import { installMain } from '../install/main.js'
 import { askMain } from './ask/main.js'
 import { attachToBroker, type StartedBroker, startKafka, startOttla } from './broker.js'
 import { cacheDirectory } from './cache.js'
+import { cliMain } from './cli/main.js'
 import { clusterMain } from './cluster/main.js'
 import { connectMain } from './connect/main.js'
+import { controlsMain } from './controls/main.js'
 import { diskMain } from './disk/main.js'
 import { dockerMain } from './docker/main.js'
+import { doctorMain } from './doctor/main.js'
+import { manualMain } from './manual/main.js'
 import { memoryMain } from './memory/main.js'
 import { mixedMain } from './mixed/main.js'
+import { monitoringMain } from './monitoring/main.js'
 import { endAllProcesses } from './process.js'
 import { processorsMain } from './processors/main.js'
 import { readmeMain } from './readme/main.js'
@@ -36,13 +41,18 @@ const suites: readonly Suite[] = [
 
 const usage = `npm run compat -- [options]
 npm run compat -- ask         compares responses of Ottla and Apache Kafka
+npm run compat -- cli         runs the commands for topics, groups and users against Apache Kafka
 npm run compat -- cluster     tests three nodes with clients while nodes fail
 npm run compat -- connect     tests Kafka Connect and MirrorMaker 2 while workers and nodes fail
+npm run compat -- controls    injects the same faults from JavaScript, Python and Java
 npm run compat -- disk        exchanges data directories between Ottla and Apache Kafka
 npm run compat -- docker      tests the container image, Docker Compose and Testcontainers
+npm run compat -- doctor      tests ottla doctor with Apache Kafka and with containers
 npm run compat -- install     installs the package into projects with test runners and TypeScript, on each Node.js
+npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
+npm run compat -- monitoring  tests the dashboard and the alerts with Prometheus
 npm run compat -- processors  copies topics with Spark and Flink while they and a node fail
 npm run compat -- readme      tests the commands and quick-starts in the README
 npm run compat -- security    tests TLS, SASL, ACLs and quotas with clients, tools and clusters
@@ -168,14 +178,19 @@ function print(result: CheckResult): void {
 /** Commands with their own options: `npm run compat -- ask ...`. */
 const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number>>> = {
   ask: askMain,
+  cli: cliMain,
   cluster: clusterMain,
   connect: connectMain,
+  controls: controlsMain,
   disk: diskMain,
   readme: readmeMain,
   docker: dockerMain,
+  doctor: doctorMain,
+  manual: manualMain,
   memory: memoryMain,
   install: installMain,
   mixed: mixedMain,
+  monitoring: monitoringMain,
   processors: processorsMain,
   security: securityMain,
   streams: streamsMain,
