@@ -26,6 +26,9 @@ const external = ['@node-rs/crc32', 'fs-native-extensions', '@bokuweb/zstd-wasm'
 const brokerModules =
   /dist\/(protocol|storage)\/|dist\/src\/(?!(cli|control|http|metrics|runners|testing)\/|index\.|main\.|security\/(tls|sasl)\/|runtime\/node\/tls)/
 
+/** Other commands use these, too. As scripts of their own, they would make each start read more files. */
+const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|say)\.js/
+
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {
   name: 'as-scripts',
@@ -163,7 +166,12 @@ export default [
       strict: true,
       entryFileNames: '[name].cjs',
       chunkFileNames: '[name].cjs',
-      codeSplitting: { groups: [{ name: 'broker', test: brokerModules }] },
+      codeSplitting: {
+        groups: [
+          { name: 'broker', test: brokerModules },
+          { name: 'program', test: programModules },
+        ],
+      },
       // Functions that V8 takes from its cache cannot import.
       dynamicImportInCjs: false,
       comments: false,

@@ -1,7 +1,7 @@
 /** What is in the package that others install. `npm run compat -- install` installs it into real projects. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 
@@ -19,16 +19,30 @@ test('the package has the program, the types of the library, options and docs, a
     'config/broker-1.properties',
     'config/broker-2.properties',
     'config/broker-3.properties',
+    'config/grafana-dashboard.json',
+    'config/prometheus-alerts.yml',
     'config/server.properties',
     'dist/bundle/index.d.cts',
     'dist/bundle/index.d.ts',
+    'dist/bundle/jest.d.cts',
+    'dist/bundle/jest.d.ts',
     'dist/bundle/licenses.txt',
+    'dist/bundle/vitest.d.cts',
+    'dist/bundle/vitest.d.ts',
     'docs/acls.md',
+    'docs/cli.md',
     'docs/docker.md',
+    'docs/doctor.md',
+    'docs/faults.md',
+    'docs/http-controls.md',
+    'docs/monitoring.md',
     'docs/quotas.md',
     'docs/replication.md',
     'docs/sasl.md',
+    'docs/scaling.md',
     'docs/security.md',
+    'docs/seed.md',
+    'docs/testing.md',
     'docs/tls.md',
     'package.json',
   ])
@@ -75,4 +89,25 @@ test('import and require give the same functions, and the broker that they start
   `
   writeFileSync(join(folder, 'program.cjs'), program)
   execFileSync(process.execPath, [join(folder, 'program.cjs')], { encoding: 'utf8', stdio: 'pipe', timeout: 60_000 })
+})
+
+test('a node without options for them loads neither the admin commands, nor test controls, nor metrics', () => {
+  const program = `
+    import { CompiledScripts } from './dist/src/cli/compiled-scripts.js'
+    const scripts = new CompiledScripts(process.cwd() + '/dist/bundle', '', ({ cachePath }) => console.log(cachePath))
+    const args = ['start', '--ephemeral', '--host', '127.0.0.1', '--port', '0', '--log-level', 'silent']
+    const onReady = () => process.kill(process.pid, 'SIGTERM')
+    await scripts.load('program.cjs').run(args, { root: new URL('.', import.meta.url), onReady })
+  `
+  const output = execFileSync(process.execPath, ['--input-type=module', '-e', program], {
+    encoding: 'utf8',
+    timeout: 60_000,
+  })
+  const textOf = (paths: readonly string[]) => paths.map(path => readFileSync(path, 'latin1')).join()
+  const loaded = textOf([...output.matchAll(/^(.*)\.\w+\.cache$/gm)].map(match => `${match[1]}.cjs`))
+  const all = textOf(readdirSync('dist/bundle').map(name => join('dist/bundle', name)))
+  assert.ok(loaded.includes('function createBroker('))
+  for (const text of ['function addAdminCommands(', 'loseResponse', 'function applySeed(', '# TYPE ']) {
+    assert.deepEqual([all.includes(text), loaded.includes(text)], [true, false], text)
+  }
 })

@@ -37,8 +37,10 @@ async function readCommandConfig(path: string | undefined) {
   const none: ReadonlyMap<string, string> = new Map()
   if (!path) return { security: { tls: null, mechanism: null }, properties: none }
   try {
-    const security = await accessOfFile(path)
-    const file = parseProperties(decodeText(readFileSync(path)), path)
+    // The path may be a pipe, which can be read only once.
+    const bytes = readFileSync(path)
+    const security = await accessOfFile(path, bytes)
+    const file = parseProperties(decodeText(bytes), path)
     return { security, properties: file.ok ? file.properties : none }
   } catch (error) {
     throw usage((error as Error).message)

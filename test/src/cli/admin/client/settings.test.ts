@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { addressText, settingsOf } from '#src/cli/admin/client/settings.js'
+
+test('the address comes from the option, then from the command config, then from the default', async context => {
+  const folder = mkdtempSync(join('dist', 'settings-'))
+  context.after(() => rmSync(folder, { recursive: true }))
+  const commandConfig = join(folder, 'client.properties')
+  writeFileSync(commandConfig, '\ufeffbootstrap.servers=one:1, [::1]:2\r\nclient.id=app\r\n', 'utf16le')
+  const read = async (options: object) => {
+    const { clientId, bootstrap } = await settingsOf({ ...options, timeout: 1 })
+    return [clientId, ...bootstrap.map(addressText)]
+  }
+  assert.deepEqual(await read({ commandConfig, bootstrapServer: 'SSL://two:3' }), ['app', 'two:3'])
+  assert.deepEqual(await read({ commandConfig }), ['app', 'one:1', '[::1]:2'])
+  assert.deepEqual(await read({}), ['ottla', 'localhost:9092'])
+})
