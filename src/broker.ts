@@ -36,8 +36,6 @@ export interface Broker {
   readonly failed: Promise<Error>
   /** Null until `start` is called. */
   readonly parts: NodeParts | null
-  /** 'stopping' from `leave`, `stop` or `abandon` on. */
-  readonly phase: 'starting' | 'running' | 'stopping'
   /** True from the end of `start` until `leave`, `stop` or `abandon`. */
   readonly isServing: boolean
   readonly nodeId: number
@@ -63,7 +61,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
     endStart = resolve
   })
   let clusterId = ''
-  let phase: Broker['phase'] = 'starting'
+  let phase: 'starting' | 'running' | 'stopping' = 'starting'
   const logger = new NodeLogger(ports.logger, () => phase === 'running')
   return {
     failed,
@@ -74,9 +72,6 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
     },
     get isServing() {
       return phase === 'running'
-    },
-    get phase() {
-      return phase
     },
     get clusterId() {
       return clusterId

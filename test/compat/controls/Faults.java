@@ -30,7 +30,8 @@ public class Faults {
         for (JsonNode each : JSON.readTree(new File("faults.json"))) {
             String topic = "java-" + each.get("name").asText();
             control("createTopics", Map.of("topics", List.of(topic)));
-            JsonNode fault = control("fault", ((ObjectNode) each.get("fault")).put("topic", topic));
+            String filter = each.path("filter").asText("topic");
+            JsonNode fault = control("fault", ((ObjectNode) each.get("fault")).put(filter, topic));
             long started = System.nanoTime();
             ObjectNode outcome = JSON.createObjectNode().put("failed", !produce(topic));
             outcome.put("tookMs", (System.nanoTime() - started) / 1e6);

@@ -32,7 +32,7 @@ with open("faults.json") as file:
 control("createTopics", topics=[f"python-{case['name']}" for case in cases])
 for case in cases:
     topic = f"python-{case['name']}"
-    fault = control("fault", topic=topic, **case["fault"])
+    fault = control("fault", **{case.get("filter", "topic"): topic}, **case["fault"])
     producer = Producer({**COMMON, "enable.idempotence": True, "socket.timeout.ms": 1500})
     errors = []
     started = time.monotonic()

@@ -13,6 +13,8 @@ import type { Checks, StartedNodes } from './started-node.js'
 interface Case {
   readonly name: string
   readonly fault: FaultOptions
+  /** The filter that gets the name of the case's topic and group. Default: topic. */
+  readonly filter?: 'topic' | 'group'
   readonly fails?: boolean
   readonly consumes?: boolean
 }
@@ -62,9 +64,9 @@ export const faultChecks: Checks = {
   'faults from JavaScript': () =>
     withKafkajs(async (kafka, { send, consume }) => {
       const outcomes: Outcome[] = []
-      for (const { name: topic, fault: options, consumes } of cases()) {
+      for (const { name: topic, fault: options, filter = 'topic', consumes } of cases()) {
         await kafka.createTopics([topic])
-        const fault = kafka.fault({ ...options, topic })
+        const fault = kafka.fault({ ...options, [filter]: topic })
         const startedAt = performance.now()
         // After a timeout, kafkajs retries on the same connection. That stays silent until the fault is removed.
         const onTimeout = (): void => {

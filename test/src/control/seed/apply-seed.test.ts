@@ -8,6 +8,7 @@ import { applySeed, type SeedTimeouts } from '#src/control/seed/apply-seed.js'
 import { parseSeedFile } from '#src/control/seed/seed-file.js'
 import { startBroker } from '#src/index.js'
 import { askAddress, until } from '../../../support/cluster-client.js'
+import { SeededRandom, testSeed } from '../../../support/random.js'
 import { numbered, type OwnNodes, ownNodes, PATIENT, valuesOf } from '../data/own-nodes.js'
 
 const VALUES = numbered(60, 100)
@@ -137,4 +138,24 @@ test('the arguments topics and records fill a broker, and mistakes in them rejec
     startBroker({ records: CONTENT.records }),
     /^TypeError: records.t\[30\]: there is no partition 1/,
   )
+})
+
+test('the other nodes complete a seed when a leader is killed while all of them write', async t => {
+  const kafka = await ownNodes(t, 3)
+  const records = VALUES.map((value, index) => ({ value, partition: Math.floor(index / 20) }))
+  const content = { topics: { t: { ...CONTENT.topics.t, partitions: 3 } }, records: { t: records } }
+  const random = new SeededRandom(testSeed())
+  let left = random.below(20)
+  for (const node of kafka.nodes) {
+    const { call } = node
+    node.call = (nodeId, api, request) => {
+      const response = call(nodeId, api, request)
+      if (api.key === Produce.key && left-- === 0) kafka.nodes[2]!.abandon()
+      return response
+    }
+  }
+  const outcomes = await Promise.all(kafka.nodes.map(node => apply([node], content).then(() => 'applied', String)))
+  assert.deepEqual(outcomes.slice(0, 2), ['applied', 'applied'], `SEED=${random.seed}`)
+  assert.equal(kafka.nodes[2]!.isServing, false)
+  assert.deepEqual(valuesOf(await kafka.records('t', PATIENT)), VALUES, `SEED=${random.seed}`)
 })
