@@ -12,8 +12,8 @@ export const noWaitingOptions = {
   ),
   'group.disconnect.timeout.ms': int(
     -1,
-    'A dynamic member whose client has been disconnected for this long is removed as soon as other members wait ' +
-      'for its partitions; -1 waits for its session timeout. For tests. Not in Kafka.',
+    'A dynamic member whose client has been disconnected for this long is removed if a rebalance waits for it, ' +
+      'and from a stable group after ten times as long; -1 for its session timeout. For tests. Not in Kafka.',
     { ...OWN, rule: atLeast(-1) },
   ),
   'group.fast.rebalance.enable': boolean(

@@ -30,8 +30,8 @@ interface Watched {
   /** When it last asked for its assignment. Earlier fetches of its partitions were those of another member. */
   assignedAt: Millis
   closedAt: Millis
-  /** A connection that fetched its partitions was closed too. */
-  hasStoppedFetching: boolean
+  /** When the last connection that fetched its partitions was closed; null if none was seen. */
+  stoppedFetchingAt: Millis | null
   /** For a kafkajs member, its group, until a Fetch has told it of the next rebalance. */
   untold: ClassicGroup | null
 }
@@ -46,6 +46,8 @@ interface Fetching {
 
 /** The interval of checks while members are disconnected. */
 const CHECK_MS: Millis = 50
+/** A stable group waits so many timeouts. Healthy clients pause for seconds before they reconnect. */
+const STABLE_TIMEOUTS = 10
 /** Beyond these numbers, members keep their session timeout, and partitions of a connection are not noted. */
 const MEMBERS_MAX = 10_000
 const PARTITIONS_MAX = 100_000
@@ -60,8 +62,9 @@ const KAFKAJS_PROTOCOLS: readonly unknown[] = ['RoundRobinAssigner', 'NestReplyP
  *
  * - its client, not the broker, has closed all connections with its group requests, at least `timeoutMs` ago,
  * - it has no fetching connection either, as a client that only reconnects would,
- * - and other members need that: they wait in a rebalance, or the client has closed its fetching connection too.
+ * - and other members wait for it in a rebalance.
  *
+ * A stable group starts a rebalance for it much later, and only if its fetching connection was seen to close.
  * When in doubt, the session timeout decides, as in Kafka.
  */
 export class MemberConnections {
@@ -91,7 +94,7 @@ export class MemberConnections {
     const { connectionId } = connection
     if (watched.connections.has(connectionId)) return
     this.#disconnected.delete(watched)
-    watched.hasStoppedFetching = false
+    watched.stoppedFetchingAt = null
     let isOpen = true
     const cancel = connection.onClose(isByClient => {
       isOpen = false
@@ -153,7 +156,7 @@ export class MemberConnections {
     // The check forgets members that have left.
     this.#checkLater()
     if (this.#members.size >= MEMBERS_MAX) return null
-    const state = { assignedAt: -Infinity, closedAt: 0, hasStoppedFetching: false, untold: null }
+    const state = { assignedAt: -Infinity, closedAt: 0, stoppedFetchingAt: null, untold: null }
     const watched = { groupId, memberId, client: clientOf(connection), connections: new Map(), ...state }
     this.#members.set(memberId, watched)
     return watched
@@ -194,7 +197,7 @@ export class MemberConnections {
     }
     const fetchers = this.#disconnected.size === 0 ? null : this.#fetchersByPartition()
     for (const watched of this.#disconnected) {
-      if (!this.#hasCrashed(watched, fetchers!, longAgo)) continue
+      if (!this.#hasCrashed(watched, fetchers!)) continue
       this.#forget(watched)
       remove(watched.groupId, watched.memberId)
     }
@@ -217,14 +220,19 @@ export class MemberConnections {
     return fetchers
   }
 
-  #hasCrashed(watched: Watched, fetchers: ReadonlyMap<string, readonly Fetching[]>, longAgo: Millis): boolean {
+  #hasCrashed(watched: Watched, fetchers: ReadonlyMap<string, readonly Fetching[]>): boolean {
     const group = this.#parts.groupOf(watched.groupId)!
     const own = assignedPartitions(group.members.get(watched.memberId))
       .flatMap(key => fetchers.get(key) ?? [])
       .filter(fetching => mayBeOf(watched, fetching))
-    if (own.some(({ closedAt }) => closedAt === null || closedAt > longAgo)) return false
-    if (own.length > 0) watched.hasStoppedFetching = true
-    if (watched.closedAt > longAgo || (group.isIn('Stable') && !watched.hasStoppedFetching)) return false
+    if (own.some(({ closedAt }) => closedAt === null)) return false
+    for (const { closedAt } of own)
+      watched.stoppedFetchingAt = Math.max(watched.stoppedFetchingAt ?? -Infinity, closedAt!)
+    const { clock, timeoutMs } = this.#parts
+    const isStable = group.isIn('Stable')
+    if (isStable && watched.stoppedFetchingAt === null) return false
+    const goneMs = clock.now() - Math.max(watched.closedAt, watched.stoppedFetchingAt ?? -Infinity)
+    if (goneMs < (isStable ? STABLE_TIMEOUTS * timeoutMs : timeoutMs)) return false
     for (const memberId of group.members.keys()) {
       if (this.#members.get(memberId)?.connections.size !== 0) return true
     }

@@ -76,16 +76,23 @@ test('all shortcuts are off by default', () => {
   assert.deepEqual(Object.fromEntries(defaults), kafkaTimingProfile)
 })
 
-test('a crashed member is removed after the timeout, so that the others take over', async t => {
+test('a successor waits only for the timeout', async t => {
+  const { startGroup, stateAfter, join, connect } = await setUp(t)
+  crash(await startGroup(1))
+  join(connect())
+  assert.deepEqual([await stateAfter(490), await stateAfter(70)], ['PreparingRebalance 2', 'CompletingRebalance 1'])
+})
+
+test('a stable group removes a crashed member after ten timeouts', async t => {
   const { startGroup, stateAfter } = await setUp(t)
   crash(await startGroup(2))
-  assert.deepEqual([await stateAfter(490), await stateAfter(70)], ['Stable 2', 'PreparingRebalance 1'])
+  assert.deepEqual([await stateAfter(4990), await stateAfter(70)], ['Stable 2', 'PreparingRebalance 1'])
 })
 
 test('the only member stays until a successor joins', async t => {
   const { startGroup, stateAfter, join, connect } = await setUp(t)
   crash(await startGroup(1))
-  assert.equal(await stateAfter(5000), 'Stable 1')
+  assert.equal(await stateAfter(6000), 'Stable 1')
   join(connect())
   assert.equal(await stateAfter(60), 'CompletingRebalance 1')
 })
@@ -97,10 +104,10 @@ test('a member stays if it keeps or renews one of its connections, or if the bro
     if (how !== 'keeps fetching') member.fetcher.transport.close(null)
     if (how === 'is refused') member.client.transport.feed(Buffer.alloc(4, 0xff))
     else if (how !== 'keeps coordinator') member.client.transport.close(null)
-    await clock.advance(400)
+    await clock.advance(4000)
     if (how === 'fetches again') await fetch(connect())
     if (how === 'heartbeats again') await ask(connect(), Heartbeat, 3, member)
-    assert.equal(await stateAfter(2000), 'Stable 2', how)
+    assert.equal(await stateAfter(6000), 'Stable 2', how)
     join(connect())
     assert.equal(await stateAfter(2000), 'PreparingRebalance 3', how)
   }
@@ -110,7 +117,7 @@ test('a static member keeps its session, and so does any member with the timing 
   for (const options of [{ isStatic: true }, { profile: kafkaTimingProfile }]) {
     const { startGroup, stateAfter } = await setUp(t, options)
     crash(await startGroup(2))
-    assert.equal(await stateAfter(5000), 'Stable 2')
+    assert.equal(await stateAfter(6000), 'Stable 2')
   }
 })
 
