@@ -18,7 +18,7 @@ export const noWaitingOptions = {
   ),
   'group.fast.rebalance.enable': boolean(
     false,
-    'Consumers that start together join the same generation, and kafkajs learns of a rebalance from its next Fetch. ' +
+    'The first member of an empty group waits up to 300 ms for clients that have just asked for its coordinator. ' +
       'For tests. Not in Kafka.',
     OWN,
   ),

@@ -55,7 +55,7 @@ interface Outcome {
  * once.
  */
 export interface GroupCoordinator {
-  /** Null without `group.disconnect.timeout.ms` and `group.fast.rebalance.enable`. */
+  /** Null without `group.disconnect.timeout.ms`. */
   readonly connections: MemberConnections | null
   /** Null without `group.fast.rebalance.enable`. */
   readonly starting: StartingMembers | null
@@ -144,12 +144,11 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
   readonly #groupOf = (groupId: string) => this.#machineOf(this.partitionOf(groupId))?.groups.get(groupId)
 
   #watchConnections(config: GroupConfig): MemberConnections | null {
-    const { disconnectTimeoutMs: timeoutMs = -1, isFastRebalanceEnabled = false } = config
-    if (timeoutMs < 0 && !isFastRebalanceEnabled) return null
+    const { disconnectTimeoutMs: timeoutMs = -1 } = config
+    if (timeoutMs < 0) return null
     return new MemberConnections({
       clock: this.#options.clock,
       timeoutMs,
-      isFastRebalanceEnabled,
       groupOf: this.#groupOf,
       // If this fails, the session of the member expires.
       remove: (groupId, memberId) =>

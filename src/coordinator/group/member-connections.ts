@@ -12,10 +12,8 @@ export type ClientConnection = Pick<RequestContext, 'connectionId' | 'clientId' 
 
 export interface MemberConnectionsParts {
   readonly clock: Clock
-  /** `group.disconnect.timeout.ms`; negative if no member is removed. */
+  /** `group.disconnect.timeout.ms`. */
   readonly timeoutMs: Millis
-  /** `group.fast.rebalance.enable`. */
-  readonly isFastRebalanceEnabled: boolean
   /** A group that this broker coordinates now. */
   readonly groupOf: (groupId: string) => ClassicGroup | undefined
   readonly remove: (groupId: string, memberId: string) => void
@@ -32,8 +30,6 @@ interface Watched {
   closedAt: Millis
   /** When the last connection that fetched its partitions was closed; null if none was seen. */
   stoppedFetchingAt: Millis | null
-  /** For a kafkajs member, its group, until a Fetch has told it of the next rebalance. */
-  untold: ClassicGroup | null
 }
 
 /** A connection on which a consumer fetches. */
@@ -51,8 +47,6 @@ const STABLE_TIMEOUTS = 10
 /** Beyond these numbers, members keep their session timeout, and partitions of a connection are not noted. */
 const MEMBERS_MAX = 10_000
 const PARTITIONS_MAX = 100_000
-/** The assignment protocols of kafkajs, alone and inside NestJS. */
-const KAFKAJS_PROTOCOLS: readonly unknown[] = ['RoundRobinAssigner', 'NestReplyPartitionAssigner']
 
 /**
  * Knows the connections of dynamic members, to shorten waits in tests. A Fetch names no group, so a connection counts
@@ -86,11 +80,7 @@ export class MemberConnections {
     const { clock } = this.#parts
     const watched = this.#members.get(memberId) ?? this.#watch(groupId, memberId, connection)
     if (watched === null) return
-    if (isSync) {
-      const group = this.#parts.groupOf(groupId)
-      watched.assignedAt = clock.now()
-      watched.untold = KAFKAJS_PROTOCOLS.includes(group?.protocolName) ? group! : null
-    }
+    if (isSync) watched.assignedAt = clock.now()
     const { connectionId } = connection
     if (watched.connections.has(connectionId)) return
     this.#disconnected.delete(watched)
@@ -100,7 +90,7 @@ export class MemberConnections {
       isOpen = false
       watched.connections.delete(connectionId)
       if (watched.connections.size > 0) return
-      if (isByClient !== true || this.#parts.timeoutMs < 0) return this.#forget(watched)
+      if (isByClient !== true) return this.#forget(watched)
       watched.closedAt = clock.now()
       this.#disconnected.add(watched)
       this.#checkLater()
@@ -123,29 +113,6 @@ export class MemberConnections {
     }
   }
 
-  /**
-   * Whether the last Fetch of a connection comes from a kafkajs member for which a rebalance waits. True once for each
-   * rebalance, and never if the connection could be that of another consumer.
-   */
-  takeRebalanceNotice(connectionId: number): boolean {
-    const fetching = this.#fetching.get(connectionId)
-    if (!this.#parts.isFastRebalanceEnabled || fetching === undefined) return false
-    const { client, partitions } = fetching
-    const [key = ''] = partitions
-    const members = [...this.#members.values()].filter(watched => watched.client === client)
-    if (!members.some(isAwaited)) return false
-    const [owner, ...others] = members.filter(({ groupId, memberId }) =>
-      assignedPartitions(this.#parts.groupOf(groupId)?.members.get(memberId)).includes(key),
-    )
-    if (owner === undefined || others.length > 0 || !isAwaited(owner)) return false
-    for (const other of this.#fetching.values()) {
-      if (other !== fetching && other.closedAt === null && other.partitions.has(key) && mayBeOf(owner, other))
-        return false
-    }
-    owner.untold = null
-    return true
-  }
-
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
@@ -156,7 +123,7 @@ export class MemberConnections {
     // The check forgets members that have left.
     this.#checkLater()
     if (this.#members.size >= MEMBERS_MAX) return null
-    const state = { assignedAt: -Infinity, closedAt: 0, stoppedFetchingAt: null, untold: null }
+    const state = { assignedAt: -Infinity, closedAt: 0, stoppedFetchingAt: null }
     const watched = { groupId, memberId, client: clientOf(connection), connections: new Map(), ...state }
     this.#members.set(memberId, watched)
     return watched
@@ -242,12 +209,6 @@ export class MemberConnections {
 
 function mayBeOf(watched: Watched, { client, fetchedAt }: Fetching): boolean {
   return client === watched.client && fetchedAt >= watched.assignedAt
-}
-
-function isAwaited({ untold: group, memberId, connections }: Watched): boolean {
-  return (
-    group?.state === 'PreparingRebalance' && group.members.get(memberId)?.joinTicket === null && connections.size > 0
-  )
 }
 
 function clientOf({ clientAddress, clientId }: ClientConnection): string {

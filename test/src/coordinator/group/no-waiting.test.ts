@@ -19,7 +19,7 @@ import type { WireClient } from '../../../support/wire-client.js'
 import { fetchRequest } from '../../control/faults/support.js'
 
 /** A node with the topic 'a'. All clients have the same client id, as they have with the defaults of kafkajs. */
-async function setUp(t: TestContext, { profile = noWaitingProfile, protocol = 'range', isStatic = false } = {}) {
+async function setUp(t: TestContext, { profile = noWaitingProfile, isStatic = false } = {}) {
   const node = await startVirtualNode(t, { ...profile, 'num.partitions': '2' })
   const { ask, connect, clock } = node
   await ask(connect(), Metadata, 1, { topics: [{ name: 'a' }, { name: '__consumer_offsets' }] })
@@ -27,7 +27,7 @@ async function setUp(t: TestContext, { profile = noWaitingProfile, protocol = 'r
   const join = (client: WireClient, groupId = 'g') => {
     const groupInstanceId = isStatic ? `instance-${instances++}` : null
     const timeouts = { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000 }
-    const protocols = [{ name: protocol, metadata: Buffer.alloc(0) }]
+    const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }]
     client.send(JoinGroup, isStatic ? 5 : 3, {
       groupId,
       memberId: '',
@@ -41,11 +41,11 @@ async function setUp(t: TestContext, { profile = noWaitingProfile, protocol = 'r
   const fetch = async (client: WireClient, partition = 0) =>
     (await ask(client, Fetch, 11, fetchRequest([partition]))).responses[0]!.partitions[0]!.errorCode
   /** A stable group. Each member fetches the partition with its index on a second connection. */
-  const startGroup = async (count: number, groupId = 'g') => {
+  const startGroup = async (count: number) => {
     const clients = Array.from({ length: count }, () => connect())
-    for (const client of clients) join(client, groupId)
+    for (const client of clients) join(client)
     await clock.advance(1)
-    const members = clients.map(client => ({ ...joined(client), groupId, client, fetcher: connect() }))
+    const members = clients.map(client => ({ ...joined(client), groupId: 'g', client, fetcher: connect() }))
     const assignments = members.map(({ memberId }, index) => {
       const body = encodeMessage(ConsumerProtocolAssignment, 0, {
         assignedPartitions: [{ topic: 'a', partitions: [index] }],
@@ -118,23 +118,6 @@ test('a static member keeps its session, and so does any member with the timing 
     const { startGroup, stateAfter } = await setUp(t, options)
     crash(await startGroup(2))
     assert.equal(await stateAfter(6000), 'Stable 2')
-  }
-})
-
-test('a Fetch tells of a rebalance once, and only a consumer that must be the kafkajs member', async t => {
-  for (const how of ['kafkajs', 'other client', 'other group', 'other consumer', 'off']) {
-    const { startGroup, join, connect, fetch, clock } = await setUp(t, {
-      protocol: how === 'other client' ? 'range' : 'RoundRobinAssigner',
-      profile: { ...noWaitingProfile, 'group.fast.rebalance.enable': String(how !== 'off') },
-    })
-    if (how === 'other group') await startGroup(1, 'h')
-    const { fetcher } = await startGroup(1)
-    if (how === 'other consumer') await fetch(connect())
-    assert.equal(await fetch(fetcher), ErrorCode.NONE)
-    join(connect())
-    await clock.advance(1)
-    const first = how === 'kafkajs' ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
-    assert.deepEqual([await fetch(fetcher), await fetch(fetcher)], [first, ErrorCode.NONE], how)
   }
 })
 
