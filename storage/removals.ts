@@ -12,7 +12,7 @@ export interface RemovalHost {
 }
 
 interface Removal {
-  readonly path: string
+  path: string
   readonly dueMs: number
   readonly isFolder: boolean
   readonly appendedBytes: number
@@ -24,6 +24,8 @@ export class Removals {
   onAdded: ((dueMs: number) => void) | null = null
   readonly #host: RemovalHost
   #waiting: Removal[] = []
+  /** The same removals by the folder that contains them, so that a rename does not look at all of them. */
+  readonly #byFolder = new Map<string, Set<Removal>>()
 
   constructor(host: RemovalHost) {
     this.#host = host
@@ -34,15 +36,31 @@ export class Removals {
    * appended to it.
    */
   add(path: string, dueMs: number, isFolder: boolean, appendedBytes = 0): void {
-    this.#waiting.push({ path, dueMs, isFolder, appendedBytes })
+    const removal = { path, dueMs, isFolder, appendedBytes }
+    this.#waiting.push(removal)
+    this.#index(removal)
     this.onAdded?.(dueMs)
   }
 
-  /** Updates the paths after a folder was renamed. */
+  /** Updates the paths of the files in a folder that was renamed. */
   follow(from: string, to: string): void {
-    this.#waiting = this.#waiting.map(removal =>
-      removal.path.startsWith(`${from}/`) ? { ...removal, path: to + removal.path.slice(from.length) } : removal,
-    )
+    const moved = this.#byFolder.get(from) ?? []
+    this.#byFolder.delete(from)
+    for (const removal of moved) {
+      removal.path = to + removal.path.slice(from.length)
+      this.#index(removal)
+    }
+  }
+
+  #index(removal: Removal): void {
+    const folder = folderOf(removal)
+    this.#byFolder.set(folder, (this.#byFolder.get(folder) ?? new Set<Removal>()).add(removal))
+  }
+
+  #unindex(removal: Removal): void {
+    const others = this.#byFolder.get(folderOf(removal))!
+    others.delete(removal)
+    if (others.size === 0) this.#byFolder.delete(folderOf(removal))
   }
 
   /** When the next removal is due, ms since 1970; Infinity if there is none. */
@@ -56,6 +74,7 @@ export class Removals {
     const host = this.#host
     if (due.length === 0 || host.failure !== null) return
     this.#waiting = this.#waiting.filter(removal => removal.dueMs > nowMs)
+    for (const removal of due) this.#unindex(removal)
     try {
       for (const { path, isFolder, appendedBytes } of due) {
         await (isFolder ? host.disk.removeDirectoryAsync(path) : host.disk.removeAsync(path))
@@ -65,4 +84,8 @@ export class Removals {
       throw host.fail('removing deleted files', error)
     }
   }
+}
+
+function folderOf({ path }: Removal): string {
+  return path.slice(0, path.lastIndexOf('/'))
 }

@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type RemovalHost, Removals } from '#storage/removals.js'
+
+test('files that wait for their removal follow each rename of their folder', async () => {
+  const removed: string[] = []
+  const disk = { removeAsync: async (path: string) => removed.push(path) }
+  const removals = new Removals({ disk, failure: null, bytesRemoved: 0 } as unknown as RemovalHost)
+  removals.add('/data/a-1/first', 1, false)
+  removals.add('/data/a-1/second', 2, false)
+  removals.add('/data/a-10/other', 2, false)
+  removals.follow('/data/a-1', '/data/b')
+  await removals.removeDue(1)
+  removals.follow('/data/b', '/data/c')
+  await removals.removeDue(2)
+  assert.deepEqual(removed, ['/data/b/first', '/data/c/second', '/data/a-10/other'])
+})
