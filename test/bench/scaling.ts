@@ -1,5 +1,6 @@
 /** Measures one node at a usual size and at ten times that, and writes the table of docs/scaling.md. */
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, cpus, totalmem } from 'node:os'
 import { join } from 'node:path'
@@ -95,6 +96,8 @@ async function measureNode(load: string, directory: string, partitions: number):
   assert.ok(peers.every(peer => !peer.isClosed))
   for (const peer of peers) peer.close()
   await timed('stop after this load', stop)
+  // Node.js needs minutes for half a million files.
+  execFileSync('rm', ['-rf', directory])
   return column
 }
 
