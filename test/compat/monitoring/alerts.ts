@@ -73,7 +73,11 @@ async function largeBatches({ prometheus, nodes: [one] }: Setup): Promise<void> 
 function fullDisk({ prometheus, disk }: Setup): Promise<void> {
   const { blocks, bavail, bsize } = statfsSync(disk)
   const resize = (count: number) => runOrThrow('mount', ['-o', `remount,size=${Math.ceil(count) * bsize}`, disk])
-  return prometheus.expectAlerts(['OttlaDiskAlmostFull'], () => resize((blocks - bavail) * 1.1), () => resize(blocks))
+  return prometheus.expectAlerts(
+    ['OttlaDiskAlmostFull'],
+    () => resize((blocks - bavail) * 1.1),
+    () => resize(blocks),
+  )
 }
 
 async function leakedConnections({ prometheus, nodes: [, two] }: Setup): Promise<void> {

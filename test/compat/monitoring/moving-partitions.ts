@@ -24,7 +24,8 @@ export async function checkMovingPartitions(nodes: Nodes): Promise<void> {
     for (const name of TOPICS) {
       const request = { topics: [{ name, partitions }] }
       // The request may time out on a slow machine. To repeat it changes nothing.
-      const send = async () => assert.equal((await askAddress(one.address, AlterPartitionReassignments, request)).errorCode, 0)
+      const send = async () =>
+        assert.equal((await askAddress(one.address, AlterPartitionReassignments, request)).errorCode, 0)
       await eventually(send, WAIT_MS)
     }
   }
