@@ -27,18 +27,17 @@ export interface OtlpExportParts {
  */
 export class OtlpExport {
   readonly #parts: OtlpExportParts
-  readonly #exporter: OTLPMetricExporter
   readonly #resource: Resource
   readonly #failures: OnceLog
   readonly #startTime: HrTime
-  readonly #closing = new AbortController()
+  /** A new one for each request, because a signal keeps all sockets that have used it. */
+  #sending: AbortController | null = null
+  #isClosed = false
   #timer: Timer
 
   constructor(parts: OtlpExportParts) {
-    const { url, clock, logger, nodeId } = parts
+    const { clock, logger, nodeId } = parts
     this.#parts = parts
-    const httpAgentOptions = { keepAlive: true, signal: this.#closing.signal }
-    this.#exporter = new OTLPMetricExporter({ url: url.href, httpAgentOptions })
     const own = resourceFromAttributes({ 'service.name': 'ottla', 'service.instance.id': String(nodeId) })
     this.#resource = own.merge(detectResources({ detectors: [envDetector] }))
     this.#failures = new OnceLog(clock, (fields, message) => logger.warn(fields, message))
@@ -49,14 +48,15 @@ export class OtlpExport {
   /** Ends an export in progress. */
   close(): void {
     this.#timer.cancel()
-    this.#closing.abort()
+    this.#isClosed = true
+    this.#sending?.abort()
   }
 
   #schedule(): Timer {
     const { clock, intervalMs, url } = this.#parts
     return clock.at(clock.now() + intervalMs, async () => {
       const failure = await this.#export().catch((error: Error & { code?: unknown }) => error.message || error.code)
-      if (this.#closing.signal.aborted) return
+      if (this.#isClosed) return
       // The rest of the URL may contain a secret.
       if (failure) this.#failures.warn({}, `cannot export metrics to ${url.origin}: ${failure}`)
       this.#timer = this.#schedule()
@@ -76,16 +76,27 @@ export class OtlpExport {
       batch.get(name)!.push({ startTime, endTime, attributes, value })
     }
     await this.#parts.collector.collect(report, true)
-    for (const batch of batches) if (!this.#closing.signal.aborted) await this.#send(batch)
+    for (const batch of batches) if (!this.#isClosed) await this.#send(batch)
   }
 
   #send(batch: Batch): Promise<void> {
     const metrics = [...batch].map(([name, points]) => metricOf(name, points))
     const request = { resource: this.#resource, scopeMetrics: [{ scope: { name: 'ottla' }, metrics }] }
+    this.#sending = new AbortController()
+    const exporter = exporterOf(this.#parts.url, this.#sending.signal)
     return new Promise((resolve, reject) => {
-      this.#exporter.export(request, ({ error }) => (error === undefined ? resolve() : reject(error)))
+      exporter.export(request, ({ error }) => (error === undefined ? resolve() : reject(error)))
     })
   }
+}
+
+function exporterOf(url: URL, signal: AbortSignal): OTLPMetricExporter {
+  // Called before each attempt. A retry after the abort must not open a socket: its error would be uncaught.
+  const headers = async () => {
+    signal.throwIfAborted()
+    return {}
+  }
+  return new OTLPMetricExporter({ url: url.href, headers, httpAgentOptions: { keepAlive: false, signal } })
 }
 
 function metricOf(name: MetricName, dataPoints: DataPoint<number>[]): MetricData {

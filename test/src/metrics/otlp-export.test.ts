@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
@@ -55,4 +57,17 @@ test('closing ends an export that the collector does not answer', async t => {
   const [{ socket, url }] = await first
   await Promise.all([once(socket, 'close', { signal: AbortSignal.timeout(20_000) }), broker.close()])
   assert.equal(url, '/own')
+})
+
+test('a node ends cleanly while the library waits to retry an export', async t => {
+  const collector = await startMockCollector()
+  t.after(collector.close)
+  collector.status = 503
+  const overrides = [`--override=metrics.otlp.endpoint=${collector.url}`, '--override=metrics.otlp.interval.ms=100']
+  const args = ['dist/bundle/main.js', 'start', '--ephemeral', '--host', '127.0.0.1', '--port', '0', ...overrides]
+  const node = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] })
+  t.after(() => node.kill('SIGKILL'))
+  await collector.next()
+  node.kill()
+  assert.deepEqual(await Promise.all([text(node.stderr), once(node, 'exit')]), ['', [0, null]])
 })
