@@ -96,7 +96,8 @@ function exporterOf(url: URL, signal: AbortSignal): OTLPMetricExporter {
     signal.throwIfAborted()
     return {}
   }
-  return new OTLPMetricExporter({ url: url.href, headers, httpAgentOptions: { keepAlive: false, signal } })
+  const httpAgentOptions = { keepAlive: false, signal }
+  return new OTLPMetricExporter({ url: url.href, headers, httpAgentOptions })
 }
 
 function metricOf(name: MetricName, dataPoints: DataPoint<number>[]): MetricData {
