@@ -11,8 +11,8 @@ const TEMPLATES = 'test/compat/manual/files'
 const WORKERS = 8
 /** Resident memory also has about 50 MB of Node.js itself, which all workers share. */
 const PRIVATE_MB_MAX = 100
-/** Vitest keeps each file, and V8 compiles more code over time. A broker that stays in memory needs more than this. */
-const GROWTH_MB_MAX = 0.3
+/** Vitest keeps each file and V8 compiles more code: 0.2 MB per file. A broker that stays in memory adds 0.5 MB. */
+const GROWTH_MB_MAX = 0.4
 const REUSED = ['--no-isolate', '--execArgv=--expose-gc']
 
 interface Run {
@@ -48,14 +48,14 @@ const RUNS: readonly Run[] = [
   },
 ]
 
-/** Runs many test files in parallel, with a broker each and without. */
+/** Runs many test files in parallel, with a broker each. For the table of the page, also without. */
 export function workersStep(createProject: (name: string) => Project, shouldWrite: boolean): Step {
   const run = async () => {
     const rows = [
       '| Workers | Files | Time | Peak resident memory of a worker | Without shared program code |',
       '|---|---|---|---|---|',
     ]
-    for (const [index, one] of RUNS.entries()) {
+    for (const [index, one] of RUNS.filter(({ hasBroker }) => hasBroker || shouldWrite).entries()) {
       const startedAt = Date.now()
       const reports = await runFiles(createProject(`workers-${index}`), one)
       const seconds = Math.round((Date.now() - startedAt) / 1000)
