@@ -1,5 +1,7 @@
 import { printable } from '../../runtime/printable.js'
 
+export { counted } from '../../control/data/place.js'
+
 export type Cell = string | number | null | readonly (string | number)[]
 /** The cell of a row for each heading. */
 export type Columns<Row> = Readonly<Record<string, (row: Row) => Cell>>
@@ -26,11 +28,6 @@ export function table<Row>(rows: readonly Row[], columns: Columns<Row>): string[
 
 function textOf(cell: Cell): string {
   return printable(String(cell ?? '')) || '-'
-}
-
-/** '1 topic', '2 topics' */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 export function sizeText(bytes: number): string {

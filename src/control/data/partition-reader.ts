@@ -1,7 +1,6 @@
-import * as batch from '#protocol/records/batch.js'
 import { loadCompression } from '#protocol/records/compression.js'
-import { readControlMarker } from '#protocol/records/control.js'
-import { describeBatch, readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { fetchedBatches } from './fetched-batches.js'
 import { NotYet, yieldToOthers } from './operation.js'
 import type { Fetched, PartitionRequests } from './partition-requests.js'
 
@@ -42,17 +41,12 @@ export class PartitionReader {
 
   async *#batchesOf({ records: bytes, abortedTransactions }: Fetched): AsyncGenerator<StoredRecord[]> {
     if (bytes === null) return
-    const upcoming = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset)
-    const aborting = new Set<number>()
-    for (const at of batch.batchPositions(bytes)) {
-      const { lastOffset, producerId, isControl, isTransactional, compressionType } = describeBatch(bytes, at)
-      while ((upcoming.at(-1)?.firstOffset ?? Infinity) <= lastOffset) aborting.add(upcoming.pop()!.producerId)
+    for (const { position, batch, isVisible } of fetchedBatches(bytes, abortedTransactions)) {
       const from = this.#offset
-      this.#offset = Math.max(from, lastOffset + 1)
-      if (isControl && readControlMarker(bytes, at)?.type === 'ABORT') aborting.delete(producerId)
-      if (isControl || (isTransactional && aborting.has(producerId))) continue
-      await loadCompression(compressionType)
-      const records = [...readRecords(bytes, at)].filter(({ offset }) => offset >= from)
+      this.#offset = Math.max(from, batch.lastOffset + 1)
+      if (!isVisible) continue
+      await loadCompression(batch.compressionType)
+      const records = [...readRecords(bytes, position)].filter(({ offset }) => offset >= from)
       if (records.length > 0) yield records
     }
   }

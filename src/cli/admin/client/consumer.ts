@@ -1,10 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
-import { batchPositions } from '#protocol/records/batch.js'
 import { loadCompression } from '#protocol/records/compression.js'
-import { readControlMarker } from '#protocol/records/control.js'
-import { describeBatch, readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { type ResponseOutputOf, ZERO_UUID } from '#protocol/schema.js'
+import { fetchedBatches } from '../../../control/data/fetched-batches.js'
 import { checked, Failure, refusal } from '../failure.js'
 import { groupBy, sortedBy } from '../lists.js'
 import type { Client } from './client.js'
@@ -162,17 +161,11 @@ export class Consumer {
 
 /** Leaves out markers and aborted transactions. */
 async function* batchesOf(cursor: Cursor, bytes: Uint8Array, aborted: Fetched['abortedTransactions']) {
-  const upcoming = sortedBy(aborted ?? [], ({ firstOffset }) => -firstOffset)
-  const aborting = new Set<number>()
-  for (const position of batchPositions(bytes)) {
+  for (const { position, batch, isVisible } of fetchedBatches(bytes, aborted)) {
     if (cursor.offset >= cursor.end) return
-    const batch = describeBatch(bytes, position)
     if (!batch.isValid)
       throw new Failure(`${nameOf(cursor)}: the batch at offset ${batch.baseOffset} has a wrong checksum`)
-    while ((upcoming.at(-1)?.firstOffset ?? Infinity) <= batch.lastOffset) aborting.add(upcoming.pop()!.producerId)
-    if (batch.isControl) {
-      if (readControlMarker(bytes, position)?.type === 'ABORT') aborting.delete(batch.producerId)
-    } else if (!batch.isTransactional || !aborting.has(batch.producerId)) {
+    if (isVisible) {
       await loadCompression(batch.compressionType)
       yield { cursor, records: recordsOf(cursor, bytes, position) }
     }
