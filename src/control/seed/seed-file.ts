@@ -1,15 +1,16 @@
+import { isUtf8 } from 'node:buffer'
 import { checkBrokerChange } from '../../config/broker-change.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { decodeText } from '../../config/text-file.js'
 import { parseRange } from '../../metadata/acl-hosts.js'
 import type { AclRule } from '../../testing/security-options.js'
 import { aclsOfRule } from '../acl-rules.js'
-import { recordsOfJson } from '../data/json-records.js'
+import { DocumentError, type ParsedDocument } from '../data/document.js'
+import { parseJson } from '../data/json-document.js'
+import { contentsOfRecords, recordsOfJson } from '../data/json-records.js'
 import { type Path, Place, shown } from '../data/place.js'
 import { recordsOf } from '../data/record-input.js'
 import { configOf } from '../data/topic-input.js'
-import { DocumentError, type ParsedDocument } from './document.js'
-import { parseJson } from './json-document.js'
 import { contentOf, type Seed, type SeedAcl, type SeedUser } from './seed.js'
 
 const MIB = 1048576
@@ -25,6 +26,10 @@ const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId
 export async function parseSeedFile(file: string, bytes: Uint8Array): Promise<Seed> {
   const refusal = (where: string, message: string): TypeError => new Place([], () => where).error(message)
   if (bytes.length > SEED_BYTES_MAX) throw refusal(file, `a seed file may have at most ${SEED_BYTES_MAX / MIB} MiB`)
+  // A guessed code page would silently change records and passwords.
+  if (!isUtf8(bytes) && !['fffe', 'feff'].includes(Buffer.from(bytes.subarray(0, 2)).toString('hex'))) {
+    throw refusal(file, 'save the file as UTF-8, or as UTF-16 with a byte-order mark')
+  }
   const text = decodeText(bytes).replace(/\r\n?/g, '\n')
   const positionOf = (offset: number): string => {
     const lines = text.slice(0, offset).split('\n')
@@ -39,7 +44,7 @@ export async function parseSeedFile(file: string, bytes: Uint8Array): Promise<Se
 }
 
 async function parse(file: string, text: string): Promise<ParsedDocument> {
-  if (/\.json$/i.test(file)) return parseJson(text)
+  if (/\.json$/i.test(file)) return parseJson(text, contentsOfRecords(3))
   if (text.length > YAML_LENGTH_MAX) {
     throw new DocumentError(0, `a YAML file may have at most ${YAML_LENGTH_MAX / MIB} MiB; use a .json file`)
   }

@@ -1,6 +1,6 @@
 import { type ErrorCode, isAlias, isMap, isScalar, isSeq, type ParsedNode, parseDocument, type YAMLMap } from 'yaml'
-import { kindOf, type Path } from '../data/place.js'
-import { DEPTH_MAX, DocumentError, type ParsedDocument } from './document.js'
+import { DEPTH_MAX, DocumentError, type ParsedDocument } from '../data/document.js'
+import { kindOf, type Path, Place } from '../data/place.js'
 
 /** What aliases may expand to: the characters of all text, and a share for each value. */
 const EXPANDED_SIZE_MAX = 64 * 1048576
@@ -53,7 +53,10 @@ class YamlValues {
     if (isMap(node)) return this.#objectOf(node, path, depth + 1)
     if (isSeq(node)) return node.items.map((item, index) => this.of(item, [...path, index], depth + 1))
     if (!isScalar(node) || node.value === null) return null
-    return this.#isText(path) ? node.source : node.value
+    if (this.#isText(path)) return node.source
+    if (typeof node.value !== 'number' || isExact(node.value, node.source)) return node.value
+    const message = 'this number cannot be kept exactly; put it in quotes, or give the whole key or value as a string'
+    throw new DocumentError(offset, new Place(path).describe(message))
   }
 
   #resolve(node: ParsedNode): ParsedNode {
@@ -94,6 +97,14 @@ class YamlValues {
     }
     return Object.fromEntries(entries)
   }
+}
+
+/** Whether a number has the digits that were written. Leading zeros count, as in the postal code 01234. */
+function isExact(value: number, source: string): boolean {
+  if (!Number.isFinite(value) || /^[+-]?0\d/.test(source)) return false
+  if (/^([+-]?\d+$|0[xo])/.test(source)) return Number.isSafeInteger(value)
+  const digitsOf = (text: string) => /[1-9](\d*[1-9])?/.exec(text.replace(/\.|e.*/gi, ''))?.[0]
+  return digitsOf(source) === digitsOf(String(value))
 }
 
 function offsetOf(root: ParsedNode | null, path: Path): number {

@@ -1,3 +1,7 @@
+import { decodeText } from '../../config/text-file.js'
+import { DocumentError } from '../../control/data/document.js'
+import { parseJson } from '../../control/data/json-document.js'
+import { contentsOfRecords } from '../../control/data/json-records.js'
 import { OperationError, TimeoutError } from '../../control/data/operation.js'
 import { Place } from '../../control/data/place.js'
 import { RefusedError } from '../../control/refused-error.js'
@@ -37,7 +41,7 @@ export function controlRoute(
         throw new HttpError(403, 'web pages cannot call the test controls')
       }
       if (request.query.toString() !== '') throw new HttpError(400, 'send the arguments as a JSON object in the body')
-      const body = (await request.json()) ?? {}
+      const body = (await (fields?.includes('records') ? bodyWithRecords(request) : request.json())) ?? {}
       if (typeof body !== 'object' || Array.isArray(body)) throw new HttpError(400, 'the body must be a JSON object')
       try {
         if (fields !== null) BODY.fields(body, fields)
@@ -47,5 +51,14 @@ export function controlRoute(
         throw status === undefined ? error : new HttpError(status, (error as Error).message)
       }
     },
+  }
+}
+
+async function bodyWithRecords(request: HttpRequest): Promise<unknown> {
+  const text = decodeText(await request.bytes())
+  try {
+    return parseJson(text, contentsOfRecords(2)).value
+  } catch (error) {
+    throw error instanceof DocumentError ? new HttpError(400, `position ${error.offset}: ${error.message}`) : error
   }
 }

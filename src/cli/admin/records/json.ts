@@ -1,13 +1,16 @@
 /** A record as one line of JSON, with the fields of seed files. `produce` reads what `consume` prints. */
 import { isUtf8 } from 'node:buffer'
 import type { StoredRecord } from '#protocol/records/reader.js'
-import { recordsOfJson } from '../../../control/data/json-records.js'
+import { parseJson } from '../../../control/data/json-document.js'
+import { contentsOfRecords, recordsOfJson } from '../../../control/data/json-records.js'
 import { kindOf, Place } from '../../../control/data/place.js'
 import { type InputRecord, recordsOf } from '../../../control/data/record-input.js'
 import { printable } from '../../../runtime/printable.js'
 import type { TopicPartition } from '../client/partitions.js'
 import { Failure } from '../failure.js'
 import { groupBy } from '../lists.js'
+
+const EXPECTED = 'each line must be a JSON object such as {"key":"a","value":"b"}'
 
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -39,7 +42,7 @@ function encoded(name: string, values: readonly (Uint8Array | null)[]): [string,
 /** Throws Failure. Its message quotes no values, because they may be secret. */
 export function recordOfJson(line: Buffer): InputRecord {
   const given = parse(line)
-  if (kindOf(given) !== 'Object') throw new Failure('expected a JSON object such as {"key":"a","value":"b"}')
+  if (kindOf(given) !== 'Object') throw new Failure(EXPECTED)
   const { topic: _topic, offset: _offset, ...fields } = given as Record<string, unknown>
   const place = new Place([])
   try {
@@ -53,8 +56,8 @@ export function recordOfJson(line: Buffer): InputRecord {
 function parse(line: Buffer): unknown {
   if (!isUtf8(line)) throw new Failure('JSON must be UTF-8, or UTF-16 with a byte-order mark')
   try {
-    return JSON.parse(line.toString())
-  } catch {
-    return undefined
+    return parseJson(line.toString(), contentsOfRecords(0)).value
+  } catch (error) {
+    throw new Failure(`${(error as Error).message}; ${EXPECTED}`)
   }
 }

@@ -98,3 +98,28 @@ test('damaged files are accepted or refused with a position, and JSON as by JSON
     if (outcome.includes('invalid JSON')) assert.throws(() => JSON.parse(text), context)
   }
 })
+
+test('JSON keeps the digits of keys, values and headers', async () => {
+  const value = '{ "b": 1234567890123456789012,\n "1": [1.0, "ä \\" \\\\", { "value": null }] }'
+  const record = `{ "key": 3.50, "value": ${value}, "headers": { "a": [1.0, [2.0], null], "b": { "c": 1e-400 } } }`
+  const read = (await parse(`{ "records": { "t": [${record}] } }`, 's.json')).records[0]!.records[0]!
+  assert.equal(String(read.key), '3.50')
+  assert.equal(String(read.value), '{"b":1234567890123456789012,"1":[1.0,"ä \\" \\\\",{"value":null}]}')
+  assert.deepEqual(
+    read.headers.map(one => one.value?.toString()),
+    ['1.0', '[2.0]', undefined, '{"c":1e-400}'],
+  )
+})
+
+test('YAML refuses numbers that would lose digits', async () => {
+  const withValue = (numbers: string) => parse(`records: { t: [{ value: [${numbers}] }] }`)
+  for (const number of ['01234', '1234567890123456789012', '0.1234567890123456789', '1e-400', '.inf']) {
+    await assert.rejects(withValue(number), /cannot be kept exactly/)
+  }
+  const { records } = await withValue('0, -0.050, 10.0, 0xfe, 1.5E30')
+  assert.equal(String(records[0]!.records[0]!.value), '[0,-0.05,10,254,1.5e+30]')
+})
+
+test('a file in a code page of Windows is refused', async () => {
+  await assert.rejects(parseSeedFile('s.yaml', Buffer.from('records: { t: [5 \x80] }', 'latin1')), /as UTF-8/)
+})

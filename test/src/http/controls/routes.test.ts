@@ -117,7 +117,7 @@ test('mistakes get a status and a reason', async t => {
     ['records?topic=t', {}, /^400 .*in the body/],
     ['records', { topic: 't' }, /^409 .*does not exist/],
     ['produce', [], /^400 .*JSON object/],
-    ['produce', { topic: 't', records: [{ value: 2 ** 60 }] }, /^400 .*cannot be kept exactly/],
+    ['produce', { topic: 't', records: [{ value: 'a', timestamp: 2 ** 60 }] }, /^400 .*expected an integer/],
     ['clock/advance', { duration: '1h' }, /^409 .*virtual/],
     ['heal', {}, /^409 .*cluster/],
   ]
@@ -163,4 +163,13 @@ test('random arguments cause no internal error', async t => {
     const internal = /^5|Cannot (read|convert)|is not (a function|iterable)/
     assert.doesNotMatch(await send(name, body), internal, `SEED=${random.seed}: ${name} ${JSON.stringify(body)}`)
   }
+})
+
+test('produce keeps all digits of numbers', async t => {
+  const { kafka, url } = await serve(t)
+  const produce = (body: string) => fetch(`${url}/test/produce`, { method: 'POST', body })
+  const value = '[1152921504606846977,1234567890123456789012,0.1234567890123456789,1.0]'
+  assert.equal((await produce(`{"topic":"t","records":[{"value":${value}}]}`)).status, 200)
+  assert.equal((await produce('{"topic":"t","records":[')).status, 400)
+  assert.deepEqual(await kafka.records('t'), [{ key: null, value }])
 })

@@ -1,4 +1,4 @@
-import type { Path } from '../data/place.js'
+import type { Path } from './place.js'
 
 /** The content of a JSON or YAML file. */
 export interface ParsedDocument {

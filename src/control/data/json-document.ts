@@ -1,28 +1,62 @@
-import type { Path } from '../data/place.js'
 import { DEPTH_MAX, DocumentError, type ParsedDocument } from './document.js'
+import type { Path } from './place.js'
 
 const SPACE = /[ \t\r\n]*/y
 const LITERAL = /true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 /** Characters of a string that need no escape: all but control characters, the quote and the backslash. */
 const PLAIN = /[ !#-[\]-\uffff]*/y
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y
+const QUOTE = 0x22
+const BACKSLASH = 0x5c
 
-/** Throws DocumentError. JSON.parse alone tells no positions, quotes the text and ignores repeated names. */
-export function parseJson(text: string): ParsedDocument {
-  new JsonScanner(text, []).scan()
-  return { value: JSON.parse(text), offsetOf: path => new JsonScanner(text, path).scan() }
+/** Whether the number, boolean, list or object at a path is wanted as its JSON text. Such values must not be nested. */
+export type IsVerbatim = (path: Path, isList: boolean) => boolean
+
+/**
+ * Throws DocumentError. JSON.parse alone tells no positions, quotes the text, ignores repeated names and rounds
+ * numbers.
+ */
+export function parseJson(text: string, isVerbatim: IsVerbatim): ParsedDocument {
+  const scanner = new JsonScanner(text, [], isVerbatim)
+  scanner.scan()
+  return { value: JSON.parse(scanner.quotedText), offsetOf: path => new JsonScanner(text, path, () => false).scan() }
 }
 
-/** Checks the syntax and finds the offset of one path. */
+/** Removes the white space outside the strings of valid JSON. */
+function compact(json: string): string {
+  const bytes = Buffer.from(json)
+  let length = 0
+  let isInString = false
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at]!
+    if (byte === QUOTE) isInString = !isInString
+    if (isInString || byte > 0x20) bytes[length++] = byte
+    if (byte === BACKSLASH) bytes[length++] = bytes[++at]!
+  }
+  return bytes.toString('utf8', 0, length)
+}
+
+/** Checks the syntax, finds the offset of one path, and quotes verbatim values. */
 class JsonScanner {
   readonly #text: string
   readonly #wanted: Path
+  readonly #isVerbatim: IsVerbatim
+  readonly #path: (string | number)[] = []
   #at = 0
   #found = 0
+  /** `quotedText` for the text before `#quotedUntil`. */
+  #quoted = ''
+  #quotedUntil = 0
 
-  constructor(text: string, wanted: Path) {
+  constructor(text: string, wanted: Path, isVerbatim: IsVerbatim) {
     this.#text = text
     this.#wanted = wanted
+    this.#isVerbatim = isVerbatim
+  }
+
+  /** After `scan`: the text with a string in place of each verbatim value. */
+  get quotedText(): string {
+    return this.#quoted + this.#text.slice(this.#quotedUntil)
   }
 
   scan(): number {
@@ -34,9 +68,16 @@ class JsonScanner {
 
   #value(depth: number, isOnPath: boolean): void {
     if (depth > DEPTH_MAX) throw new DocumentError(this.#at, `more than ${DEPTH_MAX} levels of lists and objects`)
+    this.#match(SPACE)
+    const start = this.#at
     if (this.#take('{')) this.#items('}', depth, isOnPath)
     else if (this.#take('[')) this.#items(']', depth, isOnPath)
     else if (!this.#string() && !this.#match(LITERAL)) throw this.#expected('a value')
+    const first = this.#text[start]
+    if (first === '"' || first === 'n' || !this.#isVerbatim(this.#path, first === '[')) return
+    const string = JSON.stringify(compact(this.#text.slice(start, this.#at)))
+    this.#quoted += this.#text.slice(this.#quotedUntil, start) + string
+    this.#quotedUntil = this.#at
   }
 
   #items(end: '}' | ']', depth: number, isOnPath: boolean): void {
@@ -48,7 +89,9 @@ class JsonScanner {
       const step = end === '}' ? this.#name(names) : index
       const isWanted = isOnPath && step === this.#wanted[depth]
       if (isWanted) this.#found = start
+      this.#path.push(step)
       this.#value(depth + 1, isWanted)
+      this.#path.pop()
     }
     if (!this.#take(end)) throw this.#expected(`, or ${end}`)
   }
