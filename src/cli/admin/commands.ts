@@ -154,11 +154,11 @@ function keySeparator(description: string): Option {
 
 function addProduce(command: Command, run: Run): void {
   command
-    .option('--file <file>', 'read this file instead of standard input')
-    .option('-k, --key <text>', 'the key of all records')
+    .option('--file <file>', 'read this file instead of standard input', once(nonEmpty))
+    .option('-k, --key <text>', 'the key of all records', once(String))
     .addOption(keySeparator('each line has a key, this text, and a value').conflicts('key'))
     .option('-H, --header <name=value>', 'a header for all records (repeatable)', repeated(pair))
-    .option('-p, --partition <number>', "default: by the key, like Kafka's Java client", integer(0))
+    .option('-p, --partition <number>', "default: by the key, like Kafka's Java client", once(integer(0)))
     .addOption(
       new Option('--compression <type>', 'compression of the batches').choices(compressionTypes).default('none'),
     )
@@ -173,10 +173,14 @@ function addConsume(command: Command, run: Run): void {
     .addOption(new Option('-f, --follow', 'wait for new records').conflicts('until'))
     .option('-n, --count <number>', 'stop after printing this many records', integer(1, Number.MAX_SAFE_INTEGER))
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
-    .option('-k, --key <text>', 'only records with this key')
+    .option('-k, --key <text>', 'only records with this key', once(String))
     .option('-H, --header <name=value>', 'only records with this header (repeatable)', repeated(pair))
-    .option('--grep <pattern>', 'only records whose value matches this regular expression')
-    .option('-g, --group <group>', 'continue at the offsets of a group without members, and commit them', nonEmpty)
+    .option('--grep <pattern>', 'only records whose value matches this regular expression', once(String))
+    .option(
+      '-g, --group <group>',
+      'continue at the offsets of a group without members, and commit them',
+      once(nonEmpty),
+    )
     .option('--uncommitted', 'include records of open and aborted transactions')
     .addOption(keySeparator('print the key and this text before each value'))
     .addOption(
@@ -194,7 +198,7 @@ function addGroups(parent: Command, run: Run): void {
   parent
     .command('list')
     .description('list groups with their state and lag')
-    .option('--topic <topic>', 'only groups that read this topic, with their lag in it', nonEmpty)
+    .option('--topic <topic>', 'only groups that read this topic, with their lag in it', once(nonEmpty))
     .action(run(groups.list))
   parent.command('describe <groups...>').description('show members, offsets and lag').action(run(groups.describe))
   careful(parent.command('reset-offsets <group>'))

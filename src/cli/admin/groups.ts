@@ -4,7 +4,7 @@ import { OffsetDelete } from '#protocol/messages/offset-delete.js'
 import type { Client } from './client/client.js'
 import { commitOffsets, committedOffsets, expectNoMembers, findGroup, type Group, groupNames } from './client/groups.js'
 import { LATEST, listOffsets, offsetsAt, rangesOf, within } from './client/offsets.js'
-import { byTopic, getPartitions, inOrder, nameOf, type TopicPartition } from './client/partitions.js'
+import { byTopic, getPartitions, getTopics, inOrder, nameOf, type TopicPartition } from './client/partitions.js'
 import { Failure, hasCode, missing, usage } from './failure.js'
 import { allFinished, sum, unique } from './lists.js'
 import type { Session } from './session.js'
@@ -15,6 +15,8 @@ const GROUPS_AT_ONCE = 50
 
 export async function list(session: Session, options: { readonly topic?: string }): Promise<void> {
   const { client, terminal } = session
+  // An empty list for a misspelled name would say that nobody reads the topic.
+  if (options.topic !== undefined) await getTopics(client, [options.topic])
   const names = await groupNames(client)
   const find = (name: string) =>
     findGroup(client, name).catch(error => {

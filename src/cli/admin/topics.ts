@@ -126,6 +126,8 @@ async function untilLed({ client, terminal }: Session, topic: string, count: num
 
 export async function alter(session: Session, { partitions }: { readonly partitions: number }, topic: string) {
   const { client } = session
+  // The number of partitions decides where a coordinator looks for a group or transaction.
+  expectNotInternal(await getTopics(client, [topic]))
   const previous = (await getPartitions(client, [topic])).length
   const result = { topic, previous, partitions }
   if (partitions < previous) throw new Failure(`topic '${topic}' has ${previous} partitions, and none can be removed`)
@@ -202,5 +204,5 @@ export async function remove(session: Session, options: { readonly ifExists?: bo
 
 function expectNotInternal(topics: readonly Topic[]): void {
   const internal = topics.find(({ isInternal }) => isInternal)
-  if (internal) throw new Failure(`topic '${internal.name}' is internal, and the cluster needs its records`)
+  if (internal) throw new Failure(`topic '${internal.name}' is internal, and the cluster needs it as it is`)
 }

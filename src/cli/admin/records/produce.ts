@@ -76,8 +76,7 @@ async function copy(
     try {
       for (const line of lines) {
         number++
-        if (line.length > 0) add(parse(line))
-        else if (!options.json && options.keySeparator === undefined) add({ value: line })
+        if (!isSkipped(line, options)) add(parse(line))
       }
     } catch (error) {
       throw new Failure(`line ${number}: ${(error as Error).message}`)
@@ -85,6 +84,11 @@ async function copy(
     await producer.send()
     onProgress()
   }
+}
+
+/** A blank line is a record only if lines are plain values. */
+function isSkipped(line: Buffer, { json, keySeparator }: ProduceOptions): boolean {
+  return json ? line.every(byte => byte === 0x20 || byte === 0x09) : keySeparator !== undefined && line.length === 0
 }
 
 function parserOf({ json, keySeparator }: ProduceOptions): (line: Buffer) => Partial<InputRecord> {

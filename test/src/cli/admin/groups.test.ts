@@ -92,3 +92,7 @@ test('control characters in names stay text', async () => {
   assert.match(await ok('groups --json'), /^[ -~]+\n$/)
   assert.equal((await json('groups'))[0].group, name)
 })
+
+test('a misspelled topic is an error, not a topic without readers', async () => {
+  await fails('groups list --topic jbos', 1, /Did you mean 'jobs'/)
+})

@@ -54,4 +54,5 @@ test('internal topics are hidden and protected', async () => {
   assert.match(await ok('topics list --internal'), /__consumer_offsets/)
   await fails('topics delete __consumer_offsets --yes', 1, /is internal/)
   await fails('topics truncate __consumer_offsets --before latest --yes', 1, /is internal/)
+  await fails('topics alter __consumer_offsets -p 60 --yes', 1, /is internal/)
 })

@@ -69,3 +69,16 @@ test('exactly the lines before an invalid one are written', async () => {
   await fails('produce liens', 1, /Did you mean 'lines'/)
   assert.equal(await ok('consume lines --key-separator ='), 'a=1\nnull={"a":2}\n')
 })
+
+test('JSON values keep their digits, and blank lines are skipped', async () => {
+  await ok('topics create digits')
+  const value = '{"price":10.0,"wei":1234567890123456789012,"2":1}'
+  await ok('produce digits --json', { input: ` \t\n{"value":${value}}\n\n` })
+  assert.equal(await ok('consume digits'), `${value}\n`)
+})
+
+test('a second file or filter is refused instead of replacing the first', async () => {
+  for (const command of ['produce t --file a --file b', 'consume t --key a --key b', 'consume t --grep a --grep b']) {
+    await fails(command, 2, /only once/)
+  }
+})
