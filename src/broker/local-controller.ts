@@ -24,6 +24,8 @@ export class LocalController implements LocalRequests {
   readonly #controller: ControllerRequests
   readonly #others: LocalRequests
   readonly #timeoutMs: Millis
+  /** The last registration of the broker still waits, or has timed out. */
+  #isRegistrationLate = false
 
   /** `timeoutMs`: of direct calls. */
   constructor(controller: ControllerRequests, others: LocalRequests, timeoutMs: Millis) {
@@ -35,15 +37,24 @@ export class LocalController implements LocalRequests {
   async call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
     const command = directCommand(api.key, request)
     if (command === null) return this.#others.call(api, request)
+    const isRegistration = api.key === BrokerRegistration.key
+    // Nothing is published while the logs are loaded, which may take longer than a broker tries to register. So a retry
+    // waits only for the commit, as with a controller in another process.
+    const untilPublished = !(isRegistration && this.#isRegistrationLate)
+    let hasTimedOut = false
+    if (isRegistration) this.#isRegistrationLate = true
     try {
-      const response = await this.#controller.run(command, { untilPublished: true, timeoutMs: this.#timeoutMs })
+      const response = await this.#controller.run(command, { untilPublished, timeoutMs: this.#timeoutMs })
       return response as Decoded<R>
     } catch (error) {
+      hasTimedOut = error instanceof ApiError && error.code === ErrorCode.REQUEST_TIMED_OUT
       // The controller refused the request. Return the error code, as a response from the network has it.
       if (error instanceof ApiError && error.code !== ErrorCode.NOT_CONTROLLER) {
         return { errorCode: error.code, throttleTimeMs: 0 } as unknown as Decoded<R>
       }
       throw error
+    } finally {
+      if (isRegistration) this.#isRegistrationLate = hasTimedOut
     }
   }
 }
