@@ -20,8 +20,10 @@ export interface TopicRecords {
 }
 
 export const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp'] as const
-/** JSON.stringify would silently write these as {}, or leave them out. */
-const NOT_JSON = /^(Map|Set|Promise|Blob|Symbol|\w*Function)$/
+/** JSON.stringify would silently write these as {}. */
+const EMPTIED = /^(Map|Set|Promise|Blob)$/
+/** JSON.stringify writes nothing for these. */
+const LEFT_OUT = /^(Symbol|\w*Function)$/
 const NO_HEADERS: readonly RecordHeader[] = []
 
 /** Checks and encodes a list of `RecordToProduce`. */
@@ -60,11 +62,16 @@ function bytesOf(content: unknown, place: Place): Buffer | null {
   }
   const kind = kindOf(content)
   if (kind.endsWith('ArrayBuffer')) return Buffer.from(new Uint8Array(content as ArrayBuffer))
-  if (NOT_JSON.test(kind)) throw place.error(`cannot be written as JSON: it is of type ${kind}`)
+  if (EMPTIED.test(kind) || LEFT_OUT.test(kind)) throw place.error(`cannot be written as JSON: it is of type ${kind}`)
   if (kind === 'Number' && !Number.isFinite(content)) throw place.error(`cannot be written as JSON: it is ${content}`)
   try {
-    return Buffer.from(JSON.stringify(content))
+    return Buffer.from(JSON.stringify(content, refuseEmptied))
   } catch (error) {
     throw place.error(`cannot be written as JSON: ${String((error as Error).message).split('\n')[0]}`)
   }
+}
+
+function refuseEmptied(_name: string, value: unknown): unknown {
+  if (typeof value === 'object' && EMPTIED.test(kindOf(value))) throw new TypeError(`it contains a ${kindOf(value)}`)
+  return value
 }
