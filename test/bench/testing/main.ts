@@ -14,14 +14,16 @@ import { machine, writeTable } from './page.js'
  */
 
 /** The runs of Ottla are short, so each round has several. */
-const OTTLA_RUNS_PER_ROUND = 3
+const OTTLA_RUNS_PER_ROUND = 2
 
 /** By the names that scenarios.mjs prints. */
 const ROWS: Readonly<Record<string, { readonly text: string; readonly targetMs?: number }>> = {
   withoutClient: { text: 'From the import to the first record, with `produce` and `records`', targetMs: 40 },
   firstRecord: { text: 'From the import or start to the first record that a kafkajs group consumes', targetMs: 40 },
   nextBroker: { text: 'The same for a further broker in the process' },
-  join: { text: 'A group of two joins, one after the other', targetMs: 600 },
+  joinTogether: { text: 'A group of two joins, started together', targetMs: 600 },
+  joinInTurn: { text: 'A group of two joins, one after the other', targetMs: 600 },
+  joinWithHeartbeats: { text: 'The same with `heartbeatInterval: 100`', targetMs: 600 },
   resume: { text: 'A consumer resumes after its predecessor was killed', targetMs: 1000 },
   reset: { text: 'Reset: a topic with 3 partitions and 1,000 records', targetMs: 5 },
   restore: { text: 'Snapshot and restore of the same', targetMs: 20 },

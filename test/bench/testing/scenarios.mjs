@@ -40,8 +40,8 @@ const createTopic = (address, topic) =>
   })
 
 /** Resolves when a consumer has joined the group. `received` resolves when it gets the value. */
-async function join(address, groupId, value) {
-  const consumer = clientOf(address).consumer({ groupId })
+async function join(address, groupId, value, settings = {}) {
+  const consumer = clientOf(address).consumer({ groupId, ...settings })
   await consumer.connect()
   await consumer.subscribe({ topic: 'orders', fromBeginning: true })
   let onValue
@@ -64,14 +64,26 @@ async function firstRecordMs(address, startedAt) {
   return ms
 }
 
-async function joinMs(address) {
+async function joinMs(joinBoth) {
   const startedAt = performance.now()
-  const members = [await join(address, 'two'), await join(address, 'two')]
+  const members = await joinBoth()
   const ms = performance.now() - startedAt
   const group = await members[1].consumer.describeGroup()
   assert.deepEqual([group.state, group.members.length], ['Stable', 2])
   members.forEach(leave)
   return ms
+}
+
+async function joinTimes(address) {
+  const inTurn = (group, settings) => async () => [
+    await join(address, group, null, settings),
+    await join(address, group, null, settings),
+  ]
+  return {
+    joinTogether: await joinMs(() => Promise.all([join(address, 'together'), join(address, 'together')])),
+    joinInTurn: await joinMs(inTurn('in-turn')),
+    joinWithHeartbeats: await joinMs(inTurn('heartbeats', { heartbeatInterval: 100 })),
+  }
 }
 
 async function resumeMs(address) {
@@ -107,7 +119,7 @@ const scenarios = {
     const address = (await startOttla()).bootstrapServers
     const times = {
       firstRecord: await firstRecordMs(address, startedAt),
-      join: await joinMs(address),
+      ...(await joinTimes(address)),
       resume: await resumeMs(address),
     }
     const kafka = await startOttla()
@@ -127,11 +139,10 @@ const scenarios = {
   async external(address) {
     const startedAt = performance.now()
     await createTopic(address, 'orders')
-    const times = {
-      firstRecord: await firstRecordMs(address, startedAt),
-      join: await joinMs(address),
-      resume: await resumeMs(address),
-    }
+    const firstRecord = await firstRecordMs(address, startedAt)
+    // Kafka is idle until the session of the killed consumer expires, so the other groups join meanwhile.
+    const [resume, joins] = await Promise.all([resumeMs(address), setTimeout(3000).then(() => joinTimes(address))])
+    const times = { firstRecord, resume, ...joins }
     await createTopic(address, 'filled')
     const fill = () => send(address, 'filled', RECORDS)
     const reset = async () => {
