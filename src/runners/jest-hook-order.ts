@@ -6,8 +6,8 @@ interface CircusState {
 }
 
 /**
- * Returns an `afterAll` whose hook runs after those that are declared later in its block, as in Vitest. Jest would close
- * the broker first, and a consumer that disconnects afterwards retries until its hook times out.
+ * Returns an `afterAll` whose hook runs after those that are declared later in its block, as in Vitest. Jest would
+ * close the broker first, and a consumer that disconnects afterwards retries until its hook times out.
  *
  * Jest has no API for this order. If its state looks different than expected, the hook keeps its place.
  */
