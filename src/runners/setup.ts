@@ -1,3 +1,5 @@
+import { inOwnRealm } from './own-realm.js'
+
 /** Registers a function with a test runner. */
 export type Hook = (run: () => Promise<void>, timeoutMs: number) => void
 
@@ -8,6 +10,9 @@ export interface Hooks {
 
 /** The defaults of the runners are too short for a cluster with many records on a busy machine. */
 const HOOK_TIMEOUT_MS = 60_000
+
+/** The methods whose results tests compare. Others return handles, which must not be copied. */
+const DATA_METHODS: readonly PropertyKey[] = ['produce', 'records', 'groupStable', 'trace']
 
 /**
  * Starts a broker or cluster before the tests and closes it after them. Test files are read before their hooks run, so
@@ -49,7 +54,9 @@ export function setup<Instance extends { close(): Promise<void> }>(
       throw new Error(`cannot read "${key}": ${name}() ${problem}`)
     }
     const value: unknown = Reflect.get(instance, key)
-    return typeof value === 'function' ? value.bind(instance) : value
+    if (typeof value !== 'function') return value
+    const method = value.bind(instance)
+    return DATA_METHODS.includes(key) ? (...args: unknown[]) => inOwnRealm(method(...args)) : method
   }
   return new Proxy<Instance>({} as Instance, {
     get,
