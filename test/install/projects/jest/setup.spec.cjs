@@ -1,6 +1,9 @@
 const { setupBroker, setupCluster } = require('ottla/jest')
 
-describe.each([['setupBroker', setupBroker], ['setupCluster', setupCluster]])('%s', (_, setup) => {
+describe.each([
+  ['setupBroker', setupBroker],
+  ['setupCluster', setupCluster],
+])('%s', (_, setup) => {
   const kafka = setup({ clock: 'virtual', records: { letters: ['a'] } })
   const timeout = '30s'
   beforeEach(() => {
@@ -17,7 +20,10 @@ describe.each([['setupBroker', setupBroker], ['setupCluster', setupCluster]])('%
     await kafka.clock.advance('8d')
     expect(await kafka.records('letters', { timeout })).toEqual([])
     await kafka.restore(snapshot)
-    expect(await kafka.records('letters', { timeout })).toStrictEqual([{ key: null, value: 'a' }, { key: 'k', value: `{"letter":"${letter}"}` }])
+    expect(await kafka.records('letters', { timeout })).toStrictEqual([
+      { key: null, value: 'a' },
+      { key: 'k', value: `{"letter":"${letter}"}` },
+    ])
     await expect(kafka.consumed('nobody', { timeout: 50 })).rejects.toThrow('nobody')
   })
 })
