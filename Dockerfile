@@ -36,8 +36,8 @@ RUN set -e; \
     chmod 1777 /image/tmp; \
     cp -R package.json LICENSE README.md config node_modules /image/opt/ottla/; \
     cp -R dist/bundle /image/opt/ottla/dist/; \
-    chmod 755 /image/opt/ottla/dist/bundle/main.js; \
-    ln -s /opt/ottla/dist/bundle/main.js /image/usr/local/bin/ottla; \
+    chmod 755 /image/opt/ottla/dist/bundle/main.*js; \
+    ln -s /opt/ottla/dist/bundle/main.cjs /image/usr/local/bin/ottla; \
     cp docker/entrypoint /image/usr/local/bin/entrypoint; \
     cp docker/run /image/etc/kafka/docker/run; \
     cp docker/run /image/etc/confluent/docker/run; \

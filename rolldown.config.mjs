@@ -5,7 +5,7 @@ import { join } from 'node:path'
 /*
  * What the package ships, from the output of tsc:
  *
- *   main.js                           the command
+ *   main.cjs, main.js                 the command; the second is its released path, and starts a little slower
  *   index.js, index.cjs, library.cjs  the library for `import` and `require`
  *   index.d.ts, index.d.cts           its types
  *   jest.*, vitest.*                  ottla/jest and ottla/vitest, with their types
@@ -186,6 +186,9 @@ export default [
     input: 'dist/src/main.js',
     platform: 'node',
     external: [/\/cli\/program\.js$/],
-    output: { dir, format: 'esm', comments: false },
+    output: [
+      { dir, format: 'cjs', entryFileNames: '[name].cjs', dynamicImportInCjs: false, comments: false },
+      { dir, format: 'esm', comments: false },
+    ],
   },
 ]

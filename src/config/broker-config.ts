@@ -50,19 +50,23 @@ type ValueTable = Record<string, OptionValue>
 
 let defaults: ValueTable | null = null
 
+/** Without a prototype, V8 makes a hash table. It would otherwise create a shape for each of the many options. */
+const newTable = (): ValueTable => Object.create(null)
+
 function defaultValues(): ValueTable {
-  defaults ??= Object.fromEntries(
-    Object.entries(brokerOptions).map(([name, option]) => {
-      const parsed = option.defaultText === null ? null : parseValue(name, option, option.defaultText)
-      return [name, parsed?.ok ? parsed.value : null]
-    }),
-  )
+  if (defaults !== null) return defaults
+  defaults = newTable()
+  for (const name in brokerOptions) {
+    const option = brokerOptions[name as BrokerOptionName]
+    const parsed = option.defaultText === null ? null : parseValue(name, option, option.defaultText)
+    defaults[name] = parsed?.ok ? parsed.value : null
+  }
   return defaults
 }
 
 /** Parses the values and adds the defaults. An invalid value becomes the default, so check the values before. */
 export function brokerValuesOf(effective: ConfigMap): BrokerValues {
-  const values: ValueTable = { ...defaultValues() }
+  const values = Object.assign(newTable(), defaultValues())
   for (const [name, text] of effective) {
     const option = Object.hasOwn(brokerOptions, name) ? brokerOptions[name as BrokerOptionName] : null
     const parsed = option === null ? null : parseValue(name, option, text)

@@ -1,4 +1,4 @@
-import assert from 'node:assert/strict'
+import { strict as assert } from 'node:assert'
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, isCompressionLoaded, loadCompression } from '#protocol/records/compression.js'

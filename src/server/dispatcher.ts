@@ -105,7 +105,7 @@ export class Dispatcher<Services> implements FrameHandler {
       counters.responseBytes += bytes
       count(counters, 1, this.#clock.now() - startedAt)
     }
-    return { ...served, counters, order, onResponse, responsesNow: 0 }
+    return { counters, order, onResponse, responsesNow: 0, ...served }
   }
 
   /** The metrics of each API. */

@@ -1,5 +1,5 @@
 /** What a record of a transactional id contains after each kind of change. */
-import assert from 'node:assert/strict'
+import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
 import type { Millis } from '../../runtime/ports.js'
 import { NO_PARTITIONS, type PartitionSet } from './partition-set.js'

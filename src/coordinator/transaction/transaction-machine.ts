@@ -1,4 +1,4 @@
-import assert from 'node:assert/strict'
+import { strict as assert } from 'node:assert'
 import type { Millis } from '../../runtime/ports.js'
 import type { RecordOrigin, ShardEvent, ShardMachine } from '../shard-machine.js'
 import { completed, fenced } from './next-metadata.js'

@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises'
 import net from 'node:net'
 import type {
   Connection,
@@ -125,6 +124,7 @@ async function bindAddress(host: string): Promise<string> {
   // Most nodes start with this name. `isIP` and `lookup` take 10 ms when they first see something else than IPv4.
   if (host === 'localhost') return '127.0.0.1'
   if (host === '' || net.isIP(host) !== 0) return host
+  const { lookup } = await import('node:dns/promises')
   const addresses = await lookup(host, { all: true })
   return (addresses.find(({ family }) => family === 4) ?? addresses[0]!).address
 }

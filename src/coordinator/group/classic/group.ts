@@ -1,4 +1,4 @@
-import assert from 'node:assert/strict'
+import { strict as assert } from 'node:assert'
 import type { Ticket } from '../../../runtime/machine.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { type Alarm, alarm } from '../../deadlines.js'
