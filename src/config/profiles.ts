@@ -28,14 +28,6 @@ export const noWaitingProfile: Readonly<Record<string, string>> = {
   'transaction.fast.restart.enable': 'true',
 }
 
-/** Turns `noWaitingProfile` off. */
-export const kafkaTimingProfile: Readonly<Record<string, string>> = {
-  'consumer.fetch.max.wait.ms': '-1',
-  'group.disconnect.timeout.ms': '-1',
-  'group.fast.rebalance.enable': 'false',
-  'transaction.fast.restart.enable': 'false',
-}
-
 /**
  * A broker inside a test. It listens on free ports of this machine, does not wait for more group members, creates few
  * partitions for internal topics, and writes nothing while it is idle.

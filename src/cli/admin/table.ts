@@ -1,6 +1,6 @@
 import { printable } from '../../runtime/printable.js'
 
-export { counted } from '../../control/data/place.js'
+export { counted } from '../../runtime/counted.js'
 
 export type Cell = string | number | null | readonly (string | number)[]
 /** The cell of a row for each heading. */

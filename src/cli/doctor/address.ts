@@ -16,7 +16,3 @@ export function parseAddress(text: string): Address | null {
   if (!(port >= 1 && port <= PORT_MAX) || (ipv6 !== undefined && !isIPv6(ipv6))) return null
   return { host: name ?? ipv6!, port }
 }
-
-export function addressText({ host, port }: Address): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`
-}

@@ -1,7 +1,8 @@
 /** Options that brokers accept at start, but that conflict with each other or with the size of the cluster. */
 import type { ConfigMap } from '../../config/layers.js'
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
-import { counted, type Finding, listed } from './finding.js'
+import { counted } from '../../runtime/counted.js'
+import { type Finding, listed } from './finding.js'
 import type { Placement } from './partitions.js'
 
 /** The replication factor of an internal topic matters only until the topic exists. */

@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import type { Millis } from '../../runtime/ports.js'
-import { type Address, addressText } from './address.js'
+import { addressText } from '../address-text.js'
+import type { Address } from './address.js'
 import type { Finding } from './finding.js'
 
 /** A certificate is reported this long before it expires. Short-lived ones only in the last part of their life. */

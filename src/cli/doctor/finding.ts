@@ -59,7 +59,3 @@ export function listed(names: readonly (string | number)[]): string {
   const more = names.length - NAMES_SHOWN_MAX
   return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
 }
-
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
-}

@@ -1,5 +1,6 @@
+import { counted } from '../../runtime/counted.js'
 import { printable } from '../../runtime/printable.js'
-import { counted, type Finding } from './finding.js'
+import type { Finding } from './finding.js'
 
 export interface Check {
   readonly name: string

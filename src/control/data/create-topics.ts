@@ -5,9 +5,10 @@ import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-co
 import { OPERATIONS } from '../../config/alter.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { ResourceType, type TopicImage } from '../../metadata/image.js'
+import { counted } from '../../runtime/counted.js'
 import { mapConcurrently, NotYet, type Operation } from './operation.js'
 import { partitionsOf } from './partition-requests.js'
-import { counted, type Place } from './place.js'
+import type { Place } from './place.js'
 import type { InputTopic } from './topic-input.js'
 
 /** 'check' asks the controller whether it would accept a change. */

@@ -10,9 +10,10 @@ import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { GROUP_TOPIC } from '../../controller/internal-topics.js'
 import { subscribedTopicsOf } from '../../coordinator/group/consumer-subscription.js'
 import { partitionOf } from '../../coordinator/java-order.js'
+import { counted } from '../../runtime/counted.js'
 import type { StableGroupMember } from './data-types.js'
 import type { Operation } from './operation.js'
-import { counted, listed } from './place.js'
+import { listed } from './place.js'
 
 export interface GroupView {
   readonly state: string

@@ -1,11 +1,11 @@
 import type { FetchPartition } from '../../replication/fetch/fetch-partition.js'
 import type { Partition } from '../../replication/partition.js'
 import type { WaitingFetch } from '../../replication/waiting-fetches.js'
+import { counted } from '../../runtime/counted.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { StableGroup } from './data-types.js'
 import { committedOffsets, describeGroup, type GroupView, listGroups, stateText, watchGroup } from './group-requests.js'
 import { mapConcurrently, NotYet, type Operation, TimeoutError } from './operation.js'
-import { counted } from './place.js'
 
 /** How long to wait for the first fetches. A member that is paused or busy sends none. */
 const FIRST_FETCH_MS_MAX = 1000

@@ -97,7 +97,3 @@ export function listed(items: readonly string[], separator = ', '): string {
   const rest = items.length > LISTED_MAX ? [`and ${items.length - LISTED_MAX} more`] : []
   return [...items.slice(0, LISTED_MAX).map(shown), ...rest].join(separator) || 'none'
 }
-
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
-}

@@ -1,6 +1,6 @@
 import type { Logger } from '../../runtime/ports.js'
 
-/** Nodes take a restore for a crash, and warn of lost records. Meanwhile this logger lowers all but errors to debug. */
+/** Lowers info and warn lines to debug during a restore. The new nodes would report a crash and lost records. */
 export function restoreLogger(logger: Logger, isRestoring: () => boolean): Logger {
   return {
     trace: (fields, message) => logger.trace(fields, message),

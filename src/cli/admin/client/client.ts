@@ -3,9 +3,10 @@ import { ErrorCode, isRetriable } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import { addressText } from '../../address-text.js'
 import { checked, Failure, hasCode, type Outcome, refusal, Status } from '../failure.js'
 import { Connections } from './connections.js'
-import { type Address, addressText, type ClientSettings } from './settings.js'
+import type { Address, ClientSettings } from './settings.js'
 
 export type ClusterMetadata = ResponseOutputOf<typeof Metadata>
 

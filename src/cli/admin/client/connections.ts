@@ -6,8 +6,9 @@ import { Peer, PeerError } from '../../../client/peer.js'
 import { createNodeClock } from '../../../runtime/node/clock.js'
 import { createNodeNetwork } from '../../../runtime/node/network.js'
 import type { Network, Timer } from '../../../runtime/ports.js'
+import { addressText } from '../../address-text.js'
 import { checked, Failure, Status } from '../failure.js'
-import { type Address, addressText, type ClientSettings } from './settings.js'
+import type { Address, ClientSettings } from './settings.js'
 
 /** Later versions name topics by id or have another shape. Earlier ones create topics, or lack what commands need. */
 const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {

@@ -57,7 +57,3 @@ function addressOf(text: string): Address {
   }
   return { host: match[1] ?? match[2]!, port }
 }
-
-export function addressText({ host, port }: Address): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
-}

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { kafkaTimingProfile } from '#src/config/profiles.js'
 import { startBroker, startCluster } from '#src/index.js'
+import { kafkaTimingProfile } from '../../../support/kafka-timing.js'
 import { joinAndCommit, metadataOf, valuesOf } from '../../../support/plain-requests.js'
 import { committedOffset, TransactionalProducer } from '../../../support/transactional-producer.js'
 
