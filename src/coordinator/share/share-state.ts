@@ -1,0 +1,67 @@
+/** The stored state of share partitions, as group coordinators and partition leaders see it. */
+import type { ErrorCode } from '#protocol/errors.js'
+
+/** A share partition: one partition of a topic, as one share group consumes it. */
+export interface ShareKey {
+  readonly groupId: string
+  readonly topicId: string
+  readonly partition: number
+}
+
+/** A range of offsets with the same state. `lastOffset` is included. */
+export interface StateBatch {
+  readonly firstOffset: number
+  readonly lastOffset: number
+  /** 0 available, 2 acknowledged, 3 archiving, 4 archived. */
+  readonly deliveryState: number
+  readonly deliveryCount: number
+}
+
+/** A change of a share partition. */
+export interface StateWrite {
+  readonly stateEpoch: number
+  readonly leaderEpoch: number
+  /** -1 keeps the stored start offset. */
+  readonly startOffset: number
+  readonly deliveryCompleteCount: number
+  /** Where batches overlap each other or stored ones, the higher delivery count wins, and then the higher state. */
+  readonly stateBatches: readonly StateBatch[]
+}
+
+export interface StateResult {
+  readonly errorCode: ErrorCode
+  readonly errorMessage: string | null
+}
+
+export interface StateRead extends StateResult {
+  readonly stateEpoch: number
+  /** -1 if the group has not consumed the partition yet. */
+  readonly startOffset: number
+  /** In order and without overlaps. There may be gaps. */
+  readonly stateBatches: readonly StateBatch[]
+}
+
+export interface StateSummary extends StateResult {
+  readonly stateEpoch: number
+  readonly leaderEpoch: number
+  /** -1 if there is no state, or if the group has not consumed the partition yet. */
+  readonly startOffset: number
+  /** Acknowledged and archived records from the start offset on; -1 if unknown. */
+  readonly deliveryCompleteCount: number
+}
+
+/**
+ * Reaches the share coordinator of a key, on this broker or on another one. Creates `__share_group_state` if needed,
+ * and retries for a limited time while the coordinator moves or loads. Calls for one key take effect in their order.
+ * The promises do not reject: a failure is an error code.
+ */
+export interface ShareStateClient {
+  /** Replaces the state by an empty one that begins at `startOffset`, which may be -1. */
+  initialize(key: ShareKey, stateEpoch: number, startOffset: number): Promise<StateResult>
+  /** Also fences the leaders of the partition before `leaderEpoch`. */
+  read(key: ShareKey, leaderEpoch: number): Promise<StateRead>
+  /** Resolves when the change is committed. Keeps `change`, so the caller must not modify it. */
+  write(key: ShareKey, change: StateWrite): Promise<StateResult>
+  delete(key: ShareKey): Promise<StateResult>
+  readSummary(key: ShareKey): Promise<StateSummary>
+}

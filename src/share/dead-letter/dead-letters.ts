@@ -1,0 +1,21 @@
+import type { ShareKey } from '../../coordinator/share/share-state.js'
+
+/** Records of a share partition that the group will not deliver again. `lastOffset` is included. */
+export interface DeadLetterRange {
+  readonly firstOffset: number
+  readonly lastOffset: number
+  readonly deliveryCount: number
+  readonly cause: 'rejected' | 'delivery-limit'
+}
+
+/** Writes to the dead-letter topics of share groups (KIP-1191). */
+export interface DeadLetters {
+  /** Whether `share.version` has dead-letter topics and the group names one. */
+  isEnabled(groupId: string): boolean
+  /**
+   * Writes one record for each offset. Call it on the leader of the partition, after the state ARCHIVING is stored.
+   * Resolves with true when the records may be archived: they are written, or the failure is final and logged. Resolves
+   * with false if the broker stops first. Does not reject.
+   */
+  write(key: ShareKey, range: DeadLetterRange): Promise<boolean>
+}
