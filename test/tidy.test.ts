@@ -47,6 +47,8 @@ const FOLDERS = [
   'raft',
   'request',
   'replication',
+  'share',
+  'telemetry',
   'handlers',
   'server',
   'broker',

@@ -13,6 +13,7 @@ import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
+import { registeredFeatures } from '../metadata/supported-features.js'
 import { ReplicaManager } from '../replication/replica-manager.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
@@ -23,7 +24,7 @@ import { CoordinatorLeadership, coordinatorLocator, type Groups, openGroups } fr
 import type { NodeDirectories } from './directories.js'
 import { DirectoryLoader } from './directory-loader.js'
 import type { DynamicConfig } from './dynamic-config.js'
-import { type NodeIdentity, registeredFeatures } from './identity.js'
+import type { NodeIdentity } from './identity.js'
 import type { BrokerPorts } from './ports.js'
 import { RegisteredGate } from './registered-gate.js'
 import { LiveReplicationConfig } from './replication-config.js'
@@ -261,7 +262,7 @@ export class BrokerRole {
       clusterId,
       incarnationId,
       listeners: identity.brokerListeners,
-      features: registeredFeatures(this.#image().features),
+      features: registeredFeatures(),
       rack: node.rack,
       isMigratingZkBroker: false,
       logDirs: data

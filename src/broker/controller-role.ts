@@ -9,9 +9,10 @@ import { ControllerRegistrar } from '../metadata/controller-registrar.js'
 import type { MetadataSubscriber } from '../metadata/delta.js'
 import type { LeaderAndEpoch } from '../metadata/metadata-log.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
+import { registeredFeatures } from '../metadata/supported-features.js'
 import type { RaftDriver } from '../raft/driver.js'
 import { DeadBrokers } from './dead-brokers.js'
-import { type NodeIdentity, registeredFeatures } from './identity.js'
+import type { NodeIdentity } from './identity.js'
 import type { BrokerPorts } from './ports.js'
 
 /** Waiting commands; more are refused. */
@@ -45,7 +46,7 @@ export class ControllerRole {
     const { nodeId, roles } = config.node
     const { clock, random, logger, network } = ports
     const driver = new ControllerDriver({
-      identity: { nodeId, clusterId, supportedFeatures: registeredFeatures(null) },
+      identity: { nodeId, clusterId, supportedFeatures: registeredFeatures() },
       staticConfig: config,
       kraftVersion: () => quorum.kraftVersion,
       random,

@@ -1,8 +1,6 @@
 import type { ListenerKind } from '#protocol/schema.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { Endpoint, SecurityProtocol } from '../config/listeners.js'
-import type { FeaturesImage, SupportedFeature } from '../metadata/image.js'
-import { registrationRange, supportedFeatures } from '../metadata/supported-features.js'
 
 /** An open listener. */
 export interface BoundListener {
@@ -72,13 +70,4 @@ export class NodeIdentity {
       securityProtocol: SECURITY_PROTOCOL_IDS[securityProtocol],
     }
   }
-}
-
-/** The ranges of feature levels that a node registers. They depend on the finalized levels. */
-export function registeredFeatures(finalized: FeaturesImage | null): SupportedFeature[] {
-  return supportedFeatures.map(feature => {
-    const level = finalized?.level(feature.name) ?? 0
-    const { min, max } = registrationRange(feature, level)
-    return { name: feature.name, minSupportedVersion: min, maxSupportedVersion: max }
-  })
 }

@@ -195,7 +195,7 @@ function featureLevels(options: FormatOptions, metadataVersion: number): Map<str
       levels.set(feature.name, kraftLevel(options.quorum, asked))
     } else if (asked === undefined) {
       levels.set(feature.name, defaultLevel(feature, metadataVersion))
-    } else if (asked < feature.min || asked > feature.toleratedMax) {
+    } else if (asked < feature.min || asked > feature.max) {
       throw new FormatError(`No feature:${feature.name} with feature level ${asked}`)
     } else {
       levels.set(feature.name, asked)

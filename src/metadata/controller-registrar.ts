@@ -5,9 +5,9 @@ import type {
 } from '#protocol/messages/controller-registration.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
 import type { MetadataDelta, MetadataSubscriber } from './delta.js'
-import type { MetadataImage, SupportedFeature } from './image.js'
+import type { MetadataImage } from './image.js'
 import { METADATA_VERSION, metadataAllows } from './metadata-version.js'
-import { registrationRange, supportedFeatures } from './supported-features.js'
+import { registeredFeatures } from './supported-features.js'
 
 export interface ControllerRegistrarParts {
   readonly controllerId: number
@@ -63,7 +63,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
     this.#timer?.cancel()
     this.#timer = null
     this.#inFlight = true
-    this.#register(image).then(registered => {
+    this.#register().then(registered => {
       this.#inFlight = false
       if (this.#closed) return
       // The new registration should appear in the metadata soon. If it does not, register again.
@@ -72,16 +72,15 @@ export class ControllerRegistrar implements MetadataSubscriber {
     })
   }
 
-  async #register(image: MetadataImage): Promise<boolean> {
+  async #register(): Promise<boolean> {
     const { controllerId, incarnationId, listeners, register, logger } = this.#parts
     try {
-      const features = registrationFeatures(image)
       const request = {
         controllerId,
         incarnationId,
         zkMigrationReady: false,
         listeners: listeners(),
-        features: [...features],
+        features: registeredFeatures(),
       }
       const { errorCode, errorMessage } = await register(request)
       if (errorCode === ErrorCode.NONE) return true
@@ -93,15 +92,4 @@ export class ControllerRegistrar implements MetadataSubscriber {
       return false
     }
   }
-}
-
-/**
- * The feature ranges for the registration of this node as broker and controller. They depend on the levels finalized in
- * `image`.
- */
-export function registrationFeatures(image: MetadataImage): readonly SupportedFeature[] {
-  return supportedFeatures.map(feature => {
-    const { min, max } = registrationRange(feature, image.features.level(feature.name))
-    return { name: feature.name, minSupportedVersion: min, maxSupportedVersion: max }
-  })
 }

@@ -1,4 +1,5 @@
 /** The supported levels of each Kafka feature. A level is offered only when its behaviour is implemented. */
+import type { SupportedFeature } from './image.js'
 import { METADATA_VERSION, METADATA_VERSION_MAX, METADATA_VERSION_MIN } from './metadata-version.js'
 
 export const KRAFT_VERSION = 'kraft.version'
@@ -12,13 +13,8 @@ export interface FeatureSupport {
   readonly name: string
   /** The levels in ApiVersions and in the registrations of this node. */
   readonly min: number
+  /** With a higher finalized level the node does not start, because it might misread records. */
   readonly max: number
-  /**
-   * The highest level that may be finalized in the log without being offered here. It is shown and kept in snapshots,
-   * so that Ottla can open a directory from Kafka, and Kafka can open it again. With a higher level the node does not
-   * start, because it might misread records.
-   */
-  readonly toleratedMax: number
   /** The levels that Kafka's formatting finalizes, by metadata.version in ascending order. */
   readonly defaults: readonly { readonly metadataVersion: number; readonly level: number }[]
   /** Required levels of other features. */
@@ -32,7 +28,6 @@ export const supportedFeatures: readonly FeatureSupport[] = [
     name: METADATA_VERSION,
     min: METADATA_VERSION_MIN,
     max: METADATA_VERSION_MAX,
-    toleratedMax: METADATA_VERSION_MAX,
     defaults: [],
     needs: [],
     reason: 'All metadata records up to 4.4-IV2. New directories use 4.4-IV2.',
@@ -41,7 +36,6 @@ export const supportedFeatures: readonly FeatureSupport[] = [
     name: ELIGIBLE_LEADER_REPLICAS_VERSION,
     min: 0,
     max: 1,
-    toleratedMax: 1,
     defaults: [{ metadataVersion: 26, level: 1 }],
     needs: [{ level: 1, feature: METADATA_VERSION, minLevel: 23 }],
     reason: 'Level 1 adds eligible leader replicas (KIP-966).',
@@ -49,18 +43,15 @@ export const supportedFeatures: readonly FeatureSupport[] = [
   {
     name: GROUP_VERSION,
     min: 0,
-    max: 0,
-    toleratedMax: 1,
+    max: 1,
     defaults: [{ metadataVersion: 22, level: 1 }],
     needs: [],
-    reason:
-      'Level 1 is the consumer group protocol (KIP-848), which is not implemented yet. Classic groups need no level.',
+    reason: 'Level 1 is the consumer group protocol (KIP-848). Classic groups need no level.',
   },
   {
     name: KRAFT_VERSION,
     min: 0,
     max: 1,
-    toleratedMax: 1,
     defaults: [],
     needs: [],
     reason: 'Static voters (0) or voters stored in the metadata log (1, KIP-853).',
@@ -68,29 +59,26 @@ export const supportedFeatures: readonly FeatureSupport[] = [
   {
     name: SHARE_VERSION,
     min: 0,
-    max: 0,
-    toleratedMax: 2,
+    max: 2,
     defaults: [
       { metadataVersion: 28, level: 1 },
       { metadataVersion: 31, level: 2 },
     ],
     needs: [],
-    reason: 'Level 1 adds share groups (KIP-932), which are not implemented yet.',
+    reason: 'Level 1 adds share groups (KIP-932), level 2 their dead-letter topics (KIP-1191).',
   },
   {
     name: STREAMS_VERSION,
     min: 0,
-    max: 0,
-    toleratedMax: 1,
+    max: 1,
     defaults: [{ metadataVersion: 29, level: 1 }],
     needs: [],
-    reason: 'Level 1 is the streams group protocol (KIP-1071), which is not implemented yet.',
+    reason: 'Level 1 is the streams group protocol (KIP-1071).',
   },
   {
     name: TRANSACTION_VERSION,
     min: 0,
     max: 2,
-    toleratedMax: 2,
     defaults: [{ metadataVersion: 24, level: 2 }],
     needs: [],
     reason:
@@ -104,18 +92,9 @@ export function featureSupport(name: string): FeatureSupport | undefined {
   return byName.get(name)
 }
 
-/** The level that formatting finalizes by default: Kafka's default, limited to the levels offered here. */
+/** The level that formatting finalizes by default. */
 export function defaultLevel(feature: FeatureSupport, metadataVersion: number): number {
-  const kafkas = feature.defaults.findLast(entry => entry.metadataVersion <= metadataVersion)?.level ?? 0
-  return Math.min(kafkas, feature.max)
-}
-
-/** Whether this node can work with a finalized level. It must not start if the result is 'unknown'. */
-export function judgeFinalized(name: string, level: number): 'supported' | 'tolerated' | 'unknown' {
-  const feature = byName.get(name)
-  if (feature === undefined) return level === 0 ? 'supported' : 'unknown'
-  if (level <= feature.max && (level >= feature.min || level === 0)) return 'supported'
-  return level <= feature.toleratedMax ? 'tolerated' : 'unknown'
+  return feature.defaults.findLast(entry => entry.metadataVersion <= metadataVersion)?.level ?? 0
 }
 
 /** The error message for an unknown finalized level, with a remedy. */
@@ -124,7 +103,7 @@ export function describeUnknownFeature(name: string, level: number): string {
   const known =
     feature === undefined
       ? 'this version does not support'
-      : `is above ${feature.toleratedMax}, the highest level that this version supports`
+      : `is above ${feature.max}, the highest level that this version supports`
   return (
     `the metadata log contains ${name} at level ${level}, which ${known}. The directory was written by a newer version. ` +
     'Start that version, or use it to downgrade the feature first.'
@@ -134,17 +113,11 @@ export function describeUnknownFeature(name: string, level: number): string {
 /** Throws an error with that message if one of the finalized levels is unknown. */
 export function expectKnownFeatures(levels: Iterable<readonly [name: string, level: number]>): void {
   for (const [name, level] of levels) {
-    if (judgeFinalized(name, level) === 'unknown') throw new Error(describeUnknownFeature(name, level))
+    if (level > (byName.get(name)?.max ?? 0)) throw new Error(describeUnknownFeature(name, level))
   }
 }
 
-/**
- * The range for the registration. It includes a finalized level that is only tolerated; otherwise the controller would
- * reject the registration.
- */
-export function registrationRange(
-  feature: FeatureSupport,
-  finalizedLevel: number,
-): { readonly min: number; readonly max: number } {
-  return { min: feature.min, max: Math.max(feature.max, Math.min(finalizedLevel, feature.toleratedMax)) }
+/** The ranges that this node registers, as broker and as controller. */
+export function registeredFeatures(): SupportedFeature[] {
+  return supportedFeatures.map(({ name, min, max }) => ({ name, minSupportedVersion: min, maxSupportedVersion: max }))
 }

@@ -7,7 +7,6 @@ import { Controller } from '#src/controller/controller.js'
 import { type Notable, notableIn } from '#src/controller/notable-records.js'
 import { registerBroker } from '#src/controller/register-broker.js'
 import { bootstrapFeatureRecords } from '#src/metadata/bootstrap.js'
-import { registrationFeatures } from '#src/metadata/controller-registrar.js'
 import {
   type AppendedRange,
   type LeaderAndEpoch,
@@ -19,6 +18,7 @@ import {
 import { MetadataState } from '#src/metadata/metadata-state.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { decodeFrame, encodeFrame } from '#src/metadata/record-frame.js'
+import { registeredFeatures } from '#src/metadata/supported-features.js'
 import type { Clock, Millis, Random, Timer } from '#src/runtime/ports.js'
 import { SeededRandom } from '../../support/random.js'
 
@@ -107,7 +107,7 @@ export function bootstrapRecords(metadataVersion = 33, elr = metadataVersion >= 
 }
 
 export function identity(): ControllerIdentity {
-  return { nodeId: 1, clusterId: CLUSTER_ID, supportedFeatures: registrationFeatures(new MetadataState()) }
+  return { nodeId: 1, clusterId: CLUSTER_ID, supportedFeatures: registeredFeatures() }
 }
 
 /** A record after encoding and decoding. */
@@ -229,7 +229,7 @@ export function registration(
     clusterId: CLUSTER_ID,
     incarnationId: Buffer.from(`process ${String(++incarnations).padStart(8, '0')}`).toString('base64url'),
     listeners: [{ name: 'PLAINTEXT', host: 'localhost', port: 9000 + brokerId, securityProtocol: 0 }],
-    features: [...registrationFeatures(new MetadataState())],
+    features: registeredFeatures(),
     rack: null,
     isMigratingZkBroker: false,
     logDirs: [directoryOf(brokerId)],

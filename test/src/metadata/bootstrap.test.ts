@@ -12,13 +12,7 @@ import {
   readBootstrapRecords,
 } from '#src/metadata/bootstrap.js'
 import { FormatError } from '#src/metadata/format-error.js'
-import {
-  defaultLevel,
-  expectKnownFeatures,
-  judgeFinalized,
-  registrationRange,
-  supportedFeatures,
-} from '#src/metadata/supported-features.js'
+import { defaultLevel, expectKnownFeatures, supportedFeatures } from '#src/metadata/supported-features.js'
 import { readMetaProperties } from '#storage/meta-properties.js'
 import { SimDisk } from '../../support/sim-disk.js'
 
@@ -311,19 +305,16 @@ test('records from formatting before 4.4 are read from bootstrap.checkpoint; the
   })
 })
 
-test('formatting does not finalize unsupported levels, but directories from Kafka may contain them', () => {
+test('formatting finalizes the levels of Kafka, and higher ones are refused', () => {
   for (const feature of supportedFeatures) {
     assert(feature.reason !== '')
     assert(defaultLevel(feature, 33) <= feature.max)
-    assert.equal(judgeFinalized(feature.name, feature.max), 'supported')
-    assert.equal(judgeFinalized(feature.name, feature.toleratedMax + 1), 'unknown')
-    const kafkasLevel = kafkas.get(feature.name)
-    if (kafkasLevel === undefined) continue
-    assert.notEqual(judgeFinalized(feature.name, kafkasLevel), 'unknown')
-    assert.equal(registrationRange(feature, kafkasLevel).max >= kafkasLevel, true)
+    expectKnownFeatures([[feature.name, feature.max]])
+    assert.throws(() => expectKnownFeatures([[feature.name, feature.max + 1]]), /newer version/)
+    if (kafkas.has(feature.name)) assert.equal(defaultLevel(feature, 33), kafkas.get(feature.name))
   }
-  assert.equal(judgeFinalized('foo.version', 0), 'supported')
-  assert.equal(judgeFinalized('foo.version', 1), 'unknown')
+  expectKnownFeatures([['foo.version', 0]])
+  assert.throws(() => expectKnownFeatures([['foo.version', 1]]), /does not support/)
   expectKnownFeatures([...kafkas, ['metadata.version', 33]])
   assert.throws(
     () => expectKnownFeatures([['group.version', 2]]),

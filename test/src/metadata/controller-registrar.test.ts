@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import type { ControllerRegistrationRequest } from '#protocol/messages/controller-registration.js'
-import { ControllerRegistrar, registrationFeatures } from '#src/metadata/controller-registrar.js'
+import { ControllerRegistrar } from '#src/metadata/controller-registrar.js'
 import { MetadataState } from '#src/metadata/metadata-state.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
 import { settled, TestClock } from '../controller/support.js'
@@ -88,12 +88,13 @@ test('a controller does not register before metadata.version supports it', async
   assert.equal(sent.length, 1)
 })
 
-test('a registration includes the finalized levels', () => {
-  const state = new MetadataState()
-  const range = () => registrationFeatures(state).find(feature => feature.name === 'group.version')!
-  const { maxSupportedVersion } = range()
-  state.replay(record('FeatureLevelRecord', { name: 'group.version', featureLevel: 1 }))
-  assert.ok(range().maxSupportedVersion >= Math.max(1, maxSupportedVersion))
+test('a registration has the ranges of the features', async () => {
+  const { sent, publish } = begin()
+  await publish()
+  assert.deepEqual(
+    sent[0]!.features.find(({ name }) => name === 'share.version'),
+    { name: 'share.version', minSupportedVersion: 0, maxSupportedVersion: 2 },
+  )
 })
 
 test('a failed or rejected registration logs a warning with the reason', async () => {
