@@ -42,9 +42,16 @@ const CONTROLLER = { listener: 'controller' } as const
 
 /** Groups and transactional ids have the names of the topics. Requests for a single one use the last name. */
 export function guardedRequests(topics: readonly NamedTopic[]): GuardedRequest[] {
-  return [recordRequests, topicRequests, groupRequests, transactionRequests, configRequests, clusterRequests].flatMap(
-    requestsOf => requestsOf(topics),
-  )
+  return [
+    recordRequests,
+    topicRequests,
+    groupRequests,
+    heartbeatRequests,
+    shareRequests,
+    transactionRequests,
+    configRequests,
+    clusterRequests,
+  ].flatMap(requestsOf => requestsOf(topics))
 }
 
 function recordRequests(topics: readonly NamedTopic[]): GuardedRequest[] {
@@ -139,6 +146,38 @@ function groupRequests(topics: readonly NamedTopic[]): GuardedRequest[] {
     ofGroup('DescribeGroups', { groups: names.toReversed(), includeAuthorizedOperations: true }),
     ofGroup('DeleteGroups', { groupsNames: [...names, groupId].map(name => `${name}-missing`) }),
     open('ListGroups'),
+  ]
+}
+
+/** The requests of consumer, share and streams groups. Their groups do not exist. */
+function heartbeatRequests(topics: readonly NamedTopic[]): GuardedRequest[] {
+  const groupIds = topics.map(({ name }) => `${name}-missing`)
+  const member = { groupId: groupIds.at(-1)!, memberId: 'stranger', memberEpoch: 5 }
+  return [
+    ...['Consumer', 'Share', 'Streams'].flatMap(type => [
+      ofGroup(`${type}GroupHeartbeat`, { ...member, subscribedTopicNames: topics.map(({ name }) => name) }),
+      ofGroup(`${type}GroupDescribe`, { groupIds, includeAuthorizedOperations: true }),
+    ]),
+    ofGroup('StreamsGroupTopologyDescriptionUpdate', member),
+  ]
+}
+
+function shareRequests(topics: readonly NamedTopic[]): GuardedRequest[] {
+  // The group has offsets, so it cannot become a share group.
+  const { name: groupId, topicId } = topics.at(-1)!
+  const named = topics.map(({ name }) => ({ topicName: name }))
+  const session = { groupId, memberId: topicId, shareSessionEpoch: 5 }
+  const state = { groupId, topics: [{ topicId, partitions: [{ partition: -1 }] }] }
+  const key = `${groupId}:${topicId}:0`
+  return [
+    ofCluster('FindCoordinator', { keyType: 2, coordinatorKeys: [key] }, { from: 6 }),
+    ofGroup('ShareFetch', session),
+    ofGroup('ShareAcknowledge', session),
+    ofGroup('DescribeShareGroupOffsets', { groups: [{ groupId, topics: null }] }),
+    ofGroup('AlterShareGroupOffsets', { groupId, topics: named.map(each => ({ ...each, partitions: first })) }),
+    ofGroup('DeleteShareGroupOffsets', { groupId, topics: named }),
+    ...['Initialize', 'Read', 'Write', 'Delete'].map(verb => ofCluster(`${verb}ShareGroupState`, state)),
+    ofCluster('ReadShareGroupStateSummary', state),
   ]
 }
 
