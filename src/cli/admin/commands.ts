@@ -1,4 +1,5 @@
 /** The names, arguments and options of the commands for any Kafka cluster. docs/cli.md describes them. */
+
 import { type Command, Option } from 'commander'
 import { compressionTypes } from '#protocol/records/compression.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
@@ -8,6 +9,7 @@ import * as brokers from './brokers.js'
 import { addCompletion } from './completion.js'
 import * as configs from './configs.js'
 import { Status, suggestion } from './failure.js'
+import * as features from './features.js'
 import * as groups from './groups.js'
 import { consume } from './records/consume.js'
 import { produce } from './records/produce.js'
@@ -60,6 +62,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   addConfigs(family('configs', 'show and change options and quotas'), run)
   addAcls(family('acls', 'list, create and delete ACLs', acls.list), run)
   addUsers(family('users', 'list, set and delete SCRAM passwords', users.list), run)
+  addFeatures(family('features', 'show, upgrade and downgrade feature levels', features.list), run)
   addCluster(syntax => connecting(cluster.command(syntax), host), run)
   cluster.hook('preSubcommand', refuseNodeOptions)
   addCompletion(program, host)
@@ -283,6 +286,14 @@ function addUsers(parent: Command, run: Run): void {
     .description('delete the passwords of users; their ACLs stay')
     .addOption(mechanism())
     .action(run(users.remove))
+}
+
+function addFeatures(parent: Command, run: Run): void {
+  parent.command('list').description('list features with their levels').action(run(features.list))
+  careful(parent.command('upgrade [name=level...]'))
+    .description('raise levels (default: all but kraft.version, to the highest)')
+    .action(run(features.upgrade))
+  careful(parent.command('downgrade <name=level...>')).description('lower levels').action(run(features.downgrade))
 }
 
 function addCluster(add: (syntax: string) => Command, run: Run): void {

@@ -21,6 +21,7 @@ const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
   FindCoordinator: [0, 3],
   InitProducerId: [0, 4],
   DescribeGroups: [0, 5],
+  UpdateFeatures: [1, 2],
 }
 
 interface Link {

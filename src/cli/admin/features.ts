@@ -1,0 +1,104 @@
+/** `ottla features`: the feature levels of a cluster. They do not rise by themselves when its nodes get a new version. */
+import { ApiVersions } from '#protocol/messages/api-versions.js'
+import { UpdateFeatures } from '#protocol/messages/update-features.js'
+import { KRAFT_VERSION } from '../../metadata/supported-features.js'
+import type { Client } from './client/client.js'
+import { checked, Failure, missing, usage } from './failure.js'
+import { sortedBy } from './lists.js'
+import type { Session } from './session.js'
+import { counted, table } from './table.js'
+
+const UPGRADE_TYPES = { upgrade: 1, downgrade: 2 } as const
+
+interface Feature {
+  readonly feature: string
+  readonly level: number
+  readonly min: number
+  readonly max: number
+}
+
+interface Change {
+  readonly feature: string
+  readonly previous: number
+  readonly level: number
+}
+
+export async function list(session: Session): Promise<void> {
+  await session.showTable(await featuresOf(session.client), {
+    FEATURE: row => row.feature,
+    LEVEL: row => row.level,
+    MIN: row => row.min,
+    MAX: row => row.max,
+  })
+}
+
+export async function upgrade(session: Session, _options: unknown, levels: readonly string[]): Promise<void> {
+  const features = await featuresOf(session.client)
+  // Another kraft.version needs other options on each node.
+  const highest = features
+    .filter(({ feature }) => feature !== KRAFT_VERSION)
+    .map(({ feature, level, max }) => ({ feature, previous: level, level: max }))
+  await change(session, 'upgrade', levels.length === 0 ? highest : changesOf(levels, features))
+}
+
+export async function downgrade(session: Session, _options: unknown, levels: readonly string[]): Promise<void> {
+  await change(session, 'downgrade', changesOf(levels, await featuresOf(session.client)))
+}
+
+async function featuresOf(client: Client): Promise<Feature[]> {
+  const request = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
+  const response = await client.retrying(async () => checked(await client.toAny(ApiVersions, request), 'features'))
+  const levels = new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]))
+  return sortedBy(response.supportedFeatures, ({ name }) => name).map(({ name, minVersion, maxVersion }) => ({
+    feature: name,
+    level: levels.get(name) ?? 0,
+    min: minVersion,
+    max: maxVersion,
+  }))
+}
+
+function changesOf(levels: readonly string[], features: readonly Feature[]): Change[] {
+  const changes = new Map<string, Change>()
+  for (const text of levels) {
+    const [, feature, digits] = /^([^=]+)=(\d+)$/.exec(text) ?? []
+    if (feature === undefined) throw usage(`expected NAME=LEVEL, such as share.version=1, not '${text}'`)
+    if (changes.has(feature)) throw usage(`${feature} is given twice`)
+    const found = features.find(one => one.feature === feature)
+    if (found === undefined)
+      throw missing(
+        'feature',
+        feature,
+        features.map(one => one.feature),
+      )
+    const level = Number(digits)
+    if (level < found.min || level > found.max)
+      throw new Failure(`${feature} has the levels ${found.min} to ${found.max}`)
+    changes.set(feature, { feature, previous: found.level, level })
+  }
+  return [...changes.values()]
+}
+
+async function change(session: Session, verb: keyof typeof UPGRADE_TYPES, changes: readonly Change[]): Promise<void> {
+  const { client } = session
+  const rows = changes.filter(({ previous, level }) => previous !== level)
+  if (rows.length === 0) return session.show([], [`Nothing to ${verb}.`])
+  for (const { feature, previous, level } of rows) {
+    const needed = level > previous ? 'upgrade' : 'downgrade'
+    if (needed !== verb) throw new Failure(`${feature} is at level ${previous}; use 'ottla features ${needed}'`)
+  }
+  const featureUpdates = rows.map(({ feature, level }) => ({
+    feature,
+    maxVersionLevel: level,
+    upgradeType: UPGRADE_TYPES[verb],
+  }))
+  const send = (validateOnly: boolean) => {
+    const request = { featureUpdates, validateOnly, timeoutMs: client.brokerTimeoutMs }
+    return client.toController(`the ${verb}`, UpdateFeatures, request, whole => [whole, ...whole.results])
+  }
+  await send(true)
+  const lines = table(rows, { FEATURE: row => row.feature, PREVIOUS: row => row.previous, LEVEL: row => row.level })
+  const what = counted(rows.length, 'feature')
+  if (!(await session.confirm(`${verb} ${what}`, rows, lines))) return
+  await send(false)
+  await session.show(rows, [...lines, `Changed ${what}.`])
+}
