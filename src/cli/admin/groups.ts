@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
-import { OffsetDelete } from '#protocol/messages/offset-delete.js'
 import type { Client } from './client/client.js'
-import { commitOffsets, committedOffsets, expectNoMembers, findGroup, type Group, groupNames } from './client/groups.js'
+import { groupOffsets } from './client/group-offsets.js'
+import { expectNoMembers, findGroup, type Group, groupNames } from './client/groups.js'
 import { LATEST, listOffsets, offsetsAt, rangesOf, within } from './client/offsets.js'
-import { byTopic, getPartitions, getTopics, inOrder, nameOf, type TopicPartition } from './client/partitions.js'
+import { getPartitions, getTopics, inOrder, nameOf, type TopicPartition } from './client/partitions.js'
 import { Failure, hasCode, missing, usage } from './failure.js'
 import { allFinished, sum, unique } from './lists.js'
 import type { Session } from './session.js'
@@ -82,12 +82,11 @@ async function getGroups(client: Client, names: readonly string[]): Promise<Grou
 
 /** The partitions that have a committed offset or a member. */
 async function partitionsOf(client: Client, { group, type, members }: Group, onlyTopic: string | undefined) {
-  const rows = new Map<string, TopicPartition & { offset: number | null; member: string | null }>()
-  const committed = type === 'share' ? [] : await committedOffsets(client, group)
+  const rows = new Map<string, TopicPartition & { offset: number | null; member: string | null; lag?: number }>()
+  const committed = await groupOffsets(client, group, type).read()
   for (const one of committed) rows.set(nameOf(one), { ...one, member: null })
   for (const { id, partitions } of members) {
-    for (const one of partitions)
-      rows.set(nameOf(one), { ...one, offset: rows.get(nameOf(one))?.offset ?? null, member: id })
+    for (const one of partitions) rows.set(nameOf(one), { ...one, offset: null, ...rows.get(nameOf(one)), member: id })
   }
   return inOrder(rows.values()).filter(({ topic }) => topic === (onlyTopic ?? topic))
 }
@@ -100,7 +99,11 @@ async function withLag(client: Client, groups: readonly Group[], onlyTopic?: str
   return groups.map((group, at) => {
     const partitions = consumed[at]!.map(one => {
       const end = ends.get(nameOf(one)) ?? null
-      return { ...one, end, lag: end === null || one.offset === null ? null : Math.max(end - one.offset, 0) }
+      return {
+        ...one,
+        end,
+        lag: one.lag ?? (end === null || one.offset === null ? null : Math.max(end - one.offset, 0)),
+      }
     })
     const lags = partitions.filter(({ offset }) => offset !== null).map(({ lag }) => lag)
     return { ...group, lag: lags.length > 0 && lags.every(lag => lag !== null) ? sum(lags) : null, partitions }
@@ -124,7 +127,8 @@ export async function resetOffsets(session: Session, options: ResetOptions, grou
   if (found === null) terminal.note(`Group ${group} does not exist yet.`)
   if (!options.dryRun) expectNoMembers(found)
   else if (found?.members.length) terminal.note(`Group ${group} has members. Stop them before the real run.`)
-  const committed = await committedOffsets(client, group)
+  const stored = groupOffsets(client, group, found?.type)
+  const committed = await stored.read()
   const topics = options.topic ?? committed.map(({ topic }) => topic)
   if (topics.length === 0) throw new Failure(`group '${group}' has no offsets; add --topic`)
   const offsets = new Map(committed.map(one => [nameOf(one), one.offset]))
@@ -150,24 +154,21 @@ export async function resetOffsets(session: Session, options: ResetOptions, grou
   })
   const what = `${counted(rows.length, 'offset')} of group ${group}`
   if (!(await session.confirm(`reset ${what}`, rows, lines))) return
-  await commitOffsets(client, group, rows)
+  await stored.write(rows)
   await session.show(rows, [...lines, `Reset ${what}.`])
 }
 
 export async function deleteOffsets(session: Session, options: { readonly topic: readonly string[] }, group: string) {
   const { client } = session
-  await getGroups(client, [group])
-  const rows = (await committedOffsets(client, group)).filter(({ topic }) => options.topic.includes(topic))
+  const [found] = await getGroups(client, [group])
+  const stored = groupOffsets(client, group, found!.type)
+  const rows = (await stored.read()).filter(({ topic }) => options.topic.includes(topic))
   const absent = options.topic.find(name => !rows.some(({ topic }) => topic === name))
   if (absent !== undefined) throw new Failure(`group '${group}' has no offsets of topic '${absent}'`)
   const lines = table(rows, { TOPIC: row => row.topic, PARTITION: row => row.partition, OFFSET: row => row.offset })
   const what = `${counted(rows.length, 'offset')} of group ${group}`
   if (!(await session.confirm(`delete ${what}`, rows, lines))) return
-  const topics = byTopic(rows, ({ partition }) => ({ partitionIndex: partition }))
-  await client.toCoordinator(group, OffsetDelete, { groupId: group, topics }, response => [
-    response,
-    ...response.topics.flatMap(({ partitions }) => partitions),
-  ])
+  await stored.remove(rows)
   await session.show(rows, [...lines, `Deleted ${what}.`])
 }
 

@@ -1,5 +1,6 @@
 import { existingTopic } from './create-topics.js'
-import { committedOffsets, type GroupOffsets, type GroupView, stateText, watchGroup } from './group-requests.js'
+import type { GroupView } from './described-group.js'
+import { committedOffsets, type GroupOffsets, shareOffsets, stateText, watchGroup } from './group-requests.js'
 import { mapConcurrently, NotYet, type Operation } from './operation.js'
 import { PartitionReader } from './partition-reader.js'
 import { type PartitionRequests, partitionsOf } from './partition-requests.js'
@@ -9,7 +10,7 @@ import { listed } from './place.js'
 export function consumed(operation: Operation, groupId: string, topics: readonly string[] | null): Promise<void> {
   const lags = new Lags()
   return watchGroup(operation, groupId, async group => {
-    const offsets = await committedOffsets(operation, groupId)
+    const offsets = await (group?.type === 'share' ? shareOffsets : committedOffsets)(operation, groupId)
     const names = topics ?? topicsOf(operation, group, offsets)
     const partitions = names.flatMap(name => partitionsOf(operation, existingTopic(operation, name)))
     const lines = await mapConcurrently(partitions, each =>

@@ -1,46 +1,45 @@
-import { messageCodec } from '#protocol/codec.js'
-import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { ErrorCode } from '#protocol/errors.js'
-import { DescribeGroups } from '#protocol/messages/describe-groups.js'
+import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
-import { Reader } from '#protocol/reader.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { GROUP_TOPIC } from '../../controller/internal-topics.js'
-import { subscribedTopicsOf } from '../../coordinator/group/consumer-subscription.js'
 import { partitionOf } from '../../coordinator/java-order.js'
 import { counted } from '../../runtime/counted.js'
-import type { StableGroupMember } from './data-types.js'
+import { describeAnyGroup, type GroupView } from './described-group.js'
 import type { Operation } from './operation.js'
 import { listed } from './place.js'
 
-export interface GroupView {
-  readonly state: string
-  /** Assignments and subscriptions are known only in the state Stable. */
-  readonly members: StableGroupMember[]
-  readonly subscribed: ReadonlySet<string>
-}
+const OTHER_TYPE: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION]
 
 /** Committed offsets by topic and partition. */
 export type GroupOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>
 
 /** Null if the group does not exist. May throw NotYet. */
-export async function describeGroup(operation: Operation, groupId: string): Promise<GroupView | null> {
-  const group = (await callCoordinator(operation, groupId, DescribeGroups, { groups: [groupId] }))?.groups[0]
-  if (group === undefined || group.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return null
-  operation.expect(group, 'the group coordinator')
-  if (group.groupState === 'Dead') return null
-  const isConsumer = group.protocolType === 'consumer'
-  return {
-    state: group.groupState,
-    members: group.members.map(({ memberId, clientId, memberAssignment }) => ({
-      memberId,
-      clientId,
-      assignment: isConsumer ? assignmentOf(memberAssignment) : {},
-    })),
-    subscribed: subscribedTopicsOf(isConsumer ? group.members.map(each => each.memberMetadata) : []) ?? new Set(),
-  }
+export function describeGroup(operation: Operation, groupId: string): Promise<GroupView | null> {
+  return describeAnyGroup(groupId, async (api, request, groupOf) => {
+    const response = await callCoordinator(operation, groupId, api, request)
+    const group = response === null ? null : groupOf(response)
+    if (group === null || OTHER_TYPE.includes(group.errorCode)) return null
+    operation.expect(group, 'the group coordinator')
+    return group
+  })
+}
+
+/** The start offsets of a share group; infinite if all records are acknowledged. May throw NotYet. */
+export async function shareOffsets(operation: Operation, groupId: string): Promise<GroupOffsets> {
+  const request = { groups: [{ groupId, topics: null }] }
+  const group = (await callCoordinator(operation, groupId, DescribeShareGroupOffsets, request))?.groups[0]
+  if (group !== undefined) operation.expect(group, 'the group coordinator')
+  return new Map(
+    group?.topics.map(({ topicName, partitions }) => {
+      const known = partitions.filter(each => each.errorCode === ErrorCode.NONE && each.startOffset >= 0)
+      return [
+        topicName,
+        new Map(known.map(each => [each.partitionIndex, each.lag === 0 ? Infinity : each.startOffset])),
+      ]
+    }),
+  )
 }
 
 /** Without the offsets of open transactions. May throw NotYet. */
@@ -103,17 +102,4 @@ async function callCoordinator<Q extends Fields, R extends Fields>(
   const topic = operation.image.topics.byName(GROUP_TOPIC)
   if (topic === undefined) return null
   return await operation.callLeader(topic, partitionOf(groupId, topic.partitions.length), api, request)
-}
-
-/** Empty for a client with a format of its own. All versions begin like version 0. */
-function assignmentOf(bytes: Uint8Array): Record<string, number[]> {
-  try {
-    const reader = new Reader(Buffer.from(bytes))
-    reader.int16()
-    const { assignedPartitions } = messageCodec(ConsumerProtocolAssignment, 0).read(reader)
-    return Object.fromEntries(assignedPartitions.map(each => [each.topic, each.partitions.toSorted((a, b) => a - b)]))
-  } catch (error) {
-    if (error instanceof ProtocolError) return {}
-    throw error
-  }
 }

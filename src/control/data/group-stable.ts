@@ -3,8 +3,9 @@ import type { Partition } from '../../replication/partition.js'
 import type { WaitingFetch } from '../../replication/waiting-fetches.js'
 import { counted } from '../../runtime/counted.js'
 import { now } from '../../runtime/node/real-time.js'
-import type { StableGroup } from './data-types.js'
-import { committedOffsets, describeGroup, type GroupView, listGroups, stateText, watchGroup } from './group-requests.js'
+import type { StableGroup, StableGroupMember } from './data-types.js'
+import type { GroupView } from './described-group.js'
+import { committedOffsets, describeGroup, listGroups, stateText, watchGroup } from './group-requests.js'
 import { mapConcurrently, NotYet, type Operation, TimeoutError } from './operation.js'
 
 /** How long to wait for the first fetches. A member that is paused or busy sends none. */
@@ -26,7 +27,7 @@ export async function groupStable(operation: Operation, groupId: string, members
         fetches = null
         throw new NotYet(`${stateText(group)}${members === null ? '' : `; expected ${counted(members, 'member')}`}`)
       }
-      stable = { members: group.members }
+      stable = { members: group.members.map(stableMember) }
       fetches ??= await FirstFetches.of(operation, groupId, group)
       if (fetches.areMissing()) throw new NotYet('the members do not fetch yet')
       return stable
@@ -36,6 +37,11 @@ export async function groupStable(operation: Operation, groupId: string, members
     if (error instanceof TimeoutError && stable !== null) return stable
     throw error
   }
+}
+
+function stableMember({ memberId, clientId, assignment }: GroupView['members'][number]): StableGroupMember {
+  const sorted = assignment.map(({ topicName, partitions }) => [topicName, partitions.toSorted((a, b) => a - b)])
+  return { memberId, clientId, assignment: Object.fromEntries(sorted) }
 }
 
 /** A fetch does not name its group. So a partition needs as many fetching connections as groups have it assigned. */
@@ -54,7 +60,7 @@ class FirstFetches {
     const otherIds = (await listGroups(operation, ['Stable'])).filter(id => id !== groupId)
     // The coordinator of another group may be down.
     const others = await mapConcurrently(otherIds, id => describeGroup(operation, id).catch(() => null))
-    for (const partition of others.flatMap(other => assignedHere(operation, other))) {
+    for (const partition of others.flatMap(other => (other?.type === 'share' ? [] : assignedHere(operation, other)))) {
       const watched = fetches.#partitions.get(partition)
       if (watched !== undefined) watched.groups++
     }
@@ -72,11 +78,11 @@ class FirstFetches {
 
 /** The assigned partitions whose leaders run in this process. */
 function assignedHere({ nodes }: Operation, group: GroupView | null): Partition[] {
-  const assigned = (group?.members ?? []).flatMap(({ assignment }) => Object.entries(assignment))
+  const assigned = (group?.members ?? []).flatMap(({ assignment }) => assignment)
   return nodes.flatMap(node =>
-    assigned.flatMap(([topic, indexes]) => {
-      const hosted = node.parts!.broker?.replicas.topics.byName(topic)?.hosted
-      return indexes.flatMap(index => hosted?.[index] ?? []).filter(({ isLeader }) => isLeader)
+    assigned.flatMap(({ topicName, partitions }) => {
+      const hosted = node.parts!.broker?.replicas.topics.byName(topicName)?.hosted
+      return partitions.flatMap(index => hosted?.[index] ?? []).filter(({ isLeader }) => isLeader)
     }),
   )
 }

@@ -2,9 +2,11 @@ import type { Api } from '#protocol/schema.js'
 import { OWN_CLIENT_ID } from '../../client/broker-clients.js'
 import { brokerHandlers } from '../../handlers/broker.js'
 
+const ONLY_FOR_NODES = /^WriteTxnMarkers$|ShareGroupState/
+
 /** The APIs that clients send to brokers, by name. */
 export const CLIENT_APIS: ReadonlyMap<string, Api> = new Map(
-  brokerHandlers.filter(({ api }) => api.name !== 'WriteTxnMarkers').map(({ api }) => [api.name, api]),
+  brokerHandlers.filter(({ api }) => !ONLY_FOR_NODES.test(api.name)).map(({ api }) => [api.name, api]),
 )
 
 /** The APIs with which a connection begins. */

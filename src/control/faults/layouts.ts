@@ -30,6 +30,8 @@ const PLAIN: Layout = { request: partitions(), response: partitions() }
 const INDEXES = partitions('topics', 'partitionIndexes')
 const ALTERED: Layout = { request: resources('resources'), response: resources('responses') }
 const DESCRIBED: Layout = { request: topics(), response: partitions(), outerErrors: 'topic', failed: { leaderId: -1 } }
+const GROUP_IDS: Layout = { request: groups('groupIds'), response: groups('groups') }
+const OF_GROUPS: Path = [...groups('groups'), ...partitions()]
 const SESSION_ERRORS: readonly number[] = [
   ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
   ErrorCode.INVALID_FETCH_SESSION_EPOCH,
@@ -99,6 +101,17 @@ const LAYOUTS: Readonly<Record<string, Layout | ((version: number) => Layout)>> 
   OffsetDelete: { ...PLAIN, isInnerError: isTopicError },
   DescribeProducers: { request: INDEXES, response: partitions() },
   DescribeTopicPartitions: DESCRIBED,
+  ConsumerGroupDescribe: GROUP_IDS,
+  ShareGroupDescribe: GROUP_IDS,
+  StreamsGroupDescribe: GROUP_IDS,
+  DescribeShareGroupOffsets: {
+    request: OF_GROUPS,
+    response: OF_GROUPS,
+    failed: { startOffset: -1 },
+    outerErrors: 'group',
+  },
+  AlterShareGroupOffsets: { request: partitions(), response: partitions('responses') },
+  DeleteShareGroupOffsets: { request: topics(), response: topics('responses') },
 }
 
 export function layoutOf({ name }: Api, version: number): Layout {

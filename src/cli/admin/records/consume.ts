@@ -1,8 +1,10 @@
 import type { Client } from '../client/client.js'
 import { Consumer, type Cursor, type Portion } from '../client/consumer.js'
-import { commitOffsets, committedOffsets, expectNoMembers, findGroup } from '../client/groups.js'
+import { groupOffsets } from '../client/group-offsets.js'
+import { expectNoMembers, findGroup } from '../client/groups.js'
 import { offsetsAt, rangesOf } from '../client/offsets.js'
 import { getPartitions, nameOf } from '../client/partitions.js'
+import { Failure } from '../failure.js'
 import { sum } from '../lists.js'
 import { interruptible, type Session } from '../session.js'
 import { counted } from '../table.js'
@@ -68,8 +70,10 @@ async function read(
 async function cursorsOf(client: Client, options: ConsumeOptions, topics: readonly string[]): Promise<Cursor[]> {
   const { group, from = { offset: 0 }, until = { beforeEnd: 0 } } = options
   const partitions = await getPartitions(client, topics, options.partition)
-  if (group !== undefined) expectNoMembers(await findGroup(client, group))
-  const committed = group === undefined ? [] : await committedOffsets(client, group)
+  const found = group === undefined ? null : await findGroup(client, group)
+  if (found?.type === 'share') throw new Failure(`group '${group}' is a share group, which commits no offsets`)
+  expectNoMembers(found)
+  const committed = group === undefined ? [] : await groupOffsets(client, group).read()
   const resumed = new Map(committed.map(one => [nameOf(one), one.offset]))
   const ranges = await rangesOf(client, partitions, { isCommitted: !options.uncommitted })
   const starts = await offsetsAt(client, ranges, from)
@@ -88,7 +92,7 @@ function committer(client: Client, consumer: Consumer, group: string | undefined
   return async () => {
     if (group === undefined) return
     const moved = consumer.cursors.filter(cursor => committed.get(cursor) !== cursor.offset)
-    if (moved.length > 0) await commitOffsets(client, group, moved)
+    if (moved.length > 0) await groupOffsets(client, group).write(moved)
     for (const cursor of moved) committed.set(cursor, cursor.offset)
   }
 }

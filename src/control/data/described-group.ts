@@ -1,0 +1,103 @@
+/** Each type of group has its own request for a description. This gives their responses one shape. */
+import { messageCodec } from '#protocol/codec.js'
+import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
+import { ConsumerGroupDescribe } from '#protocol/messages/consumer-group-describe.js'
+import { DescribeGroups } from '#protocol/messages/describe-groups.js'
+import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
+import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
+import { ProtocolError } from '#protocol/protocol-error.js'
+import { Reader } from '#protocol/reader.js'
+import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import { subscribedTopicsOf } from '../../coordinator/group/consumer-subscription.js'
+
+type Assignment = readonly { readonly topicName: string; readonly partitions: readonly number[] }[]
+
+export interface GroupView {
+  readonly type: 'classic' | 'consumer' | 'share' | 'streams'
+  readonly state: string
+  /** A classic group tells its assignments and subscriptions only in the state Stable. */
+  readonly members: readonly {
+    readonly memberId: string
+    readonly clientId: string
+    readonly clientHost: string
+    readonly assignment: Assignment
+  }[]
+  readonly subscribed: ReadonlySet<string>
+}
+
+interface Outcome {
+  readonly errorCode: number
+  readonly errorMessage: string | null
+}
+
+/** Sends a request to the coordinator. Resolves with null if the group is not of this type, or the type is disabled. */
+export type AskForGroup = <Q extends Fields, R extends Fields, G extends Outcome>(
+  api: Api<Q, R>,
+  request: Encodable<Q>,
+  groupOf: (response: Decoded<R>) => G,
+) => Promise<G | null>
+
+/** Null if the group does not exist. */
+export async function describeAnyGroup(groupId: string, ask: AskForGroup): Promise<GroupView | null> {
+  const request = { groupIds: [groupId], includeAuthorizedOperations: false }
+  const first = <G>({ groups }: { readonly groups: readonly G[] }) => groups[0]!
+  const classic = await ask(DescribeGroups, { groups: [groupId] }, first)
+  if (classic !== null && classic.groupState !== 'Dead') return classicView(classic)
+  const consumer = await ask(ConsumerGroupDescribe, request, first)
+  if (consumer !== null) return subscriberView('consumer', consumer)
+  const streams = await ask(StreamsGroupDescribe, request, first)
+  if (streams !== null) return streamsView(streams)
+  const share = await ask(ShareGroupDescribe, request, first)
+  return share === null ? null : subscriberView('share', share)
+}
+
+function classicView(group: ResponseOutputOf<typeof DescribeGroups>['groups'][number]): GroupView {
+  const isConsumer = group.protocolType === 'consumer'
+  return {
+    type: 'classic',
+    state: group.groupState,
+    members: group.members.map(each => ({ ...each, assignment: isConsumer ? decoded(each.memberAssignment) : [] })),
+    subscribed: subscribedTopicsOf(isConsumer ? group.members.map(each => each.memberMetadata) : []) ?? new Set(),
+  }
+}
+
+/** Empty during a rebalance, and for a client with a format of its own. All versions begin like version 0. */
+function decoded(bytes: Uint8Array): Assignment {
+  try {
+    const reader = new Reader(Buffer.from(bytes))
+    reader.int16()
+    const { assignedPartitions } = messageCodec(ConsumerProtocolAssignment, 0).read(reader)
+    return assignedPartitions.map(({ topic, partitions }) => ({ topicName: topic, partitions }))
+  } catch (error) {
+    if (error instanceof ProtocolError) return []
+    throw error
+  }
+}
+
+function subscriberView(
+  type: 'consumer' | 'share',
+  group: ResponseOutputOf<typeof ShareGroupDescribe>['groups'][number],
+): GroupView {
+  const members = group.members.map(each => ({ ...each, assignment: each.assignment.topicPartitions }))
+  // Only the assignment shows the topics that match a regular expression.
+  const topics = members.flatMap(each => [...each.subscribedTopicNames, ...each.assignment.map(one => one.topicName)])
+  return { type, state: group.groupState, members, subscribed: new Set(topics) }
+}
+
+/** An active task reads the partition with its number of each source topic, if the topic has that many. */
+function streamsView(group: ResponseOutputOf<typeof StreamsGroupDescribe>['groups'][number]): GroupView {
+  const sources = new Map(
+    group.topology?.subtopologies?.map(({ subtopologyId, sourceTopics, repartitionSourceTopics }) => [
+      subtopologyId,
+      [...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)],
+    ]),
+  )
+  const members = group.members.map(each => ({
+    ...each,
+    assignment: each.assignment.activeTasks.flatMap(
+      ({ subtopologyId, partitions }) =>
+        sources.get(subtopologyId)?.map(topicName => ({ topicName, partitions })) ?? [],
+    ),
+  }))
+  return { type: 'streams', state: group.groupState, members, subscribed: new Set([...sources.values()].flat()) }
+}
