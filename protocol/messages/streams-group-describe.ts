@@ -5,7 +5,7 @@ import {
   int8,
   int16,
   int32,
-  int64,
+  int64Unbounded,
   type RequestOf,
   type ResponseOf,
   string,
@@ -19,7 +19,7 @@ const TopicInfo = struct({ name: string, partitions: int32, replicationFactor: i
 
 const Endpoint = struct({ host: string, port: uint16 })
 
-const TaskOffset = struct({ subtopologyId: string, partition: int32, offset: int64 })
+const TaskOffset = struct({ subtopologyId: string, partition: int32, offset: int64Unbounded })
 
 const TaskIds = struct({ subtopologyId: string, partitions: array(int32) })
 

@@ -5,7 +5,7 @@ import {
   int8,
   int16,
   int32,
-  int64,
+  int64Unbounded,
   type RequestOf,
   type ResponseOf,
   string,
@@ -21,7 +21,7 @@ const TaskIds = struct({ subtopologyId: string, partitions: array(int32) })
 
 const Endpoint = struct({ host: string, port: uint16 })
 
-const TaskOffset = struct({ subtopologyId: string, partition: int32, offset: int64 })
+const TaskOffset = struct({ subtopologyId: string, partition: int32, offset: int64Unbounded })
 
 const Status = struct({ statusCode: int8, statusDetail: string })
 
@@ -83,7 +83,7 @@ export const StreamsGroupHeartbeat = api({
     heartbeatIntervalMs: int32,
     acceptableRecoveryLagLegacy: int32.versions('0'),
     taskOffsetIntervalMs: int32,
-    acceptableRecoveryLag: int64.versions('1+').default(-1),
+    acceptableRecoveryLag: int64Unbounded.versions('1+').default(-1),
     status: array(Status).nullable(),
     activeTasks: array(TaskIds).nullable().default(null),
     standbyTasks: array(TaskIds).nullable().default(null),
