@@ -48,6 +48,11 @@ export class Program {
     return !this.#hasEnded
   }
 
+  /** Writes a line to standard input. */
+  writeLine(line: string): void {
+    this.#child.stdin.write(`${line}\n`)
+  }
+
   /** Closes standard input. */
   endInput(): void {
     this.#child.stdin.end()
