@@ -27,7 +27,28 @@ export function partitionHash(topicHash: number, partition: number): number {
   return (Math.imul(31, (31 + partition) | 0) + topicHash) | 0
 }
 
-function spread(hash: number): number {
+const BASE64_URL = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
+let digitValues: Int8Array | undefined
+
+/** The hash of Kafka's Uuid, given in base64: the exclusive or of its four 32-bit words. */
+export function uuidHash(id: string): number {
+  digitValues ??= Int8Array.from({ length: 128 }, (_, code) => BASE64_URL.indexOf(String.fromCharCode(code)))
+  let hash = 0
+  for (let i = 0; i < id.length; i++) hash = ((hash << 6) | (hash >>> 26)) ^ digitValues[id.charCodeAt(i)]!
+  // The last digit ends with four bits of padding.
+  return (hash >>> 4) | (hash << 28)
+}
+
+/** `Uuid.compareTo`: by two signed 64-bit halves. */
+export function compareUuids(a: string, b: string): number {
+  const [left, right] = [a, b].map(id =>
+    Buffer.from(id, 'base64url').map((byte, i) => (i % 8 === 0 ? byte ^ 128 : byte)),
+  )
+  return Buffer.compare(left!, right!)
+}
+
+/** The hash as a HashMap stores it. */
+export function spread(hash: number): number {
   return hash ^ (hash >>> 16)
 }
 
@@ -55,6 +76,11 @@ export function hashMapOrder<T>(items: readonly T[], hashOf: (item: T) => number
   return sortedBy(items, item => hashMapSlot(hashOf(item), capacity), false)
 }
 
+/** The same for a HashSet that was created from a collection, and so grows one element earlier. */
+export function hashSetOrder<T>(items: readonly T[], hashOf: (item: T) => number): T[] {
+  return concurrentMapOrder(items, hashOf)
+}
+
 /** The same for a ConcurrentHashMap, which grows one element earlier. */
 export function concurrentMapOrder<T>(items: readonly T[], hashOf: (item: T) => number): T[] {
   let capacity = 16
@@ -62,7 +88,11 @@ export function concurrentMapOrder<T>(items: readonly T[], hashOf: (item: T) => 
   return sortedBy(items, item => spread(hashOf(item)) & (capacity - 1), false)
 }
 
-const FIBONACCI = -7046029254386353131n
+/** The upper 32 bits of the 64-bit product of `hash` and 0x9e3779b97f4a7c15. */
+function fibonacciHash(hash: number): number {
+  const carry = Math.floor((hash * 0x7f4a + Math.floor((hash * 0x7c15) / 0x10000)) / 0x10000)
+  return (Math.imul(hash, 0x9e3779b9) + carry) | 0
+}
 
 /**
  * The same for a TimelineHashMap. The high bits of a Fibonacci hash select the slot, and the latest item of a slot
@@ -75,6 +105,5 @@ export function timelineMapOrder<T>(
 ): T[] {
   let bits = 1
   while (Math.max(items.length, sizeMax) * 0.75 > 2 ** bits) bits++
-  const shift = BigInt(64 - bits)
-  return sortedBy(items, item => Number(BigInt.asUintN(64, BigInt(hashOf(item)) * FIBONACCI) >> shift), true)
+  return sortedBy(items, item => fibonacciHash(hashOf(item)) >>> (32 - bits), true)
 }

@@ -23,9 +23,9 @@ export interface AssignorMember {
 export interface Membership<Member> {
   /** In the order in which they joined. Includes the member whose heartbeat causes the assignment. */
   readonly members: readonly Member[]
-  /** The member whose heartbeat causes the assignment. */
-  readonly updatedMemberId?: string | undefined
-  /** The largest number of stored members so far. By default the number of `members`. */
+  /** That member, if the group does not store it yet. */
+  readonly joiningMemberId?: string | undefined
+  /** The largest number of stored members so far. By default their number now. */
   readonly memberCountMax?: number | undefined
 }
 
@@ -36,7 +36,7 @@ export interface AssignorGroup extends Membership<AssignorMember> {
 }
 
 export interface ShareAssignorGroup extends AssignorGroup {
-  /** The partitions whose share state is initialized. No other partition is newly assigned. */
+  /** The partitions whose share state is initialized. */
   readonly assignable: Assignment
 }
 

@@ -1,0 +1,70 @@
+/** The target of one member while an assignor changes it. The earlier target is copied at the first change. */
+import { sameAssignment } from './assignment.js'
+import { storedPartitions, storedTopicIds } from './input-order.js'
+import { copiedSet, HashTable, INTEGERS, tableOf, UUIDS } from './java/hash-table.js'
+import type { Assignment, AssignorMember, GroupAssignment } from './types.js'
+
+interface Copy {
+  readonly topicIds: HashTable<string>
+  readonly partitions: Map<string, HashTable<number>>
+}
+
+export class Draft {
+  readonly member: AssignorMember
+  #copy: Copy | undefined
+
+  constructor(member: AssignorMember) {
+    this.member = member
+  }
+
+  /** Returns whether the partition is new. `capacity` is that of Kafka's set if the topic is new. */
+  add(topicId: string, partition: number, capacity?: number): boolean {
+    const copy = this.#edit()
+    copy.topicIds.addFirst(topicId)
+    let partitions = copy.partitions.get(topicId)
+    if (partitions === undefined) {
+      partitions = new HashTable(INTEGERS, capacity)
+      copy.partitions.set(topicId, partitions)
+    }
+    return partitions.add(partition)
+  }
+
+  /** Removes a partition, and with the last partition the topic. */
+  remove(topicId: string, partition: number): void {
+    this.removeKeepingTopic(topicId, partition)
+    if (this.#edit().partitions.get(topicId)!.size === 0) this.removeTopic(topicId)
+  }
+
+  removeKeepingTopic(topicId: string, partition: number): void {
+    this.#edit().partitions.get(topicId)!.delete(partition)
+  }
+
+  removeTopic(topicId: string): void {
+    const copy = this.#edit()
+    copy.topicIds.delete(topicId)
+    copy.partitions.delete(topicId)
+  }
+
+  finish(): Assignment {
+    const earlier = this.member.assignment
+    if (this.#copy === undefined) return earlier
+    const target = new Map<string, Set<number>>()
+    for (const id of this.#copy.topicIds.keys()) target.set(id, new Set(this.#copy.partitions.get(id)!.keys()))
+    return sameAssignment(target, earlier) ? earlier : target
+  }
+
+  #edit(): Copy {
+    if (this.#copy !== undefined) return this.#copy
+    const earlier = this.member.assignment
+    const partitions = new Map<string, HashTable<number>>()
+    for (const [id, stored] of earlier) partitions.set(id, copiedSet(INTEGERS, storedPartitions(stored), stored.size))
+    this.#copy = { topicIds: tableOf(UUIDS, storedTopicIds(earlier), earlier.size), partitions }
+    return this.#copy
+  }
+}
+
+export function finishAll(drafts: readonly Draft[]): GroupAssignment {
+  const targets = new Map<string, Assignment>()
+  for (const draft of drafts) targets.set(draft.member.memberId, draft.finish())
+  return targets
+}

@@ -1,0 +1,50 @@
+/** The order in which Kafka's coordinator presents members, subscriptions and earlier targets to an assignor. */
+import { javaHash, timelineMapOrder } from '../../java-order.js'
+import { copiedSet, INTEGERS, type KeyType, STRINGS, tableOf, UUIDS } from './java/hash-table.js'
+import type { Assignment, AssignorGroup, AssignorMember, AssignorTopic, Membership } from './types.js'
+
+export const TOPICS: KeyType<AssignorTopic> = {
+  hash: topic => UUIDS.hash(topic.id),
+  compare: (a, b) => UUIDS.compare(a.id, b.id),
+}
+
+/** The order of a HashMap by member id to which the members were added one by one. */
+export function hashedByMemberId<M extends { readonly memberId: string }>(members: readonly M[]): M[] {
+  const type: KeyType<M> = {
+    hash: member => javaHash(member.memberId),
+    compare: (a, b) => STRINGS.compare(a.memberId, b.memberId),
+  }
+  return tableOf(type, members).keys()
+}
+
+/** Kafka copies the stored members from a TimelineHashMap into a HashMap, and then adds the joining member. */
+export function orderedMembers<M extends { readonly memberId: string }>(group: Membership<M>): M[] {
+  const joining = group.members.find(member => member.memberId === group.joiningMemberId)
+  const stored = group.members.filter(member => member !== joining)
+  // Each member is written at least twice, and a TimelineHashMap makes room for one more even if it replaces an entry.
+  const sizeMax = Math.max(stored.length, group.memberCountMax ?? 0) + 1
+  const members = timelineMapOrder(stored, member => javaHash(member.memberId), sizeMax)
+  if (joining !== undefined) members.push(joining)
+  return hashedByMemberId(members)
+}
+
+/** The names of a subscription. The larger of its two sets comes first. */
+export function orderedNames({ topicNames, regexTopicNames }: AssignorMember): string[] {
+  const ordered = (names: ReadonlySet<string>) => copiedSet(STRINGS, names, names.size).keys()
+  if (regexTopicNames === undefined) return ordered(topicNames)
+  const [large, small] =
+    topicNames.size > regexTopicNames.size ? [topicNames, regexTopicNames] : [regexTopicNames, topicNames]
+  return ordered(large).concat(ordered(small).filter(name => !large.has(name)))
+}
+
+export function existingTopics(group: AssignorGroup, names: readonly string[]): AssignorTopic[] {
+  return names.map(name => group.topic(name)).filter(topic => topic !== undefined)
+}
+
+export function storedTopicIds(assignment: Assignment): string[] {
+  return assignment.size <= 1 ? [...assignment.keys()] : tableOf(UUIDS, assignment.keys()).keys()
+}
+
+export function storedPartitions(partitions: ReadonlySet<number>): Iterable<number> {
+  return partitions.size <= 1 ? partitions : copiedSet(INTEGERS, partitions, partitions.size).keys()
+}

@@ -1,0 +1,47 @@
+/** The single owner of each partition in a consumer group. Members are known by their index. */
+import type { Draft } from './draft.js'
+import { type SubscribedTopic, subscribes } from './subscriptions.js'
+
+export const NO_OWNER = -1
+
+export interface OwnedTopic extends SubscribedTopic {
+  readonly owners: Int32Array
+}
+
+export interface Ownership {
+  readonly drafts: readonly Draft[]
+  /** By id. */
+  readonly topics: ReadonlyMap<string, OwnedTopic>
+  /** The number of partitions of each member. */
+  readonly loads: Int32Array
+}
+
+/**
+ * Reads the earlier targets and removes topics to which their member does not subscribe. Also removes partitions that
+ * do not exist or already have an owner: after a migration, the targets are whatever the classic leader assigned.
+ */
+export function keepEarlierOwners(drafts: readonly Draft[], subscribed: Iterable<SubscribedTopic>): Ownership {
+  const topics = new Map<string, OwnedTopic>()
+  for (const topic of subscribed) {
+    topics.set(topic.id, { ...topic, owners: new Int32Array(topic.partitionCount).fill(NO_OWNER) })
+  }
+  const loads = new Int32Array(drafts.length)
+  drafts.forEach((draft, member) => {
+    for (const [id, partitions] of draft.member.assignment) {
+      const topic = topics.get(id)
+      if (topic === undefined || (topic.subscribers.length < drafts.length && !subscribes(draft.member, topic.name))) {
+        draft.removeTopic(id)
+        continue
+      }
+      for (const partition of partitions) {
+        if (topic.owners[partition] === NO_OWNER) {
+          topic.owners[partition] = member
+          loads[member]!++
+        } else {
+          draft.remove(id, partition)
+        }
+      }
+    }
+  })
+  return { drafts, topics, loads }
+}

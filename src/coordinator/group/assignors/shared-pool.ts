@@ -1,0 +1,124 @@
+/** Partitions and the members of a share group that share them evenly. Members are known by their index. */
+import type { Draft } from './draft.js'
+import { storedPartitions } from './input-order.js'
+import { capacityFor, HashTable, INTEGERS, type KeyType, STRINGS, tableOf } from './java/hash-table.js'
+
+export interface PoolTopic {
+  readonly id: string
+  /** Those that can be assigned, ascending. */
+  readonly partitions: readonly number[]
+  /** The hash of partition 0 in Kafka's tables. */
+  readonly baseHash: number
+}
+
+interface Partition {
+  readonly topic: PoolTopic
+  readonly index: number
+  /** The members that keep it from their earlier target. */
+  holders: HashTable<number> | undefined
+}
+
+const PARTITIONS: KeyType<Partition> = {
+  hash: ({ topic, index }) => (topic.baseHash + index) | 0,
+  compare: (a, b) => STRINGS.compare(a.topic.id, b.topic.id),
+}
+
+export class SharedPool {
+  readonly #drafts: readonly Draft[]
+  readonly #membersPerPartition: number
+  readonly #topics = new Map<PoolTopic, Map<number, Partition>>()
+  readonly #partitions: HashTable<Partition>
+  readonly #holders: HashTable<number>
+  readonly #held = new Map<number, Partition[]>()
+  /** How many partitions each member is below its quota. Negative if it has too many. */
+  readonly #missing = new Map<number, number>()
+
+  constructor(topics: readonly PoolTopic[], subscribers: readonly number[], drafts: readonly Draft[]) {
+    const partitionCount = topics.reduce((sum, topic) => sum + topic.partitions.length, 0)
+    this.#drafts = drafts
+    this.#membersPerPartition = partitionCount === 0 ? 0 : Math.ceil(subscribers.length / partitionCount)
+    this.#partitions = new HashTable(PARTITIONS, capacityFor(partitionCount + 1))
+    this.#holders = new HashTable(INTEGERS, capacityFor(subscribers.length + 1))
+    for (const topic of topics) this.#topics.set(topic, new Map())
+    // Kafka's quotas contain the rounding errors of exactly this calculation.
+    const average = (this.#membersPerPartition * partitionCount) / subscribers.length
+    subscribers.forEach((member, position) => {
+      this.#missing.set(member, Math.ceil(average * (position + 1)) - Math.ceil(average * position))
+    })
+  }
+
+  /** Notes the partitions of a topic in the earlier target of a member. */
+  keep(member: number, topic: PoolTopic): void {
+    const earlier = this.#drafts[member]!.member.assignment.get(topic.id)!
+    const held = this.#held.get(member) ?? []
+    this.#held.set(member, held)
+    this.#addMissing(member, -earlier.size)
+    for (const index of storedPartitions(earlier)) {
+      const partition = this.#include(topic, index)
+      partition.holders ??= new HashTable(INTEGERS)
+      partition.holders.add(member)
+      this.#holders.addFirst(member)
+      held.push(partition)
+    }
+  }
+
+  balance(): void {
+    for (const member of this.#holders.keys()) {
+      const excess = -this.#missing.get(member)!
+      if (excess <= 0) continue
+      const held = tableOf(PARTITIONS, this.#held.get(member)!).keys()
+      for (const partition of held.slice(0, excess)) this.#revoke(member, partition)
+    }
+    for (const partition of this.#partitions.keys()) {
+      const excess = partition.holders!.size - this.#membersPerPartition
+      if (excess > 0) for (const member of partition.holders!.keys().slice(0, excess)) this.#revoke(member, partition)
+    }
+    for (const topic of this.#topics.keys()) for (const index of topic.partitions) this.#include(topic, index)
+    this.#deal()
+  }
+
+  /** Deals partitions in rounds to the members below their quota. Ends after a round in which no member took one. */
+  #deal(): void {
+    let round = [...this.#missing.keys()].filter(member => this.#missing.get(member)! > 0)
+    let position = 0
+    let dealt = false
+    for (const { topic, index, holders } of this.#partitions.keys()) {
+      let vacancies = this.#membersPerPartition - (holders?.size ?? 0)
+      while (vacancies > 0) {
+        if (position === round.length) {
+          round = round.filter(member => this.#missing.get(member)! > 0)
+          if (!dealt || round.length === 0) return
+          position = 0
+          dealt = false
+        }
+        const member = round[position++]!
+        if (holders?.has(member)) continue
+        // As in Kafka, a member that is dealt the same partition again fills another vacancy.
+        if (this.#drafts[member]!.add(topic.id, index)) this.#addMissing(member, -1)
+        vacancies--
+        dealt = true
+      }
+    }
+  }
+
+  #include(topic: PoolTopic, index: number): Partition {
+    const known = this.#topics.get(topic)!
+    let partition = known.get(index)
+    if (partition === undefined) {
+      partition = { topic, index, holders: undefined }
+      known.set(index, partition)
+    }
+    this.#partitions.addFirst(partition)
+    return partition
+  }
+
+  #revoke(member: number, { topic, index, holders }: Partition): void {
+    holders!.delete(member)
+    this.#drafts[member]!.removeKeepingTopic(topic.id, index)
+    this.#addMissing(member, 1)
+  }
+
+  #addMissing(member: number, count: number): void {
+    this.#missing.set(member, (this.#missing.get(member) ?? 0) + count)
+  }
+}

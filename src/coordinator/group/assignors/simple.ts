@@ -1,0 +1,72 @@
+/**
+ * The `simple` assignor of share groups. If there are more members than partitions, several members share a partition.
+ * A homogeneous group shares one pool of all its partitions. Any other group has a pool for each topic.
+ */
+import { uuidHash } from '../../java-order.js'
+import { Draft, finishAll } from './draft.js'
+import { existingTopics, orderedMembers, orderedNames, storedTopicIds, TOPICS } from './input-order.js'
+import { HashTable } from './java/hash-table.js'
+import { type PoolTopic, SharedPool } from './shared-pool.js'
+import { type SubscribedTopic, subscribedTopics } from './subscriptions.js'
+import type { AssignorTopic, GroupAssignment, ShareAssignorGroup } from './types.js'
+
+export function assignSimple(group: ShareAssignorGroup): GroupAssignment {
+  const members = orderedMembers(group)
+  if (members.length === 0) return new Map()
+  const drafts = members.map(member => new Draft(member))
+  const topics = subscribedTopics(group, members)
+  if (group.homogeneous || topics.size === 0) shareAllTopics(group, drafts)
+  else shareEachTopic(group, drafts, topics)
+  return finishAll(drafts)
+}
+
+function poolTopic(group: ShareAssignorGroup, { id, partitionCount }: AssignorTopic, baseHash: number): PoolTopic {
+  const assignable = group.assignable.get(id)
+  const partitions: number[] = []
+  for (let partition = 0; partition < partitionCount; partition++) {
+    if (assignable?.has(partition)) partitions.push(partition)
+  }
+  return { id, partitions, baseHash }
+}
+
+function shareAllTopics(group: ShareAssignorGroup, drafts: readonly Draft[]): void {
+  const topics = new Map<string, PoolTopic>()
+  for (const topic of existingTopics(group, orderedNames(drafts[0]!.member))) {
+    topics.set(topic.id, poolTopic(group, topic, Math.imul(31, uuidHash(topic.id))))
+  }
+  const pool = new SharedPool([...topics.values()], [...drafts.keys()], drafts)
+  drafts.forEach((draft, member) => {
+    for (const id of storedTopicIds(draft.member.assignment)) {
+      const topic = topics.get(id)
+      if (topic === undefined) draft.removeTopic(id)
+      else pool.keep(member, topic)
+    }
+  })
+  pool.balance()
+}
+
+/** As in Kafka, a topic without subscribers stays in the targets. Reconciliation filters by subscription. */
+function shareEachTopic(
+  group: ShareAssignorGroup,
+  drafts: readonly Draft[],
+  topics: ReadonlyMap<string, SubscribedTopic>,
+): void {
+  const holders = new Map<string, number[]>()
+  const firstSubscribers = new Set<number>()
+  for (const { id, subscribers } of topics.values()) {
+    holders.set(id, [])
+    firstSubscribers.add(subscribers[0]!)
+  }
+  const order = new HashTable<SubscribedTopic>(TOPICS)
+  drafts.forEach(({ member }, index) => {
+    for (const id of member.assignment.keys()) holders.get(id)?.push(index)
+    if (!firstSubscribers.has(index)) return
+    for (const name of orderedNames(member)) if (topics.has(name)) order.add(topics.get(name)!)
+  })
+  for (const subscribed of order.keys()) {
+    const topic = poolTopic(group, subscribed, 0)
+    const pool = new SharedPool([topic], subscribed.subscribers, drafts)
+    for (const member of holders.get(topic.id)!) pool.keep(member, topic)
+    pool.balance()
+  }
+}

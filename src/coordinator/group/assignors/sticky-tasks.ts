@@ -1,0 +1,238 @@
+/**
+ * The `sticky` assignor of streams groups. A task stays with a member that has its state, up to an even quota. Other
+ * tasks go to the process with the least load. No process gets two copies of a task.
+ */
+import { NO_ASSIGNMENT, sameAssignment } from './assignment.js'
+import { hashedByMemberId, orderedMembers } from './input-order.js'
+import { HashTable, STRINGS } from './java/hash-table.js'
+import { LoadQueue } from './java/load-queue.js'
+import type { Assignment, TaskGroup, TaskMember, Tasks } from './types.js'
+
+type Role = 'active' | 'standby'
+
+/** A process of the application. Its members are its threads. */
+interface Instance {
+  readonly threads: Thread[]
+  taskCount: number
+  /** Tasks per thread. */
+  load: number
+  queue: LoadQueue<Thread> | undefined
+}
+
+interface Thread extends Record<Role, Task[]> {
+  readonly memberId: string
+  readonly member: TaskMember
+  readonly instance: Instance
+  /** The number of its tasks. */
+  load: number
+}
+
+/** A member that has state of a task. */
+interface StateHolder {
+  readonly thread: Thread
+  readonly standby: boolean
+  readonly offset: number
+}
+
+interface Task {
+  readonly subtopologyId: string
+  readonly partition: number
+  /** The position among all tasks, by subtopology and then by partition. */
+  readonly rank: number
+  readonly stateful: boolean
+  earlierActive: Thread | undefined
+  /** Standbys first, then by descending offset. */
+  readonly stateHolders: StateHolder[]
+  /** Those that have a copy in the new target. */
+  readonly instances: Instance[]
+}
+
+/** The even share of the remaining tasks, rounded up. A member that reaches it leaves the calculation. */
+class Quota {
+  #tasks: number
+  #members: number
+
+  constructor(tasks: number, members: number) {
+    this.#tasks = tasks
+    this.#members = members
+  }
+
+  get limit(): number {
+    return this.#members === 0 ? 0 : Math.ceil(this.#tasks / this.#members)
+  }
+
+  noteLoad(load: number): void {
+    if (load !== this.limit) return
+    this.#tasks -= load
+    this.#members--
+  }
+}
+
+/** The quota for standbys counts the active tasks, too. */
+type Quotas = Readonly<Record<Role, Quota>>
+
+export function assignStickyTasks(group: TaskGroup): ReadonlyMap<string, Tasks> {
+  if (group.members.length === 0) return new Map()
+  const { threads, instances } = threadsOf(orderedMembers(group))
+  const tasks = tasksOf(group, threads)
+  const stateful = tasks.filter(task => task.stateful)
+  const quotas = {
+    active: new Quota(tasks.length, threads.length),
+    standby: new Quota(tasks.length + stateful.length * group.standbyReplicas, threads.length),
+  }
+  assignActive(tasks, instances, quotas)
+  if (group.standbyReplicas > 0) assignStandbys(stateful, instances, quotas, group.standbyReplicas + 1)
+  return new Map(threads.map(thread => [thread.memberId, targetOf(thread)]))
+}
+
+function threadsOf(members: readonly TaskMember[]): { threads: Thread[]; instances: Instance[] } {
+  const instances = new Map<string, Instance>()
+  const processIds = new HashTable(STRINGS, members.length)
+  const threads = members.map(member => {
+    const instance = instances.get(member.processId) ?? { threads: [], taskCount: 0, load: 0, queue: undefined }
+    instances.set(member.processId, instance)
+    processIds.addFirst(member.processId)
+    const thread: Thread = { memberId: member.memberId, member, instance, load: 0, active: [], standby: [] }
+    instance.threads.push(thread)
+    return thread
+  })
+  return { threads, instances: processIds.keys().map(id => instances.get(id)!) }
+}
+
+function tasksOf(group: TaskGroup, threads: readonly Thread[]): Task[] {
+  const tasks: Task[] = []
+  const bySubtopology = new Map<string, Task[]>()
+  for (const { id, taskCount, stateful } of [...group.subtopologies].sort((a, b) => STRINGS.compare(a.id, b.id))) {
+    const start = tasks.length
+    for (let partition = 0; partition < taskCount; partition++) {
+      const rank = start + partition
+      tasks.push({
+        subtopologyId: id,
+        partition,
+        rank,
+        stateful,
+        earlierActive: undefined,
+        stateHolders: [],
+        instances: [],
+      })
+    }
+    bySubtopology.set(id, tasks.slice(start))
+  }
+  for (const thread of threads) noteState(thread, bySubtopology)
+  for (const { stateHolders } of tasks) {
+    if (stateHolders.length > 1)
+      stateHolders.sort((a, b) => Number(b.standby) - Number(a.standby) || b.offset - a.offset)
+  }
+  return tasks
+}
+
+/** Ignores tasks that the topology does not have. */
+function noteState(thread: Thread, tasks: ReadonlyMap<string, readonly Task[]>): void {
+  const { assigned, taskOffsets } = thread.member
+  for (const [id, partitions] of assigned.active) {
+    for (const partition of partitions) {
+      const task = tasks.get(id)?.[partition]
+      if (task !== undefined) task.earlierActive = thread
+    }
+  }
+  for (const [id, partitions] of assigned.standby) {
+    for (const partition of partitions) {
+      const offset = taskOffsets?.get(id)?.get(partition) ?? 0
+      tasks.get(id)?.[partition]?.stateHolders.push({ thread, standby: true, offset })
+    }
+  }
+  for (const [id, offsets] of taskOffsets ?? []) {
+    for (const [partition, offset] of offsets) {
+      if (assigned.standby.get(id)?.has(partition)) continue
+      tasks.get(id)?.[partition]?.stateHolders.push({ thread, standby: false, offset })
+    }
+  }
+}
+
+/** In this order, a member with too many tasks keeps some of each subtopology. */
+function byPartition(tasks: readonly Task[]): Task[] {
+  return [...tasks].sort((a, b) => a.partition - b.partition)
+}
+
+function assignActive(tasks: readonly Task[], instances: readonly Instance[], quotas: Quotas): void {
+  const moving = byPartition(tasks).filter(task => !offer(task, 'active', task.earlierActive, quotas))
+  for (const task of moving) offer(task, 'active', bestStateHolder(task), quotas)
+  const queue = new LoadQueue(instances)
+  for (const task of tasks) if (task.instances.length === 0) giveToLeastLoaded(task, 'active', queue, quotas)
+}
+
+function assignStandbys(tasks: readonly Task[], instances: readonly Instance[], quotas: Quotas, copies: number): void {
+  for (const task of byPartition(tasks).reverse()) {
+    while (task.instances.length < copies) {
+      if (offer(task, 'standby', task.earlierActive, quotas)) continue
+      if (!offer(task, 'standby', bestStateHolder(task), quotas)) break
+    }
+  }
+  const queue = new LoadQueue(instances)
+  for (const task of [...tasks].reverse()) {
+    while (task.instances.length < copies) if (!giveToLeastLoaded(task, 'standby', queue, quotas)) break
+  }
+}
+
+/** A holder of worse state wins only if both it and its process have less load. */
+function bestStateHolder(task: Task): Thread | undefined {
+  let best: Thread | undefined
+  for (const { thread } of task.stateHolders) {
+    if (task.instances.includes(thread.instance)) continue
+    if (best === undefined || (thread.load < best.load && thread.instance.load < best.instance.load)) best = thread
+  }
+  return best
+}
+
+/** Returns whether the thread took the task. */
+function offer(task: Task, role: Role, thread: Thread | undefined, quotas: Quotas): boolean {
+  if (thread === undefined || thread.load >= quotas[role].limit || task.instances.includes(thread.instance))
+    return false
+  give(task, role, thread, quotas)
+  thread.instance.queue = undefined
+  return true
+}
+
+/** Returns false if every process already has a copy of the task. */
+function giveToLeastLoaded(task: Task, role: Role, queue: LoadQueue<Instance>, quotas: Quotas): boolean {
+  const skipped: Instance[] = []
+  let instance = queue.take()
+  for (; instance !== undefined && task.instances.includes(instance); instance = queue.take()) skipped.push(instance)
+  if (instance !== undefined) {
+    instance.queue ??= new LoadQueue(hashedByMemberId(instance.threads))
+    const thread = instance.queue.take()!
+    give(task, role, thread, quotas)
+    instance.queue.add(thread)
+    queue.add(instance)
+  }
+  while (skipped.length > 0) queue.add(skipped.pop()!)
+  return instance !== undefined
+}
+
+function give(task: Task, role: Role, thread: Thread, quotas: Quotas): void {
+  const { instance } = thread
+  task.instances.push(instance)
+  thread[role].push(task)
+  thread.load++
+  instance.load = ++instance.taskCount / instance.threads.length
+  if (role === 'active') quotas.active.noteLoad(thread.load)
+  quotas.standby.noteLoad(thread.load)
+}
+
+function targetOf(thread: Thread): Tasks {
+  const active = assignmentOf(thread.active)
+  const standby = assignmentOf(thread.standby)
+  const { target } = thread.member
+  const same =
+    target?.warmup.size === 0 && sameAssignment(target.active, active) && sameAssignment(target.standby, standby)
+  return same ? target : { active, standby, warmup: NO_ASSIGNMENT }
+}
+
+function assignmentOf(tasks: Task[]): Assignment {
+  if (tasks.length === 0) return NO_ASSIGNMENT
+  const assignment = new Map<string, Set<number>>()
+  for (const { subtopologyId, partition } of tasks.sort((a, b) => a.rank - b.rank)) {
+    assignment.set(subtopologyId, (assignment.get(subtopologyId) ?? new Set<number>()).add(partition))
+  }
+  return assignment
+}

@@ -1,0 +1,38 @@
+/** Who subscribes to which topic. Members are known by their index. */
+import type { AssignorGroup, AssignorMember, AssignorTopic } from './types.js'
+
+export interface SubscribedTopic extends AssignorTopic {
+  readonly name: string
+  /** Ascending. */
+  readonly subscribers: readonly number[]
+}
+
+export function subscribes(member: AssignorMember, name: string): boolean {
+  return member.topicNames.has(name) || member.regexTopicNames?.has(name) === true
+}
+
+/** The existing topics with subscribers, by name. In a homogeneous group, only the first member is read. */
+export function subscribedTopics(
+  group: AssignorGroup,
+  members: readonly AssignorMember[],
+): Map<string, SubscribedTopic> {
+  const subscribersByName = new Map<string, number[]>()
+  const add = (name: string, index: number) => {
+    const subscribers = subscribersByName.get(name)
+    if (subscribers === undefined) subscribersByName.set(name, [index])
+    else subscribers.push(index)
+  }
+  for (const [index, { topicNames, regexTopicNames }] of members.entries()) {
+    for (const name of topicNames) add(name, index)
+    for (const name of regexTopicNames ?? []) if (!topicNames.has(name)) add(name, index)
+    if (group.homogeneous) break
+  }
+  const all = group.homogeneous ? members.map((_, index) => index) : undefined
+  const topics = new Map<string, SubscribedTopic>()
+  for (const [name, subscribers] of subscribersByName) {
+    const topic = group.topic(name)
+    if (topic === undefined) continue
+    topics.set(name, { name, id: topic.id, partitionCount: topic.partitionCount, subscribers: all ?? subscribers })
+  }
+  return topics
+}

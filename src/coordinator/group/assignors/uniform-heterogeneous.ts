@@ -1,0 +1,149 @@
+/**
+ * The `uniform` assignor for members with different subscriptions. Free partitions go to the subscribers with the least
+ * load. Then partitions move from the most to the least loaded subscribers, topic by topic, until nothing moves.
+ */
+import { compareUuids } from '../../java-order.js'
+import { capacityFor } from './java/hash-table.js'
+import { NO_OWNER, type OwnedTopic, type Ownership } from './ownership.js'
+
+const ROUNDS_MAX = 16
+
+export function balanceByTopic(ownership: Ownership): void {
+  // Topics that load their subscribers most come first, so that the later topics can even out the loads.
+  const topics = [...ownership.topics.values()].sort(
+    (a, b) =>
+      b.partitionCount / b.subscribers.length - a.partitionCount / a.subscribers.length ||
+      a.subscribers.length - b.subscribers.length ||
+      compareUuids(a.id, b.id),
+  )
+  for (const topic of topics) {
+    if (!topic.owners.includes(NO_OWNER)) continue
+    const receivers = new Receivers(sortedByLoad(topic.subscribers, ownership.loads), ownership.loads)
+    topic.owners.forEach((owner, partition) => {
+      if (owner === NO_OWNER) move(ownership, topic, partition, receivers.next())
+    })
+  }
+  const shared = topics.filter(topic => topic.subscribers.length > 1)
+  let settled = 0
+  for (let step = 0; step < ROUNDS_MAX * shared.length && settled < shared.length; step++) {
+    settled = balance(ownership, shared[step % shared.length]!) ? 1 : settled + 1
+  }
+}
+
+/** A bucket sort, because many members have the same load. Equal members keep their order. */
+function sortedByLoad(members: readonly number[], loads: Int32Array): number[] {
+  const buckets = new Map<number, number[]>()
+  for (const member of members) append(buckets, loads[member]!, member)
+  const sorted: number[] = []
+  for (const load of [...buckets.keys()].sort((a, b) => a - b)) {
+    for (const member of buckets.get(load)!) sorted.push(member)
+  }
+  return sorted
+}
+
+function append(lists: Map<number, number[]>, key: number, value: number): void {
+  const list = lists.get(key)
+  if (list === undefined) lists.set(key, [value])
+  else list.push(value)
+}
+
+function move({ drafts, loads }: Ownership, topic: OwnedTopic, partition: number, receiver: number): void {
+  const owner = topic.owners[partition]!
+  if (owner !== NO_OWNER) {
+    drafts[owner]!.remove(topic.id, partition)
+    loads[owner]!--
+  }
+  drafts[receiver]!.add(topic.id, partition, capacityFor(Math.ceil(topic.partitionCount / topic.subscribers.length)))
+  loads[receiver]!++
+  topic.owners[partition] = receiver
+}
+
+/** Returns whether a partition moved. */
+function balance(ownership: Ownership, topic: OwnedTopic): boolean {
+  const { loads } = ownership
+  const most = topic.owners.reduce((load, owner) => Math.max(load, loads[owner]!), 0)
+  if (topic.subscribers.every(member => most - loads[member]! <= 1)) return false
+  const owned = new Map<number, number[]>()
+  for (const [partition, owner] of topic.owners.entries()) append(owned, owner, partition)
+  const sorted = sortedByLoad(topic.subscribers, loads)
+  const receivers = new Receivers(sorted, loads)
+  const donors = new Donors(sorted, loads)
+  let moved = false
+  for (let donor = donors.next(); donor !== undefined; donor = donors.next()) {
+    const partition = owned.get(donor)?.pop()
+    if (partition === undefined) {
+      donors.dropLatest()
+      continue
+    }
+    const receiver = receivers.next()
+    if (donors.level - receivers.level <= 1) break
+    move(ownership, topic, partition, receiver)
+    moved = true
+  }
+  return moved
+}
+
+/**
+ * Goes through the members with the least load in passes. Each gets one partition per pass, so the level rises by one
+ * and reaches more members. Donors do the same from the other end.
+ *
+ *     loads   1 1 2 3 5 6 6
+ *     pass 1  + +       - -
+ *     pass 2  + + +   - - -
+ */
+class Receivers {
+  level: number
+  readonly #sorted: readonly number[]
+  readonly #loads: Int32Array
+  #position = 0
+  #end = 0
+
+  constructor(sorted: readonly number[], loads: Int32Array) {
+    this.#sorted = sorted
+    this.#loads = loads
+    this.level = loads[sorted[0]!]! - 1
+  }
+
+  next(): number {
+    if (this.#position === this.#end) {
+      this.level++
+      while (this.#end < this.#sorted.length && this.#loads[this.#sorted[this.#end]!] === this.level) this.#end++
+      this.#position = 0
+    }
+    return this.#sorted[this.#position++]!
+  }
+}
+
+class Donors {
+  level = 0
+  readonly #sorted: number[]
+  readonly #loads: Int32Array
+  #start: number
+  #position: number
+  #end: number
+
+  constructor(sorted: number[], loads: Int32Array) {
+    this.#sorted = sorted
+    this.#loads = loads
+    this.#start = sorted.length
+    this.#position = sorted.length
+    this.#end = sorted.length
+  }
+
+  next(): number | undefined {
+    if (this.#end === 0) return undefined
+    if (this.#position === this.#start) {
+      this.level = this.#start === this.#end ? this.#loads[this.#sorted[this.#start - 1]!]! : this.level - 1
+      while (this.#start > 0 && this.#loads[this.#sorted[this.#start - 1]!] === this.level) this.#start--
+      this.#position = this.#end
+    }
+    return this.#sorted[--this.#position]
+  }
+
+  /** Leaves the latest donor out of later passes: it has no more partitions of the topic. */
+  dropLatest(): void {
+    const dropped = this.#sorted[this.#position]!
+    this.#sorted[this.#position] = this.#sorted[--this.#end]!
+    this.#sorted[this.#end] = dropped
+  }
+}

@@ -1,0 +1,79 @@
+/** The `uniform` assignor: members get equally many partitions and keep as many of theirs as possible. */
+import { Draft, finishAll } from './draft.js'
+import {
+  existingTopics,
+  orderedMembers,
+  orderedNames,
+  storedPartitions,
+  storedTopicIds,
+  TOPICS,
+} from './input-order.js'
+import { copiedSet } from './java/hash-table.js'
+import { keepEarlierOwners, NO_OWNER, type Ownership } from './ownership.js'
+import { subscribedTopics } from './subscriptions.js'
+import type { AssignorGroup, GroupAssignment } from './types.js'
+import { balanceByTopic } from './uniform-heterogeneous.js'
+
+interface Partition {
+  readonly topicId: string
+  readonly partition: number
+}
+
+export function assignUniform(group: AssignorGroup): GroupAssignment {
+  const members = orderedMembers(group)
+  if (members.length === 0) return new Map()
+  const drafts = members.map(member => new Draft(member))
+  const ownership = keepEarlierOwners(drafts, subscribedTopics(group, members).values())
+  if (group.homogeneous) balanceByQuota(ownership, unownedPartitions(group, ownership))
+  else balanceByTopic(ownership)
+  return finishAll(drafts)
+}
+
+function unownedPartitions(group: AssignorGroup, { drafts, topics }: Ownership): Partition[] {
+  const names = orderedNames(drafts[0]!.member)
+  const unowned: Partition[] = []
+  for (const { id } of copiedSet(TOPICS, existingTopics(group, names), names.length).keys()) {
+    topics.get(id)!.owners.forEach((owner, partition) => {
+      if (owner === NO_OWNER) unowned.push({ topicId: id, partition })
+    })
+  }
+  return unowned
+}
+
+/** Any member can take any partition, so the number for each member is known in advance. */
+function balanceByQuota(ownership: Ownership, free: Partition[]): void {
+  const { drafts, loads } = ownership
+  const total = loads.reduce((sum, load) => sum + load, free.length)
+  const least = Math.floor(total / drafts.length)
+  let remainder = total % drafts.length
+  // The remainder goes to members that already own more, and otherwise to the last members.
+  const quotas = loads.map((load, member) => {
+    if (remainder === 0 || (load <= least && drafts.length - member > remainder)) return least
+    remainder--
+    return least + 1
+  })
+  quotas.forEach((quota, member) => {
+    if (loads[member]! > quota) revokeAbove(quota, member, ownership, free)
+  })
+  let next = 0
+  drafts.forEach((draft, member) => {
+    for (let load = loads[member]!; load < quotas[member]!; load++) {
+      const { topicId, partition } = free[next++]!
+      draft.add(topicId, partition)
+    }
+  })
+}
+
+function revokeAbove(quota: number, member: number, { drafts, topics }: Ownership, free: Partition[]): void {
+  const draft = drafts[member]!
+  const earlier = draft.member.assignment
+  let count = 0
+  for (const topicId of storedTopicIds(earlier)) {
+    const owners = topics.get(topicId)?.owners
+    for (const partition of storedPartitions(earlier.get(topicId)!)) {
+      if (owners?.[partition] !== member || ++count <= quota) continue
+      draft.remove(topicId, partition)
+      free.push({ topicId, partition })
+    }
+  }
+}
