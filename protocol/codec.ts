@@ -196,6 +196,7 @@ const SCALARS: Record<Exclude<FieldSpec['kind'], 'string' | 'bytes' | 'records' 
   int64: { read: r => r.int64(), write: (w, v) => w.int64(v as number) },
   int64Unbounded: { read: r => r.int64Unbounded(), write: (w, v) => w.int64Unbounded(v as number) },
   int64Clamped: { read: r => r.int64Clamped(), write: (w, v) => w.int64(v as number) },
+  int64Exact: { read: r => r.int64Exact(), write: (w, v) => w.int64Exact(v as bigint) },
   float64: { read: r => r.float64(), write: (w, v) => w.float64(v as number) },
   uuid: { read: r => r.uuid(), write: (w, v) => w.uuid(v as string) },
 }
@@ -328,6 +329,8 @@ function defaultOf(spec: FieldSpec, version: number): () => unknown {
     return () => value
   }
   switch (spec.kind) {
+    case 'int64Exact':
+      return () => 0n
     case 'bool':
       return () => false
     case 'string':

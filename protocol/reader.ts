@@ -94,6 +94,10 @@ export class Reader {
     return value
   }
 
+  int64Exact(): bigint {
+    return (BigInt(this.int32()) << 32n) | BigInt(this.uint32())
+  }
+
   /** An int64 where INT64_MAX means unbounded. Any value above 2^53 becomes Infinity. */
   int64Unbounded(): number {
     const high = this.int32()

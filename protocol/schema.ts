@@ -16,6 +16,7 @@ export type Kind =
   | 'int64'
   | 'int64Unbounded'
   | 'int64Clamped'
+  | 'int64Exact'
   | 'float64'
   | 'string'
   | 'bytes'
@@ -166,6 +167,8 @@ export const int64: Field<number> = field(plain('int64', null, null))
 export const int64Unbounded: Field<number> = field(plain('int64Unbounded', null, null))
 /** A 64-bit integer that other programs do not limit. Beyond 2^53 it is decoded as the nearest safe integer. */
 export const int64Clamped: Field<number> = field(plain('int64Clamped', null, null))
+/** A 64-bit integer of which all bits count, such as a hash. */
+export const int64Exact: Field<bigint> = field(plain('int64Exact', null, null))
 export const float64: Field<number> = field(plain('float64', null, null))
 export const string: Field<string> = field(plain('string', null, null))
 /** Bytes, decoded as a view of the frame. Copy them if they are needed longer. */

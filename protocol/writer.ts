@@ -87,6 +87,11 @@ export class Writer {
     this.int32((value - high * TWO_32) | 0)
   }
 
+  int64Exact(value: bigint): void {
+    this.int32(Number(value >> 32n))
+    this.int32(Number(BigInt.asIntN(32, value)))
+  }
+
   int64Unbounded(value: number): void {
     if (value === Infinity) {
       this.int32(0x7fffffff)

@@ -1,5 +1,5 @@
 /** Records of `__consumer_offsets`: consumer groups (KIP-848). */
-import { array, bytes, int8, int32, int64, message, string, struct, uuid } from '../schema.js'
+import { array, bytes, int8, int32, int64, int64Exact, message, string, struct, uuid } from '../schema.js'
 
 /** Key of the current assignment of a member of a consumer group. */
 export const ConsumerGroupCurrentMemberAssignmentKey = message({
@@ -80,7 +80,7 @@ export const ConsumerGroupMetadataValue = message({
   key: 3,
   versions: '0',
   flexible: '0+',
-  fields: { epoch: int32, metadataHash: int64.tagged(0).default(0) },
+  fields: { epoch: int32, metadataHash: int64Exact.tagged(0) },
 })
 
 /** Key of the partitions that a consumer group subscribes to (until 4.0). */

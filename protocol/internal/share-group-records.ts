@@ -1,5 +1,5 @@
 /** Records of `__consumer_offsets`: share groups (KIP-932). */
-import { array, int8, int32, int64, message, string, struct, uuid } from '../schema.js'
+import { array, int8, int32, int64, int64Exact, message, string, struct, uuid } from '../schema.js'
 
 /** Key of the current assignment of a member of a share group. */
 export const ShareGroupCurrentMemberAssignmentKey = message({
@@ -54,7 +54,7 @@ export const ShareGroupMetadataValue = message({
   key: 11,
   versions: '0',
   flexible: '0+',
-  fields: { epoch: int32, metadataHash: int64 },
+  fields: { epoch: int32, metadataHash: int64Exact },
 })
 
 /** Key of the share partitions whose state exists. */

@@ -1,5 +1,5 @@
 /** Records of `__consumer_offsets`: streams groups (KIP-1071). */
-import { array, int8, int16, int32, int64, message, string, struct, uint16 } from '../schema.js'
+import { array, int8, int16, int32, int64, int64Exact, message, string, struct, uint16 } from '../schema.js'
 
 /** Key of the current assignment of a member of a streams group. */
 export const StreamsGroupCurrentMemberAssignmentKey = message({
@@ -86,7 +86,7 @@ export const StreamsGroupMetadataValue = message({
   flexible: '0+',
   fields: {
     epoch: int32,
-    metadataHash: int64,
+    metadataHash: int64Exact,
     validatedTopologyEpoch: int32.tagged(0).default(-1),
     lastAssignmentConfigs: array(LastAssignmentConfig).nullable().tagged(1),
     storedDescriptionTopologyEpoch: int32.tagged(2).default(-1),

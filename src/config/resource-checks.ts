@@ -50,7 +50,7 @@ export function validateTopicConfigs(config: ConfigMap, broker: BrokerConfig): s
 /** A group option and the broker options that bound it; null if there is no such bound. */
 type GroupBounds = readonly [name: string, min: BrokerOptionName | null, max: BrokerOptionName | null]
 
-const GROUP_BOUNDS: readonly GroupBounds[] = [
+export const GROUP_BOUNDS: readonly GroupBounds[] = [
   ...(['consumer', 'share', 'streams'] as const).flatMap((kind): readonly GroupBounds[] =>
     (['heartbeat.interval.ms', 'session.timeout.ms', 'assignment.interval.ms'] as const).map(what => [
       `${kind}.${what}`,

@@ -5,23 +5,24 @@ import { labelOf } from './label.js'
 
 /** Counts the groups that this broker coordinates. */
 export function* reportGroups(shards: readonly GroupMachine[], report: Report): Steps {
-  const states = { Empty: 0, PreparingRebalance: 0, CompletingRebalance: 0, Stable: 0 }
+  const states = new Map<string, number>()
+  const countOf = (state: string) => states.get(state) ?? 0
   let groupCount = 0
   let offsetCount = 0
   for (const { groups, offsets } of shards) {
     for (const { groupId, state, members } of [...groups.values()]) {
       groupCount++
-      states[state]++
+      states.set(state, countOf(state) + 1)
       for (const partitions of offsets.of(groupId).values()) offsetCount += partitions.size
       report('kafka_consumergroup_members', members.size, labelOf(groupId))
       yield
     }
   }
   report('kafka_coordinator_group_groupmetadatamanager_numgroups', groupCount)
-  report('kafka_coordinator_group_groupmetadatamanager_numgroupsstable', states.Stable)
-  report('kafka_coordinator_group_groupmetadatamanager_numgroupsempty', states.Empty)
-  report('kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance', states.PreparingRebalance)
-  report('kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance', states.CompletingRebalance)
+  report('kafka_coordinator_group_groupmetadatamanager_numgroupsstable', countOf('Stable'))
+  report('kafka_coordinator_group_groupmetadatamanager_numgroupsempty', countOf('Empty'))
+  report('kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance', countOf('PreparingRebalance'))
+  report('kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance', countOf('CompletingRebalance'))
   report('kafka_coordinator_group_groupmetadatamanager_numoffsets', offsetCount)
 }
 
