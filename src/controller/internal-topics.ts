@@ -43,22 +43,41 @@ export function internalTopic(name: string, config: BrokerConfig): NewTopic {
           'segment.bytes': config.get('transaction.state.log.segment.bytes'),
         }),
       }
-    case SHARE_TOPIC:
+    case SHARE_TOPIC: {
+      const { replicationFactor, minIsr } = shareTopicReplicas(config)
       return {
         name,
         numPartitions: config.get('share.coordinator.state.topic.num.partitions'),
-        replicationFactor: config.get('share.coordinator.state.topic.replication.factor'),
+        replicationFactor,
         assignments: [],
         configs: entries({
           'cleanup.policy': 'delete',
           'compression.type': 'producer',
           'retention.ms': -1,
-          'min.insync.replicas': config.get('share.coordinator.state.topic.min.isr'),
+          'min.insync.replicas': minIsr,
           'segment.bytes': config.get('share.coordinator.state.topic.segment.bytes'),
         }),
       }
+    }
     default:
       throw new Error(`'${name}' is not an internal topic`)
+  }
+}
+
+/**
+ * Unless its own option is set, the topic has no more replicas than `__consumer_offsets`. Many configurations for one
+ * or two nodes set only that, and Kafka's default of three would leave them without share groups.
+ */
+function shareTopicReplicas(config: BrokerConfig): { replicationFactor: number; minIsr: number } {
+  const own = config.get('share.coordinator.state.topic.replication.factor')
+  const minIsr = config.get('share.coordinator.state.topic.min.isr')
+  const ofOffsets = config.get('offsets.topic.replication.factor')
+  if (own <= ofOffsets || config.effective.has('share.coordinator.state.topic.replication.factor')) {
+    return { replicationFactor: own, minIsr }
+  }
+  return {
+    replicationFactor: ofOffsets,
+    minIsr: config.effective.has('share.coordinator.state.topic.min.isr') ? minIsr : 1,
   }
 }
 
@@ -110,7 +129,17 @@ export class TopicMaker {
    */
   ensureInternalTopic(name: string): Promise<void> {
     if (this.#parts.image().topics.byName(name) !== undefined) return Promise.resolve()
-    return this.#make([internalTopic(name, this.#parts.config())], null).get(name)!
+    return this.ensureTopic(internalTopic(name, this.#parts.config()))
+  }
+
+  /** Creates a topic with the permissions of this broker. Settles like `ensureInternalTopic`. */
+  ensureTopic(topic: NewTopic): Promise<void> {
+    return this.#make([topic], null).get(topic.name)!
+  }
+
+  /** Creates topics with the permissions of a client. Each promise settles like that of `ensureInternalTopic`. */
+  createFor(topics: readonly NewTopic[], client: TopicClient): ReadonlyMap<string, Promise<void>> {
+    return this.#make(topics, client)
   }
 
   /**

@@ -2,6 +2,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { partitionOf } from '../coordinator/java-order.js'
+import { coordinatorKeyOf, parseCoordinatorKey } from '../coordinator/share/coordinator-key.js'
 import { handler } from '../request/handler.js'
 import { DENIALS } from '../security/acl/authorizer.js'
 
@@ -62,8 +63,8 @@ const UNAVAILABLE: Found = {
  * FindCoordinator 0-6.
  * Behaviour: returns the leader of the internal topic's partition to which the key belongs. If the topic does not
  *            exist, creates it and waits for its leaders; Kafka returns COORDINATOR_NOT_AVAILABLE and the client
- *            retries. INVALID_REQUEST for a key type without a coordinator, so that clients give up and show the
- *            message.
+ *            retries. INVALID_REQUEST for an unknown key type, and for a share key that is not
+ *            `group:topicId:partition`.
  * Needs:     DESCRIBE on the group or transactional id; CLUSTER_ACTION on the cluster for share partitions.
  * Versions:  1 key type, throttle time, error message, 3 flexible, 4 several keys (KIP-699), 6 share groups (KIP-932).
  */
@@ -81,11 +82,13 @@ export const findCoordinator = handler(
     }
     const type = RESOURCE_TYPES[keyType]
     const denied = new Set(type === undefined ? [] : keys.filter(key => !permissions.allows('DESCRIBE', type, key)))
-    if (topic !== null && keys.some(key => !denied.has(key))) await ensured(coordinators, topic)
+    const isWanted = (key: string) => !denied.has(key) && hashedKey(keyType, key) !== null
+    if (topic !== null && keys.some(isWanted)) await ensured(coordinators, topic)
     const find = (key: string): Found => {
       if (denied.has(key)) return { ...NOWHERE, ...DENIALS[type!] }
       if (type === 'GROUP') groups?.starting?.onFindCoordinator(key, context)
-      return topic === null ? refusal(keyType, isTooEarly) : locate(coordinators, topic, key, listenerName)
+      const hashed = hashedKey(keyType, key)
+      return topic === null || hashed === null ? INVALID : locate(coordinators, topic, hashed, listenerName)
     }
     if (!isBatch) return find(request.key)
     const found = request.coordinatorKeys.map(key => ({ key, ...find(key) }))
@@ -94,10 +97,11 @@ export const findCoordinator = handler(
   },
 )
 
-/** The error for a key type without a coordinator. */
-function refusal(keyType: number, isTooEarly: boolean): Found {
-  if (isTooEarly || keyType !== SHARE) return INVALID
-  return { ...INVALID, errorMessage: 'This broker does not coordinate share groups.' }
+/** The text whose hash selects the partition; null for an invalid key. */
+function hashedKey(keyType: number, key: string): string | null {
+  if (keyType !== SHARE) return key
+  const parsed = parseCoordinatorKey(key)
+  return parsed === null ? null : coordinatorKeyOf(parsed)
 }
 
 async function ensured(coordinators: CoordinatorLocator, topic: string): Promise<void> {

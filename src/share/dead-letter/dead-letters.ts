@@ -15,7 +15,7 @@ export interface DeadLetters {
   /**
    * Writes one record for each offset. Call it on the leader of the partition, after the state ARCHIVING is stored.
    * Resolves with true when the records may be archived: they are written, or the failure is final and logged. Resolves
-   * with false if the broker stops first. Does not reject.
+   * with false if this broker stops or loses the leadership first. Does not reject.
    */
   write(key: ShareKey, range: DeadLetterRange): Promise<boolean>
 }

@@ -75,8 +75,8 @@ test('without topic or leader the error is COORDINATOR_NOT_AVAILABLE, and client
 })
 
 test('keys of a type without a coordinator are INVALID_REQUEST, with a reason', async () => {
-  const share = await find(6, { keyType: 2, coordinatorKeys: ['g:AAAAAAAAAAAAAAAAAAAAAQ:0'] })
-  assert.equal(share.coordinators[0]!.errorMessage, 'This broker does not coordinate share groups.')
+  const share = await find(6, { keyType: 2, coordinatorKeys: ['g:no-topic-id:0'] })
+  assert.equal(share.coordinators[0]!.errorCode, 42)
   const early = await find(5, { keyType: 2, coordinatorKeys: ['g'] })
   assert.deepEqual([early.coordinators[0]!.errorCode, early.coordinators[0]!.errorMessage], [42, ''])
   const unknown = await find(4, { keyType: 9, coordinatorKeys: ['g'] })

@@ -1,0 +1,201 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { RecordOrigin, ShardEffect, ShardEvent, ShardLimits, ShardMachine } from '../shard-machine.js'
+import type { StateAccount } from '../state-budget.js'
+import { type ShareRecord, type ShareUpdate, snapshotRecord, storedBytes, updateRecord } from './records.js'
+import type { ShareKey, StateWrite } from './share-state.js'
+import { furthest, mergeBatches } from './state-batches.js'
+import { refusalOf } from './state-checks.js'
+import { DONE, failure, type StateOperation, type StateOutcome } from './state-operation.js'
+import { memoryBytes, type StoredState, StoredStates, updated } from './stored-states.js'
+
+export type ShareCommand =
+  | StateOperation
+  | { readonly type: 'topics-deleted'; readonly topicIds: ReadonlySet<string> }
+  /** Asks for the offset before which the log may be pruned. Like every response, it waits for the commit. */
+  | { readonly type: 'needed-offset' }
+
+/** A number for 'needed-offset'. */
+export type ShareResponse = StateOutcome | number
+
+export interface ShareMachineConfig {
+  readonly updatesPerSnapshot: number
+  readonly coldSnapshotIntervalMs: Millis
+  readonly hasPartition: (key: ShareKey) => boolean
+}
+
+/** The records of one step, and their time. */
+interface Draft {
+  readonly records: ShareRecord[]
+  readonly wallTimeMs: Millis
+}
+
+/**
+ * One shard of the share coordinator. An operation writes at most one record, so every prefix of the log is a valid
+ * state.
+ */
+export class ShareMachine implements ShardMachine<ShareCommand, ShareResponse, ShareRecord> {
+  readonly #config: ShareMachineConfig
+  readonly #limits: ShardLimits
+  readonly #account: StateAccount
+  readonly #states: StoredStates
+  #coldSnapshotsAt: Millis = Infinity
+
+  constructor(config: ShareMachineConfig, limits: ShardLimits, account: StateAccount) {
+    this.#config = config
+    this.#limits = limits
+    this.#account = account
+    this.#states = new StoredStates(account, config.updatesPerSnapshot)
+  }
+
+  get deadline(): Millis {
+    return this.#states.size === 0 ? Infinity : this.#coldSnapshotsAt
+  }
+
+  step(event: ShardEvent<ShareCommand>, now: Millis): readonly ShardEffect<ShareResponse, ShareRecord>[] {
+    const draft: Draft = { records: [], wallTimeMs: event.wallTimeMs }
+    const append = { type: 'append', records: draft.records, atomic: false } as const
+    if (event.type === 'command') {
+      return [append, { type: 'response', ticket: event.ticket, response: this.#run(event.command, draft) }]
+    }
+    this.#coldSnapshotsAt = now + this.#config.coldSnapshotIntervalMs
+    if (event.type === 'tick') this.#snapshotCold(draft)
+    return [append]
+  }
+
+  replay(record: ShareRecord, { offset }: RecordOrigin): void {
+    this.#states.replay(record, offset)
+  }
+
+  /** The log has no transactions. */
+  replayMarker(): void {}
+
+  close(): void {
+    this.#account.close()
+  }
+
+  #run(command: ShareCommand, draft: Draft): ShareResponse {
+    if (command.type === 'needed-offset') return this.#states.neededOffset
+    if (command.type === 'topics-deleted') {
+      for (const { key } of this.#states.all()) {
+        if (command.topicIds.has(key.topicId)) draft.records.push(snapshotRecord(key, null))
+      }
+      return DONE
+    }
+    const stored = this.#states.get(command.key)
+    const refusal = refusalOf(command, stored, this.#config.hasPartition(command.key))
+    if (refusal !== null) return refusal
+    switch (command.type) {
+      case 'initialize':
+        return this.#initialize(command, stored, draft)
+      case 'read':
+        return this.#read(stored!, command.leaderEpoch, draft)
+      case 'write':
+        return this.#write(stored!, command.change, draft)
+      case 'summary':
+        return stored === undefined ? { ...DONE, startOffset: -1 } : outcomeOf(stored)
+      case 'delete':
+        if (stored !== undefined) draft.records.push(snapshotRecord(stored.key, null))
+        return DONE
+    }
+  }
+
+  #initialize(
+    { key, stateEpoch, startOffset }: Extract<StateOperation, { type: 'initialize' }>,
+    stored: StoredState | undefined,
+    { records, wallTimeMs }: Draft,
+  ): StateOutcome {
+    if (stored?.state.stateEpoch === stateEpoch && stored.state.startOffset === startOffset) return DONE
+    const refusal = this.#sizeRefusal(key, stored, 0)
+    if (refusal !== null) return refusal
+    const snapshot = {
+      snapshotEpoch: stored === undefined ? 0 : nextSnapshotEpoch(stored),
+      stateEpoch,
+      leaderEpoch: 0,
+      startOffset,
+      deliveryCompleteCount: startOffset === -1 ? -1 : 0,
+      createTimestamp: wallTimeMs,
+      writeTimestamp: wallTimeMs,
+      stateBatches: [],
+    }
+    records.push(snapshotRecord({ groupId: key.groupId, topicId: key.topicId, partition: key.partition }, snapshot))
+    return DONE
+  }
+
+  #read(stored: StoredState, leaderEpoch: number, draft: Draft): StateOutcome {
+    const isNewLeader = leaderEpoch > stored.leaderEpochMax
+    const refusal = isNewLeader ? this.#store(stored, { ...stored.state, leaderEpoch, stateBatches: [] }, draft) : null
+    return refusal ?? outcomeOf(stored)
+  }
+
+  /** A write is checked against the epochs, but does not raise them. */
+  #write(stored: StoredState, change: StateWrite, draft: Draft): StateOutcome {
+    const { snapshotEpoch, leaderEpoch } = stored.state
+    const { startOffset, deliveryCompleteCount } = furthest(stored.state, change)
+    const stateBatches = mergeBatches([], change.stateBatches, startOffset)
+    const update = { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches }
+    return this.#store(stored, update, draft) ?? DONE
+  }
+
+  /** Writes an update, or a snapshot that includes it. Returns the refusal if the state would become too large. */
+  #store(stored: StoredState, update: ShareUpdate, { records, wallTimeMs }: Draft): StateOutcome | null {
+    const { key, state } = stored
+    const countMax = 2 * (state.stateBatches.length + update.stateBatches.length)
+    if (stored.updates < this.#config.updatesPerSnapshot && this.#fits(key, update.stateBatches.length)) {
+      // Merging here as well is only necessary near a limit.
+      const refusal =
+        this.#sizeRefusal(key, stored, countMax) &&
+        this.#sizeRefusal(key, stored, updated(state, update).stateBatches.length)
+      if (refusal === null) records.push(updateRecord(key, update))
+      return refusal
+    }
+    const times = { createTimestamp: wallTimeMs, writeTimestamp: wallTimeMs }
+    const snapshot = { ...updated(state, update), snapshotEpoch: nextSnapshotEpoch(stored), ...times }
+    const refusal = this.#sizeRefusal(key, stored, snapshot.stateBatches.length)
+    if (refusal === null) records.push(snapshotRecord(key, snapshot))
+    return refusal
+  }
+
+  #fits(key: ShareKey, stateBatches: number): boolean {
+    return storedBytes(key, stateBatches) <= this.#limits.batchBytesMax
+  }
+
+  /** A state must fit into one snapshot, or the log could never be pruned. */
+  #sizeRefusal(key: ShareKey, stored: StoredState | undefined, stateBatches: number): StateOutcome | null {
+    if (!this.#fits(key, stateBatches)) {
+      const message = 'The state of the share partition exceeds max.message.bytes of __share_group_state.'
+      return failure(ErrorCode.UNKNOWN_SERVER_ERROR, message)
+    }
+    const held = stored === undefined ? 0 : memoryBytes(key, stored.state.stateBatches.length)
+    const growth = memoryBytes(key, stateBatches) - held
+    if (growth <= 0 || this.#account.hasRoomFor(growth)) return null
+    return failure(ErrorCode.COORDINATOR_NOT_AVAILABLE, this.#account.fullMessage)
+  }
+
+  /**
+   * Repeats old snapshots, because the oldest one limits pruning. An idle shard does that only once. Also removes the
+   * state of topics that were deleted while the shard had no leader.
+   */
+  #snapshotCold({ records, wallTimeMs }: Draft): void {
+    const all = this.#states.all()
+    const isIdle = all.every(({ state }) => state.createTimestamp !== state.writeTimestamp)
+    for (const stored of all) {
+      const { key, state } = stored
+      if (wallTimeMs - state.writeTimestamp < this.#config.coldSnapshotIntervalMs) continue
+      if (!this.#config.hasPartition(key)) records.push(snapshotRecord(key, null))
+      else if (!isIdle && this.#fits(key, state.stateBatches.length)) {
+        const snapshotEpoch = nextSnapshotEpoch(stored)
+        records.push(snapshotRecord(key, { ...state, snapshotEpoch, writeTimestamp: wallTimeMs }))
+      }
+    }
+  }
+}
+
+function nextSnapshotEpoch({ state }: StoredState): number {
+  return (state.snapshotEpoch + 1) | 0
+}
+
+function outcomeOf({ state }: StoredState): StateOutcome {
+  const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches } = state
+  return { ...DONE, stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches }
+}

@@ -1,0 +1,43 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { failure, type StateOperation, type StateOutcome } from './state-operation.js'
+import type { StoredState } from './stored-states.js'
+
+/** The key of a record stores the length in 16 bits. */
+const GROUP_ID_BYTES_MAX = 0x7fff
+
+/** Why an operation is refused, in the order of Kafka's checks; null if it is not. */
+export function refusalOf(
+  operation: StateOperation,
+  stored: StoredState | undefined,
+  partitionExists: boolean,
+): StateOutcome | null {
+  const { type, key } = operation
+  const epochs = type === 'write' ? operation.change : operation
+  const leaderEpoch = 'leaderEpoch' in epochs ? epochs.leaderEpoch : Infinity
+  const stateEpoch = 'stateEpoch' in epochs ? epochs.stateEpoch : Infinity
+  if (key.partition < 0) return invalid('The partition id cannot be a negative number.')
+  if (leaderEpoch < 0) return invalid('The leader epoch cannot be a negative number.')
+  if (stateEpoch < 0) return invalid('The state epoch cannot be a negative number.')
+  if (stored === undefined) {
+    if (type === 'write') return invalid('Write operation on uninitialized share partition not allowed.')
+    if (type === 'read') return invalid('Read operation on uninitialized share partition not allowed.')
+    if (Buffer.byteLength(key.groupId) > GROUP_ID_BYTES_MAX) return invalid('The group id is too long.')
+  } else if (leaderEpoch < stored.leaderEpochMax) {
+    const message = 'The leader epoch in the request is older than the epoch on the broker.'
+    return failure(ErrorCode.FENCED_LEADER_EPOCH, message)
+  } else if (stateEpoch < stored.state.stateEpoch) {
+    const message = 'The coordinator rejected the request because the state epoch did not match.'
+    return failure(ErrorCode.FENCED_STATE_EPOCH, message)
+  }
+  if (!partitionExists) {
+    return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.')
+  }
+  if (type === 'write' && operation.change.stateBatches.some(batch => batch.lastOffset < batch.firstOffset)) {
+    return invalid('The last offset of a state batch cannot be less than its first offset.')
+  }
+  return null
+}
+
+function invalid(message: string): StateOutcome {
+  return failure(ErrorCode.INVALID_REQUEST, message)
+}

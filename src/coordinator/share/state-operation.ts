@@ -1,0 +1,26 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { ShareKey, StateRead, StateSummary, StateWrite } from './share-state.js'
+
+/** What one of the five APIs of the share coordinator asks for one share partition. */
+export type StateOperation =
+  | { readonly type: 'initialize'; readonly key: ShareKey; readonly stateEpoch: number; readonly startOffset: number }
+  | { readonly type: 'read'; readonly key: ShareKey; readonly leaderEpoch: number }
+  | { readonly type: 'write'; readonly key: ShareKey; readonly change: StateWrite }
+  | { readonly type: 'delete' | 'summary'; readonly key: ShareKey }
+
+/** The result of any operation. Fields that do not apply have their defaults of the protocol. */
+export type StateOutcome = StateRead & StateSummary
+
+export const DONE: StateOutcome = {
+  errorCode: ErrorCode.NONE,
+  errorMessage: null,
+  stateEpoch: 0,
+  leaderEpoch: 0,
+  startOffset: 0,
+  deliveryCompleteCount: -1,
+  stateBatches: [],
+}
+
+export function failure(errorCode: ErrorCode, errorMessage: string): StateOutcome {
+  return { ...DONE, errorCode, errorMessage }
+}

@@ -1,0 +1,148 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { BrokerClients } from '../../client/broker-clients.js'
+import type { Clock, Millis, Timer } from '../../runtime/ports.js'
+import { coordinatorKeyOf } from './coordinator-key.js'
+import { RemoteCoordinator } from './remote-coordinator.js'
+import type { ShareCoordinator } from './share-coordinator.js'
+import type { ShareKey, ShareStateClient } from './share-state.js'
+import { failure, type StateOperation, type StateOutcome } from './state-operation.js'
+
+const CALLS_MAX = 500_000
+const PAUSE_MS_MIN: Millis = 10
+const PAUSE_MS_MAX: Millis = 500
+
+export interface StateRouterParts {
+  readonly nodeId: number
+  readonly local: Pick<ShareCoordinator, 'run'>
+  readonly clients: Pick<BrokerClients, 'call'>
+  /** The broker that coordinates a key; -1 if there is none now, and null if the internal topic does not exist. */
+  readonly coordinatorOf: (coordinatorKey: string) => number | null
+  readonly createTopic: () => Promise<void>
+  readonly hasPartition: (key: ShareKey) => boolean
+  /** No attempt begins later than this after the call. */
+  readonly timeoutMs: Millis
+  readonly clock: Clock
+}
+
+interface Call {
+  readonly operation: StateOperation
+  readonly deadline: Millis
+  readonly resolve: (outcome: StateOutcome) => void
+}
+
+/** The calls for one share partition. Only the first is in progress, so that a retry overtakes nothing. */
+interface KeyQueue {
+  readonly id: string
+  readonly calls: Call[]
+  failures: number
+  pause: Timer | null
+}
+
+/** Takes each operation to its coordinator, and retries while that moves or loads. */
+export class StateRouter {
+  readonly #parts: StateRouterParts
+  readonly #queues = new Map<string, KeyQueue>()
+  readonly #remotes = new Map<number, RemoteCoordinator>()
+  #calls = 0
+  #isClosed = false
+
+  constructor(parts: StateRouterParts) {
+    this.#parts = parts
+  }
+
+  run(operation: StateOperation): Promise<StateOutcome> {
+    if (this.#isClosed) return Promise.resolve(stopping())
+    if (this.#calls >= CALLS_MAX) return Promise.resolve(unavailable('Too many calls wait for share coordinators.'))
+    this.#calls++
+    const id = coordinatorKeyOf(operation.key)
+    const queue = this.#queues.get(id) ?? { id, calls: [], failures: 0, pause: null }
+    this.#queues.set(id, queue)
+    const deadline = this.#parts.clock.now() + this.#parts.timeoutMs
+    return new Promise(resolve => {
+      if (queue.calls.push({ operation, deadline, resolve }) === 1) void this.#serve(queue)
+    })
+  }
+
+  /** Fails the calls in progress and all later ones. */
+  close(): void {
+    this.#isClosed = true
+    for (const { calls, pause } of this.#queues.values()) {
+      pause?.cancel()
+      for (const { resolve } of calls) resolve(stopping())
+    }
+    this.#queues.clear()
+  }
+
+  async #serve(queue: KeyQueue): Promise<void> {
+    const { clock } = this.#parts
+    const { calls } = queue
+    while (calls.length > 0) {
+      const { operation } = calls[0]!
+      const outcome = await this.#attempt(queue.id, operation)
+      if (this.#isClosed) return
+      if (!this.#isTemporary(outcome, operation.key)) {
+        queue.failures = 0
+        this.#finishFirst(queue, outcome)
+        continue
+      }
+      const retryAt = clock.now() + Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** queue.failures++)
+      while (calls.length > 0 && calls[0]!.deadline < retryAt) this.#finishFirst(queue, outcome)
+      if (calls.length === 0) break
+      queue.pause = clock.at(retryAt, () => void this.#serve(queue))
+      return
+    }
+    this.#queues.delete(queue.id)
+  }
+
+  #finishFirst(queue: KeyQueue, outcome: StateOutcome): void {
+    this.#calls--
+    queue.calls.shift()!.resolve(outcome)
+  }
+
+  #attempt(id: string, operation: StateOperation): Promise<StateOutcome> {
+    const { coordinatorOf, createTopic } = this.#parts
+    const nodeId = coordinatorOf(id)
+    if (nodeId !== null) return this.#runOn(nodeId, operation)
+    return createTopic().then(
+      () => this.#runOn(coordinatorOf(id) ?? -1, operation),
+      (error: Error) => unavailable(`Cannot create __share_group_state: ${error.message}`),
+    )
+  }
+
+  #runOn(nodeId: number, operation: StateOperation): Promise<StateOutcome> {
+    const { local, clients, clock } = this.#parts
+    if (nodeId === this.#parts.nodeId) return local.run(operation)
+    if (nodeId === -1) return Promise.resolve(unavailable('The coordinator is not available.'))
+    const remote = this.#remotes.get(nodeId) ?? new RemoteCoordinator(nodeId, clients, clock)
+    this.#remotes.set(nodeId, remote)
+    return remote.run(operation)
+  }
+
+  #isTemporary({ errorCode }: StateOutcome, key: ShareKey): boolean {
+    return (
+      errorCode === ErrorCode.NOT_COORDINATOR ||
+      errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ||
+      errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ||
+      // The coordinator may learn of a new partition later than this broker.
+      (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && this.#parts.hasPartition(key))
+    )
+  }
+}
+
+function unavailable(message: string): StateOutcome {
+  return failure(ErrorCode.COORDINATOR_NOT_AVAILABLE, message)
+}
+
+function stopping(): StateOutcome {
+  return unavailable('This broker is stopping.')
+}
+
+export function shareStateClient(run: (operation: StateOperation) => Promise<StateOutcome>): ShareStateClient {
+  return {
+    initialize: (key, stateEpoch, startOffset) => run({ type: 'initialize', key, stateEpoch, startOffset }),
+    read: (key, leaderEpoch) => run({ type: 'read', key, leaderEpoch }),
+    write: (key, change) => run({ type: 'write', key, change }),
+    delete: key => run({ type: 'delete', key }),
+    readSummary: key => run({ type: 'summary', key }),
+  }
+}

@@ -1,0 +1,21 @@
+import { InitializeShareGroupState } from '#protocol/messages/initialize-share-group-state.js'
+import { handler } from '../request/handler.js'
+import { runStateRequest, type ShareStateServices } from './share-state-requests.js'
+
+/**
+ * InitializeShareGroupState 0.
+ * Behaviour: replaces the state of share partitions by an empty one. Changes nothing if the state epoch and the start
+ *            offset are the stored ones.
+ * Needs:     CLUSTER_ACTION on the cluster.
+ */
+export const initializeShareGroupState = handler(
+  InitializeShareGroupState,
+  (services: ShareStateServices, request, _context, permissions) =>
+    runStateRequest(
+      services,
+      request,
+      permissions,
+      (key, { stateEpoch, startOffset }) => ({ type: 'initialize', key, stateEpoch, startOffset }),
+      { skipsEmptyTopics: true },
+    ),
+)

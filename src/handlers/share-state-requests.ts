@@ -1,0 +1,53 @@
+import { hashMapOrder } from '../coordinator/java-order.js'
+import type { ShareCoordinator } from '../coordinator/share/share-coordinator.js'
+import type { ShareKey } from '../coordinator/share/share-state.js'
+import { failure, type StateOperation, type StateOutcome } from '../coordinator/share/state-operation.js'
+import { DENIALS, type Permissions } from '../security/acl/authorizer.js'
+
+export interface ShareStateServices {
+  readonly shareCoordinator: Pick<ShareCoordinator, 'run'>
+}
+
+interface StateRequest<Partition> {
+  readonly groupId: string
+  readonly topics: readonly { readonly topicId: string; readonly partitions: readonly Partition[] }[]
+}
+
+interface StateResponse {
+  results: { topicId: string; partitions: (StateOutcome & { partition: number })[] }[]
+}
+
+/**
+ * Runs a request of the share coordinator, one operation for each partition. As in Kafka, a request without a group
+ * gets an empty response, and so does one with an empty topic, unless `skipsEmptyTopics`. A partition that is named
+ * twice has the result of its last operation.
+ */
+export async function runStateRequest<Partition extends { readonly partition: number }>(
+  { shareCoordinator }: ShareStateServices,
+  { groupId, topics }: StateRequest<Partition>,
+  permissions: Permissions,
+  operationOf: (key: ShareKey, fields: Partition) => StateOperation,
+  { skipsEmptyTopics = false } = {},
+): Promise<StateResponse> {
+  if (!permissions.allows('CLUSTER_ACTION', 'CLUSTER')) {
+    const denial = failure(DENIALS.CLUSTER.errorCode, DENIALS.CLUSTER.errorMessage)
+    const denied = ({ partition }: Partition) => ({ ...denial, partition })
+    return { results: topics.map(({ topicId, partitions }) => ({ topicId, partitions: partitions.map(denied) })) }
+  }
+  const results: StateResponse['results'] = []
+  if (groupId === '' || (!skipsEmptyTopics && topics.some(topic => topic.partitions.length === 0))) return { results }
+  const running = new Map<string, Map<number, Promise<StateOutcome>>>()
+  for (const { topicId, partitions } of topics) {
+    for (const fields of partitions) {
+      const { partition } = fields
+      const outcome = shareCoordinator.run(operationOf({ groupId, topicId, partition }, fields))
+      running.set(topicId, (running.get(topicId) ?? new Map()).set(partition, outcome))
+    }
+  }
+  for (const [topicId, outcomes] of running) {
+    const partitions = []
+    for (const [partition, outcome] of outcomes) partitions.push({ ...(await outcome), partition })
+    results.push({ topicId, partitions: hashMapOrder(partitions, ({ partition }) => partition) })
+  }
+  return { results }
+}

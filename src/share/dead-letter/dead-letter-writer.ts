@@ -1,0 +1,161 @@
+import { ApiError, isRetriable } from '#protocol/errors.js'
+import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
+import type { ShareKey } from '../../coordinator/share/share-state.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { Destination } from './dead-letter-topics.js'
+import type { DeadLetterRange } from './dead-letters.js'
+import { buildLetters } from './letter-batch.js'
+import { type ReadBatch, SourceReader } from './source-reader.js'
+
+/** Batches that are built or sent at the same time. */
+const WRITES_MAX = 8
+/** After failing for this long, records are archived without a dead letter, so that their group can go on. */
+export const RETRY_MS_MAX: Millis = 120_000
+const PAUSE_MS_MIN: Millis = 20
+const PAUSE_MS_MAX: Millis = 2000
+
+export interface DeadLetterWriterParts {
+  readonly destinationOf: (key: ShareKey) => Promise<Destination>
+  /** Null if this broker does not lead the partition. */
+  readonly sourceOf: (key: ShareKey) => { readonly topicName: string; readonly read: ReadBatch } | null
+  readonly wallTime: () => Millis
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+interface Unwritten extends DeadLetterRange {
+  firstOffset: number
+  /** The end of retries. The first failure sets it. */
+  deadline: Millis
+  readonly resolve: (mayArchive: boolean) => void
+}
+
+/** The ranges of one share partition. Its limit of records in flight bounds them. */
+interface LetterQueue {
+  readonly key: ShareKey
+  readonly ranges: Unwritten[]
+  failures: number
+  pause: Timer | null
+}
+
+/** Writes dead letters at least once, one batch at a time for each share partition. */
+export class DeadLetterWriter {
+  /** Dead letters since the start. */
+  readonly counts = { written: 0, failed: 0 }
+  readonly #parts: DeadLetterWriterParts
+  readonly #queues = new Map<string, LetterQueue>()
+  readonly #ready = new Set<LetterQueue>()
+  #writes = 0
+  #isClosed = false
+
+  constructor(parts: DeadLetterWriterParts) {
+    this.#parts = parts
+  }
+
+  /** See `DeadLetters.write`. */
+  write(key: ShareKey, { firstOffset, lastOffset, deliveryCount, cause }: DeadLetterRange): Promise<boolean> {
+    if (this.#isClosed) return Promise.resolve(false)
+    return new Promise(resolve => {
+      const id = coordinatorKeyOf(key)
+      const known = this.#queues.get(id)
+      const queue = known ?? { key, ranges: [], failures: 0, pause: null }
+      queue.ranges.push({ firstOffset, lastOffset, deliveryCount, cause, deadline: Infinity, resolve })
+      if (known !== undefined) return
+      this.#queues.set(id, queue)
+      this.#schedule(queue)
+    })
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const queue of this.#queues.values()) abandon(queue)
+    this.#queues.clear()
+    this.#ready.clear()
+  }
+
+  #schedule(queue: LetterQueue): void {
+    this.#ready.add(queue)
+    if (this.#writes < WRITES_MAX) void this.#work()
+  }
+
+  async #work(): Promise<void> {
+    const { clock } = this.#parts
+    this.#writes++
+    for (const queue of this.#ready) {
+      this.#ready.delete(queue)
+      await this.#writeBatch(queue)
+      if (queue.ranges.length === 0) this.#queues.delete(coordinatorKeyOf(queue.key))
+      else if (queue.failures === 0) clock.soon(() => this.#schedule(queue))
+      else {
+        const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** (queue.failures - 1))
+        queue.pause = clock.at(clock.now() + pauseMs, () => this.#schedule(queue))
+      }
+    }
+    this.#writes--
+  }
+
+  async #writeBatch(queue: LetterQueue): Promise<void> {
+    const { sourceOf, destinationOf, wallTime, logger } = this.#parts
+    const { key } = queue
+    const origin = this.#isClosed ? null : sourceOf(key)
+    // The next leader finds the records in the state ARCHIVING, and writes them.
+    if (origin === null) return abandon(queue)
+    const { topicName } = origin
+    const fields = { groupId: key.groupId, topic: topicName, partition: key.partition }
+    let attempted = Infinity
+    try {
+      const { copiesRecords, bytesMax, produce } = await destinationOf(key)
+      const source = copiesRecords ? new SourceReader(origin.read) : null
+      const batch = await buildLetters(queue.ranges, { key, topicName, source, bytesMax, timestamp: wallTime() })
+      if (this.#isClosed) return
+      attempted = batch.count
+      await produce(batch.bytes)
+      queue.failures = 0
+      this.counts.written += finish(queue, batch.count)
+      if (batch.uncopied === 0) return
+      const message = 'wrote dead letters without key and value: the records are deleted, damaged or too large'
+      logger.warn({ ...fields, records: batch.uncopied }, message)
+    } catch (error) {
+      queue.failures++
+      const firstOffset = queue.ranges[0]?.firstOffset
+      const isFinal = error instanceof ApiError && !isRetriable(error.code)
+      const records = finish(queue, isFinal ? attempted : this.#overdueRecords(queue))
+      if (records === 0) return
+      this.counts.failed += records
+      const reason = (error as Error).message
+      const message = 'cannot write to the dead-letter topic: archiving the records without dead letters'
+      logger.error({ ...fields, firstOffset, records, reason }, message)
+    }
+  }
+
+  #overdueRecords({ ranges }: LetterQueue): number {
+    const now = this.#parts.clock.now()
+    let records = 0
+    for (const range of ranges) {
+      range.deadline = Math.min(range.deadline, now + RETRY_MS_MAX)
+      if (range.deadline <= now) records += range.lastOffset - range.firstOffset + 1
+    }
+    return records
+  }
+}
+
+/** Removes the first records of a queue. Returns how many it had, up to `recordsMax`. */
+function finish({ ranges }: LetterQueue, recordsMax: number): number {
+  let records = 0
+  let finished = 0
+  for (const range of ranges) {
+    const taken = Math.min(recordsMax - records, range.lastOffset - range.firstOffset + 1)
+    records += taken
+    range.firstOffset += taken
+    if (range.firstOffset <= range.lastOffset) break
+    range.resolve(true)
+    finished++
+  }
+  ranges.splice(0, finished)
+  return records
+}
+
+function abandon({ ranges, pause }: LetterQueue): void {
+  pause?.cancel()
+  for (const { resolve } of ranges.splice(0)) resolve(false)
+}

@@ -1,0 +1,71 @@
+import { buildBatch, type NewRecord } from '#protocol/records/build.js'
+import type { ShareKey } from '../../coordinator/share/share-state.js'
+import type { DeadLetterRange } from './dead-letters.js'
+import type { SourceReader } from './source-reader.js'
+
+const MESSAGES = {
+  rejected: 'Offset rejected by client.',
+  'delivery-limit': 'Offset delivery count exceeded the threshold.',
+}
+
+const BATCH_HEADER_BYTES = 61
+/** An upper bound for the lengths and deltas in a record with these headers. */
+const FRAME_BYTES = 40
+/** Only a batch with a single record is larger. */
+const BATCH_BYTES_MAX = 1024 * 1024
+
+export interface LetterBatchParts {
+  readonly key: ShareKey
+  readonly topicName: string
+  /** Null if keys and values are not copied. */
+  readonly source: Pick<SourceReader, 'recordAt'> | null
+  /** `max.message.bytes` of the dead-letter topic. */
+  readonly bytesMax: number
+  readonly timestamp: number
+}
+
+export interface LetterBatch {
+  readonly bytes: Buffer
+  readonly count: number
+  /** Records that lack their key and value, because the original is gone or too large. */
+  readonly uncopied: number
+}
+
+/** Builds the dead letters for the first offsets of `ranges`: as many as fit into a batch, and at least one. */
+export async function buildLetters(ranges: readonly DeadLetterRange[], parts: LetterBatchParts): Promise<LetterBatch> {
+  const { source, bytesMax, timestamp } = parts
+  const records: NewRecord[] = []
+  let bytes = BATCH_HEADER_BYTES
+  let uncopied = 0
+  const batch = () => ({ bytes: buildBatch({ records }), count: records.length, uncopied })
+  for (const range of ranges) {
+    for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
+      const headers = headersOf(parts, range, offset)
+      const bareBytes = headers.reduce((sum, { key, value }) => sum + key.length + value.length, FRAME_BYTES)
+      const original = source === null ? null : await source.recordAt(offset)
+      const fullBytes = bareBytes + (original?.key?.length ?? 0) + (original?.value?.length ?? 0)
+      const copied = BATCH_HEADER_BYTES + fullBytes <= bytesMax ? original : null
+      bytes += copied === null ? bareBytes : fullBytes
+      if (records.length > 0 && bytes > Math.min(bytesMax, BATCH_BYTES_MAX)) return batch()
+      if (source !== null && copied === null) uncopied++
+      records.push({ timestamp, key: copyOf(copied?.key ?? null), value: copyOf(copied?.value ?? null), headers })
+    }
+  }
+  return batch()
+}
+
+/** A view would keep the whole source batch in memory. */
+function copyOf(bytes: Uint8Array | null): Buffer | null {
+  return bytes === null ? null : Buffer.from(bytes)
+}
+
+function headersOf({ key, topicName }: LetterBatchParts, range: DeadLetterRange, offset: number) {
+  return [
+    { key: '__dlq.errors.topic', value: Buffer.from(topicName) },
+    { key: '__dlq.errors.partition', value: Buffer.from(String(key.partition)) },
+    { key: '__dlq.errors.offset', value: Buffer.from(String(offset)) },
+    { key: '__dlq.errors.group', value: Buffer.from(key.groupId) },
+    { key: '__dlq.errors.delivery.count', value: Buffer.from(String(range.deliveryCount)) },
+    { key: '__dlq.errors.message', value: Buffer.from(MESSAGES[range.cause]) },
+  ]
+}
