@@ -3,7 +3,8 @@ import { compressionTypeOf } from '#protocol/records/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { LogError } from '#storage/log-error.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import { GROUP_TOPIC, type TopicMaker, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
+import { GROUP_TOPIC, SHARE_TOPIC, type TopicMaker, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
+import { ClusterView } from '../coordinator/group/cluster-view.js'
 import type { GroupConfig } from '../coordinator/group/group-config.js'
 import {
   createGroupCoordinator,
@@ -22,7 +23,7 @@ import type { BrokerPorts } from './ports.js'
 /** Waiting requests of one coordinator partition. */
 const TICKETS_MAX = 100_000
 /** The internal topics by the key types of FindCoordinator. */
-const TOPICS_BY_KEY_TYPE = [GROUP_TOPIC, TRANSACTION_TOPIC]
+const TOPICS_BY_KEY_TYPE = [GROUP_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
 const MINUTE_MS = 60_000
 
 export type Groups = GroupCoordinator & GroupCoordinatorControl
@@ -37,6 +38,7 @@ export function openGroups(
   const start = config()
   return createGroupCoordinator({
     config: new LiveGroupConfig(config),
+    cluster: new ClusterView(config, image),
     partitionCount: () =>
       image().topics.byName(GROUP_TOPIC)?.partitions.length ?? config().get('offsets.topic.num.partitions'),
     commitTimeoutMs: start.get('offsets.commit.timeout.ms'),
@@ -171,6 +173,7 @@ export class CoordinatorLeadership implements MetadataSubscriber {
   }
 
   onMetadata(delta: MetadataDelta): void {
+    this.#groups.cluster.topics.onMetadata(delta)
     const deleted = [...delta.topics.values()].filter(({ after }) => after === null)
     if (deleted.length > 0) this.#groups.topicsDeleted(deleted.map(({ name, id }) => ({ name, topicId: id })))
   }

@@ -27,3 +27,8 @@ export function coordinatorError(code: ErrorCode): ErrorCode {
       return code
   }
 }
+
+/** The message for a response. As in Kafka, it is null if it says no more than the code. */
+export function clientMessageOf({ code, message }: ApiError): string | null {
+  return code === ErrorCode.UNKNOWN_SERVER_ERROR || message === new ApiError(code).message ? null : message
+}

@@ -60,12 +60,16 @@ export type ShardEffect<Response, Rec extends ShardRecord> =
       readonly type: 'append'
       readonly records: readonly Rec[]
       readonly atomic: boolean
+      /** The machine has replayed the records during its step, because it had to read their result. */
+      readonly isReplayed?: boolean
       readonly producer?: TransactionalProducer
     }
   /** Sends a response once everything appended so far is committed. */
   | { readonly type: 'response'; readonly ticket: Ticket; readonly response: Response }
   /** Sends an error instead of a response, under the same condition. */
   | { readonly type: 'refuse'; readonly ticket: Ticket; readonly error: ErrorCode }
+  /** Informs an observer. */
+  | { readonly type: 'notify'; readonly notify: () => void }
   | { readonly type: 'log'; readonly level: LogLevel; readonly fields: object; readonly message: string }
 
 export interface ShardMachine<Command, Response, Rec extends ShardRecord>

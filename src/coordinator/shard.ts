@@ -330,7 +330,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     for (const effect of effects) {
       switch (effect.type) {
         case 'append':
-          if (effect.producer === undefined) this.#append(effect.records, effect.atomic)
+          if (effect.producer === undefined) this.#append(effect.records, effect.atomic, effect.isReplayed === true)
           else if (!this.#appendInTransaction(effect.records, effect.producer, command!)) return
           break
         case 'response':
@@ -338,6 +338,9 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
           break
         case 'refuse':
           this.#respond(effect.ticket, waiter => waiter.reject(new ApiError(effect.error)))
+          break
+        case 'notify':
+          effect.notify()
           break
         case 'log':
           this.#logger[effect.level](effect.fields, effect.message)
@@ -363,14 +366,15 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
 
   // Appending
 
-  #append(records: readonly Rec[], atomic: boolean): void {
+  #append(records: readonly Rec[], atomic: boolean, isReplayed: boolean): void {
     const bytesMax = this.#log.batchBytesMax
     if (atomic && this.#bytesWith(records) > bytesMax) this.#flush()
     for (const record of records) {
       if (!atomic && this.#bytesWith([record]) > bytesMax) this.#flush()
       this.#batchBytes = this.#bytesWith([record])
       this.#batch.push(record)
-      this.#machine!.replay(record, { offset: this.#nextOffset++, producerId: -1 })
+      const offset = this.#nextOffset++
+      if (!isReplayed) this.#machine!.replay(record, { offset, producerId: -1 })
     }
   }
 

@@ -1,4 +1,3 @@
-import { ErrorCode } from '#protocol/errors.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
@@ -31,7 +30,7 @@ export const offsetCommit = handler(
       memberId: request.memberId,
       groupInstanceId: request.groupInstanceId,
       generationId: request.generationIdOrMemberEpoch,
-      unknownGroupError: apiVersion >= 9 ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION,
+      knowsMemberEpochs: apiVersion >= 9,
       retentionTimeMs: request.retentionTimeMs,
       topics: known,
     })

@@ -49,6 +49,8 @@ export const offsetFetch = handler(
 
 interface AskedGroup {
   readonly groupId: string
+  readonly memberId?: string | null
+  readonly memberEpoch?: number
   /** Null for all topics. */
   readonly topics: readonly AskedTopic[] | null
 }
@@ -68,18 +70,25 @@ async function fetchGroups(
   const repeated = new RepeatedItems()
   const whole = new Map<string, Promise<FetchedGroup>>()
   const mentioned = new Map<string, Map<string, Set<number>>>()
-  const fetched = asked.map(async ({ groupId, topics }) => {
+  const fetched = asked.map(async request => {
+    const { groupId, topics } = request
     if (topics !== null) {
       const known = mentioned.get(groupId) ?? new Map<string, Set<number>>()
       mentioned.set(groupId, known)
-      const group = await fetchGroup(services, { groupId, topics }, options)
+      const group = await fetchGroup(services, request, options)
       for (const topic of group.topics) countRepeated(topic, known, repeated)
       return { ...group, groupId }
     }
+    // Each mention is checked, because it may name another member.
     const before = whole.get(groupId)
     const all = before ?? fetchGroup(services, { groupId, topics }, options)
     whole.set(groupId, all)
-    const group = await all
+    const namesMember = request.memberId != null || (request.memberEpoch ?? -1) >= 0
+    const [group, checked] = await Promise.all([
+      all,
+      namesMember ? fetchGroup(services, { ...request, topics: [] }, options) : all,
+    ])
+    if (checked.errorCode !== ErrorCode.NONE) return { ...checked, groupId }
     if (before !== undefined) repeated.add(group)
     return { ...group, groupId }
   })
@@ -111,7 +120,7 @@ function refusedTopic(
 
 async function fetchGroup(
   { groups, topics: lookup }: OffsetFetchServices,
-  { groupId, topics: asked }: AskedGroup,
+  { groupId, memberId, memberEpoch, topics: asked }: AskedGroup,
   { requireStable, usesIds, permissions }: FetchOptions,
 ): Promise<FetchedGroup> {
   if (!permissions.allows('DESCRIBE', 'GROUP', groupId)) {
@@ -125,7 +134,13 @@ async function fetchGroup(
     else if (permissions.allows('DESCRIBE', 'TOPIC', name)) known.push({ ...topic, name })
     else refused.push(refusedTopic(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, ''))
   }
-  const fetched = await groups.fetch({ groupId, topics: asked === null ? null : known, requireStable })
+  const fetched = await groups.fetch({
+    groupId,
+    memberId,
+    memberEpoch,
+    topics: asked === null ? null : known,
+    requireStable,
+  })
   if (fetched.errorCode !== ErrorCode.NONE) return { errorCode: fetched.errorCode, topics: [] }
   if (asked !== null) return { errorCode: ErrorCode.NONE, topics: [...fetched.topics, ...refused] }
   const visible = fetched.topics.filter(({ name }) => permissions.allowsQuietly('DESCRIBE', 'TOPIC', name))

@@ -50,8 +50,7 @@ export const txnOffsetCommit = handler(
             memberId,
             groupInstanceId,
             generationId: generationIdOrMemberEpoch,
-            unknownGroupError:
-              apiVersion >= TOPIC_IDS_FROM ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION,
+            knowsMemberEpochs: apiVersion >= TOPIC_IDS_FROM,
             producer: { producerId, producerEpoch, guard },
             topics: known,
           })

@@ -1,7 +1,8 @@
 import { messageCodec } from '#protocol/codec.js'
-import { ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
+import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
 import { ProtocolError } from '#protocol/protocol-error.js'
 import { Reader } from '#protocol/reader.js'
+import { readerOf } from '../record-codec.js'
 
 /**
  * The topics that members with protocol type 'consumer' subscribe to. Every version of the subscription begins with the
@@ -21,4 +22,18 @@ export function subscribedTopicsOf(subscriptions: readonly Uint8Array[]): Readon
     throw error
   }
   return topics
+}
+
+/** The partitions in the assignment of such a member by topic; null if it cannot be read. */
+export function assignedPartitionsOf(assignment: Uint8Array): ReadonlyMap<string, readonly number[]> | null {
+  if (assignment.length === 0) return new Map()
+  try {
+    const reader = readerOf(assignment)
+    reader.int16()
+    const { assignedPartitions } = messageCodec(ConsumerProtocolAssignment, 0).read(reader)
+    return new Map(assignedPartitions.map(({ topic, partitions }) => [topic, partitions]))
+  } catch (error) {
+    if (error instanceof ProtocolError) return null
+    throw error
+  }
 }

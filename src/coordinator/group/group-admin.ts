@@ -2,7 +2,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { Ticket } from '../../runtime/machine.js'
 import { javaHash, timelineMapOrder } from '../java-order.js'
-import { type ClassicGroup, NO_BYTES } from './classic/group.js'
+import { NO_BYTES } from './classic/group.js'
 import type {
   DeleteGroupsCommand,
   DeleteGroupsResponse,
@@ -12,18 +12,18 @@ import type {
   ListResponse,
 } from './group-commands.js'
 import { append, type GroupTurn, response } from './group-turn.js'
+import { type Group, rulesOf } from './group-types.js'
 import { allOffsetTombstones } from './offset-commands.js'
-import { type GroupRecord, groupRecord } from './records.js'
+import type { GroupRecord } from './records.js'
 
 export function describe(turn: GroupTurn, ticket: Ticket, command: DescribeCommand): void {
   response(turn, 'describe', ticket, { groups: command.groupIds.map(groupId => describeOne(turn, groupId)) })
 }
 
-function describeOne(turn: GroupTurn, groupId: string): DescribedGroup {
+export function describeOne(turn: GroupTurn, groupId: string): DescribedGroup {
   const group = turn.groups.get(groupId)
-  if (group === undefined) {
-    const isOther = turn.others.typeOf(groupId) !== null
-    const missing = isOther ? `Group ${groupId} is not a classic group.` : `Group ${groupId} not found.`
+  if (group?.type !== 'classic') {
+    const missing = group ? `Group ${groupId} is not a classic group.` : `Group ${groupId} not found.`
     return { groupId, missing, groupState: 'Dead', protocolType: '', protocolData: '', members: [] }
   }
   const isStable = group.isIn('Stable')
@@ -46,12 +46,7 @@ function describeOne(turn: GroupTurn, groupId: string): DescribedGroup {
 }
 
 export function list(turn: GroupTurn, ticket: Ticket, { states, types }: ListCommand): void {
-  const all: ListResponse['groups'][number][] = [...turn.groups.values()].map(listed)
-  for (const { groupId, type } of turn.others) {
-    // This broker does not track members of these groups. It only knows the records in the log.
-    const groupState = turn.others.isEmpty(groupId) ? 'Empty' : 'Stable'
-    all.push({ groupId, protocolType: type, groupState, groupType: type })
-  }
+  const all = [...turn.groups.values()].map(listed)
   const groups = timelineMapOrder(all, ({ groupId }) => javaHash(groupId), turn.most.groups).filter(
     ({ groupState, groupType }) =>
       (states.size === 0 || states.has(groupState.toLowerCase())) && (types.size === 0 || types.has(groupType)),
@@ -59,12 +54,12 @@ export function list(turn: GroupTurn, ticket: Ticket, { states, types }: ListCom
   response(turn, 'list', ticket, { groups })
 }
 
-function listed(group: ClassicGroup): ListResponse['groups'][number] {
+function listed(group: Group): ListResponse['groups'][number] {
   return {
     groupId: group.groupId,
-    protocolType: group.protocolType ?? '',
+    protocolType: rulesOf(group).protocolType(group),
     groupState: group.state,
-    groupType: 'classic',
+    groupType: group.type,
   }
 }
 
@@ -78,13 +73,9 @@ export function deleteGroups(turn: GroupTurn, ticket: Ticket, command: DeleteGro
 function deleteOne(turn: GroupTurn, groupId: string, records: GroupRecord[]): DeleteGroupsResponse['results'][number] {
   const result = (errorCode: ErrorCode, errorMessage: string | null = null) => ({ groupId, errorCode, errorMessage })
   const group = turn.groups.get(groupId)
-  const otherType = turn.others.typeOf(groupId)
-  if (group === undefined && otherType === null) return result(ErrorCode.GROUP_ID_NOT_FOUND)
-  if (group === undefined ? !turn.others.isEmpty(groupId) : !group.isIn('Empty')) {
-    return result(ErrorCode.NON_EMPTY_GROUP)
-  }
-  const tombstones = group === undefined ? turn.others.tombstones(groupId) : [groupRecord(groupId, null)]
-  if (tombstones === null) {
+  if (group === undefined) return result(ErrorCode.GROUP_ID_NOT_FOUND)
+  if (group.state !== 'Empty') return result(ErrorCode.NON_EMPTY_GROUP)
+  if (group.type === 'share') {
     return result(
       ErrorCode.GROUP_DELETION_FAILED,
       'This broker does not serve share groups and cannot delete their state.',
@@ -92,6 +83,6 @@ function deleteOne(turn: GroupTurn, groupId: string, records: GroupRecord[]): De
   }
   // Not `push(...records)`: a call accepts only about 100,000 arguments.
   for (const record of allOffsetTombstones(turn, groupId)) records.push(record)
-  for (const record of tombstones) records.push(record)
+  for (const record of rulesOf(group).tombstones(group)) records.push(record)
   return result(ErrorCode.NONE)
 }

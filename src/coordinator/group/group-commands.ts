@@ -2,11 +2,12 @@
  * The commands of the group machine and their responses. They do not depend on the version of the request: what differs
  * by version is a field here. The machine owns all bytes that it gets.
  */
-import type { ErrorCode } from '#protocol/errors.js'
+import type { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { TransactionalProducer } from '../shard-machine.js'
 import type { GroupProtocol } from './classic/group.js'
-import type { OtherGroupType } from './records.js'
+import type { GroupType } from './group-rules.js'
+import type { GroupTurn } from './group-turn.js'
 
 export interface JoinCommand {
   readonly type: 'join'
@@ -98,8 +99,8 @@ interface OffsetsToCommit {
   readonly groupInstanceId: string | null
   /** -1 for administrators and for consumers that are not group members. */
   readonly generationId: number
-  /** The error for a member of an unknown group, which depends on the version. */
-  readonly unknownGroupError: ErrorCode
+  /** The version has member epochs and their errors (KIP-848): OffsetCommit 9, TxnOffsetCommit 6. */
+  readonly knowsMemberEpochs: boolean
   readonly topics: readonly {
     readonly name: string
     readonly topicId: string
@@ -136,6 +137,9 @@ export interface PartitionErrors {
 export interface FetchCommand {
   readonly type: 'fetch'
   readonly groupId: string
+  /** Set by members of consumer and streams groups. */
+  readonly memberId?: string | null | undefined
+  readonly memberEpoch?: number | undefined
   /** Null: all offsets of the group. */
   readonly topics:
     | readonly { readonly name: string; readonly topicId: string; readonly partitionIndexes: readonly number[] }[]
@@ -203,7 +207,7 @@ export interface ListResponse {
     readonly groupId: string
     readonly protocolType: string
     readonly groupState: string
-    readonly groupType: 'classic' | OtherGroupType
+    readonly groupType: GroupType
   }[]
 }
 
@@ -226,7 +230,11 @@ export interface TopicsDeletedCommand {
   readonly topics: readonly { readonly name: string; readonly topicId: string }[]
 }
 
+/** A command of one type of group. It is as pure as the machine, and throws ApiError for a mistake of the client. */
+export type GroupOperation<Result> = (turn: GroupTurn) => Result
+
 export type GroupCommand =
+  | { readonly type: 'run'; readonly operation: GroupOperation<unknown> }
   | JoinCommand
   | SyncCommand
   | HeartbeatCommand
@@ -244,6 +252,7 @@ export type GroupCommand =
 
 /** The response of each command. */
 export interface GroupResponses {
+  readonly run: { readonly result: unknown } | { readonly error: ApiError }
   readonly join: JoinResponse
   readonly sync: SyncResponse
   readonly heartbeat: { readonly errorCode: ErrorCode }

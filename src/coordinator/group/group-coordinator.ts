@@ -1,8 +1,8 @@
-import { ErrorCode } from '#protocol/errors.js'
+import { type ApiError, ErrorCode } from '#protocol/errors.js'
 import type { CompressionType } from '#protocol/records/compression.js'
 import { named } from '../../runtime/named.js'
 import type { Clock, Logger, Millis, Random } from '../../runtime/ports.js'
-import { codeOf, coordinatorError } from '../coordinator-error.js'
+import { clientMessageOf, codeOf, coordinatorError } from '../coordinator-error.js'
 import { concurrentMapOrder, hashMapOrder, javaHash, partitionOf, topicPartitionHash } from '../java-order.js'
 import { keptBytes } from '../kept-bytes.js'
 import type { ShardLog } from '../shard-log.js'
@@ -11,6 +11,8 @@ import { ShardRuntime } from '../shard-runtime.js'
 import type { StateBudget } from '../state-budget.js'
 import type { GroupProtocol } from './classic/group.js'
 import { joinError, syncError } from './classic/members.js'
+import type { ClusterView } from './cluster-view.js'
+import { describeOne } from './group-admin.js'
 import type {
   CommitCommand,
   CommitTransactionalCommand,
@@ -20,6 +22,7 @@ import type {
   FetchCommand,
   FetchResponse,
   GroupCommand,
+  GroupOperation,
   GroupResponse,
   GroupResponses,
   HeartbeatCommand,
@@ -36,6 +39,9 @@ import type {
 } from './group-commands.js'
 import type { GroupConfig } from './group-config.js'
 import { GroupMachine } from './group-machine.js'
+import type { GroupSummary } from './group-rules.js'
+import type { GroupTurn, RebalanceListener } from './group-turn.js'
+import { summaryOf } from './group-types.js'
 import { MemberConnections } from './member-connections.js'
 import { makeMemberId } from './member-id.js'
 import { decodeGroupRecord, type GroupRecord } from './records.js'
@@ -44,6 +50,8 @@ import { StartingMembers } from './starting-members.js'
 export const OFFSETS_TOPIC = '__consumer_offsets'
 
 type Request<Command> = Omit<Command, 'type'>
+
+type Failed<Failure> = (errorCode: ErrorCode, errorMessage: string | null) => Failure
 
 interface Outcome {
   readonly errorCode: ErrorCode
@@ -61,6 +69,22 @@ export interface GroupCoordinator {
   readonly starting: StartingMembers | null
   /** The partition of `__consumer_offsets` for a group. */
   partitionOf(groupId: string): number
+  readonly cluster: ClusterView
+  /**
+   * Runs an operation in the shard of a group, and resolves when all that it has written or read is committed. If it
+   * throws ApiError, or the shard fails, `failed` creates the result.
+   */
+  run<Result, Failure = Result>(
+    groupId: string,
+    operation: GroupOperation<Result>,
+    failed: Failed<Failure>,
+  ): Promise<Result | Failure>
+  /** Like `run` for each group, in the order of Kafka's responses. Mentions of the same group share one result. */
+  runEach<Result>(
+    groupIds: readonly string[],
+    operation: (turn: GroupTurn, groupId: string) => Result,
+    failed: (groupId: string, errorCode: ErrorCode, errorMessage: string | null) => Result,
+  ): Promise<Result[]>
   /** Resolves when the rebalance is complete, which may take minutes. */
   join(request: Omit<Request<JoinCommand>, 'newMemberId'>): Promise<JoinResponse>
   /** Resolves when the leader has sent the assignment. */
@@ -93,6 +117,10 @@ export interface GroupCoordinatorControl {
   resign(partition: number): void
   /** The machines of the loaded partitions. Only for reading. */
   machines(): readonly GroupMachine[]
+  /** Null if the group is not loaded here. */
+  summaryOf(groupId: string): GroupSummary | null
+  /** Calls the listener whenever a group begins to rebalance. */
+  watchRebalances(listener: RebalanceListener): void
   /** Removes expired offsets now, before the next regular check. Resolves when that is committed or has failed. */
   expireOffsets(): Promise<void>
   /** Removes the offsets of deleted topics. */
@@ -102,6 +130,7 @@ export interface GroupCoordinatorControl {
 
 export interface GroupCoordinatorOptions {
   readonly config: GroupConfig
+  readonly cluster: ClusterView
   /** The number of partitions that `__consumer_offsets` has or will have. */
   readonly partitionCount: () => number
   /** `offsets.commit.timeout.ms`. */
@@ -127,21 +156,33 @@ export function createGroupCoordinator(options: GroupCoordinatorOptions): GroupC
 class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl {
   readonly connections: MemberConnections | null
   readonly starting: StartingMembers | null
+  readonly cluster: ClusterView
+  readonly #listeners: RebalanceListener[] = []
   readonly #options: GroupCoordinatorOptions
   readonly #runtime: ShardRuntime<GroupCommand, GroupResponse, GroupRecord>
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
     const { config, clock, logger, commitTimeoutMs, loadBytesMax, compression, ticketsMax, budget } = options
-    const createMachine = (_partition: number, limits: ShardLimits) => new GroupMachine(config, limits, budget.open())
+    this.cluster = options.cluster
+    const onRebalance: RebalanceListener = rebalance => {
+      for (const listener of this.#listeners) listener(rebalance)
+    }
+    const createMachine = (_partition: number, limits: ShardLimits) =>
+      new GroupMachine(config, limits, budget.open(), this.cluster, onRebalance)
     const common = { commitTimeoutMs, loadBytesMax, compression, ticketsMax }
     const kind = { topic: OFFSETS_TOPIC, createMachine, decode: decodeGroupRecord, baseSequence: 0, ...common }
     this.#runtime = new ShardRuntime(kind, clock, logger)
     this.connections = this.#watchConnections(config)
-    this.starting = config.isFastRebalanceEnabled === true ? new StartingMembers(clock, this.#groupOf) : null
+    this.starting = config.isFastRebalanceEnabled === true ? new StartingMembers(clock, this.#classicGroupOf) : null
   }
 
   readonly #groupOf = (groupId: string) => this.#machineOf(this.partitionOf(groupId))?.groups.get(groupId)
+
+  readonly #classicGroupOf = (groupId: string) => {
+    const group = this.#groupOf(groupId)
+    return group?.type === 'classic' ? group : undefined
+  }
 
   #watchConnections(config: GroupConfig): MemberConnections | null {
     const { disconnectTimeoutMs: timeoutMs = -1 } = config
@@ -150,6 +191,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
       clock: this.#options.clock,
       timeoutMs,
       groupOf: this.#groupOf,
+      topics: this.cluster.topics,
       // If this fails, the session of the member expires.
       remove: (groupId, memberId) =>
         void this.#submit(this.partitionOf(groupId), { type: 'disconnected', groupId, memberId }, () => null),
@@ -158,6 +200,57 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
 
   partitionOf(groupId: string): number {
     return partitionOf(groupId, this.#options.partitionCount())
+  }
+
+  run<Result, Failure>(
+    groupId: string,
+    operation: GroupOperation<Result>,
+    failed: Failed<Failure>,
+  ): Promise<Result | Failure> {
+    return this.#runtime.submit(this.partitionOf(groupId), { type: 'run', operation }).then(
+      response => {
+        const outcome = response as GroupResponses['run']
+        return 'result' in outcome
+          ? (outcome.result as Result)
+          : failed(outcome.error.code, clientMessageOf(outcome.error))
+      },
+      error => failed(coordinatorError(codeOf(error)), null),
+    )
+  }
+
+  async runEach<Result>(
+    groupIds: readonly string[],
+    operation: (turn: GroupTurn, groupId: string) => Result,
+    failed: (groupId: string, errorCode: ErrorCode, errorMessage: string | null) => Result,
+  ): Promise<Result[]> {
+    const attempt = (turn: GroupTurn, groupId: string) => {
+      try {
+        return operation(turn, groupId)
+      } catch (error) {
+        return failed(groupId, codeOf(error), clientMessageOf(error as ApiError))
+      }
+    }
+    const results = this.#inPartitions(groupIds).map(([, ids]) => {
+      const each = (resultOf: (groupId: string) => Result) => {
+        const byId = new Map(Array.from(new Set(ids), id => [id, resultOf(id)]))
+        return ids.map(id => byId.get(id)!)
+      }
+      return this.run(
+        ids[0]!,
+        turn => each(id => attempt(turn, id)),
+        code => each(id => failed(id, code, null)),
+      )
+    })
+    return (await Promise.all(results)).flat()
+  }
+
+  summaryOf(groupId: string): GroupSummary | null {
+    const group = this.#groupOf(groupId)
+    return group === undefined ? null : summaryOf(group, this.cluster.topics)
+  }
+
+  watchRebalances(listener: RebalanceListener): void {
+    this.#listeners.push(listener)
   }
 
   async join(request: Omit<Request<JoinCommand>, 'newMemberId'>): Promise<JoinResponse> {
@@ -240,16 +333,12 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return { errorCode: ErrorCode.NONE, ...response }
   }
 
-  async describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & Outcome)[]> {
-    const described = this.#inPartitions(groupIds).map(async ([partition, ids]) => {
-      const distinct = [...new Set(ids)]
-      const { groups } = await this.#submit(partition, { type: 'describe', groupIds: distinct }, errorCode => ({
-        groups: distinct.map(groupId => ({ ...NOT_DESCRIBED, groupId, errorCode })),
-      }))
-      const byId = new Map(groups.map(group => [group.groupId, { errorCode: ErrorCode.NONE, ...group }]))
-      return ids.map(groupId => byId.get(groupId)!)
-    })
-    return (await Promise.all(described)).flat()
+  describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & Outcome)[]> {
+    return this.runEach<DescribedGroup & Outcome>(
+      groupIds,
+      (turn, groupId) => ({ errorCode: ErrorCode.NONE, ...describeOne(turn, groupId) }),
+      (groupId, errorCode) => ({ ...NOT_DESCRIBED, groupId, errorCode }),
+    )
   }
 
   async list(request: Request<ListCommand>): Promise<ListResponse & Outcome> {

@@ -1,23 +1,39 @@
-import { ErrorCode } from '#protocol/errors.js'
+import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Ticket } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import { type Alarm, alarm, Deadlines } from '../deadlines.js'
 import type { RecordOrigin, ShardEvent, ShardLimits, ShardMachine } from '../shard-machine.js'
 import type { StateAccount } from '../state-budget.js'
-import { ClassicGroup, type GroupDue } from './classic/group.js'
+import { ClassicGroup } from './classic/group.js'
 import { join } from './classic/join.js'
-import { joinError, watchSession } from './classic/members.js'
-import { onDisconnected, onJoinDue, onSessionDue, onSyncDue, prepareRebalance } from './classic/rebalance.js'
+import { joinError } from './classic/members.js'
+import { onJoinDue, onSessionDue, onSyncDue } from './classic/rebalance.js'
 import { heartbeat, leave, sync } from './classic/sync.js'
+import type { ClusterView } from './cluster-view.js'
 import { deleteGroups, describe, list } from './group-admin.js'
-import type { GroupCommand, GroupResponse, JoinCommand } from './group-commands.js'
+import type { GroupCommand, GroupOperation, GroupResponse, JoinCommand } from './group-commands.js'
 import type { GroupConfig } from './group-config.js'
-import { dropGroup, groupBytes, putGroup } from './group-table.js'
-import { append, type GroupEffect, type GroupTables, type GroupTurn, log, refuse, response } from './group-turn.js'
-import { commit, commitTransactional, deleteOffsets, expire, fetch, topicsDeleted } from './offset-commands.js'
+import type { ClassicCommand } from './group-rules.js'
+import { classicGroupOf, dropGroup, groupBytes, putGroup } from './group-table.js'
+import {
+  type GroupDue,
+  type GroupEffect,
+  type GroupTables,
+  type GroupTurn,
+  log,
+  type RebalanceListener,
+  refuse,
+  response,
+  write,
+} from './group-turn.js'
+import { type Group, modernRulesOf, rulesOf } from './group-types.js'
+import { commit, deleteOffsets, expire, fetch, topicsDeleted } from './offset-commands.js'
 import { OffsetStore } from './offset-store.js'
-import { OtherGroups } from './other-groups.js'
+import type { TableContent } from './record-table.js'
 import type { GroupRecord } from './records.js'
+
+/** Only records of offsets need their origin. */
+const NO_ORIGIN: RecordOrigin = { offset: -1, producerId: -1 }
 
 /**
  * The groups of one partition of `__consumer_offsets`. The log holds each group's last complete generation and its
@@ -28,14 +44,22 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
   readonly #expiry: Alarm<GroupDue> = alarm({ type: 'expiry' })
   #isLoaded = false
 
-  constructor(config: GroupConfig, limits: ShardLimits, account: StateAccount) {
+  constructor(
+    config: GroupConfig,
+    limits: ShardLimits,
+    account: StateAccount,
+    cluster: ClusterView,
+    onRebalance: RebalanceListener | null = null,
+  ) {
     this.#tables = {
       config,
       limits,
       account,
       groups: new Map(),
       most: { groups: 0 },
-      others: new OtherGroups(),
+      cluster,
+      onRebalance,
+      replay: record => this.replay(record, NO_ORIGIN),
       offsets: new OffsetStore(account),
       deadlines: new Deadlines(),
     }
@@ -46,7 +70,7 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
   }
 
   /** Read-only, for tests and metrics. */
-  get groups(): ReadonlyMap<string, ClassicGroup> {
+  get groups(): ReadonlyMap<string, Group> {
     return this.#tables.groups
   }
 
@@ -55,7 +79,23 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
   }
 
   step(event: ShardEvent<GroupCommand>, now: Millis): readonly GroupEffect[] {
-    const turn: GroupTurn = { ...this.#tables, now, wallTimeMs: event.wallTimeMs, effects: [] }
+    const { config, limits, account, groups, most, cluster, onRebalance, replay, offsets, deadlines } = this.#tables
+    const turn: GroupTurn = {
+      config,
+      limits,
+      account,
+      groups,
+      most,
+      cluster,
+      onRebalance,
+      replay,
+      offsets,
+      deadlines,
+      now,
+      wallTimeMs: event.wallTimeMs,
+      effects: [],
+      batch: null,
+    }
     if (event.type === 'command') carryOut(turn, event.ticket, event.command)
     else if (event.type === 'tick') this.#tick(turn)
     else this.#begin(turn)
@@ -68,15 +108,15 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
       case 'offset':
         this.#tables.offsets.replay(content, origin)
         // Offsets of an unknown group create a group without members or protocol.
-        if (content.value !== null && !this.#isKnown(content.groupId)) {
+        if (content.value !== null && !this.#tables.groups.has(content.groupId)) {
           putGroup(this.#tables, new ClassicGroup(content.groupId, content.value.commitTimestampMs))
         }
         break
       case 'group':
         this.#replayGroup(content)
         break
-      case 'other':
-        this.#replayOther(record.key, content)
+      default:
+        this.#replayModern(content)
     }
   }
 
@@ -88,47 +128,35 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
     this.#tables.account.close()
   }
 
-  #isKnown(groupId: string): boolean {
-    return this.#tables.groups.has(groupId) || this.#tables.others.typeOf(groupId) !== null
-  }
-
   #replayGroup({ groupId, value }: GroupRecord['content'] & { readonly type: 'group' }): void {
     if (value === null) {
       dropGroup(this.#tables, groupId)
       return
     }
-    this.#tables.others.forget(groupId)
-    const group = this.#tables.groups.get(groupId)
+    const group = classicGroupOf(this.#tables, groupId)
     // After loading, the group in memory is newer than its record: members may have joined or left since.
     if (this.#isLoaded && group !== undefined) group.written = value
     else putGroup(this.#tables, ClassicGroup.fromMetadata(groupId, value))
   }
 
-  #replayOther(key: Uint8Array, content: GroupRecord['content'] & { readonly type: 'other' }): void {
-    const group = this.#tables.groups.get(content.groupId)
-    if (!content.isTombstone && group !== undefined) {
-      if (!group.isSimple) return
-      dropGroup(this.#tables, content.groupId)
+  #replayModern(content: TableContent): void {
+    const rules = modernRulesOf(content.type)
+    let group = this.#tables.groups.get(content.groupId)
+    if (group === undefined || group.type === 'classic' || group.type !== content.type) {
+      if (content.value === null) return
+      // In a compacted log, offsets can come first. They have created a classic group, which is replaced here.
+      group = rules.create(content.groupId)
+      putGroup(this.#tables, group)
     }
-    this.#tables.others.replay(key, content)
+    rules.replay(this.#tables, group, content)
   }
 
   /** The log has been replayed: starts the sessions of the members. */
   #begin(turn: GroupTurn): void {
     this.#isLoaded = true
-    if (turn.others.size > 0) {
-      const text = 'the partition has groups of type consumer, share or streams, which this broker does not serve'
-      log(turn, 'warn', { groups: turn.others.size }, text)
-    }
     for (const group of [...turn.groups.values()]) {
-      for (const member of group.members.values()) watchSession(turn, member)
-      if (group.members.size > turn.config.membersMax) {
-        prepareRebalance(
-          turn,
-          group,
-          `it has ${group.members.size} members, and group.max.size is ${turn.config.membersMax}`,
-        )
-      }
+      turn.batch = null
+      rulesOf(group).onLoaded(turn, group)
     }
     turn.deadlines.set(this.#expiry, turn.now + turn.config.offsetsRetentionCheckIntervalMs)
   }
@@ -140,9 +168,15 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
       if (due.type === 'expiry') {
         turn.deadlines.set(this.#expiry, turn.now + turn.config.offsetsRetentionCheckIntervalMs)
         expire(turn)
+        // Further deadlines wait for the next tick, when the tombstones are replayed.
+        return
+      }
+      if (due.type === 'call') {
+        turn.batch = null
+        due.onDue(turn)
         continue
       }
-      const group = turn.groups.get(due.groupId)
+      const group = classicGroupOf(turn, due.groupId)
       if (group === undefined) continue
       if (due.type === 'join') onJoinDue(turn, group)
       else if (due.type === 'sync') onSyncDue(turn, group)
@@ -153,27 +187,24 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
 
 function carryOut(turn: GroupTurn, ticket: Ticket, command: GroupCommand): void {
   switch (command.type) {
+    case 'run':
+      run(turn, ticket, command.operation)
+      break
     case 'join':
-      if (admitJoin(turn, ticket, command)) join(turn, ticket, command)
-      break
     case 'sync':
-      sync(turn, ticket, command)
-      break
     case 'heartbeat':
-      heartbeat(turn, ticket, command)
-      break
     case 'leave':
-      leave(turn, ticket, command)
+      serveClassic(turn, ticket, command)
       break
-    case 'disconnected':
-      onDisconnected(turn, command.groupId, command.memberId)
+    case 'disconnected': {
+      const group = turn.groups.get(command.groupId)
+      if (group !== undefined) rulesOf(group).onDisconnected(turn, group, command.memberId)
       response(turn, 'disconnected', ticket, {})
       break
+    }
     case 'commit':
-      commit(turn, ticket, command)
-      break
     case 'commitTransactional':
-      commitTransactional(turn, ticket, command)
+      commit(turn, ticket, command)
       break
     case 'fetch':
       fetch(turn, ticket, command)
@@ -199,19 +230,41 @@ function carryOut(turn: GroupTurn, ticket: Ticket, command: GroupCommand): void 
   }
 }
 
-/**
- * Whether the client may join a classic group with this id. An empty group of another type is replaced, as in Kafka.
- * Its records are deleted, because a broker that serves that type could not load the partition otherwise.
- */
+function run(turn: GroupTurn, ticket: Ticket, operation: GroupOperation<unknown>): void {
+  try {
+    response(turn, 'run', ticket, { result: operation(turn) })
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error
+    response(turn, 'run', ticket, { error })
+  }
+}
+
+/** Handles a request of the classic protocol. Consumer groups serve it too, so that members can migrate one by one. */
+function serveClassic(turn: GroupTurn, ticket: Ticket, command: ClassicCommand): void {
+  const group = turn.groups.get(command.groupId)
+  if (group !== undefined && group.type !== 'classic' && group.members.size > 0) {
+    const rules = modernRulesOf(group.type)
+    if (rules.serveClassic !== undefined) {
+      rules.serveClassic(turn, ticket, group, command)
+      return
+    }
+  }
+  if (command.type === 'heartbeat') heartbeat(turn, ticket, command)
+  else if (command.type === 'sync') sync(turn, ticket, command)
+  else if (command.type === 'leave') leave(turn, ticket, command)
+  else if (admitJoin(turn, ticket, command)) join(turn, ticket, command)
+}
+
+/** Whether the client may join a classic group with this id. An empty consumer or streams group is replaced. */
 function admitJoin(turn: GroupTurn, ticket: Ticket, command: JoinCommand): boolean {
   const { groupId, memberId } = command
-  if (turn.others.typeOf(groupId) !== null) {
-    const tombstones = turn.others.isEmpty(groupId) ? turn.others.tombstones(groupId) : null
-    if (tombstones === null) {
+  const group = turn.groups.get(groupId)
+  if (group !== undefined && group.type !== 'classic') {
+    if (group.type === 'share' || group.state !== 'Empty') {
       response(turn, 'join', ticket, joinError('', ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
       return false
     }
-    if (memberId === '') append(turn, tombstones, false)
+    if (memberId === '') write(turn, rulesOf(group).tombstones(group))
   } else if (!turn.groups.has(groupId) && memberId === '' && !turn.account.hasRoomFor(groupBytes(groupId))) {
     log(turn, 'warn', { group: groupId }, `refusing a new group: ${turn.account.fullMessage}`)
     refuse(turn, ticket, ErrorCode.COORDINATOR_NOT_AVAILABLE)

@@ -1,6 +1,7 @@
 /** Adds and removes groups together with their deadlines, and accounts for their memory. */
 import type { ClassicGroup, ClassicMember } from './classic/group.js'
 import type { GroupTables } from './group-turn.js'
+import { type Group, rulesOf } from './group-types.js'
 
 /** The memory that a member takes, in bytes. state-bytes.test.ts compares these numbers with the heap. */
 export function memberBytes(member: Pick<ClassicMember, 'memberId' | 'clientId' | 'protocols' | 'assignment'>): number {
@@ -25,29 +26,25 @@ export function groupBytes(groupId: string): number {
   return 1900 + 2 * groupId.length
 }
 
-function bytesOf(group: ClassicGroup): number {
-  let bytes = groupBytes(group.groupId)
-  for (const member of group.members.values()) bytes += memberBytes(member)
-  for (const memberId of group.pendingJoin.keys()) bytes += pendingBytes(memberId)
-  return bytes
+/** The group with this id, if it is a classic one. */
+export function classicGroupOf(tables: GroupTables, groupId: string): ClassicGroup | undefined {
+  const group = tables.groups.get(groupId)
+  return group?.type === 'classic' ? group : undefined
 }
 
 /** Adds a group, or replaces the one with the same id. */
-export function putGroup(tables: GroupTables, group: ClassicGroup): void {
+export function putGroup(tables: GroupTables, group: Group): void {
   dropGroup(tables, group.groupId)
   tables.groups.set(group.groupId, group)
   tables.most.groups = Math.max(tables.most.groups, tables.groups.size)
-  tables.account.take(bytesOf(group))
+  tables.account.take(rulesOf(group).bytesOf(group))
 }
 
 /** Removes a group if it exists. */
 export function dropGroup(tables: GroupTables, groupId: string): void {
   const group = tables.groups.get(groupId)
   if (group === undefined) return
-  tables.deadlines.clear(group.joinAlarm)
-  tables.deadlines.clear(group.syncAlarm)
-  for (const { session } of group.members.values()) tables.deadlines.clear(session)
-  for (const pending of group.pendingJoin.values()) tables.deadlines.clear(pending)
-  tables.account.give(bytesOf(group))
+  rulesOf(group).clearDeadlines(tables, group)
+  tables.account.give(rulesOf(group).bytesOf(group))
   tables.groups.delete(groupId)
 }

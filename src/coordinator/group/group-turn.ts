@@ -2,26 +2,52 @@ import type { ErrorCode } from '#protocol/errors.js'
 import type { Ticket } from '../../runtime/machine.js'
 import type { LogLevel, Millis } from '../../runtime/ports.js'
 import type { Deadlines } from '../deadlines.js'
+import { type Alarm, alarm } from '../deadlines.js'
 import type { ShardEffect, ShardLimits, TransactionalProducer } from '../shard-machine.js'
 import type { StateAccount } from '../state-budget.js'
-import type { ClassicGroup, GroupDue } from './classic/group.js'
+import type { ClassicDue } from './classic/group.js'
+import type { ClusterView } from './cluster-view.js'
 import type { GroupResponse, GroupResponses } from './group-commands.js'
 import type { GroupConfig } from './group-config.js'
+import type { GroupBase, GroupType } from './group-rules.js'
+import type { Group } from './group-types.js'
 import type { OffsetStore } from './offset-store.js'
-import type { OtherGroups } from './other-groups.js'
 import type { GroupRecord } from './records.js'
 
 export type GroupEffect = ShardEffect<GroupResponse, GroupRecord>
+
+export type GroupDue =
+  | ClassicDue
+  | { readonly type: 'expiry' }
+  | { readonly type: 'call'; readonly onDue: (turn: GroupTurn) => void }
+
+/** Creates a deadline for `turn.deadlines`. */
+export function groupAlarm(onDue: (turn: GroupTurn) => void): Alarm<GroupDue> {
+  return alarm({ type: 'call', onDue })
+}
+
+/** The start of a rebalance. */
+export interface Rebalance {
+  readonly groupId: string
+  readonly groupType: GroupType
+  /** The group epoch or generation that ends. */
+  readonly epoch: number
+  readonly reason: string
+}
+
+export type RebalanceListener = (rebalance: Rebalance) => void
 
 /** The state of a group shard. */
 export interface GroupTables {
   readonly config: GroupConfig
   readonly limits: ShardLimits
-  readonly groups: Map<string, ClassicGroup>
+  readonly groups: Map<string, Group>
   /** The largest number of groups at one time. */
   readonly most: { groups: number }
-  /** Groups of types that are not served here. */
-  readonly others: OtherGroups
+  readonly cluster: ClusterView
+  readonly onRebalance: RebalanceListener | null
+  /** Only for `write`. */
+  readonly replay: (record: GroupRecord) => void
   readonly offsets: OffsetStore
   readonly deadlines: Deadlines<GroupDue>
   readonly account: StateAccount
@@ -32,6 +58,8 @@ export interface GroupTurn extends GroupTables {
   readonly now: Millis
   readonly wallTimeMs: Millis
   readonly effects: GroupEffect[]
+  /** The batch that `write` adds to. */
+  batch: GroupRecord[] | null
 }
 
 /** Adds the response to a command of type `Type`. */
@@ -49,6 +77,22 @@ export function refuse(turn: GroupTurn, ticket: Ticket, error: ErrorCode): void 
   turn.effects.push({ type: 'refuse', ticket, error })
 }
 
+/**
+ * Appends records and replays them at once, so that the rest of the step sees their result. All writes for one command
+ * or deadline form one atomic batch. Not for offsets, and not after an `append` for the same group.
+ */
+export function write(turn: GroupTurn, records: readonly GroupRecord[]): void {
+  for (const record of records) {
+    if (turn.batch === null) {
+      turn.batch = []
+      turn.effects.push({ type: 'append', records: turn.batch, atomic: true, isReplayed: true })
+    }
+    turn.batch.push(record)
+    turn.replay(record)
+  }
+}
+
+/** Appends records. They are replayed after the step. */
 export function append(turn: GroupTurn, records: readonly GroupRecord[], atomic: boolean): void {
   if (records.length > 0) turn.effects.push({ type: 'append', records, atomic })
 }
@@ -64,4 +108,17 @@ export function appendInTransaction(
 
 export function log(turn: GroupTurn, level: LogLevel, fields: object, message: string): void {
   turn.effects.push({ type: 'log', level, fields, message })
+}
+
+/** Tells the listener that the group epoch or generation `epoch` ends. */
+export function reportRebalance(
+  turn: GroupTurn,
+  group: Pick<GroupBase, 'type' | 'groupId'>,
+  epoch: number,
+  reason: string,
+): void {
+  const { onRebalance } = turn
+  if (onRebalance === null) return
+  const rebalance = { groupId: group.groupId, groupType: group.type, epoch, reason }
+  turn.effects.push({ type: 'notify', notify: () => onRebalance(rebalance) })
 }

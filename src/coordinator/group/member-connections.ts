@@ -1,12 +1,9 @@
-import { messageCodec } from '#protocol/codec.js'
-import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
-import { Reader } from '#protocol/reader.js'
 import type { FetchRequestData } from '../../replication/fetch/fetch-request.js'
 import type { TopicIndex } from '../../replication/topic-index.js'
 import type { RequestContext } from '../../request/request-context.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
-import type { ClassicGroup, ClassicMember } from './classic/group.js'
+import { type Group, rulesOf } from './group-types.js'
+import type { TopicView } from './topic-view.js'
 
 export type ClientConnection = Pick<RequestContext, 'connectionId' | 'clientId' | 'clientAddress' | 'onClose'>
 
@@ -15,7 +12,8 @@ export interface MemberConnectionsParts {
   /** `group.disconnect.timeout.ms`. */
   readonly timeoutMs: Millis
   /** A group that this broker coordinates now. */
-  readonly groupOf: (groupId: string) => ClassicGroup | undefined
+  readonly groupOf: (groupId: string) => Group | undefined
+  readonly topics: TopicView
   readonly remove: (groupId: string, memberId: string) => void
 }
 
@@ -63,7 +61,7 @@ const PARTITIONS_MAX = 100_000
  */
 export class MemberConnections {
   readonly #parts: MemberConnectionsParts
-  /** By member id. */
+  /** By `memberKey`. */
   readonly #members = new Map<string, Watched>()
   readonly #disconnected = new Set<Watched>()
   /** By connection id. Closed ones stay for `timeoutMs`. */
@@ -78,7 +76,7 @@ export class MemberConnections {
   /** A request of a member has arrived. `isSync`: it asks for its assignment. */
   onRequest(groupId: string, memberId: string, connection: ClientConnection, isSync = false): void {
     const { clock } = this.#parts
-    const watched = this.#members.get(memberId) ?? this.#watch(groupId, memberId, connection)
+    const watched = this.#members.get(memberKey(groupId, memberId)) ?? this.#watch(groupId, memberId, connection)
     if (watched === null) return
     if (isSync) watched.assignedAt = clock.now()
     const { connectionId } = connection
@@ -96,6 +94,11 @@ export class MemberConnections {
       this.#checkLater()
     })
     if (isOpen) watched.connections.set(connectionId, cancel)
+  }
+
+  /** A member of a consumer or streams group has sent a heartbeat. It has no partitions before its first one. */
+  onHeartbeat(groupId: string, memberId: string, connection: ClientConnection): void {
+    this.onRequest(groupId, memberId, connection, !this.#members.has(memberKey(groupId, memberId)))
   }
 
   onFetch(request: FetchRequestData, connection: ClientConnection, topics: TopicIndex): void {
@@ -125,7 +128,7 @@ export class MemberConnections {
     if (this.#members.size >= MEMBERS_MAX) return null
     const state = { assignedAt: -Infinity, closedAt: 0, stoppedFetchingAt: null }
     const watched = { groupId, memberId, client: clientOf(connection), connections: new Map(), ...state }
-    this.#members.set(memberId, watched)
+    this.#members.set(memberKey(groupId, memberId), watched)
     return watched
   }
 
@@ -141,12 +144,17 @@ export class MemberConnections {
 
   #isDynamicMember(groupId: string, memberId: string): boolean {
     const group = this.#parts.groupOf(groupId)
-    return group?.members.get(memberId)?.groupInstanceId === null || group?.pendingJoin.has(memberId) === true
+    if (group?.type !== 'classic') return this.#memberOf(group, memberId)?.instanceId === null
+    return group.members.get(memberId)?.groupInstanceId === null || group.pendingJoin.has(memberId)
+  }
+
+  #memberOf(group: Group | undefined, memberId: string) {
+    return group?.members.has(memberId) ? rulesOf(group).member(group, memberId, this.#parts.topics) : undefined
   }
 
   #forget(watched: Watched): void {
     for (const cancel of watched.connections.values()) cancel()
-    this.#members.delete(watched.memberId)
+    this.#members.delete(memberKey(watched.groupId, watched.memberId))
     this.#disconnected.delete(watched)
   }
 
@@ -189,19 +197,20 @@ export class MemberConnections {
 
   #hasCrashed(watched: Watched, fetchers: ReadonlyMap<string, readonly Fetching[]>): boolean {
     const group = this.#parts.groupOf(watched.groupId)!
-    const own = assignedPartitions(group.members.get(watched.memberId))
+    const own = [...(this.#memberOf(group, watched.memberId)?.partitions ?? [])]
+      .flatMap(([topic, partitions]) => partitions.map(index => partitionKey(topic, index)))
       .flatMap(key => fetchers.get(key) ?? [])
       .filter(fetching => mayBeOf(watched, fetching))
     if (own.some(({ closedAt }) => closedAt === null)) return false
     for (const { closedAt } of own)
       watched.stoppedFetchingAt = Math.max(watched.stoppedFetchingAt ?? -Infinity, closedAt!)
     const { clock, timeoutMs } = this.#parts
-    const isStable = group.isIn('Stable')
+    const isStable = group.state === 'Stable'
     if (isStable && watched.stoppedFetchingAt === null) return false
     const goneMs = clock.now() - Math.max(watched.closedAt, watched.stoppedFetchingAt ?? -Infinity)
     if (goneMs < (isStable ? STABLE_TIMEOUTS * timeoutMs : timeoutMs)) return false
     for (const memberId of group.members.keys()) {
-      if (this.#members.get(memberId)?.connections.size !== 0) return true
+      if (this.#members.get(memberKey(group.groupId, memberId))?.connections.size !== 0) return true
     }
     return false
   }
@@ -219,16 +228,7 @@ function partitionKey(topic: string, index: number): string {
   return `${topic}-${index}`
 }
 
-/** Empty if the assignment is not one of the consumer protocol. */
-function assignedPartitions(member: ClassicMember | undefined): string[] {
-  if (member === undefined || member.assignment.length === 0) return []
-  try {
-    const reader = new Reader(Buffer.from(member.assignment))
-    reader.int16()
-    const { assignedPartitions: topics } = messageCodec(ConsumerProtocolAssignment, 0).read(reader)
-    return topics.flatMap(({ topic, partitions }) => partitions.map(index => partitionKey(topic, index)))
-  } catch (error) {
-    if (error instanceof ProtocolError) return []
-    throw error
-  }
+/** Clients choose their member ids, which are unique only within a group. */
+function memberKey(groupId: string, memberId: string): string {
+  return `${groupId.length} ${groupId}${memberId}`
 }

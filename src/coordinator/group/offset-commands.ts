@@ -5,8 +5,6 @@ import type { Ticket } from '../../runtime/machine.js'
 import { named } from '../../runtime/named.js'
 import { javaHash, timelineMapOrder } from '../java-order.js'
 import { batchBytes, recordBytes } from '../shard-machine.js'
-import type { ClassicGroup } from './classic/group.js'
-import { memberError, watchSession } from './classic/members.js'
 import type {
   CommitCommand,
   CommitTransactionalCommand,
@@ -18,6 +16,7 @@ import type {
 } from './group-commands.js'
 import { groupBytes } from './group-table.js'
 import { append, appendInTransaction, type GroupTurn, log, refuse, response } from './group-turn.js'
+import { type Group, rulesOf } from './group-types.js'
 import {
   OFFSET_LEVEL_BYTES,
   type OffsetStore,
@@ -25,28 +24,14 @@ import {
   pendingOffsetBytes,
   type StoredOffset,
 } from './offset-store.js'
-import { type CommittedOffset, type GroupRecord, groupRecord, offsetRecord } from './records.js'
+import { type CommittedOffset, type GroupRecord, offsetRecord } from './records.js'
 
-/** Handles an OffsetCommit of a member, an administrator or a consumer without a group. */
-export function commit(turn: GroupTurn, ticket: Ticket, command: CommitCommand): void {
-  const group = turn.groups.get(command.groupId)
-  const error = commitError(turn, group, command)
-  if (error !== ErrorCode.NONE) {
-    refuse(turn, ticket, error)
-    return
-  }
-  if (group?.isIn('Stable', 'PreparingRebalance')) watchSession(turn, group.members.get(command.memberId)!)
-  store(turn, ticket, command)
-}
-
-/**
- * Handles a TxnOffsetCommit. Unlike OffsetCommit, it needs no member id, is accepted in each state of the group, and is
- * no sign of life of the member.
- */
-export function commitTransactional(turn: GroupTurn, ticket: Ticket, command: CommitTransactionalCommand): void {
-  const error = commitError(turn, turn.groups.get(command.groupId), command)
+/** Handles an OffsetCommit or TxnOffsetCommit of a member, an administrator or a consumer without a group. */
+export function commit(turn: GroupTurn, ticket: Ticket, command: CommitCommand | CommitTransactionalCommand): void {
+  const error = commitError(turn, command)
   if (error === ErrorCode.NONE) store(turn, ticket, command)
-  else refuse(turn, ticket, error)
+  else if (error !== ErrorCode.STALE_MEMBER_EPOCH || command.knowsMemberEpochs) refuse(turn, ticket, error)
+  else refuse(turn, ticket, ErrorCode.ILLEGAL_GENERATION)
 }
 
 /** Appends the offsets of a commit that has been admitted. */
@@ -96,31 +81,24 @@ class CommitRecords {
   }
 }
 
-function commitError(
-  turn: GroupTurn,
-  group: ClassicGroup | undefined,
-  command: CommitCommand | CommitTransactionalCommand,
-): ErrorCode {
-  const { groupId, memberId, groupInstanceId, generationId } = command
-  const isTransactional = command.type === 'commitTransactional'
-  // Producers before Kafka 2.5 do not send the member that has read the records.
-  const isAnonymous = generationId < 0 && memberId === '' && groupInstanceId === null
-  const otherType = turn.others.typeOf(groupId)
-  // Share groups keep their state in another topic. Kafka would drop this offset when it loads the group.
-  if (otherType === 'share') return ErrorCode.GROUP_ID_NOT_FOUND
-  if (otherType !== null) {
-    // The members of these groups are unknown here. Administrators may set offsets if the group is empty.
-    const isAllowed = (isTransactional && isAnonymous) || (generationId < 0 && turn.others.isEmpty(groupId))
-    return isAllowed ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
+function commitError(turn: GroupTurn, command: CommitCommand | CommitTransactionalCommand): ErrorCode {
+  const group = turn.groups.get(command.groupId)
+  if (group === undefined) {
+    // Offsets without a generation create a group of their own.
+    if (command.generationId < 0) return ErrorCode.NONE
+    return command.knowsMemberEpochs ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION
   }
-  // Offsets without a generation create a group of their own.
-  if (group === undefined) return generationId < 0 ? ErrorCode.NONE : command.unknownGroupError
-  if (generationId < 0 && group.isIn('Empty')) return ErrorCode.NONE
-  if (isAnonymous) return isTransactional ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
-  const error = memberError(group, memberId, groupInstanceId)
-  if (error !== ErrorCode.NONE) return error
-  if (generationId !== group.generationId) return ErrorCode.ILLEGAL_GENERATION
-  return group.isIn('CompletingRebalance') && !isTransactional ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
+  const check = rulesOf(group).admitCommit(turn, group, command)
+  if (typeof check !== 'function') return check
+  for (const { name, topicId, partitions } of command.topics) {
+    for (const { partitionIndex, committedMetadata } of partitions) {
+      // Such a partition fails alone.
+      if ((committedMetadata?.length ?? 0) > turn.config.offsetMetadataBytesMax) continue
+      const error = check(name, topicId, partitionIndex)
+      if (error !== ErrorCode.NONE) return error
+    }
+  }
+  return ErrorCode.NONE
 }
 
 function commitTopic(
@@ -185,6 +163,13 @@ function hasRoomFor(
 
 /** Handles an OffsetFetch. An unknown group has no offsets. */
 export function fetch(turn: GroupTurn, ticket: Ticket, command: FetchCommand): void {
+  const { memberId = null, memberEpoch = -1 } = command
+  const group = turn.groups.get(command.groupId)
+  const error = group === undefined ? ErrorCode.NONE : rulesOf(group).fetchError(group, memberId, memberEpoch)
+  if (error !== ErrorCode.NONE) {
+    refuse(turn, ticket, error)
+    return
+  }
   const offsets = turn.offsets.of(command.groupId)
   const topics =
     command.topics ??
@@ -231,17 +216,12 @@ function fetchTopic(
 export function deleteOffsets(turn: GroupTurn, ticket: Ticket, command: DeleteOffsetsCommand): void {
   const { groupId } = command
   const group = turn.groups.get(groupId)
-  const otherType = turn.others.typeOf(groupId)
-  if (group === undefined && (otherType === null || otherType === 'share')) {
-    refuse(turn, ticket, ErrorCode.GROUP_ID_NOT_FOUND)
+  const error = group === undefined ? ErrorCode.GROUP_ID_NOT_FOUND : rulesOf(group).deleteOffsetsError(group)
+  if (group === undefined || error !== ErrorCode.NONE) {
+    refuse(turn, ticket, error)
     return
   }
-  if (group !== undefined && !group.isIn('Empty') && !group.usesConsumerProtocol) {
-    refuse(turn, ticket, ErrorCode.NON_EMPTY_GROUP)
-    return
-  }
-  const isSubscribed = (topic: string) =>
-    group === undefined ? !turn.others.isEmpty(groupId) : group.isSubscribedTo(topic)
+  const isSubscribed = (topic: string) => rulesOf(group).isSubscribedTo(group, topic)
   const records: GroupRecord[] = []
   const committed = turn.offsets.of(groupId)
   const open = turn.offsets.openOf(groupId)
@@ -295,8 +275,13 @@ export function expire(turn: GroupTurn): void {
   const records: GroupRecord[] = []
   for (const group of turn.groups.values()) {
     const isBare = expireOffsets(turn, group, records)
-    if (isBare && group.isIn('Empty') && !turn.offsets.hasOpenTransaction(group.groupId)) {
-      records.push(groupRecord(group.groupId, null))
+    if (
+      isBare &&
+      group.state === 'Empty' &&
+      rulesOf(group).expires(group) &&
+      !turn.offsets.hasOpenTransaction(group.groupId)
+    ) {
+      for (const record of rulesOf(group).tombstones(group)) records.push(record)
     }
   }
   append(turn, records, false)
@@ -306,33 +291,23 @@ export function expire(turn: GroupTurn): void {
 }
 
 /** Adds tombstones for expired offsets. Returns whether the group has no offsets left. */
-function expireOffsets(turn: GroupTurn, group: ClassicGroup, records: GroupRecord[]): boolean {
+function expireOffsets(turn: GroupTurn, group: Group, records: GroupRecord[]): boolean {
   const offsets = turn.offsets.of(group.groupId)
   if (offsets.size === 0) return true
-  const sinceMs = expiryBase(group)
-  if (sinceMs === null) return false
+  const rules = rulesOf(group)
   let isBare = true
   for (const [topic, partitions] of offsets) {
-    const isRead = group.isSubscribedTo(topic)
+    const isRead = rules.isSubscribedTo(group, topic)
     for (const [partition, value] of partitions) {
+      const sinceMs = rules.retentionStartMs(group, value)
+      if (sinceMs === null) return false
       const isExpired =
         value.expireTimestampMs === -1
-          ? turn.wallTimeMs - sinceMs(value) >= turn.config.offsetsRetentionMs
+          ? turn.wallTimeMs - sinceMs >= turn.config.offsetsRetentionMs
           : turn.wallTimeMs >= value.expireTimestampMs
       if (isRead || !isExpired || turn.offsets.isUnstable(group.groupId, topic, partition)) isBare = false
       else records.push(offsetRecord(group.groupId, topic, partition, null))
     }
   }
   return isBare
-}
-
-/**
- * The time at which the retention of a group's offsets begins; null if they do not expire. For an empty group this is
- * the time at which it became empty. An active group keeps the offsets of topics that it subscribes to (KIP-211).
- */
-function expiryBase(group: ClassicGroup): ((value: CommittedOffset) => number) | null {
-  const sinceCommit = (value: CommittedOffset) => value.commitTimestampMs
-  if (group.protocolType === null) return sinceCommit
-  if (group.isIn('Empty')) return group.stateTimestampMs === -1 ? sinceCommit : () => group.stateTimestampMs
-  return group.isIn('Stable') && group.usesConsumerProtocol && group.subscribedTopics !== null ? sinceCommit : null
 }

@@ -1,78 +1,57 @@
-import { type GroupRecord, type GroupRecordContent, type OtherGroupType, otherTombstone } from './records.js'
+/** Groups of types that are not served here. Only the keys of their records are kept, to reserve and delete them. */
+import { ErrorCode } from '#protocol/errors.js'
+import type { GroupBase, ModernGroupRules, ModernGroupType } from './group-rules.js'
+import { dropGroup } from './group-table.js'
+import type { TableContent } from './record-table.js'
 
-type OtherContent = GroupRecordContent & { readonly type: 'other' }
+type Content = TableContent & { readonly key: Buffer }
 
-interface OtherGroup {
-  readonly type: OtherGroupType
-  /** The keys of its records, except tombstones, by their bytes. */
-  readonly records: Map<string, { readonly key: Uint8Array; readonly content: OtherContent }>
+interface OtherGroup extends GroupBase {
+  readonly type: ModernGroupType
+  state: string
+  readonly members: Map<string, Content>
+  readonly records: Map<string, Content>
 }
 
-/** The types of records that exist for each member. */
-const MEMBER_TYPES: ReadonlySet<number> = new Set([5, 10, 19])
+const MEMBER_TYPES = [5, 10, 19]
+/** The record that defines the group is deleted last. */
+const REMOVAL_ORDER = [8, 7, 6, 5, 16, 4, 3, 22, 21, 20, 19, 23, 17]
 
-/** The order in which the records of a group are deleted. The one that defines the group comes last. */
-const REMOVAL_ORDER: Record<'consumer' | 'streams', readonly number[]> = {
-  consumer: [8, 7, 6, 5, 16, 4, 3],
-  streams: [22, 21, 20, 19, 23, 17],
-}
-
-/**
- * Consumer, share and streams groups (KIP-848, KIP-932, KIP-1071) that another broker wrote to the log. They are not
- * served here. Remember their ids, so that no classic group gets the same id: the other broker could not load the
- * partition then.
- */
-export class OtherGroups {
-  readonly #groups = new Map<string, OtherGroup>()
-
-  get size(): number {
-    return this.#groups.size
-  }
-
-  typeOf(groupId: string): OtherGroupType | null {
-    return this.#groups.get(groupId)?.type ?? null
-  }
-
-  /** Whether the group has no members; true if there is no group. */
-  isEmpty(groupId: string): boolean {
-    for (const { content } of this.#groups.get(groupId)?.records.values() ?? []) {
-      if (MEMBER_TYPES.has(content.recordType)) return false
-    }
-    return true
-  }
-
-  *[Symbol.iterator](): Generator<{ groupId: string; type: OtherGroupType }, void, void> {
-    for (const [groupId, { type }] of this.#groups) yield { groupId, type }
-  }
-
-  replay(key: Uint8Array, content: OtherContent): void {
-    const { groupId } = content
-    const id = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1')
-    let group = this.#groups.get(groupId)
-    if (content.isTombstone) {
-      group?.records.delete(id)
-      if (group?.records.size === 0) this.#groups.delete(groupId)
-      return
-    }
-    if (group === undefined || group.type !== content.groupType) {
-      group = { type: content.groupType, records: new Map() }
-      this.#groups.set(groupId, group)
-    }
-    group.records.set(id, { key, content })
-  }
-
-  /** The group has become a classic one. */
-  forget(groupId: string): void {
-    this.#groups.delete(groupId)
-  }
-
-  /** The tombstones that delete the group. Null for share groups, which have state in another topic too. */
-  tombstones(groupId: string): GroupRecord[] | null {
-    const group = this.#groups.get(groupId)
-    if (group === undefined || group.type === 'share') return null
-    const order = REMOVAL_ORDER[group.type]
-    return [...group.records.values()]
-      .sort((a, b) => order.indexOf(a.content.recordType) - order.indexOf(b.content.recordType))
-      .map(({ key, content }) => otherTombstone(key, content))
+export function otherRules(type: ModernGroupType): ModernGroupRules<OtherGroup, Content> {
+  const offsetsError = type === 'share' ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.NONE
+  return {
+    create: groupId => ({ type, groupId, state: 'Empty', members: new Map(), records: new Map() }),
+    replay(tables, group, content) {
+      const id = content.key.toString('latin1')
+      for (const map of MEMBER_TYPES.includes(Number(content.kind))
+        ? [group.records, group.members]
+        : [group.records]) {
+        if (content.value === null) map.delete(id)
+        else map.set(id, content)
+      }
+      group.state = group.members.size === 0 ? 'Empty' : 'Stable'
+      if (group.records.size === 0) dropGroup(tables, group.groupId)
+    },
+    protocolType: () => type,
+    epoch: () => 0,
+    member: (_, memberId) => ({ memberId, instanceId: null, clientId: '', clientHost: '', partitions: null }),
+    admitCommit(_, group, command) {
+      const isAnonymous = command.type !== 'commit' && command.memberId === '' && command.groupInstanceId === null
+      const isAllowed = command.generationId < 0 && (isAnonymous || group.state === 'Empty')
+      return isAllowed || type === 'share' ? offsetsError : ErrorCode.UNKNOWN_MEMBER_ID
+    },
+    fetchError: () => ErrorCode.NONE,
+    deleteOffsetsError: () => offsetsError,
+    isSubscribedTo: group => group.state !== 'Empty',
+    retentionStartMs: () => null,
+    expires: () => false,
+    tombstones: group =>
+      [...group.records.values()]
+        .sort((a, b) => REMOVAL_ORDER.indexOf(Number(a.kind)) - REMOVAL_ORDER.indexOf(Number(b.kind)))
+        .map(content => ({ key: content.key, value: null, content: { ...content, value: null } })),
+    onLoaded() {},
+    onDisconnected() {},
+    clearDeadlines() {},
+    bytesOf: () => 0,
   }
 }

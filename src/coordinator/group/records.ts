@@ -17,6 +17,8 @@ import { type Decoded, type Encodable, type Fields, type Message, ZERO_UUID } fr
 import { keptBytes } from '../kept-bytes.js'
 import { prefixedBytes, readerOf } from '../record-codec.js'
 import type { ShardRecord } from '../shard-machine.js'
+import type { ModernGroupType } from './group-rules.js'
+import { readValue, type TableContent } from './record-table.js'
 
 /** An offset that a group has committed for a partition. */
 export interface CommittedOffset {
@@ -35,9 +37,6 @@ export interface CommittedOffset {
 export type GroupMetadata = Omit<Decoded<typeof GroupMetadataValue.fields>, 'unknownTaggedFields'>
 export type GroupMetadataMember = GroupMetadata['members'][number]
 
-/** Other types of groups, whose records are in the same topic (KIP-848, KIP-932, KIP-1071). */
-export type OtherGroupType = 'consumer' | 'share' | 'streams'
-
 /** The content of a record. A null value is a tombstone. */
 export type GroupRecordContent =
   | {
@@ -48,14 +47,7 @@ export type GroupRecordContent =
       readonly value: CommittedOffset | null
     }
   | { readonly type: 'group'; readonly groupId: string; readonly value: GroupMetadata | null }
-  /** A record of a group of another type. Only its key is read. */
-  | {
-      readonly type: 'other'
-      readonly groupType: OtherGroupType
-      readonly recordType: number
-      readonly groupId: string
-      readonly isTombstone: boolean
-    }
+  | TableContent
 
 export interface GroupRecord extends ShardRecord {
   readonly content: GroupRecordContent
@@ -69,7 +61,7 @@ const OFFSET_COMMIT_VERSION = 4
 const OFFSET_COMMIT_EXPIRING_VERSION = 1
 
 /** The record types of other groups. Each key begins with the group id. */
-const OTHER_TYPES: ReadonlyMap<number, OtherGroupType> = new Map([
+const OTHER_TYPES: ReadonlyMap<number, ModernGroupType> = new Map([
   ...[3, 4, 5, 6, 7, 8, 16].map(type => [type, 'consumer'] as const),
   ...[10, 11, 12, 13, 14, 15].map(type => [type, 'share'] as const),
   ...[17, 19, 20, 21, 22, 23].map(type => [type, 'streams'] as const),
@@ -117,11 +109,6 @@ function offsetValue(value: CommittedOffset): Buffer {
   })
 }
 
-/** The tombstone of a record of another type of group. */
-export function otherTombstone(key: Uint8Array, content: GroupRecordContent & { readonly type: 'other' }): GroupRecord {
-  return { key, value: null, content: { ...content, isTombstone: true } }
-}
-
 /**
  * Reads a record. Returns null for an unknown type, which a later version of Kafka may have written. Throws
  * ProtocolError for an invalid record and for an unknown version of a known type.
@@ -130,17 +117,13 @@ export function decodeGroupRecord(key: Uint8Array | null, value: Uint8Array | nu
   if (key === null) throw new ProtocolError('the key is null')
   const reader = readerOf(key)
   const recordType = reader.int16()
-  const otherType = OTHER_TYPES.get(recordType)
-  if (otherType !== undefined) {
-    const groupId = reader.string(reader.int16())
-    const content = { type: 'other', groupType: otherType, recordType, groupId, isTombstone: value === null } as const
-    return { key: Buffer.from(key), value: value === null ? null : NO_BYTES, content }
-  }
   const content = contentOf(recordType, reader, value)
-  return content === null ? null : { key, value, content }
+  if (content !== null) return { key, value, content }
+  const type = OTHER_TYPES.get(recordType)
+  if (type === undefined) return null
+  const groupId = reader.string(reader.int16())
+  return { key, value, content: { type, groupId, kind: String(recordType), key: Buffer.from(key), value: value && {} } }
 }
-
-const NO_BYTES = Buffer.alloc(0)
 
 function contentOf(recordType: number, key: Reader, value: Uint8Array | null): GroupRecordContent | null {
   switch (recordType) {
@@ -165,16 +148,6 @@ function contentOf(recordType: number, key: Reader, value: Uint8Array | null): G
     default:
       return null
   }
-}
-
-function readValue<F extends Fields>(message: Message<F>, bytes: Uint8Array): Decoded<F> {
-  const reader = readerOf(bytes)
-  const version = reader.int16()
-  const { from, to } = message.versions
-  if (version < from || version > to) {
-    throw new ProtocolError(`${message.name} has version ${version}; supported are ${from} to ${to}`)
-  }
-  return messageCodec(message, version).read(reader)
 }
 
 function readGroup(bytes: Uint8Array): GroupMetadata {

@@ -10,6 +10,7 @@ import type { TopicLookup } from '#src/handlers/topic-lookup.js'
 import type { Handler } from '#src/request/handler.js'
 import type { RequestContext } from '#src/request/request-context.js'
 import { anonymousSession } from '#src/security/session.js'
+import { emptyCluster } from '../coordinator/group/test-cluster.js'
 import { CountingRandom, MemoryLog, memoryLogger, VirtualClock } from '../coordinator/support.js'
 
 export const TOPIC_ID = 'aaaaaaaaaaaaaaaaaaaaaA'
@@ -40,6 +41,7 @@ export class GroupWorld {
         offsetsRetentionCheckIntervalMs: 600_000,
         ...overrides,
       },
+      cluster: emptyCluster(),
       partitionCount: () => 2,
       commitTimeoutMs: 5000,
       loadBytesMax: 1_000_000,

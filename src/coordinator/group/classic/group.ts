@@ -17,16 +17,14 @@ const PREVIOUS_STATES: Record<GroupState, readonly GroupState[]> = {
   Stable: ['CompletingRebalance'],
 }
 
-/** Deadlines of groups. */
-export type GroupDue =
+/** Deadlines of classic groups. */
+export type ClassicDue =
   /** The session of a member, or of an id that has not joined, expires. */
   | { readonly type: 'session'; readonly groupId: string; readonly memberId: string }
   /** The join phase times out. */
   | { readonly type: 'join'; readonly groupId: string }
   /** Members that have not sent SyncGroup are removed. */
   | { readonly type: 'sync'; readonly groupId: string }
-  /** Expired offsets and groups are removed. */
-  | { readonly type: 'expiry' }
 
 /** An assignment protocol that a member supports, with the member's metadata for it. */
 export interface GroupProtocol {
@@ -51,7 +49,7 @@ export interface ClassicMember {
   syncTicket: Ticket | null
   /** The client has not received its member id yet and may have left, so its session can expire while it waits. */
   isNew: boolean
-  readonly session: Alarm<GroupDue>
+  readonly session: Alarm<ClassicDue>
 }
 
 export const NO_BYTES: Uint8Array = Buffer.alloc(0)
@@ -61,6 +59,7 @@ export const NO_BYTES: Uint8Array = Buffer.alloc(0)
  * and rebalance.ts. Only `metadata` is replicated. The rest belongs to this coordinator.
  */
 export class ClassicGroup {
+  readonly type = 'classic'
   readonly groupId: string
   generationId = 0
   protocolType: string | null = null
@@ -68,7 +67,7 @@ export class ClassicGroup {
   leaderId: string | null = null
   readonly members = new Map<string, ClassicMember>()
   /** Member ids that were assigned (MEMBER_ID_REQUIRED, KIP-394) and have not joined yet. */
-  readonly pendingJoin = new Map<string, Alarm<GroupDue>>()
+  readonly pendingJoin = new Map<string, Alarm<ClassicDue>>()
   /** Members of this generation that have not sent SyncGroup yet. */
   readonly pendingSync = new Set<string>()
   /** The topics that the members subscribe to. Null if unknown: another protocol, or an unreadable subscription. */
@@ -77,8 +76,8 @@ export class ClassicGroup {
   newMemberAdded = false
   /** The running initial delay, and by how much it may still be extended (ms). */
   initialDelay: { readonly delayMs: Millis; readonly remainingMs: Millis } | null = null
-  readonly joinAlarm: Alarm<GroupDue>
-  readonly syncAlarm: Alarm<GroupDue>
+  readonly joinAlarm: Alarm<ClassicDue>
+  readonly syncAlarm: Alarm<ClassicDue>
   /** The last group metadata record in the log. */
   written: GroupMetadata | null = null
   #state: GroupState = 'Empty'
@@ -347,7 +346,7 @@ export type MemberFacts = Pick<
 
 /** Creates a member without parked requests. */
 export function newMember(groupId: string, facts: MemberFacts): ClassicMember {
-  const session = alarm<GroupDue>({ type: 'session', groupId, memberId: facts.memberId })
+  const session = alarm<ClassicDue>({ type: 'session', groupId, memberId: facts.memberId })
   return {
     memberId: facts.memberId,
     groupInstanceId: facts.groupInstanceId,

@@ -5,7 +5,7 @@ import { alarm } from '../../deadlines.js'
 import { batchBytes } from '../../shard-machine.js'
 import type { JoinCommand } from '../group-commands.js'
 import { NEW_MEMBER_JOIN_TIMEOUT_MS, PENDING_MEMBERS_MAX } from '../group-config.js'
-import { memberBytes, pendingBytes, protocolsBytes, putGroup } from '../group-table.js'
+import { classicGroupOf, memberBytes, pendingBytes, protocolsBytes, putGroup } from '../group-table.js'
 import { append, type GroupTurn, log, refuse, response } from '../group-turn.js'
 import { groupRecord } from '../records.js'
 import { ClassicGroup, type ClassicMember, type GroupProtocol, NO_BYTES, newMember } from './group.js'
@@ -26,7 +26,7 @@ import { maybeCompleteJoin, prepareRebalance, rebalance } from './rebalance.js'
 
 /** Handles a JoinGroup. A new member creates the group if there is none. */
 export function join(turn: GroupTurn, ticket: Ticket, command: JoinCommand): void {
-  const known = turn.groups.get(command.groupId)
+  const known = classicGroupOf(turn, command.groupId)
   if (known !== undefined) {
     joinGroup(turn, ticket, known, command)
     return

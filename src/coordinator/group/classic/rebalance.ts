@@ -8,7 +8,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { named } from '../../../runtime/named.js'
 import type { Millis } from '../../../runtime/ports.js'
-import { append, type GroupTurn, log } from '../group-turn.js'
+import { append, type GroupTurn, log, reportRebalance } from '../group-turn.js'
 import { groupRecord } from '../records.js'
 import { type ClassicGroup, NO_BYTES } from './group.js'
 import {
@@ -46,6 +46,7 @@ export function prepareRebalance(turn: GroupTurn, group: ClassicGroup, reason: s
   group.transitionTo('PreparingRebalance', turn.wallTimeMs)
   const fields: RebalanceFields = { group: group.groupId, generation: group.generationId, reason }
   log(turn, 'info', fields, `preparing to rebalance group ${group.groupId}: ${reason}`)
+  reportRebalance(turn, group, group.generationId, reason)
   if (isInitial) {
     const delayMs = turn.config.initialRebalanceDelayMs
     setInitialDelay(turn, group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0))
@@ -150,9 +151,8 @@ export function resetAssignment(turn: GroupTurn, group: ClassicGroup, errorCode:
 }
 
 /** The client of a member, or of an id that has not joined, is gone. See member-connections.ts. */
-export function onDisconnected(turn: GroupTurn, groupId: string, memberId: string): void {
-  const group = turn.groups.get(groupId)
-  if (group === undefined) return
+export function onDisconnected(turn: GroupTurn, group: ClassicGroup, memberId: string): void {
+  const { groupId } = group
   const wasMember = group.members.has(memberId)
   const text = `removing member ${memberId} from group ${groupId}: its client has closed its connections`
   log(turn, 'info', { group: groupId, member: memberId }, text)

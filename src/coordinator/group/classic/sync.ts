@@ -4,6 +4,7 @@ import type { Ticket } from '../../../runtime/machine.js'
 import { named } from '../../../runtime/named.js'
 import { batchBytes } from '../../shard-machine.js'
 import type { HeartbeatCommand, LeaveCommand, LeaveResponse, SyncCommand, SyncResponse } from '../group-commands.js'
+import { classicGroupOf } from '../group-table.js'
 import { append, type GroupTurn, log, response } from '../group-turn.js'
 import { groupRecord } from '../records.js'
 import { type ClassicGroup, type ClassicMember, NO_BYTES } from './group.js'
@@ -20,7 +21,7 @@ import { maybeCompleteJoin, rebalance, resetAssignment } from './rebalance.js'
 
 /** Handles a SyncGroup: members ask for their assignment, and the leader sends the assignments of all. */
 export function sync(turn: GroupTurn, ticket: Ticket, command: SyncCommand): void {
-  const group = turn.groups.get(command.groupId)
+  const group = classicGroupOf(turn, command.groupId)
   const error = group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : syncErrorOf(group, command)
   if (group === undefined || error !== ErrorCode.NONE) {
     response(turn, 'sync', ticket, syncError(error))
@@ -93,7 +94,7 @@ function assign(turn: GroupTurn, group: ClassicGroup, command: SyncCommand): voi
 
 /** Handles a Heartbeat. The response tells the member whether it has to join again. */
 export function heartbeat(turn: GroupTurn, ticket: Ticket, command: HeartbeatCommand): void {
-  const group = turn.groups.get(command.groupId)
+  const group = classicGroupOf(turn, command.groupId)
   response(turn, 'heartbeat', ticket, { errorCode: heartbeatResult(turn, group, command) })
 }
 
@@ -108,7 +109,7 @@ function heartbeatResult(turn: GroupTurn, group: ClassicGroup | undefined, comma
 
 /** Handles a LeaveGroup: members leave, or an administrator removes them. */
 export function leave(turn: GroupTurn, ticket: Ticket, command: LeaveCommand): void {
-  const group = turn.groups.get(command.groupId)
+  const group = classicGroupOf(turn, command.groupId)
   const members: LeaveResponse['members'][number][] = []
   for (const { memberId, groupInstanceId, reason } of command.members) {
     const errorCode =

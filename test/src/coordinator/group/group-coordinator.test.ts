@@ -9,6 +9,7 @@ import { StateBudget } from '#src/coordinator/state-budget.js'
 import { sourceFolder } from '../../../support/transcript.js'
 import { CountingRandom, type LogLine, MemoryLog, memoryLogger, VirtualClock } from '../support.js'
 import { subscription } from './group-script.js'
+import { emptyCluster } from './test-cluster.js'
 
 const CONFIG = {
   sessionTimeoutMsMin: 6000,
@@ -25,6 +26,7 @@ function setUp(overrides: Partial<GroupCoordinatorOptions> = {}) {
   const lines: LogLine[] = []
   const groups = createGroupCoordinator({
     config: CONFIG,
+    cluster: emptyCluster(),
     partitionCount: () => 5,
     commitTimeoutMs: 5000,
     loadBytesMax: 1_000_000,
@@ -63,7 +65,7 @@ function commitRequest(groupId: string, offset = 1, topicId = ZERO_UUID) {
     memberId: '',
     groupInstanceId: null,
     generationId: -1,
-    unknownGroupError: ErrorCode.GROUP_ID_NOT_FOUND,
+    knowsMemberEpochs: true,
     retentionTimeMs: -1,
     topics: [{ name: 't', topicId, partitions: [partition] }],
   }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import type { ClassicGroup } from '#src/coordinator/group/classic/group.js'
 import type { GroupCommand, GroupResponse, JoinResponse, SyncResponse } from '#src/coordinator/group/group-commands.js'
 import { GroupMachine } from '#src/coordinator/group/group-machine.js'
 import { groupBytes, memberBytes, pendingBytes } from '#src/coordinator/group/group-table.js'
@@ -10,6 +11,7 @@ import { OFFSET_LEVEL_BYTES, offsetBytes, pendingOffsetBytes } from '#src/coordi
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { type LogEntry, offsetsOf, replayInto, subscription } from './group-script.js'
+import { emptyCluster } from './test-cluster.js'
 
 const CONFIG = {
   sessionTimeoutMsMin: 6000,
@@ -76,7 +78,7 @@ class World {
 
   #loaded(): GroupMachine {
     this.#budget = new StateBudget(1e9)
-    const machine = new GroupMachine(CONFIG, LIMITS, this.#budget.open())
+    const machine = new GroupMachine(CONFIG, LIMITS, this.#budget.open(), emptyCluster())
     replayInto(machine, this.log)
     this.machine = machine
     this.#apply(machine.step({ type: 'loaded', wallTimeMs: this.now }, this.now))
@@ -168,7 +170,7 @@ class World {
       memberId: client.memberId,
       groupInstanceId: client.instance,
       generationId: client.generation,
-      unknownGroupError: ErrorCode.ILLEGAL_GENERATION,
+      knowsMemberEpochs: false,
       retentionTimeMs: -1,
       topics: [{ name: this.#random.pick(['t', 'u']), topicId: ZERO_UUID, partitions }],
     }
@@ -343,21 +345,22 @@ class World {
   /** Whatever has happened, the log says what the machine knows, and the memory is what is in use. */
   check(): void {
     const budget = new StateBudget(1e9)
-    const replayed = new GroupMachine(CONFIG, LIMITS, budget.open())
+    const replayed = new GroupMachine(CONFIG, LIMITS, budget.open(), emptyCluster())
     replayInto(replayed, this.log)
-    for (const [groupId, group] of this.machine.groups) {
-      const other = replayed.groups.get(groupId)
+    for (const [groupId, group] of classicGroups(this.machine)) {
+      const other = classicGroups(replayed).get(groupId)
       if (group.written !== null) assert.deepEqual(other?.written, group.written, groupId)
       if (other === undefined) assert.equal(this.machine.offsets.of(groupId).size, 0)
       if (group.state !== 'Stable') continue
       assert.equal(other?.state, 'Stable')
       assert.deepEqual(other.metadata(), { ...group.metadata(), currentStateTimestamp: other.stateTimestampMs })
     }
-    for (const [groupId, group] of replayed.groups) if (group.written !== null) assert(this.machine.groups.has(groupId))
+    for (const [groupId, group] of classicGroups(replayed))
+      if (group.written !== null) assert(classicGroups(this.machine).has(groupId))
     assert.deepEqual(offsetsOf(replayed), offsetsOf(this.machine))
     assert.equal(this.#budget.bytes, bytesOf(this.machine), 'the memory that is accounted for is the memory in use')
     assert.equal(budget.bytes, bytesOf(replayed))
-    for (const group of this.machine.groups.values()) {
+    for (const group of classicGroups(this.machine).values()) {
       const members = [...group.members.values()]
       assert.equal(group.awaitingJoinCount, members.filter(member => member.joinTicket !== null).length)
       const tickets = members
@@ -380,7 +383,7 @@ function levelsOf(topics: ReadonlyMap<string, unknown>): number {
 
 function bytesOf(machine: GroupMachine): number {
   let bytes = 0
-  for (const group of machine.groups.values()) {
+  for (const group of classicGroups(machine).values()) {
     bytes += groupBytes(group.groupId)
     for (const member of group.members.values()) bytes += memberBytes(member)
     for (const memberId of group.pendingJoin.keys()) bytes += pendingBytes(memberId)
@@ -421,11 +424,11 @@ test('random members: one protocol per generation, one response per request, all
       world.advance(400_000)
       world.check()
       assert.equal(world.openCount, 0, 'nobody waits for ever')
-      for (const group of world.machine.groups.values()) assert.equal(group.state, 'Empty')
+      for (const group of classicGroups(world.machine).values()) assert.equal(group.state, 'Empty')
       world.endTransactions()
       world.advance(5_000_000)
       world.check()
-      assert.equal(world.machine.groups.size, 0, 'what nobody uses vanishes')
+      assert.equal(classicGroups(world.machine).size, 0, 'what nobody uses vanishes')
     } catch (error) {
       const message = `round ${round} (SEED=${seed + round} repeats it as round 0): ${(error as Error).message}`
       throw new Error(message, { cause: error })
@@ -433,3 +436,8 @@ test('random members: one protocol per generation, one response per request, all
   }
   assert(assigned > 100, `members came to be assigned: ${assigned}`)
 })
+
+/** These tests create no other groups. */
+function classicGroups(machine: GroupMachine) {
+  return machine.groups as ReadonlyMap<string, ClassicGroup>
+}

@@ -9,6 +9,7 @@ import type { GroupEffect } from '#src/coordinator/group/group-turn.js'
 import { decodeGroupRecord, type GroupRecord } from '#src/coordinator/group/records.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import type { Run } from '../../../support/transcript.js'
+import { emptyCluster } from './test-cluster.js'
 
 const WALL_START = 1_700_000_000_000
 
@@ -144,7 +145,7 @@ class GroupScript {
   /** A machine that has replayed the log. */
   #start(budget = new StateBudget(this.#budget.bytesMax)): void {
     this.#budget = budget
-    this.#machine = new GroupMachine(this.#config, this.#limits, this.#budget.open())
+    this.#machine = new GroupMachine(this.#config, this.#limits, this.#budget.open(), emptyCluster())
     replayInto(this.#machine, this.#log)
     this.#apply(this.#machine.step({ type: 'loaded', wallTimeMs: WALL_START + this.#now }, this.#now))
   }
@@ -169,7 +170,8 @@ class GroupScript {
     for (const effect of effects) {
       switch (effect.type) {
         case 'append':
-          for (const record of effect.records) this.#append(record, effect.producer?.producerId ?? -1)
+          for (const record of effect.records)
+            this.#append(record, effect.producer?.producerId ?? -1, effect.isReplayed)
           break
         case 'response':
           this.#lines.push(`#${effect.ticket} -> ${responseText(effect.response)}`)
@@ -185,7 +187,7 @@ class GroupScript {
 
   /** If this coordinator crashed now, the next one would know the same offsets. */
   #checkLog(): void {
-    const next = new GroupMachine(this.#config, this.#limits, new StateBudget(Infinity).open())
+    const next = new GroupMachine(this.#config, this.#limits, new StateBudget(Infinity).open(), emptyCluster())
     replayInto(next, this.#log)
     assert.deepEqual(offsetsOf(next), offsetsOf(this.#machine))
   }
@@ -195,10 +197,10 @@ class GroupScript {
     this.#machine.replayMarker(producerId, isCommitted)
   }
 
-  #append(record: GroupRecord, producerId: number): void {
+  #append(record: GroupRecord, producerId: number, isReplayed = false): void {
     this.#lines.push(`append ${recordText(record)}${producerId === -1 ? '' : ` in the transaction of ${producerId}`}`)
     this.#log.push({ record, producerId })
-    this.#machine.replay(record, { offset: this.#log.length - 1, producerId })
+    if (!isReplayed) this.#machine.replay(record, { offset: this.#log.length - 1, producerId })
   }
 
   /** Somebody else's records: `record other type=5 group=g`, `record offset group=g topic=t partition=0 offset=1 producer=7`. */
@@ -233,7 +235,7 @@ class GroupScript {
 
   #state(groupId: string): void {
     const group = this.#machine.groups.get(groupId)
-    if (group === undefined) {
+    if (group?.type !== 'classic') {
       this.#lines.push('no such group')
       return
     }
@@ -276,7 +278,7 @@ function text(bytes: Uint8Array): string {
   return /^[ -~]*$/.test(buffer.toString('latin1')) ? `'${buffer.toString('latin1')}'` : `0x${buffer.toString('hex')}`
 }
 
-function recordText({ content, value }: GroupRecord): string {
+function recordText({ content, key, value }: GroupRecord): string {
   switch (content.type) {
     case 'offset': {
       const at = `offset ${content.groupId} ${content.topic}-${content.partition}`
@@ -292,8 +294,8 @@ function recordText({ content, value }: GroupRecord): string {
       const head = `group ${content.groupId} generation=${generation} type=${protocolType} protocol=${protocol}`
       return `${head} leader=${leader} [${list}] v${value![1]}`
     }
-    case 'other':
-      return `other ${content.groupType} ${content.groupId} type=${content.recordType}${content.isTombstone ? ' tombstone' : ''}`
+    default:
+      return `other ${content.type} ${content.groupId} type=${key[1]}${value === null ? ' tombstone' : ''}`
   }
 }
 
@@ -465,7 +467,7 @@ function offsetCommandOf(verb: string, plain: readonly string[], words: Words): 
     memberId: words.get('id') ?? '',
     groupInstanceId: words.get('instance') ?? null,
     generationId: Number(words.get('generation') ?? -1),
-    unknownGroupError: knowsGroupError ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION,
+    knowsMemberEpochs: knowsGroupError,
     topics: topics.map(([name, partitions]) => ({
       name,
       topicId,

@@ -8,7 +8,6 @@ import {
   type GroupRecordContent,
   groupRecord,
   offsetRecord,
-  otherTombstone,
 } from '#src/coordinator/group/records.js'
 
 function hex(text: string): Buffer {
@@ -181,19 +180,14 @@ test('offsets and expiration times beyond the safe integers are limited to them'
 })
 
 test('records of other group types are recognized by their keys', () => {
-  const content = { type: 'other', groupType: 'consumer', recordType: 5, groupId: 'new', isTombstone: false }
-  const key = '0005 0003 6e6577 0001 6d'
-  assert.deepEqual(decode(key, 'ffffff'), content)
-  assert.deepEqual(decode(key, null), { ...content, isTombstone: true })
-  assert.deepEqual(decode('000a 0001 73 0001 6d', '00'), {
-    ...content,
-    groupType: 'share',
-    recordType: 10,
-    groupId: 's',
-  })
-  assert.deepEqual(decode('0011 0001 73', '00'), { ...content, groupType: 'streams', recordType: 17, groupId: 's' })
-  const tombstone = otherTombstone(hex(key), content as GroupRecordContent & { type: 'other' })
-  assert.deepEqual([Buffer.from(tombstone.key), tombstone.value], [hex(key), null])
+  for (const [key, type, groupId] of [
+    ['0005 0003 6e6577 0001 6d', 'consumer', 'new'],
+    ['000a 0001 73 0001 6d', 'share', 's'],
+    ['0011 0001 73', 'streams', 's'],
+  ] as const) {
+    const content = decode(key, null)!
+    assert.deepEqual([content.type, content.groupId, content.value], [type, groupId, null])
+  }
 })
 
 test('unknown types return null, and invalid records throw', () => {

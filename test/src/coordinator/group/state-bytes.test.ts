@@ -6,6 +6,7 @@ import type { GroupConfig } from '#src/coordinator/group/group-config.js'
 import { GroupMachine } from '#src/coordinator/group/group-machine.js'
 import { decodeGroupRecord, groupRecord, offsetRecord } from '#src/coordinator/group/records.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
+import { emptyCluster } from './test-cluster.js'
 
 setFlagsFromString('--expose_gc')
 const collectGarbage = runInNewContext('gc') as () => void
@@ -31,7 +32,7 @@ function load(
   isPending: boolean,
 ): readonly [GroupMachine, number] {
   const budget = new StateBudget(Infinity)
-  const machine = new GroupMachine({} as GroupConfig, { batchBytesMax: 1e6 }, budget.open())
+  const machine = new GroupMachine({} as GroupConfig, { batchBytesMax: 1e6 }, budget.open(), emptyCluster())
   let offset = 0
   const replay = ({ key, value }: ReturnType<typeof groupRecord>, producerId = -1): void => {
     machine.replay(decodeGroupRecord(key, value)!, { offset: offset++, producerId })

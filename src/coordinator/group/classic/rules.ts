@@ -1,0 +1,80 @@
+/** The rules of classic groups for offsets, expiration and loading. */
+import { ErrorCode } from '#protocol/errors.js'
+import { assignedPartitionsOf } from '../consumer-subscription.js'
+import type { CommitCommand, CommitTransactionalCommand } from '../group-commands.js'
+import type { GroupRules } from '../group-rules.js'
+import { groupBytes, memberBytes, pendingBytes } from '../group-table.js'
+import { groupRecord } from '../records.js'
+import type { ClassicGroup } from './group.js'
+import { memberError, watchSession } from './members.js'
+import { onDisconnected, prepareRebalance } from './rebalance.js'
+
+export const classicRules: GroupRules<ClassicGroup> = {
+  protocolType: group => group.protocolType ?? '',
+  epoch: group => group.generationId,
+  fetchError: () => ErrorCode.NONE,
+  deleteOffsetsError: group =>
+    group.isIn('Empty') || group.usesConsumerProtocol ? ErrorCode.NONE : ErrorCode.NON_EMPTY_GROUP,
+  isSubscribedTo: (group, topic) => group.isSubscribedTo(topic),
+  expires: () => true,
+  tombstones: group => [groupRecord(group.groupId, null)],
+  onDisconnected,
+
+  member(group, memberId) {
+    const { groupInstanceId: instanceId, clientId, clientHost, assignment } = group.members.get(memberId)!
+    const partitions = group.usesConsumerProtocol ? assignedPartitionsOf(assignment) : null
+    return { memberId, instanceId, clientId, clientHost, partitions }
+  },
+
+  admitCommit(turn, group, command) {
+    const error = commitError(group, command)
+    // A transactional commit comes from a producer, so it does not show that the member is alive.
+    if (error === ErrorCode.NONE && command.type === 'commit' && group.isIn('Stable', 'PreparingRebalance')) {
+      watchSession(turn, group.members.get(command.memberId)!)
+    }
+    return error
+  },
+
+  /** For an empty group, the retention begins when it became empty (KIP-211). */
+  retentionStartMs(group, { commitTimestampMs }) {
+    if (group.protocolType === null) return commitTimestampMs
+    if (group.isIn('Empty')) return group.stateTimestampMs === -1 ? commitTimestampMs : group.stateTimestampMs
+    return group.isIn('Stable') && group.usesConsumerProtocol && group.subscribedTopics !== null
+      ? commitTimestampMs
+      : null
+  },
+
+  onLoaded(turn, group) {
+    for (const member of group.members.values()) watchSession(turn, member)
+    const { membersMax } = turn.config
+    if (group.members.size <= membersMax) return
+    prepareRebalance(turn, group, `it has ${group.members.size} members, and group.max.size is ${membersMax}`)
+  },
+
+  clearDeadlines({ deadlines }, group) {
+    deadlines.clear(group.joinAlarm)
+    deadlines.clear(group.syncAlarm)
+    for (const { session } of group.members.values()) deadlines.clear(session)
+    for (const pending of group.pendingJoin.values()) deadlines.clear(pending)
+  },
+
+  bytesOf(group) {
+    let bytes = groupBytes(group.groupId)
+    for (const member of group.members.values()) bytes += memberBytes(member)
+    for (const memberId of group.pendingJoin.keys()) bytes += pendingBytes(memberId)
+    return bytes
+  },
+}
+
+function commitError(group: ClassicGroup, command: CommitCommand | CommitTransactionalCommand): ErrorCode {
+  const { memberId, groupInstanceId, generationId } = command
+  const isTransactional = command.type === 'commitTransactional'
+  if (generationId < 0 && group.isIn('Empty')) return ErrorCode.NONE
+  // Producers before Kafka 2.5 do not send the member that has read the records.
+  const isAnonymous = generationId < 0 && memberId === '' && groupInstanceId === null
+  if (isAnonymous) return isTransactional ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
+  const error = memberError(group, memberId, groupInstanceId)
+  if (error !== ErrorCode.NONE) return error
+  if (generationId !== group.generationId) return ErrorCode.ILLEGAL_GENERATION
+  return group.isIn('CompletingRebalance') && !isTransactional ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
+}

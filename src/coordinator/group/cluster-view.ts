@@ -1,0 +1,61 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { groupOptions } from '../../config/group-options.js'
+import type { ConfigMap } from '../../config/layers.js'
+import type { OptionValue, ValueOfOption } from '../../config/option.js'
+import type { BrokerOptionName, BrokerValues } from '../../config/options.js'
+import { parseValue } from '../../config/values.js'
+import { type MetadataImage, ResourceType } from '../../metadata/image.js'
+import type { ModernGroupType } from './group-rules.js'
+import { TopicView } from './topic-view.js'
+
+/** The parsed values of all group options by name. */
+export type GroupValues = { readonly [N in keyof typeof groupOptions]: ValueOfOption<(typeof groupOptions)[N]> }
+
+const FEATURES = { consumer: 'group.version', share: 'share.version', streams: 'streams.version' }
+
+/** What groups read of the cluster: topics, options and feature levels. Always current. */
+export class ClusterView {
+  readonly topics: TopicView
+  readonly #config: () => BrokerConfig
+  readonly #image: () => MetadataImage
+  readonly #parsed = new WeakMap<ConfigMap, { readonly broker: BrokerValues; readonly values: GroupValues }>()
+
+  constructor(config: () => BrokerConfig, image: () => MetadataImage) {
+    this.#config = config
+    this.#image = image
+    this.topics = new TopicView(image)
+  }
+
+  get broker(): BrokerValues {
+    return this.#config().values
+  }
+
+  /** The finalized level of the feature that enables a type of group. */
+  levelOf(type: ModernGroupType): number {
+    return this.#image().features.level(FEATURES[type])
+  }
+
+  /** The options of a group, with the defaults and limits of the broker. The same object until they change. */
+  optionsOf(groupId: string): GroupValues {
+    const { broker } = this
+    const overrides = this.#image().configs.of(ResourceType.GROUP, groupId)
+    const known = this.#parsed.get(overrides)
+    if (known?.broker === broker) return known.values
+    const values = groupValuesOf(broker, overrides)
+    this.#parsed.set(overrides, { broker, values })
+    return values
+  }
+}
+
+function groupValuesOf(broker: BrokerValues, overrides: ConfigMap): GroupValues {
+  const values: Record<string, OptionValue> = {}
+  for (const [name, option] of Object.entries(groupOptions)) {
+    const parse = (text: string | null | undefined) => {
+      const parsed = text == null ? null : parseValue(name, option, text)
+      return parsed?.ok ? parsed.value : null
+    }
+    values[name] =
+      parse(overrides.get(name)) ?? broker[`group.${name}` as BrokerOptionName] ?? parse(option.defaultText)
+  }
+  return values as GroupValues
+}

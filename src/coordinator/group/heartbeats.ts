@@ -1,0 +1,44 @@
+/** Rules that consumer, share and streams groups have in common. */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { Millis } from '../../runtime/ports.js'
+import { batchBytes } from '../shard-machine.js'
+import type { Assignment } from './assignors/types.js'
+import { type GroupTurn, log } from './group-turn.js'
+import type { GroupRecord } from './records.js'
+import type { TopicView } from './topic-view.js'
+
+/** Whether a string is empty after Java's `trim`. */
+export function isBlank(text: string | null): boolean {
+  return text !== null && !/[!-\uffff]/.test(text)
+}
+
+/** Whether the assignment interval has passed (KIP-1263). The timestamp is 0 before the first assignment. */
+export function mayAssign(turn: GroupTurn, assignmentTimestampMs: Millis, intervalMs: Millis): boolean {
+  // The distance counts in both directions: the clock of the previous coordinator may have been far ahead.
+  return assignmentTimestampMs === 0 || Math.abs(turn.wallTimeMs - assignmentTimestampMs) >= intervalMs
+}
+
+/**
+ * Throws ApiError unless `records` fit into a batch, and the state may grow by `bytes`. Call it before the first
+ * `write`, with the records whose size the client determines.
+ */
+export function requireRoom(turn: GroupTurn, groupId: string, records: readonly GroupRecord[], bytes: number): void {
+  if (batchBytes(records) > turn.limits.batchBytesMax) {
+    log(turn, 'warn', { group: groupId }, 'refusing a request: it exceeds max.message.bytes of __consumer_offsets')
+    throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
+  }
+  if (bytes > 0 && !turn.account.hasRoomFor(bytes)) {
+    log(turn, 'warn', { group: groupId }, `refusing a request: ${turn.account.fullMessage}`)
+    throw new ApiError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  }
+}
+
+/** An assignment by topic name, without deleted topics. */
+export function partitionsByName(assignment: Assignment, topics: TopicView): Map<string, number[]> {
+  const byName = new Map<string, number[]>()
+  for (const [topicId, partitions] of assignment) {
+    const topic = topics.byId(topicId)
+    if (topic !== undefined) byName.set(topic.name, [...partitions])
+  }
+  return byName
+}
