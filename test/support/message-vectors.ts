@@ -64,6 +64,8 @@ function fromJsonValue(given: unknown, spec: FieldSpec): unknown {
       return (given as unknown[]).map(item => fromJsonValue(item, spec.element!))
     case 'struct':
       return fromJsonFields(given as Record<string, unknown>, spec.fields!)
+    case 'int64Exact':
+      return BigInt(given as number)
     case 'int64Unbounded':
       return (given as number) > Number.MAX_SAFE_INTEGER ? Infinity : given
     default:
