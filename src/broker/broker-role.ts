@@ -28,6 +28,7 @@ import type { NodeIdentity } from './identity.js'
 import type { BrokerPorts } from './ports.js'
 import { RegisteredGate } from './registered-gate.js'
 import { LiveReplicationConfig } from './replication-config.js'
+import { ShareState } from './share-state.js'
 import { directoryIdOf, previousBrokerEpoch, topicLookup } from './support.js'
 import { TopicRequests } from './topic-requests.js'
 import { Transactions } from './transactions.js'
@@ -59,6 +60,8 @@ export interface BrokerRoleParts {
   readonly authorizer: Authorizer | null
   /** Handles requests of this broker to itself. */
   readonly ownRequests: LocalRequests
+  /** The same for Produce, which has a raw handler. */
+  readonly ownProduce: LocalRequests
   readonly leaving: ControlledShutdownParts
   readonly fail: (error: Error) => void
 }
@@ -69,6 +72,7 @@ export class BrokerRole {
   readonly lifecycle: BrokerLifecycle
   readonly groups: Groups
   readonly transactions: Transactions
+  readonly shareState: ShareState
   /** The memory of groups and transactions. */
   readonly stateBudget: StateBudget
   readonly #parts: BrokerRoleParts
@@ -92,6 +96,15 @@ export class BrokerRole {
     const options = (): BrokerConfig => dynamic.current
     const budget = new StateBudget(ports.groupBytesMax)
     this.stateBudget = budget
+    this.shareState = new ShareState({
+      config: options,
+      image: this.#image,
+      ports,
+      budget,
+      ownRequests: parts.ownProduce,
+      topicMaker: () => this.#topicMaker,
+      replicas: () => this.replicas,
+    })
     const clock = ports.dataClock ?? ports.clock
     this.groups = openGroups(options, this.#image, budget, { ...ports, clock })
     this.#producerIds = this.#makeProducerIds()
@@ -127,7 +140,7 @@ export class BrokerRole {
       name: 'own registration',
       onMetadata: (delta, image) => this.#onRegistration(delta, image),
     }
-    const acting = [loader, this.replicas, this.#coordinators, ...this.transactions.subscribers]
+    const acting = [loader, this.replicas, this.#coordinators, this.shareState, ...this.transactions.subscribers]
     return [...new RegisteredGate(config.node.nodeId, incarnationId, acting).subscribers, own]
   }
 
@@ -141,6 +154,7 @@ export class BrokerRole {
       replicas: this.replicas,
       groups: this.groups,
       transactions: this.transactions.coordinator,
+      shareCoordinator: this.shareState.coordinator,
       partitionVerifier: this.transactions.verifier,
       clock: ports.clock,
       topics: topicLookup(this.#image),
@@ -169,6 +183,7 @@ export class BrokerRole {
   closeCoordinators(): void {
     this.transactions.close()
     this.groups.close()
+    this.shareState.close()
   }
 
   /** Writes the remaining records and checkpoints. */
@@ -246,7 +261,10 @@ export class BrokerRole {
         brokerEpoch: () => this.lifecycle.epoch,
         interBrokerListener: config.node.interBrokerListenerName,
       },
-      onLeadership: (partition, isLeader) => this.#coordinators.onLeadership(partition, isLeader),
+      onLeadership: (partition, isLeader) => {
+        this.#coordinators.onLeadership(partition, isLeader)
+        this.shareState.onLeadership(partition, isLeader)
+      },
     })
   }
 

@@ -1,4 +1,4 @@
-import { ConnectedBrokers } from '../client/broker-clients.js'
+import type { ConnectedBrokers } from '../client/broker-clients.js'
 import type { LocalRequests } from '../client/controller-channel.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { TRANSACTION_TOPIC } from '../controller/internal-topics.js'
@@ -15,10 +15,8 @@ import {
 import type { MetadataSubscriber } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { TRANSACTION_VERSION } from '../metadata/supported-features.js'
+import { connectBrokers } from './broker-connections.js'
 import type { BrokerPorts } from './ports.js'
-
-/** Requests in progress to one broker. */
-const CALLS_MAX = 100
 
 export interface TransactionsParts {
   readonly config: () => BrokerConfig
@@ -46,8 +44,8 @@ export class Transactions {
     const start = config()
     const timeoutMs = start.get('request.timeout.ms')
     // Markers wait for replication. They must not delay verifications, for which producers wait.
-    const markerConnections = this.#connect('markers')
-    const verifierConnections = this.#connect('verification')
+    const markerConnections = connectBrokers(parts, `markers-${start.node.nodeId}`)
+    const verifierConnections = connectBrokers(parts, `verification-${start.node.nodeId}`)
     this.#connections = [markerConnections, verifierConnections]
     this.#markers = createMarkerSender({ clients: markerConnections, image, clock, logger })
     this.coordinator = createTransactionCoordinator({
@@ -85,26 +83,6 @@ export class Transactions {
     this.coordinator.close()
     this.#markers.close()
     for (const connections of this.#connections) connections.close()
-  }
-
-  #connect(purpose: string): ConnectedBrokers {
-    const { image, ports, ownRequests } = this.#parts
-    const config = this.#parts.config()
-    const { nodeId, interBrokerListenerName } = config.node
-    const idleMs = config.get('connections.max.idle.ms')
-    return new ConnectedBrokers({
-      nodeId,
-      local: ownRequests,
-      image,
-      interBrokerListener: interBrokerListenerName.toUpperCase(),
-      network: ports.network,
-      clock: ports.clock,
-      clientId: `${purpose}-${nodeId}`,
-      connectTimeoutMs: config.get('socket.connection.setup.timeout.ms'),
-      requestTimeoutMs: config.get('request.timeout.ms'),
-      idleMs: idleMs < 0 ? Infinity : idleMs,
-      callsMax: CALLS_MAX,
-    })
   }
 
   #liveLeaderOf(partition: number): number {

@@ -19,6 +19,7 @@ import { createTopics } from './create-topics.js'
 import { deleteAcls } from './delete-acls.js'
 import { deleteGroups } from './delete-groups.js'
 import { deleteRecords } from './delete-records.js'
+import { deleteShareGroupState } from './delete-share-group-state.js'
 import { deleteTopics } from './delete-topics.js'
 import { describeAcls } from './describe-acls.js'
 import { describeClientQuotas } from './describe-client-quotas.js'
@@ -41,6 +42,7 @@ import { forwarded } from './forwarded.js'
 import { heartbeat } from './heartbeat.js'
 import { incrementalAlterConfigs, splitIncremental } from './incremental-alter-configs.js'
 import { initProducerId } from './init-producer-id.js'
+import { initializeShareGroupState } from './initialize-share-group-state.js'
 import { joinGroup } from './join-group.js'
 import { leaveGroup } from './leave-group.js'
 import { listConfigResources } from './list-config-resources.js'
@@ -54,6 +56,8 @@ import { offsetDelete } from './offset-delete.js'
 import { offsetFetch } from './offset-fetch.js'
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.js'
 import { produce } from './produce.js'
+import { readShareGroupState } from './read-share-group-state.js'
+import { readShareGroupStateSummary } from './read-share-group-state-summary.js'
 import { removeRaftVoter } from './remove-raft-voter.js'
 import { renewDelegationToken } from './renew-delegation-token.js'
 import { saslAuthenticate } from './sasl-authenticate.js'
@@ -64,6 +68,7 @@ import { txnOffsetCommit } from './txn-offset-commit.js'
 import { unregisterBroker } from './unregister-broker.js'
 import { unregisterController } from './unregister-controller.js'
 import { updateFeatures } from './update-features.js'
+import { writeShareGroupState } from './write-share-group-state.js'
 import { writeTxnMarkers } from './write-txn-markers.js'
 
 export const brokerHandlers = [
@@ -126,6 +131,11 @@ export const brokerHandlers = [
   describeTopicPartitions,
   forwarded(addRaftVoter),
   forwarded(removeRaftVoter),
+  initializeShareGroupState,
+  readShareGroupState,
+  writeShareGroupState,
+  deleteShareGroupState,
+  readShareGroupStateSummary,
   forwarded(unregisterController),
 ] as const
 
