@@ -95,6 +95,11 @@ export class FetchHandler {
     return replicaId >= 0 && this.#throttle.isThrottled(partition, replicaId)
   }
 
+  /** How long the fetch of a consumer waits for records. */
+  consumerWaitMs(maxWaitMs: Millis): Millis {
+    return this.#waitMsMax >= 0 ? Math.min(maxWaitMs, this.#waitMsMax) : maxWaitMs
+  }
+
   /** Throws ProtocolError if the request is malformed. */
   handle(raw: RawRequest): void {
     const { topics, sessions, clock, checks } = this.#options
@@ -163,8 +168,7 @@ export class FetchHandler {
     const partitions = context.kind === 'error' ? [] : context.partitions
     const { known, unknown } = this.#sortAll(partitions, raw.apiVersion, raw.channel, parameters)
     const startedAt = clock.now()
-    const isLimited = this.#waitMsMax >= 0 && replicaId < 0
-    const deadline = startedAt + (isLimited ? Math.min(request.maxWaitMs, this.#waitMsMax) : request.maxWaitMs)
+    const deadline = startedAt + (replicaId < 0 ? this.consumerWaitMs(request.maxWaitMs) : request.maxWaitMs)
     const wire = { version: raw.apiVersion, correlationId: raw.correlationId, startedAt, deadline }
     return new FetchOperation(this, raw.channel, wire, parameters, context, known, unknown)
   }

@@ -1,0 +1,79 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { ShareAcknowledgeRequest } from '#protocol/messages/share-acknowledge.js'
+import type { StateResult } from '../coordinator/share/share-state.js'
+import type { HostedTopic, TopicIndex } from '../replication/topic-index.js'
+import type { Permissions } from '../security/acl/authorizer.js'
+import { areWellFormed } from './partition/acknowledge.js'
+import { SUCCESS } from './partition/share-partition.js'
+import type { DeliveryConfig } from './share-config.js'
+import type { SharePartitions } from './share-partitions.js'
+import type { ShareSession } from './share-sessions.js'
+
+const NOT_LOADED: StateResult = {
+  errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  errorMessage: 'This server does not host this topic-partition.',
+}
+
+/** The member that sent a request. */
+export interface Requester {
+  readonly session: ShareSession
+  readonly permissions: Permissions
+  readonly config: DeliveryConfig
+}
+
+export interface AcknowledgedPartition {
+  readonly topicId: string
+  readonly index: number
+  result: StateResult
+}
+
+/** Why a client cannot use a partition; NONE if it can. */
+export function accessCode(topic: HostedTopic | undefined, index: number, permissions: Permissions): ErrorCode {
+  if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID
+  if (!permissions.allows('READ', 'TOPIC', topic.name)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  const exists = !topic.isRemoved && index >= 0 && index < topic.partitionCount
+  return exists ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+}
+
+/** Applies the acknowledgements of a request. Calls `done` when all are committed or have failed. */
+export function acknowledgeAll(
+  topics: TopicIndex,
+  shares: SharePartitions,
+  { session, permissions, config }: Requester,
+  request: Pick<ShareAcknowledgeRequest, 'topics' | 'isRenewAck'>,
+  done: (partitions: readonly AcknowledgedPartition[]) => void,
+): void {
+  const all: AcknowledgedPartition[] = []
+  let hasValid = false
+  let waiting = 1
+  const finishOne = (): void => {
+    if (--waiting > 0) return
+    // Errors come last, so that they count for a partition that the request lists twice. Kafka lists partitions
+    // without acknowledgements only beside valid ones.
+    const failed = all.filter(({ result }) => result !== SUCCESS)
+    done(hasValid ? all.concat(failed) : failed)
+  }
+  for (const { topicId, partitions } of request.topics) {
+    const topic = topics.byId(topicId)
+    for (const { partitionIndex: index, acknowledgementBatches: batches } of partitions) {
+      const entry: AcknowledgedPartition = { topicId, index, result: SUCCESS }
+      all.push(entry)
+      const isMalformed = topic !== undefined && !areWellFormed(batches, request.isRenewAck)
+      const errorCode = isMalformed ? ErrorCode.INVALID_REQUEST : accessCode(topic, index, permissions)
+      if (errorCode !== ErrorCode.NONE) entry.result = { errorCode, errorMessage: null }
+      if (errorCode !== ErrorCode.NONE || batches.length === 0) continue
+      hasValid = true
+      const share = shares.find(session.groupId, topic!.hosted[index])
+      if (share === undefined) {
+        entry.result = NOT_LOADED
+        continue
+      }
+      waiting++
+      share.acknowledge(session.memberId, batches, config, result => {
+        entry.result = result
+        finishOne()
+      })
+    }
+  }
+  finishOne()
+}

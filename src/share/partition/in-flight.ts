@@ -1,0 +1,198 @@
+import type { StateBatch } from '../../coordinator/share/share-state.js'
+import type { Millis } from '../../runtime/ports.js'
+
+/**
+ * The states of a record, with the codes of `__share_group_state`. ACQUIRED is never stored.
+ *
+ *   AVAILABLE --fetch--> ACQUIRED --accept--> ACKNOWLEDGED
+ *       ^-- release, lock --' |------gap----> ARCHIVED <-------------------------.
+ *           timeout           '--reject, delivery limit--> (ARCHIVING: with a dead-letter topic)
+ */
+export const RecordState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const
+export type RecordState = (typeof RecordState)[keyof typeof RecordState]
+
+/** `lastOffset` is included. */
+export interface OffsetRange {
+  readonly firstOffset: number
+  readonly lastOffset: number
+}
+
+/** Records that were first acquired together. They are delivered together again. */
+export interface DeliveryBatch extends OffsetRange {
+  /** Its records were treated differently at some time. Kafka has other error messages for such a batch. */
+  isSplit: boolean
+}
+
+/** Adjacent records with the same state. */
+export interface Run {
+  firstOffset: number
+  lastOffset: number
+  /** Null for records that were not read from the log. */
+  batch: DeliveryBatch | null
+  state: RecordState
+  /** The state that is being stored. Until that has succeeded or failed, the run does not change otherwise. */
+  nextState: RecordState | null
+  deliveryCount: number
+  /** The owner of the lock while the state is ACQUIRED. */
+  memberId: string
+  /** When the lock expires, or a failed write is repeated. */
+  deadline: Millis
+  isRejected: boolean
+}
+
+export function sizeOf({ firstOffset, lastOffset }: OffsetRange): number {
+  return lastOffset - firstOffset + 1
+}
+
+function isComplete(state: RecordState): boolean {
+  return state === RecordState.ACKNOWLEDGED || state === RecordState.ARCHIVED
+}
+
+/**
+ * The records of a share partition that are in flight, as runs without gaps.
+ *
+ *             startOffset                                        endOffset
+ *   complete  | acquired | acknowledged | available | acquired  |  never delivered
+ */
+export class InFlight {
+  readonly runs: Run[] = []
+  startOffset: number
+  /** The offset after the last run. */
+  endOffset: number
+  /** No run has an earlier deadline. */
+  deadline: Millis = Infinity
+
+  constructor(startOffset: number, stored: readonly StateBatch[]) {
+    this.startOffset = startOffset
+    this.endOffset = startOffset
+    for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stored) {
+      if (lastOffset < Math.max(firstOffset, this.endOffset)) continue
+      // Records in their first delivery have no stored state.
+      this.extendTo(firstOffset)
+      this.extendTo(lastOffset + 1)
+      const run = this.runs.at(-1)!
+      run.batch = { firstOffset: run.firstOffset, lastOffset, isSplit: false }
+      run.deliveryCount = deliveryCount
+      const isFinal = deliveryState >= RecordState.ACKNOWLEDGED && deliveryState <= RecordState.ARCHIVED
+      if (isFinal) run.state = deliveryState as RecordState
+    }
+    this.compact()
+  }
+
+  get size(): number {
+    return this.endOffset - this.startOffset
+  }
+
+  /** The first offset that a member could acquire. */
+  get fetchOffset(): number {
+    for (const run of this.runs) if (run.state === RecordState.AVAILABLE) return run.firstOffset
+    return this.endOffset
+  }
+
+  /** The number of complete records when all current writes have succeeded. */
+  get completeCount(): number {
+    let count = 0
+    for (const run of this.runs) if (isComplete(run.nextState ?? run.state)) count += sizeOf(run)
+    return count
+  }
+
+  /** Adds the offsets before `endOffset` as available records. */
+  extendTo(endOffset: number): void {
+    if (endOffset <= this.endOffset) return
+    this.runs.push({
+      firstOffset: this.endOffset,
+      lastOffset: endOffset - 1,
+      batch: null,
+      state: RecordState.AVAILABLE,
+      nextState: null,
+      deliveryCount: 0,
+      memberId: '',
+      deadline: Infinity,
+      isRejected: false,
+    })
+    this.endOffset = endOffset
+  }
+
+  /** The index of the first run that ends at or after `offset`. */
+  indexOf(offset: number): number {
+    let low = 0
+    let high = this.runs.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.runs[middle]!.lastOffset < offset) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
+  /** Returns a run of the offsets from `firstOffset` up to `lastOffset` or the end of their present run. */
+  cut(firstOffset: number, lastOffset: number): Run {
+    let index = this.indexOf(firstOffset)
+    if (this.runs[index]!.firstOffset < firstOffset) this.#split(index++, firstOffset)
+    if (this.runs[index]!.lastOffset > lastOffset) this.#split(index, lastOffset + 1)
+    return this.runs[index]!
+  }
+
+  #split(index: number, offset: number): void {
+    const run = this.runs[index]!
+    if (run.nextState !== null) throw new Error('cannot split records whose state is being stored')
+    this.runs.splice(index + 1, 0, { ...run, firstOffset: offset })
+    run.lastOffset = offset - 1
+    if (run.batch !== null) run.batch.isSplit = true
+  }
+
+  /** Calls `change` for the parts of the selected runs that are inside `range`. */
+  update(range: OffsetRange, isSelected: (run: Run) => boolean, change: (run: Run) => void): void {
+    const lastOffset = Math.min(range.lastOffset, this.endOffset - 1)
+    for (let offset = Math.max(range.firstOffset, this.startOffset); offset <= lastOffset; ) {
+      let run = this.runs[this.indexOf(offset)]!
+      if (run.nextState === null && isSelected(run)) {
+        run = this.cut(offset, lastOffset)
+        change(run)
+      }
+      offset = run.lastOffset + 1
+    }
+  }
+
+  setDeadline(run: Run, deadline: Millis): void {
+    run.deadline = deadline
+    if (deadline < this.deadline) this.deadline = deadline
+  }
+
+  /** Forgets the records before `offset`, whatever their state is. */
+  startAt(offset: number): void {
+    if (offset <= this.startOffset) return
+    this.runs.splice(0, this.indexOf(offset))
+    this.startOffset = offset
+    this.endOffset = Math.max(this.endOffset, offset)
+    const [first] = this.runs
+    if (first !== undefined) first.firstOffset = offset
+    this.compact()
+  }
+
+  /** Moves the start offset past complete records, and joins runs that no longer differ. */
+  compact(): void {
+    const { runs } = this
+    let kept = 0
+    for (const run of runs) {
+      if (kept === 0 && isComplete(run.state)) this.startOffset = run.lastOffset + 1
+      else if (kept > 0 && areAlike(runs[kept - 1]!, run)) runs[kept - 1]!.lastOffset = run.lastOffset
+      else runs[kept++] = run
+    }
+    runs.length = kept
+  }
+}
+
+function areAlike(a: Run, b: Run): boolean {
+  if (a.batch !== b.batch) return false
+  if (isComplete(a.state)) return isComplete(b.state)
+  return a.state === RecordState.AVAILABLE && b.state === a.state && a.deliveryCount === b.deliveryCount
+}
+
+/** Gives a run a state without a lock. */
+export function unlock(run: Run, state: RecordState): void {
+  run.state = state
+  run.nextState = null
+  run.memberId = ''
+  run.deadline = Infinity
+}

@@ -1,0 +1,335 @@
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import type { ShareKey, ShareStateClient, StateResult } from '../../coordinator/share/share-state.js'
+import type { StateAccount } from '../../coordinator/state-budget.js'
+import { findOffset } from '../../replication/offset-lookup.js'
+import type { Partition } from '../../replication/partition.js'
+import { apiError, errorCodeOf, isExpectedError } from '../../replication/replication-error.js'
+import type { WaitingFetch } from '../../replication/waiting-fetches.js'
+import type { OnceLog } from '../../runtime/once-log.js'
+import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
+import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+import type { DeadLetters } from '../dead-letter/dead-letters.js'
+import { type DeliveryConfig, resetTimestampOf } from '../share-config.js'
+import { type Acknowledgement, acknowledge, notInFlight } from './acknowledge.js'
+import { type AcquiredRange, acquire, canAcquire, type Demand, type LogBatch, undoAcquire } from './acquire.js'
+import { InFlight, RecordState, type Run } from './in-flight.js'
+import { archive, commit, expire, releaseAll, rollBack } from './transitions.js'
+
+/** Estimates of memory. */
+export const SHARE_PARTITION_BYTES = 1000
+const RUN_BYTES = 150
+
+const INT32_MAX = 2 ** 31 - 1
+
+export const SUCCESS: StateResult = { errorCode: ErrorCode.NONE, errorMessage: null }
+
+export interface SharePartitionHost {
+  readonly state: Pick<ShareStateClient, 'read' | 'write'>
+  readonly deadLetters: Pick<DeadLetters, 'write'>
+  /** The time of locks. */
+  readonly clock: Clock
+  readonly locks: ParkingPlace
+  readonly account: StateAccount
+  readonly logger: Logger
+  readonly warnings: OnceLog
+  configOf(groupId: string): DeliveryConfig
+  onClosed(share: SharePartition): void
+}
+
+export interface ShareWaiter {
+  readonly config: DeliveryConfig
+  /** The share partition has records, or was loaded or closed. */
+  onChanged(share: SharePartition): void
+}
+
+/** Transitions that wait for their write. */
+interface Change {
+  readonly runs: readonly Run[]
+  readonly done: ((result: StateResult) => void) | undefined
+}
+
+/**
+ * A partition that this broker leads, as one share group consumes it. Loads the state from the share coordinator, and
+ * stores each transition before it takes effect. One write is in progress at a time, and the next one has all
+ * transitions that began meanwhile.
+ */
+export class SharePartition implements WaitingFetch, Parkable {
+  readonly key: ShareKey
+  readonly partition: Partition
+  /** Null until the state is loaded. */
+  inFlight: InFlight | null = null
+  /** Why it was closed; NONE while it is open. */
+  errorCode: ErrorCode = ErrorCode.NONE
+  /** In the order of their arrival. */
+  readonly waiters = new Set<ShareWaiter>()
+  /** A fetch is reading from the disk. Others would read the same records. */
+  isReading = false
+  nextWaiting: WaitingFetch | null = null
+  previousWaiting: WaitingFetch | null = null
+  deadline: Millis = Infinity
+  parkedAt = -1
+
+  readonly #host: SharePartitionHost
+  #leaderEpoch: number
+  #stateEpoch = -1
+  #queued: Change[] = []
+  #isWriting = false
+  #deadLetterWrites = 0
+  #isUsed = true
+  /** The next leader would choose a later start offset. */
+  #mustStoreStart = false
+  #bytes = 0
+
+  constructor(host: SharePartitionHost, groupId: string, partition: Partition) {
+    this.#host = host
+    this.key = { groupId, topicId: partition.topic.id, partition: partition.index }
+    this.partition = partition
+    this.#leaderEpoch = partition.leaderEpoch
+    partition.addWaiting(this)
+    this.#account(SHARE_PARTITION_BYTES)
+    this.#load().catch(error => {
+      if (!isExpectedError(error)) host.logger.error({ err: error }, 'unexpected error while loading a share partition')
+      this.close(errorCodeOf(error))
+    })
+  }
+
+  get #config(): DeliveryConfig {
+    return this.#host.configOf(this.key.groupId)
+  }
+
+  async #load(): Promise<void> {
+    const stored = await this.#host.state.read(this.key, this.#leaderEpoch)
+    if (!this.isOpen) return
+    if (stored.errorCode !== ErrorCode.NONE) return this.close(this.#failure('read', stored).errorCode)
+    const startOffset = stored.startOffset === -1 ? await this.#resetOffset() : stored.startOffset
+    if (!this.isOpen) return
+    this.#stateEpoch = stored.stateEpoch
+    this.inFlight = new InFlight(startOffset, stored.stateBatches)
+    const { deliveryCountLimit } = this.#config
+    for (const run of this.inFlight.runs) {
+      // The cause is not stored.
+      if (run.state === RecordState.ARCHIVING) this.#writeDeadLetters(run, run.deliveryCount < deliveryCountLimit)
+    }
+    this.#afterChange()
+    for (const waiter of [...this.waiters]) waiter.onChanged(this)
+  }
+
+  async #resetOffset(): Promise<number> {
+    const { offsetReset } = this.#config
+    const timestamp = resetTimestampOf(offsetReset, this.#host.clock.wallTime())
+    const query = { timestamp, currentLeaderEpoch: -1, reader: 'uncommitted', onlyLeader: true } as const
+    const { offset } = await findOffset(this.partition, query)
+    if (offset === -1) throw apiError('OFFSET_NOT_AVAILABLE')
+    this.#mustStoreStart = offsetReset !== 'earliest'
+    return offset
+  }
+
+  /** False also if the leadership has ended in this turn, before `onMoved` is called. */
+  get isOpen(): boolean {
+    const { isLeader, isOffline, leaderEpoch } = this.partition
+    // If an epoch was left out, another broker may have led the partition and changed the state.
+    return this.errorCode === ErrorCode.NONE && isLeader && !isOffline && leaderEpoch <= this.#leaderEpoch + 1
+  }
+
+  onMoved(): void {
+    if (!this.isOpen) {
+      this.close(this.partition.isOffline ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      return
+    }
+    this.#leaderEpoch = this.partition.leaderEpoch
+    this.wake()
+  }
+
+  /* ---- Fetching ---- */
+
+  canAcquire(config: DeliveryConfig): boolean {
+    return this.inFlight !== null && !this.isReading && this.isOpen && canAcquire(this.inFlight, config)
+  }
+
+  /** Read limit: last stable offset or high watermark. */
+  readBound(config: DeliveryConfig): number {
+    return config.isReadCommitted ? this.partition.lastStableOffset : this.partition.highWatermark
+  }
+
+  hasRecords(config: DeliveryConfig): boolean {
+    if (!this.canAcquire(config)) return false
+    return Math.max(this.inFlight!.fetchOffset, this.partition.log.logStartOffset) < this.readBound(config)
+  }
+
+  /** Serves waiting fetches as long as there are records. */
+  wake(): void {
+    for (const waiter of this.waiters) {
+      if (!this.hasRecords(waiter.config)) return
+      waiter.onChanged(this)
+    }
+  }
+
+  acquire(batches: readonly LogBatch[], demand: Demand, config: DeliveryConfig): AcquiredRange[] {
+    const acquired = acquire(this.inFlight!, batches, demand, config, this.#host.clock.now())
+    if (this.#mustStoreStart && !this.#isWriting) this.#store([])
+    this.#afterChange()
+    return acquired
+  }
+
+  undoAcquire(memberId: string, acquired: readonly AcquiredRange[]): void {
+    undoAcquire(this.inFlight!, memberId, acquired)
+    this.#host.clock.soon(() => this.wake())
+  }
+
+  /* ---- Transitions ---- */
+
+  /** Calls `done` when the new state is committed or has failed, which may be at once. */
+  acknowledge(
+    memberId: string,
+    acknowledgements: readonly Acknowledgement[],
+    config: DeliveryConfig,
+    done: (result: StateResult) => void,
+  ): void {
+    if (this.inFlight === null) {
+      done(notInFlight())
+      return
+    }
+    const outcome = acknowledge(this.inFlight, memberId, acknowledgements, config, this.#host.clock.now())
+    if (!Array.isArray(outcome)) done(outcome)
+    else if (outcome.length === 0) done(SUCCESS)
+    else this.#store(outcome, done)
+    this.#afterChange()
+  }
+
+  releaseAll(memberId: string): void {
+    const runs = this.inFlight === null ? [] : releaseAll(this.inFlight, memberId, this.#config)
+    if (runs.length > 0) this.#store(runs)
+  }
+
+  onDeadline(): void {
+    this.deadline = Infinity
+    const runs = expire(this.inFlight!, this.#config, this.#host.clock.now())
+    if (runs.length > 0) this.#store(runs)
+    this.#afterChange()
+  }
+
+  #store(runs: readonly Run[], done?: Change['done']): void {
+    this.#queued.push({ runs, done })
+    this.#write()
+  }
+
+  #write(): void {
+    if (this.#isWriting || this.#queued.length === 0) return
+    const changes = this.#queued
+    this.#queued = []
+    this.#isWriting = true
+    const runs = changes.length === 1 ? changes[0]!.runs : changes.flatMap(change => change.runs)
+    const written = this.#host.state.write(this.key, {
+      stateEpoch: this.#stateEpoch,
+      leaderEpoch: this.#leaderEpoch,
+      startOffset: this.inFlight!.startOffset,
+      deliveryCompleteCount: Math.min(this.inFlight!.completeCount, INT32_MAX),
+      stateBatches: runs.map(({ firstOffset, lastOffset, nextState, deliveryCount }) => ({
+        firstOffset,
+        lastOffset,
+        deliveryState: nextState!,
+        deliveryCount,
+      })),
+    })
+    void written.then(stored => {
+      const result = stored.errorCode === ErrorCode.NONE ? SUCCESS : this.#failure('write', stored)
+      this.#isWriting = false
+      if (this.errorCode === ErrorCode.NONE) this.#settle(runs, result)
+      this.#write()
+      for (const { done } of changes) done?.(result)
+      this.#afterChange()
+      this.wake()
+    })
+  }
+
+  #settle(runs: readonly Run[], { errorCode }: StateResult): void {
+    if (errorCode === ErrorCode.NONE) {
+      this.#mustStoreStart = false
+      commit(this.inFlight!, runs)
+      for (const run of runs) if (run.state === RecordState.ARCHIVING) this.#writeDeadLetters(run, run.isRejected)
+    } else if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE || errorCode === ErrorCode.UNKNOWN_SERVER_ERROR) {
+      rollBack(this.inFlight!, runs, this.#host.clock.now())
+    } else this.close(errorCode)
+  }
+
+  #writeDeadLetters(run: Run, isRejected: boolean): void {
+    const { firstOffset, lastOffset, deliveryCount } = run
+    const cause = isRejected ? 'rejected' : 'delivery-limit'
+    this.#deadLetterWrites++
+    void this.#host.deadLetters.write(this.key, { firstOffset, lastOffset, deliveryCount, cause }).then(isDone => {
+      this.#deadLetterWrites--
+      // The records stay ARCHIVING, so the next load hands them over again.
+      if (!isDone) this.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      else if (this.isOpen) this.#store(archive(run, this.#host.clock.now()))
+    })
+  }
+
+  #failure(action: 'read' | 'write', { errorCode, errorMessage }: StateResult): StateResult {
+    const clientCode = clientCodeOf(errorCode)
+    const isOutdated =
+      clientCode !== ErrorCode.UNKNOWN_SERVER_ERROR && clientCode !== ErrorCode.COORDINATOR_NOT_AVAILABLE
+    if (!isOutdated && this.isOpen) {
+      const fields = { group: this.key.groupId, partition: this.partition.name, reason: errorMessage }
+      this.#host.warnings.warn(fields, `cannot ${action} the state of a share partition: ${errorName(errorCode)}`)
+    }
+    return { errorCode: clientCode, errorMessage }
+  }
+
+  /* ---- Timer, memory and closing ---- */
+
+  #afterChange(): void {
+    if (this.errorCode !== ErrorCode.NONE) return
+    if (!this.#isUsed && !this.#isWriting && this.#deadLetterWrites === 0) {
+      this.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      return
+    }
+    if (this.inFlight === null) return
+    this.#account(SHARE_PARTITION_BYTES + this.inFlight.runs.length * RUN_BYTES)
+    if (this.inFlight.deadline >= this.deadline) return
+    this.#host.locks.leave(this)
+    this.deadline = this.inFlight.deadline
+    this.#host.locks.park(this)
+  }
+
+  #account(bytes: number): void {
+    this.#host.account.take(bytes - this.#bytes)
+    this.#bytes = bytes
+  }
+
+  /** An unused share partition closes when its writes have ended. */
+  setUsed(isUsed: boolean): void {
+    this.#isUsed = isUsed
+    this.#afterChange()
+  }
+
+  /** Drops the state in memory. The next fetch loads it again. */
+  close(errorCode: ErrorCode): void {
+    if (this.errorCode !== ErrorCode.NONE) return
+    this.errorCode = errorCode
+    this.#host.locks.leave(this)
+    this.#account(0)
+    this.#host.onClosed(this)
+    // The partition may be going through its list now.
+    this.#host.clock.soon(() => this.partition.removeWaiting(this))
+    for (const { done } of this.#queued.splice(0)) done?.({ errorCode, errorMessage: null })
+    for (const waiter of [...this.waiters]) waiter.onChanged(this)
+  }
+}
+
+/** What a member is told after an error of the share coordinator. */
+function clientCodeOf(errorCode: ErrorCode): ErrorCode {
+  switch (errorCode) {
+    case ErrorCode.NOT_COORDINATOR:
+    case ErrorCode.COORDINATOR_NOT_AVAILABLE:
+    case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
+      return ErrorCode.COORDINATOR_NOT_AVAILABLE
+    case ErrorCode.FENCED_LEADER_EPOCH:
+    case ErrorCode.FENCED_STATE_EPOCH:
+      return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    case ErrorCode.GROUP_ID_NOT_FOUND:
+    case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+      return errorCode
+    default:
+      return ErrorCode.UNKNOWN_SERVER_ERROR
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * The changes that are stored. Each begins by setting `nextState` of some runs and returns them. When the write has
+ * ended, they go to `commit` or `rollBack`.
+ */
+import type { Millis } from '../../runtime/ports.js'
+import type { DeliveryConfig } from '../share-config.js'
+import { type InFlight, RecordState, type Run, unlock } from './in-flight.js'
+
+/** The pause before an expiry is stored again. */
+const RETRY_MS: Millis = 1000
+
+/** The state of records that the group gives up. */
+export function abandonedState(config: DeliveryConfig): RecordState {
+  return config.hasDeadLetters ? RecordState.ARCHIVING : RecordState.ARCHIVED
+}
+
+export function releasedState(run: Run, config: DeliveryConfig): RecordState {
+  return run.deliveryCount < config.deliveryCountLimit ? RecordState.AVAILABLE : abandonedState(config)
+}
+
+/** Releases all records of a member. */
+export function releaseAll(inFlight: InFlight, memberId: string, config: DeliveryConfig): Run[] {
+  const runs = inFlight.runs.filter(run => run.memberId === memberId && run.nextState === null)
+  for (const run of runs) run.nextState = releasedState(run, config)
+  return runs
+}
+
+/** Releases the records whose locks have expired. */
+export function expire(inFlight: InFlight, config: DeliveryConfig, now: Millis): Run[] {
+  const expired: Run[] = []
+  inFlight.deadline = Infinity
+  for (const run of inFlight.runs) {
+    if (run.nextState !== null) continue
+    if (run.deadline > now) {
+      inFlight.setDeadline(run, run.deadline)
+      continue
+    }
+    run.nextState = run.state === RecordState.ARCHIVING ? RecordState.ARCHIVED : releasedState(run, config)
+    expired.push(run)
+  }
+  return expired
+}
+
+/** The dead letters of an ARCHIVING run are written. */
+export function archive(run: Run, now: Millis): Run[] {
+  run.nextState = RecordState.ARCHIVED
+  // If the write fails, `expire` repeats it.
+  run.deadline = now
+  return [run]
+}
+
+export function commit(inFlight: InFlight, runs: readonly Run[]): void {
+  for (const run of runs) unlock(run, run.nextState!)
+  inFlight.compact()
+}
+
+/** The members keep their locks, and can acknowledge again. */
+export function rollBack(inFlight: InFlight, runs: readonly Run[], now: Millis): void {
+  for (const run of runs) {
+    run.nextState = null
+    run.isRejected = false
+    inFlight.setDeadline(run, run.deadline > now ? run.deadline : now + RETRY_MS)
+  }
+}

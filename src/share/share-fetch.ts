@@ -1,0 +1,258 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { ShareFetchRequest } from '#protocol/messages/share-fetch.js'
+import { REFERENCE_BYTES_MIN } from '#protocol/writer.js'
+import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
+import type { Channel } from '../request/raw-handler.js'
+import type { Parkable } from '../runtime/parked.js'
+import type { Millis } from '../runtime/ports.js'
+import { accessCode, type Requester } from './acknowledgements.js'
+import type { AcquiredRange, Demand } from './partition/acquire.js'
+import { sizeOf } from './partition/in-flight.js'
+import type { SharePartition, ShareWaiter } from './partition/share-partition.js'
+import type { DeliveryConfig } from './share-config.js'
+import type { ShareLeaderOptions } from './share-leader.js'
+import type { SharePartitions } from './share-partitions.js'
+import { batchesOf, locateAvailable, markAborted, type ReadBatch, recordsOf, trimToDemand } from './share-reading.js'
+import type { SessionPartition } from './share-sessions.js'
+
+export const AcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
+
+/** A response may always have this size, even if memory is short. */
+const RESPONSE_BYTES_MIN = 65536
+
+export interface FetchedPartition {
+  readonly asked: SessionPartition
+  share: SharePartition | null
+  errorCode: ErrorCode
+  /** The fetch could have acquired records here. */
+  isTried: boolean
+  records: Buffer | null
+  acquired: readonly AcquiredRange[]
+}
+
+/** The fetching half of a ShareFetch request: waits for records, reads them and acquires them. */
+export class ShareFetchOperation implements ShareWaiter, Parkable {
+  readonly config: DeliveryConfig
+  readonly partitions: FetchedPartition[] = []
+  /** Size of the acquired batches. */
+  bytes = 0
+  deadline: Millis = 0
+  parkedAt = -1
+
+  readonly #options: ShareLeaderOptions
+  readonly #requester: Requester
+  readonly #request: ShareFetchRequest
+  readonly #channel: Channel
+  readonly #done: () => void
+  readonly #sessionEpoch: number
+  readonly #buffers: Buffer[] = []
+  /** The partitions that this broker leads, in the order in which they are served. */
+  #led: FetchedPartition[] = []
+  #bytesMax = 0
+  #recordsLeft: number
+  #hasWaited = false
+  #stopWatching: (() => void) | null = null
+
+  constructor(
+    options: ShareLeaderOptions,
+    requester: Requester,
+    request: ShareFetchRequest,
+    channel: Channel,
+    done: () => void,
+  ) {
+    this.config = requester.config
+    this.#options = options
+    this.#requester = requester
+    this.#request = request
+    this.#channel = channel
+    this.#done = done
+    this.#sessionEpoch = requester.session.epoch
+    this.#recordsLeft = request.maxRecords
+  }
+
+  /** The member has gone, or has sent a later request on another connection. */
+  get isAbandoned(): boolean {
+    return this.#channel.closed || this.#requester.session.epoch !== this.#sessionEpoch
+  }
+
+  start(shares: SharePartitions): void {
+    const { replicas, clock, config } = this.#options
+    const { maxBytes, maxWaitMs } = this.#request
+    this.#bytesMax = Math.min(
+      maxBytes,
+      config().get('fetch.max.bytes'),
+      this.#channel.throttle?.fetchBytesMax ?? maxBytes,
+    )
+    this.#open(shares)
+    if (this.#led.length === 0 || maxWaitMs <= 0 || replicas.parking.isFull || this.#isReady()) {
+      this.#collect()
+      return
+    }
+    this.#hasWaited = true
+    this.deadline = clock.now() + replicas.fetchHandler.consumerWaitMs(maxWaitMs)
+    replicas.parking.park(this)
+    for (const { share } of this.#led) share!.waiters.add(this)
+    this.#stopWatching = this.#channel.onceClosed(() => this.onDeadline())
+  }
+
+  #open(shares: SharePartitions): void {
+    const { session, permissions } = this.#requester
+    const { maxRecords, maxBytes } = this.#request
+    const led: FetchedPartition[] = []
+    for (const asked of session.partitions.values()) {
+      asked.topic ??= this.#options.replicas.topics.byId(asked.topicId)
+      const errorCode = accessCode(asked.topic, asked.index, permissions)
+      const fetched: FetchedPartition = { asked, share: null, errorCode, isTried: false, records: null, acquired: [] }
+      this.partitions.push(fetched)
+      if (errorCode !== ErrorCode.NONE || maxRecords === 0 || maxBytes === 0) continue
+      // Kafka has no better error for a negative size.
+      const share =
+        maxBytes < 0 ? ErrorCode.UNKNOWN_SERVER_ERROR : shares.open(session.groupId, asked.topic!, asked.index)
+      if (typeof share === 'number') fetched.errorCode = share
+      else {
+        fetched.share = share
+        led.push(fetched)
+      }
+    }
+    // Each request begins with another partition, so that a full one does not starve the others.
+    const first = session.fetches++ % led.length
+    this.#led = first > 0 ? led.slice(first).concat(led.slice(0, first)) : led
+  }
+
+  #isReady(): boolean {
+    const { config } = this
+    let missing = Math.min(this.#request.minBytes, this.#bytesMax)
+    for (const fetched of this.#led) {
+      const share = fetched.share!
+      if (missing <= 0 && share.canAcquire(config)) return true
+      if (!share.hasRecords(config)) continue
+      try {
+        const location = locateAvailable(share, config, missing)
+        if (location === null) continue
+        missing -= location.length
+        // A read ends with its segment, so waiting would not add to an older one.
+        if (missing <= 0 || location.segment !== share.partition.log.state.active) return true
+      } catch (error) {
+        this.#fail(fetched, error)
+        return true
+      }
+    }
+    return false
+  }
+
+  onChanged(share: SharePartition): void {
+    if (this.parkedAt === -1) return
+    // After a failed load the fetch waits on, or the client would repeat it without a pause.
+    const isLost = share.errorCode !== ErrorCode.NONE && share.inFlight !== null
+    if (isLost || this.#isReady()) this.onDeadline()
+  }
+
+  onDeadline(): void {
+    this.#options.replicas.parking.leave(this)
+    this.#stopWatching?.()
+    for (const { share } of this.#led) share!.waiters.delete(this)
+    this.#collect()
+  }
+
+  #collect(): void {
+    const memoryBytes = Math.max(RESPONSE_BYTES_MIN, Math.floor(this.#options.budget.leftForConsumers / 2))
+    this.#bytesMax = Math.min(this.#bytesMax, memoryBytes)
+    for (const fetched of this.#led) {
+      const { asked, share } = fetched
+      // The topic or the permission may have gone while the fetch was waiting.
+      if (this.#hasWaited) fetched.errorCode ||= accessCode(asked.topic, asked.index, this.#requester.permissions)
+      fetched.errorCode ||= share!.errorCode
+      fetched.isTried = fetched.errorCode === ErrorCode.NONE && share!.canAcquire(this.config)
+    }
+    this.#led = this.#led.filter(({ isTried }) => isTried)
+    this.#readFrom(0)
+  }
+
+  #readFrom(first: number): void {
+    for (let index = first; index < this.#led.length && this.#recordsLeft > 0 && !this.isAbandoned; index++) {
+      const fetched = this.#led[index]!
+      try {
+        const reading = this.#read(fetched)
+        if (reading === null) continue
+        void reading
+          .catch(error => this.#fail(fetched, error))
+          .then(() => {
+            fetched.share!.isReading = false
+            this.#readFrom(index + 1)
+            fetched.share!.wake()
+          })
+        return
+      } catch (error) {
+        this.#fail(fetched, error)
+      }
+    }
+    this.#done()
+  }
+
+  /** Returns a promise if the records have probably left the page cache. */
+  #read(fetched: FetchedPartition): Promise<void> | null {
+    const share = fetched.share!
+    if (!share.canAcquire(this.config)) return null
+    const bytesMax = Math.min(Math.floor(this.#bytesMax / this.#led.length), this.#bytesMax - this.bytes)
+    const location = locateAvailable(share, this.config, bytesMax)
+    // Only the first batch of a response may exceed the limit.
+    if (location === null || (location.length > bytesMax && this.bytes > 0)) return null
+    const demand: Demand = {
+      memberId: this.#requester.session.memberId,
+      recordsMax: this.#recordsLeft,
+      batchSize: this.#request.batchSize,
+      isRecordLimit: this.#request.shareAcquireMode === AcquireMode.RECORD_LIMIT,
+    }
+    trimToDemand(location, share, demand, this.config)
+    const { log } = share.partition
+    const buffer = this.#takeBuffer(location.length)
+    const { fetchOffset } = share.inFlight!
+    const acquire = (length: number) => this.#acquire(fetched, demand, buffer, batchesOf(buffer, length, fetchOffset))
+    if (location.isRecent) {
+      acquire(log.readInto(location, buffer, 0))
+      return null
+    }
+    share.isReading = true
+    return log.readIntoAsync(location, buffer, 0).then(acquire)
+  }
+
+  #acquire(fetched: FetchedPartition, demand: Demand, buffer: Buffer, batches: readonly ReadBatch[]): void {
+    const share = fetched.share!
+    if (!share.isOpen || this.isAbandoned) return
+    if (this.config.isReadCommitted) markAborted(batches, buffer, share.partition.log)
+    fetched.acquired = share.acquire(batches, demand, this.config)
+    if (fetched.acquired.length === 0) return
+    fetched.records = recordsOf(buffer, batches, fetched.acquired)
+    this.bytes += fetched.records.length
+    for (const range of fetched.acquired) this.#recordsLeft -= sizeOf(range)
+  }
+
+  #fail(fetched: FetchedPartition, error: unknown): void {
+    if (!isExpectedError(error)) this.#options.logger.error({ err: error }, 'unexpected error in ShareFetch')
+    const errorCode = errorCodeOf(error)
+    // The segment was deleted during the read. The next fetch goes on behind it.
+    if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) fetched.errorCode = errorCode
+  }
+
+  #takeBuffer(bytes: number): Buffer {
+    const buffer = bytes < REFERENCE_BYTES_MIN ? Buffer.allocUnsafe(bytes) : this.#options.pool.take(bytes)
+    this.#options.budget.take(buffer.length)
+    this.#buffers.push(buffer)
+    return buffer
+  }
+
+  /** Gives the acquired records back, because the response will not contain them. */
+  undo(): void {
+    for (const { share, acquired } of this.#led) {
+      if (acquired.length > 0) share!.undoAcquire(this.#requester.session.memberId, acquired)
+    }
+  }
+
+  /** The response has been sent. */
+  releaseBuffers(): void {
+    for (const buffer of this.#buffers.splice(0)) {
+      this.#options.pool.give(buffer)
+      this.#options.budget.give(buffer.length)
+    }
+  }
+}

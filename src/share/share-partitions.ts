@@ -1,0 +1,73 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { Partition } from '../replication/partition.js'
+import { absenceCode, type HostedTopic } from '../replication/topic-index.js'
+import { SHARE_PARTITION_BYTES, SharePartition, type SharePartitionHost } from './partition/share-partition.js'
+
+interface Group {
+  readonly shares: Map<Partition, SharePartition>
+  users: number
+}
+
+/**
+ * The share partitions in memory. Those of a group are dropped when its last member has gone, because the offsets of an
+ * empty group may be changed or deleted.
+ */
+export class SharePartitions {
+  readonly #host: SharePartitionHost
+  readonly #groups = new Map<string, Group>()
+
+  constructor(host: Omit<SharePartitionHost, 'onClosed'>) {
+    this.#host = { ...host, onClosed: share => this.#remove(share) }
+  }
+
+  /** Keeps the share partitions of a group until `release` is called. */
+  retain(groupId: string): void {
+    const group: Group = this.#groups.get(groupId) ?? { shares: new Map(), users: 0 }
+    this.#groups.set(groupId, group)
+    if (group.users++ === 0) for (const share of group.shares.values()) share.setUsed(true)
+  }
+
+  release(groupId: string): void {
+    const group = this.#groups.get(groupId)!
+    if (--group.users > 0) return
+    if (group.shares.size === 0) this.#groups.delete(groupId)
+    for (const share of group.shares.values()) share.setUsed(false)
+  }
+
+  find(groupId: string, partition: Partition | undefined): SharePartition | undefined {
+    const share = partition && this.#groups.get(groupId)?.shares.get(partition)
+    if (share === undefined || share.isOpen) return share
+    share.onMoved()
+    return undefined
+  }
+
+  /** Finds a share partition of a retained group, or begins to load it. */
+  open(groupId: string, topic: HostedTopic, index: number): SharePartition | ErrorCode {
+    const partition = topic.hosted[index]
+    if (partition === undefined) return absenceCode(topic, index)
+    if (partition.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR
+    if (!partition.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    const known = this.find(groupId, partition)
+    if (known !== undefined) return known
+    const { account, warnings } = this.#host
+    if (!account.hasRoomFor(SHARE_PARTITION_BYTES)) {
+      warnings.warn({ group: groupId }, `cannot load a share partition: ${account.fullMessage}`)
+      return ErrorCode.COORDINATOR_NOT_AVAILABLE
+    }
+    const share = new SharePartition(this.#host, groupId, partition)
+    this.#groups.get(groupId)!.shares.set(partition, share)
+    return share
+  }
+
+  #remove({ key, partition }: SharePartition): void {
+    const group = this.#groups.get(key.groupId)!
+    group.shares.delete(partition)
+    if (group.users === 0 && group.shares.size === 0) this.#groups.delete(key.groupId)
+  }
+
+  closeAll(): void {
+    for (const { shares } of this.#groups.values()) {
+      for (const share of shares.values()) share.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    }
+  }
+}

@@ -1,0 +1,93 @@
+/** Finds the bytes that a fetch needs. They are read once, into a buffer that becomes part of the response. */
+import * as batch from '#protocol/records/batch.js'
+import { baseOffsetAt, lastOffsetAt } from '#storage/any-batch.js'
+import type { PartitionLog } from '#storage/log.js'
+import type { AbortedTransaction, ReadLocation } from '#storage/log-types.js'
+import { readLocation } from '#storage/reader.js'
+import { canAcquire, type Demand, type LogBatch, lastWantedOffset, skipGap } from './partition/acquire.js'
+import type { OffsetRange } from './partition/in-flight.js'
+import type { SharePartition } from './partition/share-partition.js'
+import type { DeliveryConfig } from './share-config.js'
+
+/** A batch in `buffer[start, end)`. */
+export interface ReadBatch extends LogBatch {
+  readonly start: number
+  readonly end: number
+  isAborted: boolean
+}
+
+/**
+ * Locates `bytesMax` bytes, or one larger batch, from the first available record on. Archives available records that
+ * the log no longer has. Throws LogError.
+ */
+export function locateAvailable(share: SharePartition, config: DeliveryConfig, bytesMax: number): ReadLocation | null {
+  const inFlight = share.inFlight!
+  const { log } = share.partition
+  const bound = share.readBound(config)
+  const location = readLocation()
+  if (inFlight.fetchOffset < log.logStartOffset) inFlight.startAt(log.logStartOffset)
+  while (canAcquire(inFlight, config)) {
+    const { fetchOffset } = inFlight
+    if (fetchOffset >= bound || !log.locate(fetchOffset, bytesMax, bound, true, location)) break
+    if (location.firstBatchOffset <= fetchOffset || isOldFormat(log, location)) return location
+    skipGap(inFlight, { firstOffset: fetchOffset, lastOffset: location.firstBatchOffset - 1 })
+  }
+  return null
+}
+
+/** The header of a compressed message in an old format has its last offset, so there only seems to be a gap. */
+function isOldFormat(log: PartitionLog, location: ReadLocation): boolean {
+  const header = Buffer.alloc(batch.headerUpToMagicBytes)
+  log.readInto({ ...location, length: header.length }, header, 0)
+  return batch.magic(header, 0) !== batch.currentMagic
+}
+
+/** Shortens a location to the batches that the member can get. Clients allow 50 MB, but ask for 500 records. */
+export function trimToDemand(location: ReadLocation, share: SharePartition, demand: Demand, config: DeliveryConfig) {
+  const { log } = share.partition
+  const offset = lastWantedOffset(share.inFlight!, demand, config)
+  if (offset >= share.readBound(config) - 1) return
+  const last = readLocation()
+  if (!log.locate(offset, 0, log.logEndOffset, true, last) || last.segment !== location.segment) return
+  location.length = Math.min(location.length, last.position + last.length - location.position)
+}
+
+/** The complete batches in `buffer[0, length)`, which was read from `fetchOffset` on. Throws InvalidRecordError. */
+export function batchesOf(buffer: Buffer, length: number, fetchOffset: number): ReadBatch[] {
+  const batches: ReadBatch[] = []
+  for (let start = 0; ; ) {
+    const end = start + batch.batchSizeAt(buffer, start, length)
+    if (end === start) return batches
+    const nextOffset = start === 0 ? fetchOffset : batches.at(-1)!.lastOffset + 1
+    const firstOffset = batch.magic(buffer, start) === batch.currentMagic ? baseOffsetAt(buffer, start) : nextOffset
+    batches.push({ firstOffset, lastOffset: lastOffsetAt(buffer, start), isAborted: false, start, end })
+    start = end
+  }
+}
+
+/** Marks the batches of aborted transactions, without their markers. Throws LogError. */
+export function markAborted(batches: readonly ReadBatch[], buffer: Buffer, log: PartitionLog): void {
+  const transactional = batches.filter(
+    ({ start }) =>
+      batch.magic(buffer, start) === batch.currentMagic &&
+      batch.isTransactional(buffer, start) &&
+      !batch.isControl(buffer, start),
+  )
+  if (transactional.length === 0) return
+  const aborted = log.abortedTransactions(transactional[0]!.firstOffset, transactional.at(-1)!.lastOffset + 1)
+  const coming = [...aborted].sort((a, b) => b.firstOffset - a.firstOffset)
+  const latest = new Map<number, AbortedTransaction>()
+  for (const each of transactional) {
+    while (coming.length > 0 && coming.at(-1)!.firstOffset <= each.lastOffset) {
+      const transaction = coming.pop()!
+      latest.set(transaction.producerId, transaction)
+    }
+    each.isAborted = each.firstOffset <= (latest.get(batch.producerId(buffer, each.start))?.lastOffset ?? -1)
+  }
+}
+
+/** The batches from the first acquired offset to the last. */
+export function recordsOf(buffer: Buffer, batches: readonly ReadBatch[], acquired: readonly OffsetRange[]): Buffer {
+  const batchOf = (offset: number) => batches.findLast(({ firstOffset }) => firstOffset <= offset)!
+  return buffer.subarray(batchOf(acquired[0]!.firstOffset).start, batchOf(acquired.at(-1)!.lastOffset).end)
+}
