@@ -28,6 +28,7 @@ import type { NodeIdentity } from './identity.js'
 import type { BrokerPorts } from './ports.js'
 import { RegisteredGate } from './registered-gate.js'
 import { LiveReplicationConfig } from './replication-config.js'
+import { ShareDelivery } from './share-delivery.js'
 import { ShareState } from './share-state.js'
 import { directoryIdOf, previousBrokerEpoch, topicLookup } from './support.js'
 import { TopicRequests } from './topic-requests.js'
@@ -73,6 +74,7 @@ export class BrokerRole {
   readonly groups: Groups
   readonly transactions: Transactions
   readonly shareState: ShareState
+  readonly shareDelivery: ShareDelivery
   /** The memory of groups and transactions. */
   readonly stateBudget: StateBudget
   readonly #parts: BrokerRoleParts
@@ -96,6 +98,7 @@ export class BrokerRole {
     const options = (): BrokerConfig => dynamic.current
     const budget = new StateBudget(ports.groupBytesMax)
     this.stateBudget = budget
+    this.shareDelivery = this.#makeShareDelivery()
     this.shareState = new ShareState({
       config: options,
       image: this.#image,
@@ -154,6 +157,7 @@ export class BrokerRole {
       replicas: this.replicas,
       groups: this.groups,
       transactions: this.transactions.coordinator,
+      shareLeader: this.shareDelivery.leader,
       shareCoordinator: this.shareState.coordinator,
       partitionVerifier: this.transactions.verifier,
       clock: ports.clock,
@@ -183,6 +187,7 @@ export class BrokerRole {
   closeCoordinators(): void {
     this.transactions.close()
     this.groups.close()
+    this.shareDelivery.close()
     this.shareState.close()
   }
 
@@ -221,6 +226,23 @@ export class BrokerRole {
     if (own.epoch !== this.lifecycle.epoch) return
     if (own.fenced) this.lifecycle.seenFenced()
     else this.#onUnfenced()
+  }
+
+  #makeShareDelivery(): ShareDelivery {
+    const { ports, dynamic, pool, budget } = this.#parts
+    return new ShareDelivery(() => ({
+      replicas: this.replicas,
+      state: this.shareState.client,
+      deadLetters: this.shareState.deadLetters,
+      config: () => dynamic.current,
+      image: this.#image,
+      clock: ports.clock,
+      dataClock: ports.dataClock ?? ports.clock,
+      logger: ports.logger.child({ component: 'share-partitions' }),
+      pool,
+      budget,
+      stateBudget: this.stateBudget,
+    }))
   }
 
   #makeProducerIds(): ProducerIdBlocks {

@@ -62,6 +62,8 @@ import { removeRaftVoter } from './remove-raft-voter.js'
 import { renewDelegationToken } from './renew-delegation-token.js'
 import { saslAuthenticate } from './sasl-authenticate.js'
 import { saslHandshake } from './sasl-handshake.js'
+import { shareAcknowledge } from './share-acknowledge.js'
+import { shareFetch } from './share-fetch.js'
 import { syncGroup } from './sync-group.js'
 import { forwardedTokenRequest } from './token-requests.js'
 import { txnOffsetCommit } from './txn-offset-commit.js'
@@ -131,6 +133,8 @@ export const brokerHandlers = [
   describeTopicPartitions,
   forwarded(addRaftVoter),
   forwarded(removeRaftVoter),
+  shareFetch,
+  shareAcknowledge,
   initializeShareGroupState,
   readShareGroupState,
   writeShareGroupState,

@@ -13,6 +13,7 @@ import type { Step } from './step.js'
 const OPTIONS = [
   'log.flush.offset.checkpoint.interval.ms=60000',
   'transaction.state.log.num.partitions=5',
+  'group.share.min.record.lock.duration.ms=1000',
   'transaction.abort.timed.out.transaction.cleanup.interval.ms=200',
 ]
 const RUN_MS_MAX = 900_000
