@@ -1,4 +1,4 @@
-import type { BrokerConfig } from '../config/broker-config.js'
+import type { GroupValues } from '../coordinator/group/cluster-view.js'
 import type { Millis } from '../runtime/ports.js'
 
 /** The options of one share group that partition leaders use. */
@@ -13,33 +13,14 @@ export interface DeliveryConfig {
   readonly hasDeadLetters: boolean
 }
 
-type LimitedOption = 'record.lock.duration.ms' | 'delivery.count.limit' | 'partition.max.record.locks'
-
-/** `own`: the dynamic options of the group. */
-export function deliveryConfigOf(
-  broker: BrokerConfig,
-  own: ReadonlyMap<string, string>,
-  hasDeadLetters: boolean,
-): DeliveryConfig {
-  // The limits of this broker may differ from those that the value was checked against.
-  const limited = (name: LimitedOption, text: string | undefined): number | undefined => {
-    const value = Number(text)
-    if (Number.isNaN(value)) return undefined
-    return Math.min(Math.max(value, broker.get(`group.share.min.${name}`)), broker.get(`group.share.max.${name}`))
-  }
+export function deliveryConfigOf(values: GroupValues, hasDeadLetters: boolean): DeliveryConfig {
   return {
-    lockDurationMs:
-      limited('record.lock.duration.ms', own.get('share.record.lock.duration.ms')) ??
-      broker.get('group.share.record.lock.duration.ms'),
-    deliveryCountLimit:
-      limited('delivery.count.limit', own.get('share.delivery.count.limit')) ??
-      broker.get('group.share.delivery.count.limit'),
-    recordLocksMax:
-      limited('partition.max.record.locks', own.get('share.partition.max.record.locks')) ??
-      broker.get('group.share.partition.max.record.locks'),
-    isRenewEnabled: own.get('share.renew.acknowledge.enable')?.trim().toLowerCase() !== 'false',
-    isReadCommitted: own.get('share.isolation.level')?.trim() === 'read_committed',
-    offsetReset: own.get('share.auto.offset.reset')?.trim() ?? 'latest',
+    lockDurationMs: values['share.record.lock.duration.ms'],
+    deliveryCountLimit: values['share.delivery.count.limit'],
+    recordLocksMax: values['share.partition.max.record.locks'],
+    isRenewEnabled: values['share.renew.acknowledge.enable'],
+    isReadCommitted: values['share.isolation.level'] === 'read_committed',
+    offsetReset: values['share.auto.offset.reset'],
     hasDeadLetters,
   }
 }

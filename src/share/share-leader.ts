@@ -3,10 +3,10 @@ import { encodeResponse } from '#protocol/frame.js'
 import type { ShareAcknowledgeRequest, ShareAcknowledgeResponse } from '#protocol/messages/share-acknowledge.js'
 import { ShareFetch, type ShareFetchRequest, type ShareFetchResponse } from '#protocol/messages/share-fetch.js'
 import type { BrokerConfig } from '../config/broker-config.js'
+import { ClusterView } from '../coordinator/group/cluster-view.js'
 import type { ShareKey, ShareStateClient } from '../coordinator/share/share-state.js'
 import type { StateBudget } from '../coordinator/state-budget.js'
-import { type MetadataImage, ResourceType } from '../metadata/image.js'
-import { SHARE_VERSION } from '../metadata/supported-features.js'
+import type { MetadataImage } from '../metadata/image.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import type { Channel, RawRequest, Response } from '../request/raw-handler.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
@@ -51,6 +51,7 @@ export interface ShareLeaderOptions {
  */
 export class ShareLeader {
   readonly #options: ShareLeaderOptions
+  readonly #cluster: ClusterView
   readonly #locks: ParkingPlace
   readonly #warnings: OnceLog
   readonly #shares: SharePartitions
@@ -60,6 +61,7 @@ export class ShareLeader {
     const { state, deadLetters, dataClock, logger, config } = options
     const account = options.stateBudget.open()
     this.#options = options
+    this.#cluster = new ClusterView(config, options.image)
     // One entry for each share partition, and the account limits those.
     this.#locks = new ParkingPlace(dataClock, Infinity)
     this.#warnings = new OnceLog(options.clock, (fields, message) => logger.warn(fields, message))
@@ -77,13 +79,12 @@ export class ShareLeader {
   }
 
   #configOf(groupId: string): DeliveryConfig {
-    const { config, image, deadLetters } = this.#options
-    return deliveryConfigOf(config(), image().configs.of(ResourceType.GROUP, groupId), deadLetters.isEnabled(groupId))
+    return deliveryConfigOf(this.#cluster.optionsOf(groupId), this.#options.deadLetters.isEnabled(groupId))
   }
 
   /** The checks of both APIs. Throws ApiError. */
   #check({ groupId, memberId }: Pick<ShareFetchRequest, 'groupId' | 'memberId'>, permissions: Permissions): void {
-    if (this.#options.image().features.level(SHARE_VERSION) < 1) {
+    if (this.#cluster.levelOf('share') < 1) {
       this.#shares.closeAll()
       this.#sessions.closeAll()
       throw new ApiError(ErrorCode.UNSUPPORTED_VERSION)
