@@ -1,0 +1,208 @@
+/** Checks a heartbeat against its group, in Kafka's order. Nothing changes here, so a refusal leaves no trace. */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { Tasks } from '../assignors/types.js'
+import type { GroupTurn } from '../group-turn.js'
+import { requireRoom } from '../heartbeats.js'
+import type { GroupRecord } from '../records.js'
+import { type ConfiguredTopology, configureTopology } from './configured-topology.js'
+import { sameEndpoint } from './endpoints.js'
+import { type Configuration, type MemberMetadata, NO_METADATA, type StreamsGroup, type StreamsMember } from './group.js'
+import { entryOf, malformed, requireDistinct, samePairs, sortedPairs } from './lists.js'
+import { requireGroup, requireMember } from './members.js'
+import { bytesOf, GROUP_BYTES, MEMBER_BYTES, TASK_BYTES, topologyBytes } from './memory.js'
+import { memberRecord, topologyRecord } from './records.js'
+import { type HeartbeatClient, type HeartbeatRequest, invalidRequest, JOIN_EPOCH, PAUSE_EPOCH } from './request.js'
+import { containsTasks, ROLES, type TaskNumbers, tasksOf } from './tasks.js'
+import { plainTopology, sameTopology, type Topology, type TopologyValue, topologyOf } from './topology.js'
+
+export interface Admission {
+  /** Undefined if the heartbeat creates the group. */
+  readonly group: StreamsGroup | undefined
+  /** The stored member: the sender, or the static member that it replaces. */
+  readonly known: StreamsMember | undefined
+  readonly isReplacement: boolean
+  readonly before: MemberMetadata
+  /** The same object as `before` if nothing changes. */
+  readonly metadata: MemberMetadata
+  /** The member and the topology, if they are new or changed. */
+  readonly records: readonly GroupRecord[]
+  readonly configuration: Configuration
+  readonly owned: Tasks | null
+  readonly taskOffsets: TaskNumbers | null
+  readonly taskEndOffsets: TaskNumbers | null
+  /** How much more memory the task offsets take. */
+  readonly offsetBytes: number
+}
+
+/** Throws ApiError. */
+export function admit(turn: GroupTurn, request: HeartbeatRequest, client: HeartbeatClient): Admission {
+  const { groupId, memberId, instanceId } = request
+  const isJoining = request.memberEpoch === JOIN_EPOCH
+  const group = isJoining ? groupToJoin(turn, groupId) : requireGroup(turn, groupId, 'Streams group')
+  const known = group && (isJoining ? joiningMember(turn, group, request) : requireMember(group, memberId, instanceId))
+  const isReplacement = isJoining && instanceId !== null && known?.metadata.instanceId === instanceId
+  const owned = ownedTasksOf(request)
+  if (!isJoining) checkEpoch(known!, request.memberEpoch, owned)
+
+  const before = known?.metadata ?? NO_METADATA
+  const metadata = updatedMetadata(before, request, client)
+  const records = metadata === before ? [] : [memberRecord(groupId, memberId, metadata)]
+  const fresh = newTopology(group?.topology ?? null, request.topology)
+  if (fresh !== null) records.push(topologyRecord(groupId, fresh))
+  // The size of the record limits the work for the topology.
+  requireRoom(turn, groupId, records, 0)
+  const configuration = configure(turn, group?.topology ?? topologyOf(fresh!), group?.configuration ?? null)
+  if (owned !== null) checkTasks(configuration.topology, owned)
+
+  const taskOffsets = offsetsOf(request.taskOffsets)
+  const taskEndOffsets = offsetsOf(request.taskEndOffsets)
+  const reporter = isReplacement ? undefined : known
+  const offsetBytes = growth(reporter?.taskOffsets, taskOffsets) + growth(reporter?.taskEndOffsets, taskEndOffsets)
+  let bytes = offsetBytes + growth(known?.metadata, metadata) + topologyBytes(fresh)
+  if (known === undefined) bytes += MEMBER_BYTES + bytesOf(memberId)
+  if (group === undefined) bytes += GROUP_BYTES + bytesOf(groupId)
+  const hasTasks = group !== undefined && group.state !== 'Empty' && group.state !== 'NotReady'
+  if (!hasTasks && configuration.topology.problem === null) bytes += TASK_BYTES * configuration.topology.taskCount
+  requireRoom(turn, groupId, records, bytes)
+  return {
+    group,
+    known,
+    isReplacement,
+    before,
+    metadata,
+    records,
+    configuration,
+    owned,
+    taskOffsets,
+    taskEndOffsets,
+    offsetBytes,
+  }
+}
+
+function growth(before: object | undefined, after: object | null): number {
+  return after === null || after === before ? 0 : bytesOf(after) - bytesOf(before)
+}
+
+/** An empty classic group is replaced. Its offsets stay. */
+function groupToJoin(turn: GroupTurn, groupId: string): StreamsGroup | undefined {
+  const group = turn.groups.get(groupId)
+  const isFree = group === undefined || (group.type === 'classic' && group.state === 'Empty')
+  return isFree ? undefined : requireGroup(turn, groupId)
+}
+
+function joiningMember(turn: GroupTurn, group: StreamsGroup, { memberId, instanceId }: HeartbeatRequest) {
+  const owner = instanceId === null ? undefined : group.byInstanceId.get(instanceId)
+  if (owner !== undefined && owner.current.epoch !== PAUSE_EPOCH) {
+    const refusal = `Static member ${memberId} with instance id ${instanceId} cannot join the group`
+    const message = `${refusal} because the instance id is owned by ${owner.memberId} member.`
+    throw new ApiError(ErrorCode.UNRELEASED_INSTANCE_ID, message)
+  }
+  const member = owner ?? group.members.get(memberId)
+  const membersMax = turn.cluster.broker['group.streams.max.size']
+  if (member !== undefined || group.members.size < membersMax) return member
+  const message = `The streams group has reached its maximum capacity of ${membersMax} members.`
+  throw new ApiError(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
+}
+
+function ownedTasksOf({ activeTasks, standbyTasks, warmupTasks }: HeartbeatRequest): Tasks | null {
+  if (activeTasks === null || standbyTasks === null || warmupTasks === null) return null
+  for (const list of [activeTasks, standbyTasks, warmupTasks]) {
+    requireDistinct(list, ids => ids.subtopologyId, 'a subtopology')
+  }
+  return tasksOf({ activeTasks, standbyTasks, warmupTasks })
+}
+
+/** A member that has missed a response may use its previous epoch, unless it runs tasks that it no longer has. */
+function checkEpoch({ current }: StreamsMember, epoch: number, owned: Tasks | null): void {
+  if (epoch === current.epoch) return
+  if (epoch < current.epoch && epoch === current.previousEpoch && owned !== null) {
+    const hasSubtopologies = ROLES.every(role => [...owned[role].keys()].every(id => current.assigned[role].has(id)))
+    if (hasSubtopologies && containsTasks(current.assigned, owned)) return
+  }
+  throw new ApiError(
+    ErrorCode.FENCED_MEMBER_EPOCH,
+    `The streams group member has a ${epoch > current.epoch ? 'greater' : 'smaller'} member epoch (${epoch}) than ` +
+      `the one known by the group coordinator (${current.epoch}). ` +
+      'The member must abandon all its partitions and rejoin.',
+  )
+}
+
+/** A heartbeat leaves out what has not changed. */
+function updatedMetadata(before: MemberMetadata, request: HeartbeatRequest, client: HeartbeatClient): MemberMetadata {
+  const { clientTags, rebalanceTimeoutMs } = request
+  if (clientTags !== null) requireDistinct(clientTags, tag => tag.key, 'a client tag')
+  const endpoint = request.userEndpoint ?? (request.memberEpoch === JOIN_EPOCH ? null : before.userEndpoint)
+  const after = {
+    instanceId: request.instanceId ?? before.instanceId,
+    rackId: request.rackId ?? before.rackId,
+    clientId: client.clientId,
+    clientHost: client.clientHost,
+    rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? before.rebalanceTimeoutMs : rebalanceTimeoutMs,
+    topologyEpoch: request.topology?.epoch ?? before.topologyEpoch,
+    processId: request.processId ?? before.processId,
+    userEndpoint: endpoint && { host: endpoint.host, port: endpoint.port },
+    clientTags: clientTags === null ? before.clientTags : sortedPairs(clientTags),
+  }
+  const isSame =
+    samePlacement(before, after) &&
+    sameEndpoint(before.userEndpoint, after.userEndpoint) &&
+    before.instanceId === after.instanceId &&
+    before.clientId === after.clientId &&
+    before.clientHost === after.clientHost &&
+    before.rebalanceTimeoutMs === after.rebalanceTimeoutMs
+  return isSame ? before : after
+}
+
+/** Compares the fields that an assignor may use. */
+export function samePlacement(a: MemberMetadata, b: MemberMetadata): boolean {
+  if (a.topologyEpoch !== b.topologyEpoch || a.rackId !== b.rackId || a.processId !== b.processId) return false
+  return a.clientTags === b.clientTags || samePairs(a.clientTags, b.clientTags)
+}
+
+/** Returns the topology to store, or null if the group keeps its own. */
+function newTopology(stored: Topology | null, sent: TopologyValue | null): TopologyValue | null {
+  if (sent === null) {
+    if (stored !== null) return null
+    throw new ApiError(ErrorCode.FENCED_MEMBER_EPOCH, 'The group has no topology. The member must rejoin.')
+  }
+  if (sent.epoch < 0) throw malformed('the topology epoch is negative')
+  requireDistinct(sent.subtopologies, each => each.subtopologyId, 'a subtopology')
+  if (stored === null) return plainTopology(sent)
+  if (sent.epoch < stored.epoch || sameTopology(stored, sent)) return null
+  throw invalidRequest('Topology updates are not supported yet.')
+}
+
+function configure({ cluster: { topics } }: GroupTurn, topology: Topology, last: Configuration | null): Configuration {
+  if (last?.topicsVersion === topics.version) return last
+  const metadataHash = topics.metadataHash(topology.requiredTopics)
+  const countOf = (name: string) => topics.byName(name)?.partitionCount
+  const configured = last?.metadataHash === metadataHash ? last.topology : configureTopology(topology, countOf)
+  return { topicsVersion: topics.version, metadataHash, topology: configured }
+}
+
+function checkTasks({ problem, subtopologies }: ConfiguredTopology, owned: Tasks): void {
+  if (problem !== null) return
+  for (const [id, partitions] of ROLES.flatMap(role => [...owned[role]])) {
+    const count = subtopologies.get(id)?.taskCount
+    if (count === undefined) throw invalidRequest(`Subtopology ${id} does not exist in the topology.`)
+    for (const partition of partitions) {
+      if (partition >= 0 && partition < count) continue
+      throw invalidRequest(
+        `Task ${partition} for subtopology ${id} is invalid. Number of tasks for this subtopology: ${count}`,
+      )
+    }
+  }
+}
+
+function offsetsOf(reported: HeartbeatRequest['taskOffsets']): TaskNumbers | null {
+  if (reported === null) return null
+  const offsets = new Map<string, Map<number, number>>()
+  for (const { subtopologyId: id, partition, offset } of reported) {
+    const byPartition = entryOf(offsets, id, () => new Map<number, number>())
+    if (byPartition.has(partition)) {
+      throw invalidRequest(`Task offsets contain a duplicate entry for subtopology ${id} and partition ${partition}.`)
+    }
+    byPartition.set(partition, offset)
+  }
+  return offsets
+}

@@ -1,0 +1,91 @@
+import { hashMapOrder, javaHash } from '../../java-order.js'
+import { malformed, requireDistinct, sortedBy } from './lists.js'
+import {
+  decidePartitionCounts,
+  invalidTopology,
+  joinedTopics,
+  largestCount,
+  type PartitionCountOf,
+} from './partition-counts.js'
+import { type Status, status } from './status.js'
+import { type InternalTopic, inputsOf, nameOf, type SubtopologyTopics, type Topology } from './topology.js'
+
+/** Limits the work of one assignment. A small request can name a large topic in many subtopologies. */
+export const TASKS_MAX = 250_000
+/** Topics that a status names. */
+const TOPICS_SHOWN = 3
+
+export interface ConfiguredSubtopology extends SubtopologyTopics {
+  readonly taskCount: number
+}
+
+/** A topology applied to the topics of the cluster. */
+export interface ConfiguredTopology {
+  /** Why no task can be assigned, or null. */
+  readonly problem: Status | null
+  /** Sorted by id, with the partition counts of internal topics. Empty if those cannot be decided. */
+  readonly subtopologies: ReadonlyMap<string, ConfiguredSubtopology>
+  readonly missingTopics: readonly InternalTopic[]
+  readonly taskCount: number
+}
+
+/** Throws ApiError if the topology itself is wrong. */
+export function configureTopology(topology: Topology, existing: PartitionCountOf): ConfiguredTopology {
+  const joins = joinedTopics(topology.subtopologies)
+  const sources = new Set(topology.subtopologies.flatMap(each => each.sourceTopics))
+  const absent = [...sources].filter(name => existing(name) === undefined).sort()
+  if (absent.length > 0) return unusable('MISSING_SOURCE_TOPICS', `Source topics ${summary(absent)} are missing.`)
+  const counts = decidePartitionCounts(topology.subtopologies, joins, existing)
+  if (typeof counts === 'string') return unusable('INCORRECTLY_PARTITIONED_TOPICS', counts)
+
+  const configured = sortedBy(topology.subtopologies, each => each.subtopologyId).map(each => ({
+    subtopologyId: each.subtopologyId,
+    taskCount: largestCount(inputsOf(each), name => existing(name) ?? counts.get(name)),
+    sourceTopics: [...new Set(each.sourceTopics)],
+    repartitionSinkTopics: [...new Set(each.repartitionSinkTopics)],
+    repartitionSourceTopics: withCounts(each.repartitionSourceTopics, counts),
+    stateChangelogTopics: withCounts(each.stateChangelogTopics, counts),
+  }))
+  const taskCount = configured.reduce((sum, each) => sum + each.taskCount, 0)
+  if (taskCount > TASKS_MAX) throw invalidTopology(`The topology has ${taskCount} tasks. The limit is ${TASKS_MAX}.`)
+
+  const internalTopics = configured.flatMap(each => each.repartitionSourceTopics.concat(each.stateChangelogTopics))
+  const internal = new Map(internalTopics.map(topic => [topic.name, topic]))
+  for (const name of hashMapOrder([...topology.requiredTopics], javaHash)) {
+    const [expected, found] = [internal.get(name)?.partitions, existing(name)]
+    if (expected === undefined || found === undefined || expected === found) continue
+    const detail = `Existing topic ${name} has different number of partitions: expected ${expected}, found ${found}`
+    return unusable('INCORRECTLY_PARTITIONED_TOPICS', detail)
+  }
+  const missingTopics = inJavaOrder([...internal.values()]).filter(({ name }) => existing(name) === undefined)
+  const detail = `Internal topics are missing: ${summary(missingTopics.map(nameOf))}`
+  return {
+    problem: missingTopics.length === 0 ? null : status('MISSING_INTERNAL_TOPICS', detail),
+    subtopologies: new Map(configured.map(each => [each.subtopologyId, each])),
+    missingTopics,
+    taskCount,
+  }
+}
+
+function withCounts(topics: readonly InternalTopic[], counts: ReadonlyMap<string, number>): InternalTopic[] {
+  requireDistinct(topics, nameOf, 'an internal topic')
+  return inJavaOrder(topics).map(topic => {
+    const partitions = topic.partitions === 0 ? counts.get(topic.name)! : topic.partitions
+    if (partitions < 1) throw malformed('an internal topic has a negative number of partitions')
+    requireDistinct(topic.topicConfigs, ({ key }) => key, 'an option of an internal topic')
+    return { ...topic, partitions, topicConfigs: hashMapOrder(topic.topicConfigs, ({ key }) => javaHash(key)) }
+  })
+}
+
+function inJavaOrder(topics: readonly InternalTopic[]): InternalTopic[] {
+  return hashMapOrder(topics, ({ name }) => javaHash(name))
+}
+
+function unusable(...problem: Parameters<typeof status>): ConfiguredTopology {
+  return { problem: status(...problem), subtopologies: new Map(), missingTopics: [], taskCount: 0 }
+}
+
+function summary(names: readonly string[]): string {
+  const more = names.length - TOPICS_SHOWN
+  return names.slice(0, TOPICS_SHOWN).join(', ') + (more > 0 ? ` and ${more} additional topics` : '')
+}

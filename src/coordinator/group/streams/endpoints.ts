@@ -1,0 +1,66 @@
+/** Tells members which instance has the state of each partition, for interactive queries. */
+import { hashMapOrder, javaHash, timelineMapOrder } from '../../java-order.js'
+import type { Assignment } from '../assignors/types.js'
+import type { TopicView } from '../topic-view.js'
+import type { ConfiguredTopology } from './configured-topology.js'
+import type { Endpoint, StreamsGroup, StreamsMember } from './group.js'
+import { ascending } from './lists.js'
+import { inputsOf, type SubtopologyTopics } from './topology.js'
+
+interface TopicPartitions {
+  readonly topic: string
+  readonly partitions: readonly number[]
+}
+
+export interface EndpointPartitions {
+  readonly userEndpoint: Endpoint
+  readonly activePartitions: readonly TopicPartitions[]
+  readonly standbyPartitions: readonly TopicPartitions[]
+}
+
+export function sameEndpoint(a: Endpoint | null, b: Endpoint | null): boolean {
+  return a?.host === b?.host && a?.port === b?.port
+}
+
+/** One entry for each member with an endpoint. The member that asks comes last. */
+export function endpointsOf(
+  group: StreamsGroup,
+  asking: StreamsMember,
+  topology: ConfiguredTopology,
+  topics: TopicView,
+): EndpointPartitions[] {
+  const others = [...group.members.values()].filter(
+    member => member !== asking && member.metadata.userEndpoint !== null,
+  )
+  const ordered = timelineMapOrder(others, ({ memberId }) => javaHash(memberId), group.memberCountMax)
+  return [...ordered, asking].flatMap(member => {
+    const { userEndpoint } = member.metadata
+    if (userEndpoint === null) return []
+    if (member.served?.topology !== topology) {
+      const { active, standby, warmup } = member.current.assigned
+      const activePartitions = inputPartitions([active], topology.subtopologies, topics)
+      const standbyPartitions = inputPartitions([standby, warmup], topology.subtopologies, topics)
+      member.served = { topology, partitions: { userEndpoint, activePartitions, standbyPartitions } }
+    }
+    return [member.served.partitions]
+  })
+}
+
+/** The partitions that tasks read. An input topic can have fewer partitions than its subtopology has tasks. */
+export function inputPartitions(
+  assignments: readonly Assignment[],
+  subtopologies: ReadonlyMap<string, SubtopologyTopics>,
+  topics: TopicView,
+): TopicPartitions[] {
+  const distinct = (names: string[]) => hashMapOrder([...new Set(names)], javaHash)
+  return distinct(assignments.flatMap(each => [...each.keys()])).flatMap(id => {
+    const subtopology = subtopologies.get(id)
+    if (subtopology === undefined) return []
+    const tasks = ascending(new Set(assignments.flatMap(each => [...(each.get(id) ?? [])])))
+    return distinct(inputsOf(subtopology)).flatMap(topic => {
+      const count = topics.byName(topic)?.partitionCount ?? 0
+      const partitions = tasks.slice(0, count).filter(partition => partition < count)
+      return partitions.length === 0 ? [] : [{ topic, partitions }]
+    })
+  })
+}

@@ -1,0 +1,165 @@
+import type { Millis } from '../../../runtime/ports.js'
+import type { Alarm } from '../../deadlines.js'
+import type { Tasks } from '../assignors/types.js'
+import type { GroupBase } from '../group-rules.js'
+import type { GroupDue } from '../group-turn.js'
+import type { ConfiguredTopology } from './configured-topology.js'
+import type { EndpointPartitions } from './endpoints.js'
+import type { KeyValue } from './lists.js'
+import { type CurrentAssignment, MemberState, UNASSIGNED } from './reconcile.js'
+import { TaskHolders } from './task-holders.js'
+import { NONE, type TaskNumbers } from './tasks.js'
+import type { Topology } from './topology.js'
+import type { TopologyDescription } from './topology-description.js'
+
+export interface Endpoint {
+  readonly host: string
+  readonly port: number
+}
+
+export interface MemberMetadata {
+  readonly instanceId: string | null
+  readonly rackId: string | null
+  readonly clientId: string
+  readonly clientHost: string
+  readonly rebalanceTimeoutMs: Millis
+  readonly topologyEpoch: number
+  readonly processId: string
+  readonly userEndpoint: Endpoint | null
+  /** Sorted by key. */
+  readonly clientTags: readonly KeyValue[]
+}
+
+export const NO_METADATA: MemberMetadata = {
+  instanceId: null,
+  rackId: null,
+  clientId: '',
+  clientHost: '',
+  rebalanceTimeoutMs: -1,
+  topologyEpoch: -1,
+  processId: '',
+  userEndpoint: null,
+  clientTags: [],
+}
+
+/** One stream thread. Only `metadata` and `current` are in the log. */
+export class StreamsMember {
+  readonly memberId: string
+  metadata = NO_METADATA
+  current = UNASSIGNED
+  taskOffsets: TaskNumbers = NONE
+  taskEndOffsets: TaskNumbers = NONE
+  session: Alarm<GroupDue> | null = null
+  revocation: Alarm<GroupDue> | null = null
+  /** A target that is known to equal the assigned tasks, so that heartbeats need not compare them. */
+  reached: Tasks | null = null
+  served: { readonly topology: ConfiguredTopology; readonly partitions: EndpointPartitions } | null = null
+
+  constructor(memberId: string) {
+    this.memberId = memberId
+  }
+}
+
+export interface GroupMetadata {
+  readonly epoch: number
+  readonly metadataHash: bigint
+  /** The epoch of the topology if all its topics are right, otherwise -1. */
+  readonly validatedTopologyEpoch: number
+  readonly lastAssignmentConfigs: readonly KeyValue[]
+  readonly storedDescriptionTopologyEpoch: number
+  readonly failedDescriptionTopologyEpoch: number
+}
+
+export const NEW_GROUP: GroupMetadata = {
+  epoch: 1,
+  metadataHash: 0n,
+  validatedTopologyEpoch: -1,
+  lastAssignmentConfigs: [],
+  storedDescriptionTopologyEpoch: -1,
+  failedDescriptionTopologyEpoch: -1,
+}
+
+/** The topology as it applies to one version of the topic view. */
+export interface Configuration {
+  readonly topicsVersion: number
+  readonly metadataHash: bigint
+  readonly topology: ConfiguredTopology
+}
+
+/** The group of a Kafka Streams application (KIP-1071). */
+export class StreamsGroup implements GroupBase {
+  readonly type = 'streams'
+  readonly groupId: string
+
+  // From the log.
+  metadata = NEW_GROUP
+  topology: Topology | null = null
+  assignmentEpoch = 1
+  assignmentTimestampMs: Millis = 0
+  readonly members = new Map<string, StreamsMember>()
+  readonly targets = new Map<string, Tasks>()
+
+  // Indexes of the members.
+  readonly byInstanceId = new Map<string, StreamsMember>()
+  readonly holders = new TaskHolders()
+  readonly #stableByEpoch = new Map<number, number>()
+  memberCountMax = 0
+
+  // Lost when another coordinator takes over.
+  configuration: Configuration | null = null
+  initialDelay: Alarm<GroupDue> | null = null
+  shutdownRequestedBy: string | null = null
+  endpointEpoch = 0
+  description: TopologyDescription | null = null
+  descriptionRequests = 0
+  nextDescriptionRequestAt: Millis = -Infinity
+  /** The memory of all parts whose size varies. */
+  bytes = 0
+
+  constructor(groupId: string) {
+    this.groupId = groupId
+  }
+
+  get state(): 'Empty' | 'NotReady' | 'Assigning' | 'Reconciling' | 'Stable' {
+    if (this.members.size === 0) return 'Empty'
+    if (this.topology?.epoch !== this.metadata.validatedTopologyEpoch) return 'NotReady'
+    if (this.metadata.epoch > this.assignmentEpoch) return 'Assigning'
+    return this.#stableByEpoch.get(this.assignmentEpoch) === this.members.size ? 'Stable' : 'Reconciling'
+  }
+
+  /** Adds or changes a member. */
+  put(member: StreamsMember, metadata: MemberMetadata, current: CurrentAssignment): void {
+    if (this.members.has(member.memberId)) this.#unindex(member)
+    this.members.set(member.memberId, member)
+    this.memberCountMax = Math.max(this.memberCountMax, this.members.size)
+    member.metadata = metadata
+    member.current = current
+    member.reached = null
+    member.served = null
+    if (metadata.instanceId !== null) this.byInstanceId.set(metadata.instanceId, member)
+    this.holders.add(current.assigned, metadata.processId)
+    this.holders.add(current.revoking, metadata.processId)
+    this.#countStable(current, 1)
+  }
+
+  remove(member: StreamsMember): void {
+    this.#unindex(member)
+    this.members.delete(member.memberId)
+    if (this.members.size === 0) this.shutdownRequestedBy = null
+  }
+
+  #unindex(member: StreamsMember): void {
+    const { instanceId, processId } = member.metadata
+    if (instanceId !== null && this.byInstanceId.get(instanceId) === member) this.byInstanceId.delete(instanceId)
+    this.holders.remove(member.current.assigned, processId)
+    this.holders.remove(member.current.revoking, processId)
+    this.#countStable(member.current, -1)
+  }
+
+  #countStable({ state, epoch }: CurrentAssignment, change: number): void {
+    if (state !== MemberState.STABLE) return
+    const count = (this.#stableByEpoch.get(epoch) ?? 0) + change
+    if (count === 0) this.#stableByEpoch.delete(epoch)
+    else this.#stableByEpoch.set(epoch, count)
+  }
+}

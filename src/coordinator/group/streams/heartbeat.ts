@@ -1,0 +1,202 @@
+/**
+ * A heartbeat moves up to three epochs, each towards the one before it:
+ *
+ *   group epoch        members, topics or options have changed
+ *   assignment epoch   the assignor has computed a target for all members
+ *   member epoch       this member has given up the tasks that are not in its target
+ */
+import { ErrorCode } from '#protocol/errors.js'
+import type { StreamsGroupHeartbeatResponse } from '#protocol/messages/streams-group-heartbeat.js'
+import { hashMapOrder, javaHash } from '../../java-order.js'
+import type { Tasks } from '../assignors/types.js'
+import { type GroupTurn, write } from '../group-turn.js'
+import { groupRecord } from '../records.js'
+import { type Admission, admit, samePlacement } from './admission.js'
+import { endpointsOf, sameEndpoint } from './endpoints.js'
+import type { StreamsGroup, StreamsMember } from './group.js'
+import { samePairs } from './lists.js'
+import { removeMember, requireGroup, requireMember, startEpoch, watchRevocation, watchSession } from './members.js'
+import { grow } from './memory.js'
+import { activeEpochs, isReconciled, reconcile } from './reconcile.js'
+import { currentRecord, memberRecord, memberTombstones, targetEpochRecord, targetRecord } from './records.js'
+import { type HeartbeatClient, type HeartbeatRequest, JOIN_EPOCH, PAUSE_EPOCH } from './request.js'
+import { type Status, status } from './status.js'
+import { assignmentConfigsOf, startInitialDelay, updateTarget } from './target.js'
+import { NO_TASKS, sameTasks, taskListsOf } from './tasks.js'
+import type { InternalTopic } from './topology.js'
+import { requestDescription } from './topology-description.js'
+
+export interface HeartbeatResult {
+  readonly response: StreamsGroupHeartbeatResponse
+  /** The caller creates them with the permissions of the client. */
+  readonly missingTopics: readonly InternalTopic[]
+}
+
+/** The response to a heartbeat that fails or leaves. */
+export function bareResponse(errorCode: ErrorCode, errorMessage: string | null = null): StreamsGroupHeartbeatResponse {
+  const numbers = { memberEpoch: 0, heartbeatIntervalMs: 0, taskOffsetIntervalMs: 0, endpointInformationEpoch: 0 }
+  return { errorCode, errorMessage, memberId: '', status: [], ...numbers }
+}
+
+/** The request must have passed `requestError`. Throws ApiError. */
+export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: HeartbeatClient): HeartbeatResult {
+  if (request.memberEpoch < 0) return leave(turn, request)
+  const { groupId, memberId } = request
+  const admission = admit(turn, request, client)
+  const { topology } = admission.configuration
+  const isFirstRecord = !turn.groups.has(groupId)
+  const isFirstMember = (admission.group?.members.size ?? 0) === 0
+  const order = {
+    joiningMemberId: admission.known?.memberId === memberId ? undefined : memberId,
+    memberCountMax: admission.group?.memberCountMax,
+  }
+
+  const group = store(turn, request, admission)
+  const member = group.members.get(memberId)!
+  watchSession(turn, group, member)
+  updateGroupEpoch(turn, group, member, request, admission)
+  if (isFirstMember) startInitialDelay(turn, group)
+  const delay = updateTarget(turn, group, topology, order)
+  const hasNewTasks = updateMemberEpoch(turn, group, member, admission.owned)
+
+  const { userEndpoint } = member.metadata
+  const hasMoved = !sameEndpoint(admission.before.userEndpoint, userEndpoint) || (hasNewTasks && userEndpoint !== null)
+  const endpointEpoch = (group.endpointEpoch + Number(hasMoved)) | 0
+  // As in Kafka, a new group starts without these two. Responses show the difference.
+  if (admission.group !== undefined) {
+    group.endpointEpoch = endpointEpoch
+    group.configuration = admission.configuration
+  }
+  const sendsTasks = hasNewTasks || request.memberEpoch === JOIN_EPOCH
+  const tasks = sendsTasks ? taskListsOf(member.current.assigned, ids => hashMapOrder(ids, javaHash)) : null
+  const knowsEndpoints = endpointEpoch === request.endpointInformationEpoch
+  const options = turn.cluster.optionsOf(groupId)
+  const lag = options['streams.acceptable.recovery.lag']
+  const stale = staleStatus(group, member)
+  const tags = client.apiVersion >= 1 ? tagStatus(member, options['streams.rack.aware.assignment.tags']) : null
+  const response = {
+    errorCode: ErrorCode.NONE,
+    memberId,
+    memberEpoch: member.current.epoch,
+    heartbeatIntervalMs: options['streams.heartbeat.interval.ms'],
+    taskOffsetIntervalMs: options['streams.task.offset.interval.ms'],
+    acceptableRecoveryLag: Number.isSafeInteger(lag) ? lag : Infinity,
+    status: [stale, delay, topology.problem, shutdownStatus(group), tags].filter(each => each !== null),
+    activeTasks: tasks?.activeTasks ?? null,
+    standbyTasks: tasks?.standbyTasks ?? null,
+    warmupTasks: tasks?.warmupTasks ?? null,
+    topologyDescriptionRequired: client.apiVersion >= 1 && stale === null && requestDescription(turn, group),
+    endpointInformationEpoch: isFirstRecord ? 0 : endpointEpoch,
+    partitionsByUserEndpoint: knowsEndpoints ? null : endpointsOf(group, member, topology, turn.cluster.topics),
+  }
+  return { response, missingTopics: topology.missingTopics }
+}
+
+/** Stores what the member has sent. */
+function store(turn: GroupTurn, request: HeartbeatRequest, admission: Admission): StreamsGroup {
+  const { groupId, memberId } = request
+  if (admission.group === undefined && turn.groups.has(groupId)) write(turn, [groupRecord(groupId, null)])
+  if (admission.isReplacement) replace(turn, admission.group!, admission.known!, memberId)
+  write(turn, admission.records)
+  const group = admission.group ?? requireGroup(turn, groupId)
+  const member = group.members.get(memberId)!
+  member.taskOffsets = admission.taskOffsets ?? member.taskOffsets
+  member.taskEndOffsets = admission.taskEndOffsets ?? member.taskEndOffsets
+  grow(turn, group, admission.offsetBytes)
+  if (request.shutdownApplication) group.shutdownRequestedBy ??= memberId
+  return group
+}
+
+/** Hands the tasks of a static member to its successor, without a rebalance. */
+function replace(turn: GroupTurn, group: StreamsGroup, old: StreamsMember, memberId: string): void {
+  const { groupId } = group
+  const namesake = group.members.get(memberId)
+  // Otherwise the tasks of the overwritten member would have no owner until the next rebalance.
+  if (namesake !== undefined && namesake !== old) removeMember(turn, group, namesake, 'has taken another instance id')
+  write(turn, [
+    ...memberTombstones(groupId, old.memberId),
+    memberRecord(groupId, memberId, old.metadata),
+    targetRecord(groupId, memberId, group.targets.get(old.memberId) ?? NO_TASKS),
+    currentRecord(groupId, memberId, { ...old.current, epoch: JOIN_EPOCH, previousEpoch: JOIN_EPOCH }),
+  ])
+}
+
+function updateGroupEpoch(
+  turn: GroupTurn,
+  group: StreamsGroup,
+  member: StreamsMember,
+  { instanceId }: HeartbeatRequest,
+  { known, before, metadata, configuration: { metadataHash, topology } }: Admission,
+): void {
+  const last = group.metadata
+  const validatedTopologyEpoch = topology.problem === null ? group.topology!.epoch : -1
+  const lastAssignmentConfigs = assignmentConfigsOf(turn.cluster.optionsOf(group.groupId))
+  const start = (reason: string) =>
+    startEpoch(turn, group, reason, { metadataHash, validatedTopologyEpoch, lastAssignmentConfigs })
+  // A static member can come back with another address or client id.
+  if (metadata !== before && (instanceId === null || !samePlacement(before, metadata))) {
+    start(`member ${member.memberId} has ${known === undefined ? 'joined' : 'changed'}`)
+  } else if (metadataHash !== last.metadataHash || validatedTopologyEpoch !== last.validatedTopologyEpoch) {
+    start('topics of the topology have changed')
+  } else if (!samePairs(lastAssignmentConfigs, last.lastAssignmentConfigs)) start('options of the group have changed')
+  else if (group.state === 'Stable' && !hasReachedTarget(group, member)) {
+    // Another coordinator has left the member at an intermediate step, such as a warm-up task. The target stays.
+    start(`member ${member.memberId} does not have the tasks of its target`)
+    write(turn, [targetEpochRecord(group.groupId, group.metadata.epoch, group.assignmentTimestampMs)])
+  }
+}
+
+function hasReachedTarget(group: StreamsGroup, member: StreamsMember): boolean {
+  const target = group.targets.get(member.memberId) ?? NO_TASKS
+  if (member.reached !== target && sameTasks(target, member.current.assigned)) member.reached = target
+  return member.reached === target
+}
+
+/** Returns whether the assigned tasks have changed. */
+function updateMemberEpoch(turn: GroupTurn, group: StreamsGroup, member: StreamsMember, owned: Tasks | null): boolean {
+  const { memberId, current, metadata } = member
+  const { assignmentEpoch: targetEpoch, holders } = group
+  if (isReconciled(current, targetEpoch)) return false
+  const target = group.targets.get(memberId) ?? NO_TASKS
+  const next = reconcile({ current, processId: metadata.processId, target, targetEpoch, owned, holders })
+  if (next === current) return false
+  write(turn, [currentRecord(group.groupId, memberId, next)])
+  watchRevocation(turn, group, member)
+  return !sameTasks(current.assigned, next.assigned)
+}
+
+function leave(turn: GroupTurn, request: HeartbeatRequest): HeartbeatResult {
+  const { groupId, memberId, memberEpoch } = request
+  const group = requireGroup(turn, groupId)
+  // A member that was already removed can still stop the others.
+  if (request.shutdownApplication && group.members.size > 0) group.shutdownRequestedBy ??= memberId
+  const member = requireMember(group, memberId, request.instanceId)
+  if (memberEpoch === PAUSE_EPOCH) {
+    // The successor starts with epoch 0, and must be able to commit.
+    const activeSince = activeEpochs([member.current.assigned], () => JOIN_EPOCH)
+    const paused = { ...member.current, epoch: PAUSE_EPOCH, revoking: NO_TASKS, activeSince }
+    write(turn, [currentRecord(groupId, memberId, paused)])
+    watchRevocation(turn, group, member)
+  } else removeMember(turn, group, member, 'has left')
+  return { response: { ...bareResponse(ErrorCode.NONE), memberId, memberEpoch }, missingTopics: [] }
+}
+
+function staleStatus(group: StreamsGroup, { metadata: { topologyEpoch } }: StreamsMember): Status | null {
+  const { epoch } = group.topology!
+  if (topologyEpoch >= epoch) return null
+  const detail = `The member's topology epoch ${topologyEpoch} is behind the group's topology epoch ${epoch}.`
+  return status('STALE_TOPOLOGY', detail)
+}
+
+function shutdownStatus({ shutdownRequestedBy: memberId }: StreamsGroup): Status | null {
+  if (memberId === null) return null
+  const what = 'encountered a fatal error and requested a shutdown for the entire application'
+  return status('SHUTDOWN_APPLICATION', `Streams group member ${memberId} ${what}.`)
+}
+
+function tagStatus({ metadata }: StreamsMember, required: readonly string[]): Status | null {
+  const missing = required.filter(name => !metadata.clientTags.some(({ key }) => key === name))
+  if (missing.length === 0) return null
+  const problem = `Missing required client tags for rack-aware standby assignment: [${missing.join(', ')}].`
+  return status('MISSING_CLIENT_TAGS', `${problem} Configure them via 'client.tag.<tagKey>' in your Streams config.`)
+}

@@ -1,0 +1,69 @@
+/** Finds, watches and removes the members of streams groups. */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { type GroupTables, type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
+import { type GroupMetadata, StreamsGroup, type StreamsMember } from './group.js'
+import { MemberState } from './reconcile.js'
+import { memberTombstones, metadataRecord, targetEpochRecord } from './records.js'
+
+export function requireGroup({ groups }: GroupTables, groupId: string, noun = 'Group'): StreamsGroup {
+  const group = groups.get(groupId)
+  if (group instanceof StreamsGroup) return group
+  const message = group === undefined ? `${noun} ${groupId} not found.` : `Group ${groupId} is not a streams group.`
+  throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, message)
+}
+
+export function requireMember(group: StreamsGroup, memberId: string, instanceId: string | null): StreamsMember {
+  const member = instanceId === null ? group.members.get(memberId) : group.byInstanceId.get(instanceId)
+  if (member === undefined) {
+    const message =
+      instanceId === null
+        ? `Member ${memberId} is not a member of group ${group.groupId}.`
+        : `Instance id ${instanceId} is unknown.`
+    throw new ApiError(ErrorCode.UNKNOWN_MEMBER_ID, message)
+  }
+  if (member.memberId === memberId) return member
+  const message = `Static member ${memberId} with instance id ${instanceId} was fenced by member ${member.memberId}.`
+  throw new ApiError(ErrorCode.FENCED_INSTANCE_ID, message)
+}
+
+export function startEpoch(
+  turn: GroupTurn,
+  group: StreamsGroup,
+  reason: string,
+  change?: Partial<GroupMetadata>,
+): void {
+  const { groupId, metadata } = group
+  const epoch = metadata.epoch + 1
+  write(turn, [metadataRecord(groupId, { ...metadata, ...change, epoch })])
+  log(turn, 'info', { group: groupId, epoch, reason }, 'rebalancing a streams group')
+  reportRebalance(turn, group, metadata.epoch, reason)
+}
+
+export function removeMember(turn: GroupTurn, group: StreamsGroup, { memberId }: StreamsMember, why: string): void {
+  write(turn, memberTombstones(group.groupId, memberId))
+  startEpoch(turn, group, `member ${memberId} ${why}`)
+  // Without a timestamp, the next member does not wait for the assignment interval.
+  if (group.members.size === 0) write(turn, [targetEpochRecord(group.groupId, group.metadata.epoch, 0)])
+}
+
+function removal(group: StreamsGroup, member: StreamsMember, why: string) {
+  return groupAlarm(turn => removeMember(turn, group, member, why))
+}
+
+export function watchSession(turn: GroupTurn, group: StreamsGroup, member: StreamsMember): void {
+  member.session ??= removal(group, member, 'sent no heartbeat within the session timeout')
+  turn.deadlines.set(member.session, turn.now + turn.cluster.optionsOf(group.groupId)['streams.session.timeout.ms'])
+}
+
+/** Call it when the member's assignment has changed. */
+export function watchRevocation(turn: GroupTurn, group: StreamsGroup, member: StreamsMember): void {
+  if (member.current.state === MemberState.UNREVOKED && member.current.epoch >= 0) {
+    member.revocation ??= removal(group, member, 'did not revoke its tasks within the rebalance timeout')
+    turn.deadlines.set(member.revocation, turn.now + member.metadata.rebalanceTimeoutMs)
+  } else if (member.revocation !== null) turn.deadlines.clear(member.revocation)
+}
+
+export function clearMemberDeadlines({ deadlines }: GroupTables, { session, revocation }: StreamsMember): void {
+  if (session !== null) deadlines.clear(session)
+  if (revocation !== null) deadlines.clear(revocation)
+}

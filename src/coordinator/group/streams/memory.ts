@@ -1,0 +1,38 @@
+/** Estimates the memory of streams groups for the state budget. */
+import type { GroupTables } from '../group-turn.js'
+import type { StreamsGroup, StreamsMember } from './group.js'
+import type { TopologyValue } from './topology.js'
+
+export const GROUP_BYTES = 3000
+export const MEMBER_BYTES = 600
+/** One copy of a task: in the target, in the current assignment and in the indexes. */
+export const TASK_BYTES = 200
+
+/** The size of plain data with arrays, maps and sets. */
+export function bytesOf(value: unknown): number {
+  if (typeof value === 'string') return 24 + 2 * value.length
+  if (typeof value !== 'object' || value === null) return 0
+  if (value instanceof Set) return 160 + 32 * value.size
+  // Empty maps are shared.
+  if (value instanceof Map && value.size === 0) return 0
+  let bytes = value instanceof Map ? 180 : 48
+  if (value instanceof Map) for (const [key, part] of value) bytes += 48 + bytesOf(key) + bytesOf(part)
+  else for (const part of Object.values(value)) bytes += 8 + bytesOf(part)
+  return bytes
+}
+
+/** Includes the indexes and the configured copy. */
+export function topologyBytes(topology: TopologyValue | null): number {
+  return 3 * bytesOf(topology?.subtopologies)
+}
+
+/** Without the task offsets. The tasks count twice, because of the index of their holders. */
+export function memberBytes({ memberId, metadata, current }: StreamsMember): number {
+  return MEMBER_BYTES + bytesOf(memberId) + bytesOf(metadata) + 2 * bytesOf(current)
+}
+
+/** `bytes` is negative if the group shrinks. */
+export function grow({ account }: GroupTables, group: StreamsGroup, bytes: number): void {
+  group.bytes += bytes
+  account.take(bytes)
+}

@@ -1,0 +1,149 @@
+/**
+ * Moves one member towards its target. It gets new tasks and the new epoch only after it has given up old tasks.
+ *
+ *   STABLE --new target--> UNREVOKED --member confirms--> UNRELEASED --other members confirm--> STABLE
+ *
+ * A step with nothing to wait for is skipped. One member of the group runs a task as active. One member of a process
+ * holds it in any role, because they share the state directory. A member changes the role of a task without a gap, so
+ * that it keeps the state.
+ */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { Tasks } from '../assignors/types.js'
+import { entryOf } from './lists.js'
+import type { TaskHolders } from './task-holders.js'
+import {
+  addTask,
+  forEachTask,
+  hasTask,
+  NO_TASKS,
+  NONE,
+  newTasks,
+  ROLES,
+  type Role,
+  sameTasks,
+  someTask,
+  type TaskNumbers,
+} from './tasks.js'
+
+/** The values are those of the record. */
+export const MemberState = { STABLE: 1, UNREVOKED: 2, UNRELEASED: 3 } as const
+
+export interface CurrentAssignment {
+  readonly epoch: number
+  readonly previousEpoch: number
+  readonly state: number
+  readonly assigned: Tasks
+  readonly revoking: Tasks
+  /** The epoch in which each active task of `assigned` and `revoking` was given to the member. */
+  readonly activeSince: TaskNumbers
+}
+
+export const UNASSIGNED: CurrentAssignment = {
+  epoch: 0,
+  previousEpoch: 0,
+  state: MemberState.STABLE,
+  assigned: NO_TASKS,
+  revoking: NO_TASKS,
+  activeSince: NONE,
+}
+
+export interface Reconciliation {
+  readonly current: CurrentAssignment
+  readonly processId: string
+  readonly target: Tasks
+  readonly targetEpoch: number
+  /** The tasks that the heartbeat reports, or null if it reports none. */
+  readonly owned: Tasks | null
+  readonly holders: TaskHolders
+}
+
+export function isReconciled({ state, epoch }: CurrentAssignment, targetEpoch: number): boolean {
+  return state === MemberState.STABLE && epoch === targetEpoch
+}
+
+/** Returns `current` itself if nothing changes. */
+export function reconcile(input: Reconciliation): CurrentAssignment {
+  const { current, owned, targetEpoch } = input
+  switch (current.state) {
+    case MemberState.STABLE:
+    case MemberState.UNRELEASED:
+      return isReconciled(current, targetEpoch) ? current : advance(input, current.epoch)
+    case MemberState.UNREVOKED:
+      return owned === null || mayOwnAny(owned, current.revoking) ? current : advance(input, current.epoch + 1)
+    default:
+      // A newer release has written the state.
+      if (owned !== null && ROLES.every(role => owned[role].size === 0)) return advance(input, targetEpoch)
+      throw new ApiError(
+        ErrorCode.FENCED_MEMBER_EPOCH,
+        'The streams group member is in a unknown state. The member must abandon all its tasks and rejoin.',
+      )
+  }
+}
+
+function mayOwnAny(owned: Tasks | null, tasks: Tasks): boolean {
+  return someTask(tasks, (role, id, partition) => owned === null || hasTask(owned[role], id, partition))
+}
+
+function advance(input: Reconciliation, epochWhileRevoking: number): CurrentAssignment {
+  const { current, target, targetEpoch } = input
+  const { assigned, available, isWaiting } = splitTarget(input)
+  const surplus = newTasks()
+  const promoted = newTasks()
+  forEachTask(current.assigned, (role, id, partition) => {
+    if (hasTask(assigned[role], id, partition)) return
+    if (role === 'active') addTask(surplus.active, id, partition)
+    else if (hasTask(target.active, id, partition)) addTask(promoted[role], id, partition)
+    else if (!hasRole(assigned, id, partition)) addTask(surplus[role], id, partition)
+  })
+  const mustRevoke = mayOwnAny(input.owned, surplus)
+  if (!mustRevoke) forEachTask(available, (role, id, partition) => addTask(assigned[role], id, partition))
+  // A copy stays up to date until it becomes the active task.
+  forEachTask(promoted, (role, id, partition) => {
+    if (!hasTask(assigned.active, id, partition)) addTask(assigned[role], id, partition)
+  })
+  const revoking = mustRevoke ? surplus : NO_TASKS
+  const state = mustRevoke ? MemberState.UNREVOKED : isWaiting ? MemberState.UNRELEASED : MemberState.STABLE
+  const epoch = mustRevoke ? epochWhileRevoking : targetEpoch
+  const hasSameEpochs = epoch === current.epoch && epoch === current.previousEpoch
+  if (hasSameEpochs && state === current.state && sameTasks(assigned, current.assigned)) return current
+  const activeSince = activeEpochs([assigned, revoking], (id, partition) =>
+    hasTask(current.assigned.active, id, partition) ? current.activeSince.get(id)!.get(partition)! : targetEpoch,
+  )
+  return { epoch, previousEpoch: current.epoch, state, assigned, revoking, activeSince }
+}
+
+function hasRole(tasks: Tasks, id: string, partition: number): boolean {
+  return ROLES.some(role => hasTask(tasks[role], id, partition))
+}
+
+/** Splits the target: `assigned` at once, `available` when nothing is left to revoke, and what others still hold. */
+function splitTarget(input: Reconciliation) {
+  const before = input.current.assigned
+  const split = { assigned: newTasks(), available: newTasks(), isWaiting: false }
+  forEachTask(input.target, (role, id, partition) => {
+    if (hasTask(before[role], id, partition)) addTask(split.assigned[role], id, partition)
+    else if (isBlocked(input, role, id, partition)) split.isWaiting = true
+    else if (role !== 'active' && hasRole(before, id, partition)) addTask(split.assigned[role], id, partition)
+    else addTask(split.available[role], id, partition)
+  })
+  return split
+}
+
+function isBlocked({ current, holders, processId }: Reconciliation, wanted: Role, id: string, partition: number) {
+  return ROLES.some(held => {
+    const processes = holders.processesOf(held, id, partition)
+    if (held === 'active' && wanted === 'active') return processes.length > 0
+    if (!processes.includes(processId)) return false
+    // The member's own task changes its role directly, except from active to warm-up.
+    return !hasTask(current.assigned[held], id, partition) || (held === 'active' && wanted === 'warmup')
+  })
+}
+
+export function activeEpochs(all: readonly Tasks[], epochOf: (id: string, partition: number) => number): TaskNumbers {
+  const epochs = new Map<string, Map<number, number>>()
+  for (const [id, partitions] of all.flatMap(({ active }) => [...active])) {
+    const byPartition = entryOf(epochs, id, () => new Map<number, number>())
+    for (const partition of partitions) byPartition.set(partition, epochOf(id, partition))
+  }
+  return epochs
+}

@@ -1,0 +1,102 @@
+import * as schemas from '#protocol/internal/streams-group-records.js'
+import type { ValueOf } from '#protocol/schema.js'
+import type { Millis } from '../../../runtime/ports.js'
+import type { Tasks } from '../assignors/types.js'
+import { type ContentOf, RecordTable } from '../record-table.js'
+import type { GroupRecord } from '../records.js'
+import type { GroupMetadata, MemberMetadata } from './group.js'
+import { entryOf } from './lists.js'
+import type { CurrentAssignment } from './reconcile.js'
+import { type TaskIds, taskListsOf, tasksOf } from './tasks.js'
+import type { TopologyValue } from './topology.js'
+
+export const streamsRecords = new RecordTable('streams', {
+  metadata: [schemas.StreamsGroupMetadataKey, schemas.StreamsGroupMetadataValue],
+  topology: [schemas.StreamsGroupTopologyKey, schemas.StreamsGroupTopologyValue],
+  member: [schemas.StreamsGroupMemberMetadataKey, schemas.StreamsGroupMemberMetadataValue],
+  targetEpoch: [schemas.StreamsGroupTargetAssignmentMetadataKey, schemas.StreamsGroupTargetAssignmentMetadataValue],
+  target: [schemas.StreamsGroupTargetAssignmentMemberKey, schemas.StreamsGroupTargetAssignmentMemberValue],
+  current: [schemas.StreamsGroupCurrentMemberAssignmentKey, schemas.StreamsGroupCurrentMemberAssignmentValue],
+})
+
+export type StreamsContent = ContentOf<typeof streamsRecords>
+
+type Mutable<T> = { -readonly [K in keyof T]: Mutable<T[K]> }
+/** Records have the types of decoded values, but nothing changes them. */
+const asValue = <T>(value: T) => value as Mutable<T>
+
+export function metadataRecord(groupId: string, metadata: GroupMetadata): GroupRecord {
+  return streamsRecords.record('metadata', { groupId }, asValue(metadata))
+}
+
+export function topologyRecord(groupId: string, topology: TopologyValue): GroupRecord {
+  return streamsRecords.record('topology', { groupId }, asValue(topology))
+}
+
+export function memberRecord(groupId: string, memberId: string, metadata: MemberMetadata): GroupRecord {
+  return streamsRecords.record('member', { groupId, memberId }, asValue(metadata))
+}
+
+export function targetEpochRecord(groupId: string, assignmentEpoch: number, assignmentTimestamp: Millis): GroupRecord {
+  return streamsRecords.record('targetEpoch', { groupId }, { assignmentEpoch, assignmentTimestamp })
+}
+
+export function targetRecord(groupId: string, memberId: string, target: Tasks): GroupRecord {
+  return streamsRecords.record('target', { groupId, memberId }, asValue(taskListsOf(target)))
+}
+
+export function currentRecord(groupId: string, memberId: string, current: CurrentAssignment): GroupRecord {
+  const assigned = taskListsOf(current.assigned)
+  const revoking = taskListsOf(current.revoking)
+  const copy = ({ subtopologyId, partitions }: TaskIds) => ({ subtopologyId, partitions, assignmentEpochs: [] })
+  const active = ({ subtopologyId, partitions }: TaskIds) => {
+    const since = current.activeSince.get(subtopologyId)!
+    return { subtopologyId, partitions, assignmentEpochs: partitions.map(partition => since.get(partition)!) }
+  }
+  const value = {
+    memberEpoch: current.epoch,
+    previousMemberEpoch: current.previousEpoch,
+    state: current.state,
+    activeTasks: assigned.activeTasks.map(active),
+    standbyTasks: assigned.standbyTasks.map(copy),
+    warmupTasks: assigned.warmupTasks.map(copy),
+    activeTasksPendingRevocation: revoking.activeTasks.map(active),
+    standbyTasksPendingRevocation: revoking.standbyTasks.map(copy),
+    warmupTasksPendingRevocation: revoking.warmupTasks.map(copy),
+  }
+  return streamsRecords.record('current', { groupId, memberId }, asValue(value))
+}
+
+export function currentOf(value: ValueOf<typeof schemas.StreamsGroupCurrentMemberAssignmentValue>): CurrentAssignment {
+  const activeSince = new Map<string, Map<number, number>>()
+  for (const ids of value.activeTasksPendingRevocation.concat(value.activeTasks)) {
+    // Kafka 4.1 did not store the epochs.
+    const epochs = ids.assignmentEpochs?.length === ids.partitions.length ? ids.assignmentEpochs : []
+    const since = entryOf(activeSince, ids.subtopologyId, () => new Map<number, number>())
+    for (const [index, partition] of ids.partitions.entries()) since.set(partition, epochs[index] ?? value.memberEpoch)
+  }
+  return {
+    epoch: value.memberEpoch,
+    previousEpoch: value.previousMemberEpoch,
+    state: value.state,
+    assigned: tasksOf(value),
+    revoking: tasksOf({
+      activeTasks: value.activeTasksPendingRevocation,
+      standbyTasks: value.standbyTasksPendingRevocation,
+      warmupTasks: value.warmupTasksPendingRevocation,
+    }),
+    activeSince,
+  }
+}
+
+/** Kafka loads tombstones only in this order. */
+export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
+  return (['current', 'target', 'member'] as const).map(kind =>
+    streamsRecords.record(kind, { groupId, memberId }, null),
+  )
+}
+
+/** For a group without members. */
+export function groupTombstones(groupId: string): GroupRecord[] {
+  return (['targetEpoch', 'metadata', 'topology'] as const).map(kind => streamsRecords.record(kind, { groupId }, null))
+}

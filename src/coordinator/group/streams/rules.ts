@@ -1,0 +1,71 @@
+/** The rules of streams groups for offsets, expiration and loading. */
+import { ErrorCode } from '#protocol/errors.js'
+import type { ModernGroupRules } from '../group-rules.js'
+import { inputPartitions } from './endpoints.js'
+import { StreamsGroup } from './group.js'
+import { clearMemberDeadlines, removeMember, watchRevocation, watchSession } from './members.js'
+import { bytesOf, GROUP_BYTES } from './memory.js'
+import { groupTombstones, type StreamsContent } from './records.js'
+import { replay } from './replay.js'
+
+export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
+  create: groupId => new StreamsGroup(groupId),
+  replay,
+  protocolType: () => 'streams',
+  epoch: group => group.metadata.epoch,
+  deleteOffsetsError: () => ErrorCode.NONE,
+  isSubscribedTo: (group, topic) => group.members.size > 0 && group.topology?.readers.has(topic) === true,
+  retentionStartMs: (_group, offset) => offset.commitTimestampMs,
+  expires: () => true,
+  tombstones: group => groupTombstones(group.groupId),
+  bytesOf: group => GROUP_BYTES + bytesOf(group.groupId) + group.bytes,
+
+  member(group, memberId, topics) {
+    const { metadata, current } = group.members.get(memberId)!
+    const { instanceId, clientId, clientHost } = metadata
+    const inputs = inputPartitions([current.assigned.active], group.topology?.byId ?? new Map(), topics)
+    const partitions = new Map(inputs.map(input => [input.topic, input.partitions]))
+    return { memberId, instanceId, clientId, clientHost, partitions }
+  },
+
+  admitCommit(_turn, group, command) {
+    const { memberId, generationId: epoch } = command
+    const isTransactional = command.type === 'commitTransactional'
+    if (epoch < 0 && group.members.size === 0) return ErrorCode.NONE
+    if (isTransactional && epoch === -1 && memberId === '' && command.groupInstanceId === null) return ErrorCode.NONE
+    const current = group.members.get(memberId)?.current
+    if (current === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
+    if (!isTransactional && !command.knowsMemberEpochs) return ErrorCode.UNSUPPORTED_VERSION
+    if (epoch >= current.epoch) return epoch === current.epoch ? ErrorCode.NONE : ErrorCode.STALE_MEMBER_EPOCH
+    // A commit can overlap with a heartbeat. An older epoch is safe for tasks that the member has had since then.
+    return (topic, _topicId, partition) => {
+      const id = group.topology?.readers.get(topic)
+      const since = id === undefined ? undefined : current.activeSince.get(id)?.get(partition)
+      return since !== undefined && since <= epoch ? ErrorCode.NONE : ErrorCode.STALE_MEMBER_EPOCH
+    }
+  },
+
+  fetchError(group, memberId, memberEpoch) {
+    if (memberId === null) return memberEpoch < 0 ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
+    const member = group.members.get(memberId)
+    if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
+    return member.current.epoch === memberEpoch ? ErrorCode.NONE : ErrorCode.STALE_MEMBER_EPOCH
+  },
+
+  onLoaded(turn, group) {
+    for (const member of group.members.values()) {
+      watchSession(turn, group, member)
+      watchRevocation(turn, group, member)
+    }
+  },
+
+  onDisconnected(turn, group, memberId) {
+    const member = group.members.get(memberId)
+    if (member?.metadata.instanceId === null) removeMember(turn, group, member, 'has closed its connections')
+  },
+
+  clearDeadlines(tables, group) {
+    if (group.initialDelay !== null) tables.deadlines.clear(group.initialDelay)
+    for (const member of group.members.values()) clearMemberDeadlines(tables, member)
+  },
+}

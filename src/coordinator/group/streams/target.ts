@@ -1,0 +1,72 @@
+/** Decides when a streams group gets a new target assignment, and writes it. */
+import { assignStickyTasks } from '../assignors/sticky-tasks.js'
+import type { Membership } from '../assignors/types.js'
+import type { GroupValues } from '../cluster-view.js'
+import { type GroupTurn, groupAlarm, write } from '../group-turn.js'
+import { mayAssign } from '../heartbeats.js'
+import type { ConfiguredTopology } from './configured-topology.js'
+import type { StreamsGroup } from './group.js'
+import type { KeyValue } from './lists.js'
+import { targetEpochRecord, targetRecord } from './records.js'
+import { type Status, status } from './status.js'
+
+const STANDBY_REPLICAS = 'num.standby.replicas'
+
+/** The options that are stored with the group epoch, sorted. A change causes a new assignment. */
+export function assignmentConfigsOf(options: GroupValues): KeyValue[] {
+  const configs = [{ key: STANDBY_REPLICAS, value: String(options['streams.num.standby.replicas']) }]
+  const tags = options['streams.rack.aware.assignment.tags']
+  if (tags.length > 0) configs.push({ key: 'rack.aware.assignment.tags', value: tags.join() })
+  return configs
+}
+
+/** The first member has joined. Waiting for the others avoids that it restores state for tasks that it then loses. */
+export function startInitialDelay(turn: GroupTurn, group: StreamsGroup): void {
+  const delayMs = turn.cluster.optionsOf(group.groupId)['streams.initial.rebalance.delay.ms']
+  if (delayMs === 0 || group.initialDelay !== null) return
+  group.initialDelay = groupAlarm(later => {
+    group.initialDelay = null
+    if (group.configuration !== null) updateTarget(later, group, group.configuration.topology)
+  })
+  turn.deadlines.set(group.initialDelay, turn.now + delayMs)
+}
+
+/** Brings the target to the group epoch, or returns why that must wait. */
+export function updateTarget(
+  turn: GroupTurn,
+  group: StreamsGroup,
+  topology: ConfiguredTopology,
+  order: Omit<Membership<never>, 'members'> = group,
+): Status | null {
+  const { groupId, metadata, targets } = group
+  if (group.initialDelay !== null) return delayedBy('initial rebalance delay')
+  if (group.assignmentEpoch >= metadata.epoch) return null
+  const intervalMs = turn.cluster.optionsOf(groupId)['streams.assignment.interval.ms']
+  if (!mayAssign(turn, group.assignmentTimestampMs, intervalMs)) return delayedBy('assignment interval')
+  const assignment = assignStickyTasks({
+    members: Array.from(group.members.values(), member => ({
+      memberId: member.memberId,
+      processId: member.metadata.processId,
+      assigned: member.current.assigned,
+      taskOffsets: member.taskOffsets,
+      target: targets.get(member.memberId),
+    })),
+    joiningMemberId: order.joiningMemberId,
+    memberCountMax: order.memberCountMax,
+    subtopologies: Array.from(topology.problem === null ? topology.subtopologies.values() : [], each => ({
+      id: each.subtopologyId,
+      taskCount: each.taskCount,
+      stateful: each.stateChangelogTopics.length > 0,
+    })),
+    standbyReplicas: Number(metadata.lastAssignmentConfigs.find(({ key }) => key === STANDBY_REPLICAS)?.value ?? 0),
+  })
+  for (const [memberId, target] of assignment) {
+    if (target !== targets.get(memberId)) write(turn, [targetRecord(groupId, memberId, target)])
+  }
+  write(turn, [targetEpochRecord(groupId, metadata.epoch, turn.wallTimeMs)])
+  return null
+}
+
+function delayedBy(option: string): Status {
+  return status('ASSIGNMENT_DELAYED', `Assignment delayed due to the configured ${option}.`)
+}

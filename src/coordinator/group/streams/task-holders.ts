@@ -1,0 +1,40 @@
+import type { Tasks } from '../assignors/types.js'
+import { entryOf } from './lists.js'
+import { forEachTask, type Role } from './tasks.js'
+
+const NOBODY: readonly string[] = []
+
+/**
+ * The processes that hold each task, whether it is assigned or not yet revoked. While a compacted log is replayed, two
+ * members can hold the same active task, so each role has a list with one entry per member.
+ */
+export class TaskHolders {
+  readonly #byRole: Record<Role, Map<string, Map<number, readonly string[]>>> = {
+    active: new Map(),
+    standby: new Map(),
+    warmup: new Map(),
+  }
+
+  processesOf(role: Role, subtopologyId: string, partition: number): readonly string[] {
+    return this.#byRole[role].get(subtopologyId)?.get(partition) ?? NOBODY
+  }
+
+  add(tasks: Tasks, processId: string): void {
+    const alone = [processId]
+    forEachTask(tasks, (role, id, partition) => {
+      const byPartition = entryOf(this.#byRole[role], id, () => new Map<number, readonly string[]>())
+      byPartition.set(partition, byPartition.get(partition)?.concat(alone) ?? alone)
+    })
+  }
+
+  /** Reverses an `add` with the same arguments. */
+  remove(tasks: Tasks, processId: string): void {
+    forEachTask(tasks, (role, id, partition) => {
+      const byPartition = this.#byRole[role].get(id)!
+      const processes = byPartition.get(partition)!
+      if (processes.length > 1) byPartition.set(partition, processes.toSpliced(processes.indexOf(processId), 1))
+      else byPartition.delete(partition)
+      if (byPartition.size === 0) this.#byRole[role].delete(id)
+    })
+  }
+}

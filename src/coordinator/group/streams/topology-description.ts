@@ -1,0 +1,76 @@
+/**
+ * The processor graph of an application, for tools (KIP-1331). As with Kafka's in-memory plugin, the log holds only its
+ * epoch. A coordinator that does not have the graph asks a member for it.
+ */
+import type { StreamsGroupTopologyDescriptionUpdateRequest as UpdateRequest } from '#protocol/messages/streams-group-topology-description-update.js'
+import type { Millis } from '../../../runtime/ports.js'
+import type { ClusterView } from '../cluster-view.js'
+import { type GroupTurn, write } from '../group-turn.js'
+import { requireRoom } from '../heartbeats.js'
+import type { StreamsGroup } from './group.js'
+import { requireGroup, requireMember } from './members.js'
+import { bytesOf, grow } from './memory.js'
+import { metadataRecord } from './records.js'
+import { invalidRequest } from './request.js'
+
+export type TopologyDescription = UpdateRequest['topologyDescription']
+type GraphNode = TopologyDescription['globalStores'][number]['source']
+
+const IN_MEMORY_PLUGIN = 'org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin'
+const NodeType = { SOURCE: 1, PROCESSOR: 2, SINK: 3 }
+/** The pause between two requests doubles, because clients may have turned descriptions off. */
+const PAUSE_MS_MIN: Millis = 30_000
+const PAUSE_MS_MAX: Millis = 3_600_000
+
+export function keepsDescriptions(cluster: ClusterView): boolean {
+  return cluster.broker['group.streams.topology.description.plugin.class'] === IN_MEMORY_PLUGIN
+}
+
+/** Whether the response to this heartbeat asks for the description. */
+export function requestDescription(turn: GroupTurn, group: StreamsGroup): boolean {
+  if (group.description !== null || turn.now < group.nextDescriptionRequestAt) return false
+  if (!keepsDescriptions(turn.cluster)) return false
+  group.nextDescriptionRequestAt = turn.now + Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** group.descriptionRequests++)
+  return true
+}
+
+/** Throws ApiError. */
+export function updateDescription(turn: GroupTurn, request: UpdateRequest): void {
+  const { groupId, topologyEpoch } = request
+  const group = requireGroup(turn, groupId)
+  requireMember(group, request.memberId, null)
+  const epoch = group.topology?.epoch ?? -1
+  if (topologyEpoch !== epoch) {
+    throw invalidRequest(`Topology epoch ${topologyEpoch} does not match the group's current topology epoch ${epoch}.`)
+  }
+  const description = normalized(request.topologyDescription)
+  const bytes = bytesOf(description) - bytesOf(group.description)
+  requireRoom(turn, groupId, [], bytes)
+  write(turn, [metadataRecord(groupId, { ...group.metadata, storedDescriptionTopologyEpoch: epoch })])
+  group.description = description
+  grow(turn, group, bytes)
+}
+
+function normalized({ subtopologies, globalStores }: TopologyDescription): TopologyDescription {
+  return {
+    subtopologies: subtopologies.map(({ subtopologyId, nodes }) => ({ subtopologyId, nodes: nodes.map(nodeOf) })),
+    globalStores: globalStores.map(store => {
+      const [source, processor] = [nodeOf(store.source), nodeOf(store.processor)]
+      if (source.nodeType === NodeType.SOURCE && processor.nodeType === NodeType.PROCESSOR) return { source, processor }
+      throw invalidRequest('Global store must be composed of a source and a processor node.')
+    }),
+  }
+}
+
+/** Keeps only the fields of the node's type. */
+function nodeOf({ name, nodeType, sourceTopics, sinkTopic, stores, successors }: GraphNode): GraphNode {
+  if (!Object.values(NodeType).includes(nodeType)) throw invalidRequest(`Unknown topology node type: ${nodeType}`)
+  return {
+    name,
+    nodeType,
+    sourceTopics: nodeType === NodeType.SOURCE ? [...new Set(sourceTopics)] : [],
+    sinkTopic: nodeType === NodeType.SINK ? sinkTopic : null,
+    stores: nodeType === NodeType.PROCESSOR ? [...new Set(stores)] : [],
+    successors: [...new Set(successors)],
+  }
+}

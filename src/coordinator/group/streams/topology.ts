@@ -1,0 +1,106 @@
+import { hashMapOrder, javaHash } from '../../java-order.js'
+import type { KeyValue } from './lists.js'
+
+/** A repartition or changelog topic. 0 leaves `partitions` or `replicationFactor` to the broker. */
+export interface InternalTopic {
+  readonly name: string
+  readonly partitions: number
+  readonly replicationFactor: number
+  readonly topicConfigs: readonly KeyValue[]
+}
+
+/** Topics that need the same number of partitions, as indexes into the lists of their subtopology. */
+export interface CopartitionGroup {
+  readonly sourceTopics: readonly number[]
+  readonly sourceTopicRegex: readonly number[]
+  readonly repartitionSourceTopics: readonly number[]
+}
+
+export interface SubtopologyTopics {
+  readonly subtopologyId: string
+  readonly sourceTopics: readonly string[]
+  readonly stateChangelogTopics: readonly InternalTopic[]
+  readonly repartitionSinkTopics: readonly string[]
+  readonly repartitionSourceTopics: readonly InternalTopic[]
+}
+
+export interface Subtopology extends SubtopologyTopics {
+  readonly sourceTopicRegex: readonly string[]
+  readonly copartitionGroups: readonly CopartitionGroup[]
+}
+
+/** A topology as the heartbeat and the record contain it. */
+export interface TopologyValue {
+  readonly epoch: number
+  readonly subtopologies: readonly Subtopology[]
+}
+
+/** The topics that an application reads and keeps its state in, with indexes. */
+export interface Topology extends TopologyValue {
+  readonly byId: ReadonlyMap<string, Subtopology>
+  /** The id of the subtopology that reads each source and repartition topic. */
+  readonly readers: ReadonlyMap<string, string>
+  /** The topics that must exist before tasks are assigned. */
+  readonly requiredTopics: ReadonlySet<string>
+}
+
+export const nameOf = ({ name }: { readonly name: string }) => name
+
+export function inputsOf({ sourceTopics, repartitionSourceTopics }: SubtopologyTopics): string[] {
+  return sourceTopics.concat(repartitionSourceTopics.map(nameOf))
+}
+
+/** Every topic that the subtopologies name, once. */
+export function topicNamesOf(subtopologies: readonly SubtopologyTopics[]): string[] {
+  const names = subtopologies.flatMap(each => [
+    ...each.sourceTopics,
+    ...each.repartitionSinkTopics,
+    ...each.repartitionSourceTopics.map(nameOf),
+    ...each.stateChangelogTopics.map(nameOf),
+  ])
+  return [...new Set(names)]
+}
+
+export function topologyOf(value: TopologyValue): Topology {
+  // Partition counts can depend on the order of the subtopologies, and must be the ones that Kafka would choose.
+  const subtopologies = hashMapOrder(value.subtopologies, each => javaHash(each.subtopologyId))
+  const readers = new Map(subtopologies.flatMap(each => inputsOf(each).map(name => [name, each.subtopologyId])))
+  const required = subtopologies.flatMap(each => inputsOf(each).concat(each.stateChangelogTopics.map(nameOf)))
+  const byId = new Map(subtopologies.map(each => [each.subtopologyId, each]))
+  return { epoch: value.epoch, subtopologies, byId, readers, requiredTopics: new Set(required) }
+}
+
+/** A copy without unknown tagged fields, which are views of the request. */
+export function plainTopology({ epoch, subtopologies }: TopologyValue): TopologyValue {
+  return { epoch, subtopologies: subtopologies.map(plainSubtopology) }
+}
+
+function plainSubtopology(subtopology: Subtopology): Subtopology {
+  const plainTopic = ({ name, partitions, replicationFactor, topicConfigs }: InternalTopic) => ({
+    name,
+    partitions,
+    replicationFactor,
+    topicConfigs: topicConfigs.map(({ key, value }) => ({ key, value })),
+  })
+  return {
+    subtopologyId: subtopology.subtopologyId,
+    sourceTopics: subtopology.sourceTopics,
+    sourceTopicRegex: subtopology.sourceTopicRegex,
+    stateChangelogTopics: subtopology.stateChangelogTopics.map(plainTopic),
+    repartitionSinkTopics: subtopology.repartitionSinkTopics,
+    repartitionSourceTopics: subtopology.repartitionSourceTopics.map(plainTopic),
+    copartitionGroups: subtopology.copartitionGroups.map(group => ({
+      sourceTopics: group.sourceTopics,
+      sourceTopicRegex: group.sourceTopicRegex,
+      repartitionSourceTopics: group.repartitionSourceTopics,
+    })),
+  }
+}
+
+/** The order of the subtopologies does not matter; the order within them does. */
+export function sameTopology(a: TopologyValue, b: TopologyValue): boolean {
+  if (a.epoch !== b.epoch || a.subtopologies.length !== b.subtopologies.length) return false
+  const textOf = (subtopology: Subtopology) => JSON.stringify(plainSubtopology(subtopology))
+  const known = new Map(a.subtopologies.map(each => [each.subtopologyId, textOf(each)]))
+  return b.subtopologies.every(each => known.get(each.subtopologyId) === textOf(each))
+}

@@ -1,0 +1,90 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { StreamsGroupHeartbeat } from '#protocol/messages/streams-group-heartbeat.js'
+import type { StreamsTopics } from '../broker/streams-topics.js'
+import { INTERNAL_TOPICS } from '../controller/internal-topics.js'
+import { topicNameProblem } from '../controller/topic-name.js'
+import { clientMessageOf } from '../coordinator/coordinator-error.js'
+import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
+import { clientHostOf } from '../coordinator/group/member-id.js'
+import { bareResponse, type HeartbeatResult, heartbeat } from '../coordinator/group/streams/heartbeat.js'
+import { invalidTopology } from '../coordinator/group/streams/partition-counts.js'
+import { isStreamsEnabled, requestError } from '../coordinator/group/streams/request.js'
+import { StatusCode } from '../coordinator/group/streams/status.js'
+import { nameOf, type TopologyValue, topicNamesOf } from '../coordinator/group/streams/topology.js'
+import { hashMapOrder, javaHash } from '../coordinator/java-order.js'
+import { handler } from '../request/handler.js'
+import type { RequestContext } from '../request/request-context.js'
+import type { Permissions } from '../security/acl/authorizer.js'
+
+export interface StreamsServices {
+  readonly groups: GroupCoordinator
+  readonly streamsTopics: StreamsTopics
+}
+
+const FAILURES_SHOWN = 3
+/** A list of names in a message is cut here, so that it fits into a string of the protocol. */
+const NAMES_LENGTH_MAX = 10_000
+
+/**
+ * StreamsGroupHeartbeat 0-1.
+ * Behaviour: a stream thread joins with its topology, gets and confirms tasks, or leaves (KIP-1071). The broker creates
+ *            missing internal topics. Problems with topics are a status, not an error.
+ * Needs:     READ on the group. To join, DESCRIBE on all topics of the topology. For missing internal topics, CREATE on
+ *            the cluster or on all of them.
+ * Versions:  1 acceptable recovery lag, status for missing client tags, request for the topology description.
+ */
+export const streamsGroupHeartbeat = handler(
+  StreamsGroupHeartbeat,
+  async ({ groups, streamsTopics }: StreamsServices, request, context, permissions) => {
+    const { groupId, topology } = request
+    if (!isStreamsEnabled(groups.cluster)) return bareResponse(ErrorCode.UNSUPPORTED_VERSION)
+    if (!permissions.allows('READ', 'GROUP', groupId)) return bareResponse(ErrorCode.GROUP_AUTHORIZATION_FAILED)
+    const error = (topology && topicsError(topology, permissions)) ?? requestError(request)
+    if (error !== null) return bareResponse(error.code, clientMessageOf(error))
+    const { clientId, clientAddress, apiVersion } = context
+    const client = { clientId: clientId ?? '', clientHost: clientHostOf(clientAddress), apiVersion }
+    const result = await groups.run(groupId, turn => heartbeat(turn, request, client), failed)
+    const { response } = result
+    if (response.memberEpoch > 0) groups.connections?.onHeartbeat(groupId, request.memberId, context)
+    const obstacle = result.missingTopics.length === 0 ? null : create(streamsTopics, result, context, permissions)
+    if (obstacle === null) return response
+    const status = response.status!.map(({ statusCode, statusDetail }) => ({
+      statusCode,
+      statusDetail: statusCode === StatusCode.MISSING_INTERNAL_TOPICS ? `${statusDetail}; ${obstacle}.` : statusDetail,
+    }))
+    return { ...response, status }
+  },
+)
+
+function failed(errorCode: ErrorCode, errorMessage: string | null): HeartbeatResult {
+  return { response: bareResponse(errorCode, errorMessage), missingTopics: [] }
+}
+
+function topicsError(topology: TopologyValue, permissions: Permissions): ApiError | null {
+  const names = topicNamesOf(topology.subtopologies)
+  const reserved = names.filter(name => INTERNAL_TOPICS.includes(name))
+  if (reserved.length > 0) {
+    return invalidTopology(`Use of Kafka internal topics ${reserved.join()} in a Kafka Streams topology is prohibited.`)
+  }
+  const invalid = names.filter(name => topicNameProblem(name) !== null)
+  if (invalid.length > 0) {
+    return invalidTopology(`Topic names ${invalid.join().slice(0, NAMES_LENGTH_MAX)} are not valid topic names.`)
+  }
+  const isAllowed = names.every(name => permissions.allows('DESCRIBE', 'TOPIC', name))
+  return isAllowed ? null : new ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+}
+
+/** Starts to create the missing topics. Returns what prevents that, or null. */
+function create(topics: StreamsTopics, result: HeartbeatResult, context: RequestContext, permissions: Permissions) {
+  const names = result.missingTopics.map(nameOf)
+  if (!permissions.allowsQuietly('CREATE', 'CLUSTER')) {
+    const denied = names.filter(name => !permissions.allows('CREATE', 'TOPIC', name))
+    if (denied.length > 0) return `Unauthorized to CREATE on topics ${denied.join(', ').slice(0, NAMES_LENGTH_MAX)}`
+  }
+  topics.create(result.missingTopics, context, 2 * result.response.heartbeatIntervalMs)
+  const failures = names.map(name => ({ name, reason: topics.failureOf(name) })).filter(each => each.reason !== null)
+  if (failures.length === 0) return null
+  const shown = hashMapOrder(failures, ({ name }) => javaHash(name)).slice(0, FAILURES_SHOWN)
+  const more = failures.length > shown.length ? ` and ${failures.length - shown.length} more` : ''
+  return `Creation failed: ${shown.map(({ name, reason }) => `${name} (${reason})`).join(', ')}${more}`
+}

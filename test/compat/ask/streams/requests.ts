@@ -1,0 +1,84 @@
+import type { Subtopology } from '#src/coordinator/group/streams/topology.js'
+import { joining } from '../../../support/streams-topologies.js'
+import { ask, type Step, untilLed } from '../step.js'
+
+const GROUP_RESOURCE = 32
+
+/** Clients choose their member ids, so unlike `ask`, these steps compare them, and also endpoints. */
+export function beat(groupId: string, memberId: string, fields: object, more: Step = {}): Step {
+  return { api: 'StreamsGroupHeartbeat', version: 1, request: { groupId, memberId, ...fields }, ...more }
+}
+
+export function describe(groupIds: readonly string[], fields: object = {}, more: Step = {}): Step {
+  return { api: 'StreamsGroupDescribe', version: 1, request: { groupIds, ...fields }, ...more }
+}
+
+/** The requests of one group. `join` and `next` remember the member's epoch, so they must succeed. */
+export function groupOf(groupId: string, subtopologies: readonly Subtopology[]) {
+  const save = (memberId: string) => ({ save: { [`${groupId}-${memberId}`]: '/memberEpoch' } })
+  const epochOf = (memberId: string) => `$${groupId}-${memberId}`
+  const send = (memberId: string, fields: object = {}, more: Step = {}) =>
+    beat(groupId, memberId, { memberEpoch: epochOf(memberId), ...fields }, more)
+  const next = (memberId: string, fields: object = {}, more: Step = {}) =>
+    send(memberId, fields, { ...save(memberId), ...more })
+  return {
+    groupId,
+    epochOf,
+    send,
+    next,
+    join: (memberId: string, fields: object = {}, more: Step = {}) =>
+      next(memberId, { ...joining(subtopologies), rebalanceTimeoutMs: 300_000, processId: memberId, ...fields }, more),
+    leave: (memberId: string, fields: object = {}) => send(memberId, { memberEpoch: -1, ...fields }),
+    described: describe([groupId]),
+  }
+}
+
+/** Sets options `streams.*` of a group and waits until the broker has them. */
+export function configure(groupId: string, options: Readonly<Record<string, string | number>>): Step[] {
+  const resource = { resourceType: GROUP_RESOURCE, resourceName: groupId }
+  const configs = Object.entries(options).map(([name, value]) => ({ name: `streams.${name}`, value: String(value) }))
+  const { name, value } = configs.at(-1)!
+  return [
+    ask('IncrementalAlterConfigs', 1, { resources: [{ ...resource, configs }] }),
+    ask(
+      'DescribeConfigs',
+      4,
+      { resources: [{ ...resource, configurationKeys: [name] }] },
+      { retry: { pointer: '/results/0/configs/0/value', until: value } },
+    ),
+    ...untilPublished(),
+  ]
+}
+
+let markers = 0
+
+/** Kafka shows a change before its coordinator has it. It has it when the next change shows. */
+export function untilPublished(): Step[] {
+  const resource = { resourceType: GROUP_RESOURCE, resourceName: 'streams-marker' }
+  const config = { name: 'streams.acceptable.recovery.lag', value: String(markers++) }
+  return [
+    ask('IncrementalAlterConfigs', 1, { resources: [{ ...resource, configs: [config] }] }),
+    ask(
+      'DescribeConfigs',
+      4,
+      { resources: [{ ...resource, configurationKeys: [config.name] }] },
+      { retry: { pointer: '/results/0/configs/0/value', until: config.value } },
+    ),
+  ]
+}
+
+/** Options with which responses do not depend on time. */
+export const AT_ONCE = { 'initial.rebalance.delay.ms': 0, 'assignment.interval.ms': 0 }
+
+export function createTopics(counts: Readonly<Record<string, number>>): Step[] {
+  const topics = Object.entries(counts).map(([name, numPartitions]) => ({ name, numPartitions, replicationFactor: 1 }))
+  return [
+    ask('CreateTopics', 4, { timeoutMs: 10_000, topics }),
+    ...topics.flatMap(({ name }) => untilLed(name)),
+    ...untilPublished(),
+  ]
+}
+
+export function deleteTopics(topicNames: readonly string[]): Step {
+  return ask('DeleteTopics', 4, { timeoutMs: 10_000, topicNames }, { sort: ['responses'] })
+}
