@@ -13,10 +13,14 @@ export interface Row {
 
 /** Prints the rows as a Markdown table. */
 export function printTable(rows: readonly Row[], ourName = 'Ottla', theirName = 'Kafka'): void {
-  if (rows.length === 0) return
+  if (rows.length > 0) console.log(formatTable(rows, ourName, theirName))
+}
+
+export function formatTable(rows: readonly Row[], ourName = 'Ottla', theirName = 'Kafka'): string {
+  const lines: string[] = []
   const hasFloor = rows.some(({ values }) => values.has('C'))
-  console.log(`| work | figure | ${ourName} | ${theirName} | ratio | target |${hasFloor ? ' C | C / Kafka |' : ''}`)
-  console.log(`|---|---|---|---|---|---|${hasFloor ? '---|---|' : ''}`)
+  lines.push(`| work | figure | ${ourName} | ${theirName} | ratio | target |${hasFloor ? ' C | C / Kafka |' : ''}`)
+  lines.push(`|---|---|---|---|---|---|${hasFloor ? '---|---|' : ''}`)
   for (const { work, figure, values } of rows) {
     const ours = values.get(ourName) ?? Number.NaN
     const theirs = values.get(theirName) ?? Number.NaN
@@ -27,10 +31,11 @@ export function printTable(rows: readonly Row[], ourName = 'Ottla', theirName = 
     const mark = isReached === null || Number.isNaN(ratio) ? '' : isReached ? ' ok' : ' missed'
     const floor = values.get('C') ?? Number.NaN
     const last = hasFloor ? ` ${round(floor)} | ${round(floor / theirs)} x |` : ''
-    console.log(
+    lines.push(
       `| ${work} | ${figure.name}, ${figure.unit} | ${round(ours)} | ${round(theirs)} | ${Number.isNaN(ratio) ? '' : `${round(ratio)} x`} | ${target}${mark} |${last}`,
     )
   }
+  return lines.join('\n')
 }
 
 function round(value: number): string {

@@ -4,12 +4,12 @@ import { availableParallelism, cpus } from 'node:os'
 const PAGE = 'docs/testing.md'
 
 /** Replaces the text between `<!-- marker -->` and `<!-- /marker -->` in the page. */
-export function writeTable(marker: string, table: string): void {
-  const text = readFileSync(PAGE, 'utf8')
+export function writeTable(marker: string, table: string, page = PAGE): void {
+  const text = readFileSync(page, 'utf8')
   const between = new RegExp(`(?<=<!-- ${marker} -->\n)[\\s\\S]*?(?=<!-- /${marker} -->)`)
-  if (!between.test(text)) throw new Error(`${PAGE} has no marker "${marker}"`)
+  if (!between.test(text)) throw new Error(`${page} has no marker "${marker}"`)
   writeFileSync(
-    PAGE,
+    page,
     text.replace(between, () => `${table}\n`),
   )
 }
