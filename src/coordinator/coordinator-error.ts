@@ -1,4 +1,4 @@
-import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { ApiError, ErrorCode, type ErrorName, errorName } from '#protocol/errors.js'
 
 /** The code of an error of the protocol. Throws all others. */
 export function codeOf(error: unknown): ErrorCode {
@@ -30,5 +30,26 @@ export function coordinatorError(code: ErrorCode): ErrorCode {
 
 /** The message for a response. As in Kafka, it is null if it says no more than the code. */
 export function clientMessageOf({ code, message }: ApiError): string | null {
-  return code === ErrorCode.UNKNOWN_SERVER_ERROR || message === new ApiError(code).message ? null : message
+  return code === ErrorCode.UNKNOWN_SERVER_ERROR || message === errorName(code) ? null : message
+}
+
+const STANDARD_MESSAGES: Partial<Record<ErrorName, string>> = {
+  UNKNOWN_SERVER_ERROR: 'The server experienced an unexpected error when processing the request.',
+  UNKNOWN_TOPIC_OR_PARTITION: 'This server does not host this topic-partition.',
+  LEADER_NOT_AVAILABLE: 'There is no leader for this topic-partition as we are in the middle of a leadership election.',
+  REQUEST_TIMED_OUT: 'The request timed out.',
+  NETWORK_EXCEPTION: 'The server disconnected before a response was received.',
+  COORDINATOR_LOAD_IN_PROGRESS: "The coordinator is loading and hence can't process requests.",
+  COORDINATOR_NOT_AVAILABLE: 'The coordinator is not available.',
+  NOT_COORDINATOR: 'This is not the correct coordinator.',
+  INVALID_GROUP_ID: 'The group id is invalid.',
+  TOPIC_AUTHORIZATION_FAILED: 'Topic authorization failed.',
+  UNSUPPORTED_VERSION: 'The version of API is not supported.',
+  NON_EMPTY_GROUP: 'The group is not empty.',
+  FENCED_STATE_EPOCH: 'The coordinator rejected the request because the state epoch did not match.',
+}
+
+/** Kafka's text for an error code, for responses that always have a message. Null for NONE. */
+export function standardMessage(code: ErrorCode): string | null {
+  return code === ErrorCode.NONE ? null : (STANDARD_MESSAGES[errorName(code)] ?? errorName(code))
 }

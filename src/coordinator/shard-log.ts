@@ -2,6 +2,8 @@ import type { VerificationGuard } from '#storage/verification-guards.js'
 import type { ShardLimits } from './shard-machine.js'
 
 export interface AppendedTransaction {
+  /** The batch is an atomic change of a large group, which may exceed `batchBytesMax`. */
+  readonly isUnlimited?: boolean
   /** For markers: the version of the transaction protocol (0, 1 or 2). */
   readonly transactionVersion?: number
   /** For records: the permission to start the transaction in this log. */

@@ -60,7 +60,7 @@ export type ShardEffect<Response, Rec extends ShardRecord> =
       readonly type: 'append'
       readonly records: readonly Rec[]
       readonly atomic: boolean
-      /** The machine has replayed the records during its step, because it had to read their result. */
+      /** The machine has replayed the records during its step, to read their result. They need not fit. */
       readonly isReplayed?: boolean
       readonly producer?: TransactionalProducer
     }

@@ -376,6 +376,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       const offset = this.#nextOffset++
       if (!isReplayed) this.#machine!.replay(record, { offset, producerId: -1 })
     }
+    // The machine cannot take these records back, and a part of an assignment must never be stored.
+    if (isReplayed && this.#batchBytes > bytesMax) this.#flush({ isUnlimited: true })
   }
 
   /** The size of the current batch if these records are added. */
@@ -387,13 +389,13 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   }
 
   /** Appends the current batch. */
-  #flush(): void {
+  #flush(options?: AppendedTransaction): void {
     if (this.#batch.length === 0) return
     const timestamp = this.#ports.clock.wallTime()
     const records = this.#batch.map(({ key, value }) => ({ timestamp, key, value }))
     this.#batch = []
     const { compression, baseSequence = -1 } = this.#kind
-    this.#write(buildBatch({ records, compression, baseSequence }), this.#nextOffset)
+    this.#write(buildBatch({ records, compression, baseSequence }), this.#nextOffset, options)
     this.#awaitCommit()
   }
 

@@ -3,6 +3,7 @@ import { groupOptions } from '../../config/group-options.js'
 import type { ConfigMap } from '../../config/layers.js'
 import type { OptionValue, ValueOfOption } from '../../config/option.js'
 import type { BrokerOptionName, BrokerValues } from '../../config/options.js'
+import { GROUP_BOUNDS } from '../../config/resource-checks.js'
 import { parseValue } from '../../config/values.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
 import type { ModernGroupType } from './group-rules.js'
@@ -56,6 +57,12 @@ function groupValuesOf(broker: BrokerValues, overrides: ConfigMap): GroupValues 
     }
     values[name] =
       parse(overrides.get(name)) ?? broker[`group.${name}` as BrokerOptionName] ?? parse(option.defaultText)
+  }
+  // The limits of the broker may have changed since the option was set.
+  for (const [name, min, max] of GROUP_BOUNDS) {
+    if (!overrides.has(name)) continue
+    if (min !== null) values[name] = Math.max(values[name] as number, broker[min] as number)
+    if (max !== null) values[name] = Math.min(values[name] as number, broker[max] as number)
   }
   return values as GroupValues
 }

@@ -49,9 +49,14 @@ export function list(turn: GroupTurn, ticket: Ticket, { states, types }: ListCom
   const all = [...turn.groups.values()].map(listed)
   const groups = timelineMapOrder(all, ({ groupId }) => javaHash(groupId), turn.most.groups).filter(
     ({ groupState, groupType }) =>
-      (states.size === 0 || states.has(groupState.toLowerCase())) && (types.size === 0 || types.has(groupType)),
+      (states.size === 0 || states.has(filterNameOf(groupState))) && (types.size === 0 || types.has(groupType)),
   )
   response(turn, 'list', ticket, { groups })
+}
+
+/** The name of a state in the filter of ListGroups. Kafka spells one of them differently there. */
+function filterNameOf(state: string): string {
+  return state === 'NotReady' ? 'not_ready' : state.toLowerCase()
 }
 
 function listed(group: Group): ListResponse['groups'][number] {
@@ -71,16 +76,12 @@ export function deleteGroups(turn: GroupTurn, ticket: Ticket, command: DeleteGro
 }
 
 function deleteOne(turn: GroupTurn, groupId: string, records: GroupRecord[]): DeleteGroupsResponse['results'][number] {
-  const result = (errorCode: ErrorCode, errorMessage: string | null = null) => ({ groupId, errorCode, errorMessage })
+  const result = (errorCode: ErrorCode) => ({ groupId, errorCode, errorMessage: null })
   const group = turn.groups.get(groupId)
   if (group === undefined) return result(ErrorCode.GROUP_ID_NOT_FOUND)
   if (group.state !== 'Empty') return result(ErrorCode.NON_EMPTY_GROUP)
-  if (group.type === 'share') {
-    return result(
-      ErrorCode.GROUP_DELETION_FAILED,
-      'This broker does not serve share groups and cannot delete their state.',
-    )
-  }
+  // A member has joined and left again since that state was deleted.
+  if (rulesOf(group).hasExternalState?.(group)) return result(ErrorCode.NON_EMPTY_GROUP)
   // Not `push(...records)`: a call accepts only about 100,000 arguments.
   for (const record of allOffsetTombstones(turn, groupId)) records.push(record)
   for (const record of rulesOf(group).tombstones(group)) records.push(record)

@@ -51,6 +51,7 @@ export const OFFSETS_TOPIC = '__consumer_offsets'
 
 type Request<Command> = Omit<Command, 'type'>
 
+type DeleteShareState = (groupId: string) => Promise<ErrorCode>
 type Failed<Failure> = (errorCode: ErrorCode, errorMessage: string | null) => Failure
 
 interface Outcome {
@@ -101,7 +102,11 @@ export interface GroupCoordinator {
   /** Describes a group as often as it is named; the mentions share one object, so they cost no memory. */
   describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & Outcome)[]>
   list(request: Request<ListCommand>): Promise<ListResponse & Outcome>
-  deleteGroups(groupIds: readonly string[]): Promise<DeleteGroupsResponse['results']>
+  /** Calls `deleteShareState` for each share group, and keeps the group if that fails. */
+  deleteGroups(
+    groupIds: readonly string[],
+    deleteShareState?: DeleteShareState,
+  ): Promise<DeleteGroupsResponse['results']>
   /**
    * Ends a transaction in a partition of `__consumer_offsets`: commits or drops its offsets. Resolves with NONE when
    * the marker is committed. If the partition is not led here or not loaded yet, the result is NOT_LEADER_OR_FOLLOWER,
@@ -355,13 +360,23 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return wrong ?? { errorCode: ErrorCode.NONE, groups: responses.flatMap(({ groups }) => groups) }
   }
 
-  async deleteGroups(groupIds: readonly string[]): Promise<DeleteGroupsResponse['results']> {
+  async deleteGroups(
+    groupIds: readonly string[],
+    deleteShareState?: DeleteShareState,
+  ): Promise<DeleteGroupsResponse['results']> {
     const responses = this.#inPartitions([...new Set(groupIds)]).map(async ([partition, unordered]) => {
-      const ids = hashMapOrder(unordered, javaHash)
+      const ids: string[] = []
+      const refused = []
+      for (const groupId of hashMapOrder(unordered, javaHash)) {
+        const hasState = deleteShareState !== undefined && this.#groupOf(groupId)?.type === 'share'
+        const errorCode = hasState ? await deleteShareState(groupId) : ErrorCode.NONE
+        if (errorCode === ErrorCode.NONE) ids.push(groupId)
+        else refused.push({ groupId, errorCode, errorMessage: null })
+      }
       const { results } = await this.#submit(partition, { type: 'deleteGroups', groupIds: ids }, errorCode => ({
         results: ids.map(groupId => ({ groupId, errorCode, errorMessage: null })),
       }))
-      return results
+      return [...refused, ...results]
     })
     return (await Promise.all(responses)).flat()
   }

@@ -67,6 +67,9 @@ export interface GroupRules<G extends GroupBase> {
   retentionStartMs(group: G, offset: CommittedOffset): Millis | null
   /** Whether the group is removed when it is empty and has no offsets. */
   expires(group: G): boolean
+  /** Whether other coordinators have state of the group, which must be deleted before it. */
+  hasExternalState?(group: G): boolean
+  onTopicsDeleted?(turn: GroupTurn, group: G, topicIds: ReadonlySet<string>): void
   /** The records that delete the group, without those of its offsets. */
   tombstones(group: G): readonly GroupRecord[]
   /** The log has been replayed: starts the deadlines. */

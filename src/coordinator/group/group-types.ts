@@ -4,12 +4,16 @@ import { classicRules } from './classic/rules.js'
 import type { GroupBase, GroupRules, GroupSummary, ModernGroupRules, ModernGroupType } from './group-rules.js'
 import { otherRules } from './other-groups.js'
 import type { TableContent } from './record-table.js'
+import { shareRules } from './share/rules.js'
+import { streamsRules } from './streams/rules.js'
 import type { TopicView } from './topic-view.js'
 
 export type ModernGroup = GroupBase & { readonly type: ModernGroupType }
 export type Group = ClassicGroup | ModernGroup
 
 export function modernRulesOf(type: ModernGroupType): ModernGroupRules<ModernGroup, TableContent> {
+  if (type === 'share') return shareRules
+  if (type === 'streams') return streamsRules
   return otherRules(type)
 }
 

@@ -42,3 +42,17 @@ export function partitionsByName(assignment: Assignment, topics: TopicView): Map
   }
   return byName
 }
+
+/** One topic of an assignment in records and responses. */
+export interface TopicPartitions {
+  readonly topicId: string
+  readonly partitions: number[]
+}
+
+export function assignmentOf(topics: readonly TopicPartitions[]): Assignment {
+  return new Map(topics.map(({ topicId, partitions }) => [topicId, new Set(partitions)]))
+}
+
+export function topicPartitionsOf(assignment: Assignment): TopicPartitions[] {
+  return Array.from(assignment, ([topicId, partitions]) => ({ topicId, partitions: [...partitions] }))
+}

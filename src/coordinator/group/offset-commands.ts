@@ -267,6 +267,11 @@ export function topicsDeleted(turn: GroupTurn, ticket: Ticket, command: TopicsDe
     const topics = named(command.topics.map(({ name }) => name))
     log(turn, 'info', { topics, offsets: records.length }, `removed ${records.length} offsets of deleted topics`)
   }
+  const topicIds = new Set(command.topics.map(({ topicId }) => topicId))
+  for (const group of turn.groups.values()) {
+    turn.batch = null
+    rulesOf(group).onTopicsDeleted?.(turn, group, topicIds)
+  }
   response(turn, 'topicsDeleted', ticket, {})
 }
 

@@ -19,6 +19,8 @@ import { prefixedBytes, readerOf } from '../record-codec.js'
 import type { ShardRecord } from '../shard-machine.js'
 import type { ModernGroupType } from './group-rules.js'
 import { readValue, type TableContent } from './record-table.js'
+import { shareRecords } from './share/records.js'
+import { streamsRecords } from './streams/records.js'
 
 /** An offset that a group has committed for a partition. */
 export interface CommittedOffset {
@@ -146,7 +148,7 @@ function contentOf(recordType: number, key: Reader, value: Uint8Array | null): G
       return { type: 'offset', groupId: group, topic, partition, value: value === null ? null : readOffset(value) }
     }
     default:
-      return null
+      return streamsRecords.read(recordType, key, value) ?? shareRecords.read(recordType, key, value)
   }
 }
 

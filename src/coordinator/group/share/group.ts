@@ -1,0 +1,208 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { Millis } from '../../../runtime/ports.js'
+import type { Alarm } from '../../deadlines.js'
+import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import type { Assignment } from '../assignors/types.js'
+import type { GroupBase } from '../group-rules.js'
+import type { GroupDue, GroupTables } from '../group-turn.js'
+import { assignmentOf } from '../heartbeats.js'
+import type { ShareContent } from './records.js'
+
+export interface ShareMember {
+  readonly memberId: string
+  readonly rackId: string | null
+  readonly clientId: string
+  readonly clientHost: string
+  readonly topicNames: ReadonlySet<string>
+  readonly epoch: number
+  readonly previousEpoch: number
+  readonly assigned: Assignment
+}
+
+/** The partitions for which share coordinators may have state, by topic id. See partitions.ts. */
+export interface StatePartitions {
+  readonly initializing: Assignment
+  readonly initialized: Assignment
+  readonly deleting: ReadonlySet<string>
+  readonly names: ReadonlyMap<string, string>
+}
+
+type ValueOf<Kind> = Extract<ShareContent, { readonly kind: Kind }>['value']
+
+/** A share group (KIP-932). Several members may have the same partition, so none has to revoke anything. */
+export class ShareGroup implements GroupBase {
+  readonly type = 'share'
+  readonly groupId: string
+
+  // Replicated: only `replay` changes these.
+  epoch = 1
+  metadataHash = 0n
+  assignmentEpoch = 1
+  assignmentTimestampMs: Millis = 0
+  readonly members = new Map<string, ShareMember>()
+  readonly targets = new Map<string, Assignment>()
+  /** Null before the first record. */
+  partitions: StatePartitions | null = null
+  /** The number of members that subscribe to each topic name. */
+  readonly subscribers = new Map<string, number>()
+  memberCountMax = 0
+  bytes: number
+
+  // Only on this coordinator.
+  readonly sessions = new Map<string, Alarm<GroupDue>>()
+  /** The version of the topics at the last check; -1 if subscriptions or partitions have changed since. */
+  checkedVersion = -1
+  /** When a heartbeat starts the initialization of share state; Infinity if there is nothing to do. */
+  initializeAt: Millis = Infinity
+  /** The state epoch of an initialization that may still reach a share coordinator; -1 if there is none. */
+  unsettledEpoch = -1
+
+  constructor(groupId: string) {
+    this.groupId = groupId
+    this.bytes = shareGroupBytes(groupId)
+  }
+
+  get state(): 'Empty' | 'Stable' {
+    return this.members.size === 0 ? 'Empty' : 'Stable'
+  }
+
+  /** Accepts records in any order, because compaction keeps only the last one of each key. */
+  replay(content: ShareContent): void {
+    switch (content.kind) {
+      case 'epoch':
+        this.epoch = content.value?.epoch ?? -1
+        this.metadataHash = content.value?.metadataHash ?? 0n
+        break
+      case 'targetEpoch':
+        this.assignmentEpoch = content.value?.assignmentEpoch ?? -1
+        this.assignmentTimestampMs = content.value?.assignmentTimestamp ?? 0
+        break
+      case 'member':
+        this.#replayMember(content.key.memberId, content.value)
+        break
+      case 'current':
+        this.#replayCurrent(content.key.memberId, content.value)
+        break
+      case 'target':
+        this.#replayTarget(content.key.memberId, content.value)
+        break
+      case 'partitions':
+        this.#replayPartitions(content.value)
+    }
+  }
+
+  #replayMember(memberId: string, value: ValueOf<'member'>): void {
+    const before = this.members.get(memberId) ?? newMember(memberId)
+    this.#countSubscribers(before.topicNames, -1)
+    this.checkedVersion = -1
+    if (value === null) {
+      this.#setMember(memberId, undefined)
+      return
+    }
+    const { rackId, clientId, clientHost } = value
+    const topicNames = new Set(value.subscribedTopicNames)
+    this.#countSubscribers(topicNames, 1)
+    this.#setMember(memberId, { ...before, rackId, clientId, clientHost, topicNames })
+  }
+
+  #replayCurrent(memberId: string, value: ValueOf<'current'>): void {
+    const before = this.members.get(memberId)
+    if (before === undefined && value === null) return
+    this.#setMember(memberId, {
+      ...(before ?? newMember(memberId)),
+      epoch: value?.memberEpoch ?? -1,
+      previousEpoch: value?.previousMemberEpoch ?? -1,
+      assigned: assignmentOf(value?.assignedPartitions ?? []),
+    })
+  }
+
+  #replayTarget(memberId: string, value: ValueOf<'target'>): void {
+    const target = value === null ? undefined : assignmentOf(value.topicPartitions)
+    this.bytes += assignmentBytes(target) - assignmentBytes(this.targets.get(memberId))
+    if (target === undefined) this.targets.delete(memberId)
+    else this.targets.set(memberId, target)
+  }
+
+  #replayPartitions(value: ValueOf<'partitions'>): void {
+    this.bytes -= partitionsBytes(this.partitions)
+    this.partitions = value && {
+      initializing: assignmentOf(value.initializingTopics),
+      initialized: assignmentOf(value.initializedTopics),
+      deleting: new Set(value.deletingTopics.map(({ topicId }) => topicId)),
+      names: new Map(
+        [...value.initializingTopics, ...value.initializedTopics, ...value.deletingTopics].map(topic => [
+          topic.topicId,
+          topic.topicName,
+        ]),
+      ),
+    }
+    this.bytes += partitionsBytes(this.partitions)
+    this.checkedVersion = -1
+  }
+
+  #setMember(memberId: string, member: ShareMember | undefined): void {
+    this.bytes += shareMemberBytes(member) - shareMemberBytes(this.members.get(memberId))
+    if (member === undefined) this.members.delete(memberId)
+    else this.members.set(memberId, member)
+    this.memberCountMax = Math.max(this.memberCountMax, this.members.size)
+  }
+
+  #countSubscribers(names: Iterable<string>, change: 1 | -1): void {
+    for (const name of names) {
+      const count = (this.subscribers.get(name) ?? 0) + change
+      if (count === 0) this.subscribers.delete(name)
+      else this.subscribers.set(name, count)
+    }
+  }
+}
+
+export function newMember(memberId: string): ShareMember {
+  return {
+    memberId,
+    rackId: null,
+    clientId: '',
+    clientHost: '',
+    topicNames: new Set(),
+    epoch: 0,
+    previousEpoch: -1,
+    assigned: NO_ASSIGNMENT,
+  }
+}
+
+/** Throws ApiError if the group has another type. */
+export function findShareGroup(tables: GroupTables, groupId: string): ShareGroup | undefined {
+  const group = tables.groups.get(groupId)
+  if (group === undefined || group instanceof ShareGroup) return group
+  throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a share group.`)
+}
+
+export function requireShareGroup(tables: GroupTables, groupId: string): ShareGroup {
+  const group = findShareGroup(tables, groupId)
+  if (group === undefined) throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`)
+  return group
+}
+
+/** The memory that a group takes without members and partitions. */
+export function shareGroupBytes(groupId: string): number {
+  return 2000 + 2 * groupId.length
+}
+
+export function shareMemberBytes(member: ShareMember | undefined): number {
+  if (member === undefined) return 0
+  let bytes = 1200 + 2 * (member.memberId.length + member.clientId.length + (member.rackId?.length ?? 0))
+  for (const name of member.topicNames) bytes += 100 + 2 * name.length
+  return bytes + assignmentBytes(member.assigned)
+}
+
+export function assignmentBytes(assignment: Assignment = NO_ASSIGNMENT): number {
+  let bytes = 0
+  for (const partitions of assignment.values()) bytes += 250 + 32 * partitions.size
+  return bytes
+}
+
+function partitionsBytes(partitions: StatePartitions | null): number {
+  if (partitions === null) return 0
+  return (
+    200 * partitions.names.size + assignmentBytes(partitions.initializing) + assignmentBytes(partitions.initialized)
+  )
+}

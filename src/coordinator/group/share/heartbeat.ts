@@ -1,0 +1,246 @@
+/** ShareGroupHeartbeat: members join, get their partitions, and leave. */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type {
+  ShareGroupHeartbeatRequest,
+  ShareGroupHeartbeatResponse,
+} from '#protocol/messages/share-group-heartbeat.js'
+import { NO_ASSIGNMENT, sameAssignment } from '../assignors/assignment.js'
+import { assignSimple } from '../assignors/simple.js'
+import { type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
+import { pacedAssignmentMs, pacedHeartbeatMs } from '../heartbeat-pace.js'
+import { mayAssign, requireRoom, topicPartitionsOf } from '../heartbeats.js'
+import {
+  findShareGroup,
+  newMember,
+  requireShareGroup,
+  type ShareGroup,
+  type ShareMember,
+  shareGroupBytes,
+  shareMemberBytes,
+} from './group.js'
+import { markSubscribedPartitions, raiseEpoch } from './partitions.js'
+import { shareRecords } from './records.js'
+
+export type ShareClient = Pick<ShareMember, 'clientId' | 'clientHost'>
+
+export interface ShareHeartbeatResult {
+  readonly response: ShareGroupHeartbeatResponse
+  /** The caller must initialize share state; see partitions.ts. */
+  readonly needsState: boolean
+}
+
+/** The only state of a member in a record. */
+const STABLE = 0
+
+export function shareHeartbeat(
+  turn: GroupTurn,
+  request: ShareGroupHeartbeatRequest,
+  client: ShareClient,
+): ShareHeartbeatResult {
+  const { groupId, memberId, memberEpoch } = request
+  if (memberEpoch === -1) return leave(turn, groupId, memberId)
+  const before = admit(turn, request)
+  const hasOtherTopics = updateMember(turn, before, request, client)
+  const group = requireShareGroup(turn, groupId)
+  const { version } = turn.cluster.topics
+  const mustCheck = group.checkedVersion !== version
+  const reason = hasOtherTopics
+    ? `member ${memberId} ${before === undefined ? 'joins' : 'subscribes to other topics'}`
+    : mustCheck
+      ? reasonToRebalance(turn, group)
+      : null
+  if (reason !== null) rebalance(turn, group, reason)
+  const options = turn.cluster.optionsOf(groupId)
+  if (
+    group.assignmentEpoch < group.epoch &&
+    mayAssign(
+      turn,
+      group.assignmentTimestampMs,
+      pacedAssignmentMs(turn, group, options['share.assignment.interval.ms']),
+    )
+  ) {
+    assign(turn, group, before === undefined ? memberId : undefined)
+  }
+  const member = reconcile(turn, group, memberId, reason !== null)
+  watchSession(turn, group, memberId)
+  if (mustCheck && markSubscribedPartitions(turn, group)) group.checkedVersion = version
+  const isNews =
+    request.subscribedTopicNames !== null || !sameAssignment(before?.assigned ?? NO_ASSIGNMENT, member.assigned)
+  const isWaiting = member.epoch < group.epoch || group.initializeAt !== Infinity
+  const response = {
+    errorCode: ErrorCode.NONE,
+    memberId,
+    memberEpoch: member.epoch,
+    heartbeatIntervalMs: pacedHeartbeatMs(turn, group, options['share.heartbeat.interval.ms'], isWaiting),
+    assignment: isNews ? { topicPartitions: topicPartitionsOf(member.assigned) } : null,
+  }
+  return { response, needsState: group.initializeAt <= turn.now }
+}
+
+/** Returns the member, unless it is new. Throws ApiError if the heartbeat is refused. */
+function admit(
+  turn: GroupTurn,
+  { groupId, memberId, memberEpoch }: ShareGroupHeartbeatRequest,
+): ShareMember | undefined {
+  const group = findShareGroup(turn, groupId)
+  if (group === undefined) {
+    if (memberEpoch === 0) return undefined
+    throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, `Share group ${groupId} not found.`)
+  }
+  const member = group.members.get(memberId)
+  const sizeMax = turn.cluster.broker['group.share.max.size']
+  if (member === undefined && group.members.size >= sizeMax) {
+    throw new ApiError(
+      ErrorCode.GROUP_MAX_SIZE_REACHED,
+      `The share group has reached its maximum capacity of ${sizeMax} members.`,
+    )
+  }
+  if (memberEpoch === 0) return member
+  if (member === undefined) throw unknownMember(groupId, memberId)
+  const isGreater = memberEpoch > member.epoch
+  // A member sends its previous epoch if it has missed a response.
+  if (memberEpoch === member.epoch || (!isGreater && memberEpoch === member.previousEpoch)) return member
+  const previous = isGreater ? '' : `, and it does not match the previous member epoch (${member.previousEpoch})`
+  throw new ApiError(
+    ErrorCode.FENCED_MEMBER_EPOCH,
+    `The share group member has a ${isGreater ? 'greater' : 'smaller'} member epoch (${memberEpoch}) than the one ` +
+      `known by the group coordinator (${member.epoch})${previous}. The member must abandon all its partitions and rejoin.`,
+  )
+}
+
+function unknownMember(groupId: string, memberId: string): ApiError {
+  return new ApiError(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${memberId} is not a member of group ${groupId}.`)
+}
+
+/** Writes the member if it has changed. Returns whether its subscription has. */
+function updateMember(
+  turn: GroupTurn,
+  known: ShareMember | undefined,
+  request: ShareGroupHeartbeatRequest,
+  { clientId, clientHost }: ShareClient,
+): boolean {
+  const { groupId, memberId } = request
+  const before = known ?? newMember(memberId)
+  const rackId = request.rackId ?? before.rackId
+  const topicNames = request.subscribedTopicNames === null ? before.topicNames : new Set(request.subscribedTopicNames)
+  const hasOtherTopics =
+    topicNames !== before.topicNames &&
+    (topicNames.size !== before.topicNames.size || [...topicNames].some(name => !before.topicNames.has(name)))
+  if (!hasOtherTopics && rackId === before.rackId && clientId === before.clientId && clientHost === before.clientHost)
+    return false
+  const value = { rackId, clientId, clientHost, subscribedTopicNames: [...topicNames].sort() }
+  const records = [shareRecords.record('member', { groupId, memberId }, value)]
+  const growth = shareMemberBytes({ ...before, rackId, clientId, topicNames }) - shareMemberBytes(known)
+  requireRoom(turn, groupId, records, growth + (turn.groups.has(groupId) ? 0 : shareGroupBytes(groupId)))
+  write(turn, records)
+  if (known === undefined)
+    log(turn, 'info', { group: groupId, member: memberId }, `member ${memberId} joins share group ${groupId}`)
+  return hasOtherTopics
+}
+
+function reasonToRebalance(turn: GroupTurn, group: ShareGroup): string | null {
+  const { topics } = turn.cluster
+  if (topics.metadataHash(group.subscribers.keys()) !== group.metadataHash) return 'the subscribed topics have changed'
+  // The next assignment includes all partitions anyway.
+  if (group.assignmentEpoch < group.epoch) return null
+  const unassigned = new Map<string, Set<number>>()
+  for (const name of group.subscribers.keys()) {
+    const topic = topics.byName(name)
+    if (topic !== undefined) unassigned.set(topic.id, new Set(group.partitions?.initialized.get(topic.id)))
+  }
+  for (const target of group.targets.values()) {
+    for (const [topicId, partitions] of target)
+      for (const partition of partitions) unassigned.get(topicId)?.delete(partition)
+  }
+  return [...unassigned.values()].some(({ size }) => size > 0)
+    ? 'the share state of new partitions is initialized'
+    : null
+}
+
+function rebalance(turn: GroupTurn, group: ShareGroup, reason: string): void {
+  reportRebalance(turn, group, group.epoch, reason)
+  raiseEpoch(turn, group, turn.cluster.topics.metadataHash(group.subscribers.keys()))
+}
+
+function assign(turn: GroupTurn, group: ShareGroup, joiningMemberId: string | undefined): void {
+  const { groupId, members } = group
+  const targets = assignSimple({
+    members: Array.from(members.values(), ({ memberId, topicNames }) => ({
+      memberId,
+      topicNames,
+      assignment: group.targets.get(memberId) ?? NO_ASSIGNMENT,
+    })),
+    joiningMemberId,
+    memberCountMax: group.memberCountMax,
+    homogeneous: [...group.subscribers.values()].every(count => count === members.size),
+    assignable: group.partitions?.initialized ?? NO_ASSIGNMENT,
+    topic: name => turn.cluster.topics.byName(name),
+  })
+  for (const [memberId, target] of targets) {
+    if (target === group.targets.get(memberId)) continue
+    write(turn, [shareRecords.record('target', { groupId, memberId }, { topicPartitions: topicPartitionsOf(target) })])
+  }
+  writeTargetEpoch(turn, group, Math.floor(turn.wallTimeMs))
+}
+
+function writeTargetEpoch(turn: GroupTurn, { groupId, epoch }: ShareGroup, assignmentTimestamp: number): void {
+  write(turn, [shareRecords.record('targetEpoch', { groupId }, { assignmentEpoch: epoch, assignmentTimestamp })])
+}
+
+/** Gives a member its target, without the topics that it no longer subscribes to. */
+function reconcile(turn: GroupTurn, group: ShareGroup, memberId: string, hasRebalanced: boolean): ShareMember {
+  const member = group.members.get(memberId)!
+  const isCurrent = member.epoch === group.assignmentEpoch
+  if (isCurrent && !hasRebalanced) return member
+  const assigned = new Map(group.targets.get(memberId))
+  for (const topicId of assigned.keys()) {
+    const topic = turn.cluster.topics.byId(topicId)
+    if (topic === undefined || !member.topicNames.has(topic.name)) assigned.delete(topicId)
+  }
+  if (isCurrent && sameAssignment(assigned, member.assigned)) return member
+  const value = {
+    memberEpoch: group.assignmentEpoch,
+    previousMemberEpoch: isCurrent ? member.previousEpoch : member.epoch,
+    state: STABLE,
+    assignedPartitions: topicPartitionsOf(assigned),
+  }
+  write(turn, [shareRecords.record('current', { groupId: group.groupId, memberId }, value)])
+  return group.members.get(memberId)!
+}
+
+function leave(turn: GroupTurn, groupId: string, memberId: string): ShareHeartbeatResult {
+  const group = requireShareGroup(turn, groupId)
+  if (!group.members.has(memberId)) throw unknownMember(groupId, memberId)
+  removeMember(turn, group, memberId, 'it leaves')
+  return {
+    response: { errorCode: ErrorCode.NONE, memberId, memberEpoch: -1, heartbeatIntervalMs: 0 },
+    needsState: false,
+  }
+}
+
+/** Restarts the session timeout of a member. */
+export function watchSession(turn: GroupTurn, group: ShareGroup, memberId: string): void {
+  let session = group.sessions.get(memberId)
+  if (session === undefined) {
+    session = groupAlarm(later => removeMember(later, group, memberId, 'its session has expired'))
+    group.sessions.set(memberId, session)
+  }
+  turn.deadlines.set(session, turn.now + turn.cluster.optionsOf(group.groupId)['share.session.timeout.ms'])
+}
+
+export function removeMember(turn: GroupTurn, group: ShareGroup, memberId: string, why: string): void {
+  const { groupId } = group
+  log(
+    turn,
+    'info',
+    { group: groupId, member: memberId },
+    `removing member ${memberId} from share group ${groupId}: ${why}`,
+  )
+  turn.deadlines.clear(group.sessions.get(memberId)!)
+  group.sessions.delete(memberId)
+  for (const kind of ['current', 'target', 'member'] as const)
+    write(turn, [shareRecords.record(kind, { groupId, memberId }, null)])
+  rebalance(turn, group, `member ${memberId} is removed: ${why}`)
+  // Without a timestamp, the next member does not wait for the assignment interval.
+  if (group.members.size === 0) writeTargetEpoch(turn, group, 0)
+}

@@ -1,0 +1,210 @@
+/**
+ * Which partitions of a share group have state in share coordinators. The group stores its intent before it asks them,
+ * and the result afterwards. After a crash in between, the work is repeated, and no state is forgotten.
+ *
+ *   (none) --subscribed or altered--> initializing --> initialized --deleted--> deleting --> (none)
+ *
+ * Members get only initialized partitions. share-groups.ts does the work between each `begin` and `finish`.
+ */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { Millis } from '../../../runtime/ports.js'
+import { hashMapOrder, uuidHash } from '../../java-order.js'
+import type { Assignment } from '../assignors/types.js'
+import { type GroupTurn, log, write } from '../group-turn.js'
+import { requireRoom } from '../heartbeats.js'
+import type { GroupTopic } from '../topic-view.js'
+import {
+  assignmentBytes,
+  findShareGroup,
+  requireShareGroup,
+  ShareGroup,
+  type StatePartitions,
+  shareGroupBytes,
+} from './group.js'
+import { shareRecords } from './records.js'
+
+/** Start offsets by topic id and partition. With -1, `share.auto.offset.reset` decides. */
+export type StartOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>
+
+export interface Initialization {
+  readonly stateEpoch: number
+  readonly offsets: StartOffsets
+}
+
+/** The pause after an initialization that is known to have failed. */
+const RETRY_MS: Millis = 1000
+
+export function raiseEpoch(turn: GroupTurn, group: ShareGroup, metadataHash = group.metadataHash): void {
+  write(turn, [shareRecords.record('epoch', { groupId: group.groupId }, { epoch: group.epoch + 1, metadataHash })])
+}
+
+/** Marks the subscribed partitions without state as initializing. Returns false if there is no memory for them. */
+export function markSubscribedPartitions(turn: GroupTurn, group: ShareGroup): boolean {
+  const { initializing, initialized } = partitionsOf(group)
+  const topics = [...group.subscribers.keys()].flatMap(name => turn.cluster.topics.byName(name) ?? [])
+  const missing = without(allPartitionsOf(topics), initialized)
+  const unmarked = without(missing, initializing)
+  if (unmarked.size > 0) {
+    // Each partition will also be in a target and in a current assignment.
+    if (!turn.account.hasRoomFor(3 * assignmentBytes(unmarked))) {
+      log(turn, 'warn', { group: group.groupId }, `not assigning new partitions: ${turn.account.fullMessage}`)
+      return false
+    }
+    markInitializing(turn, group, unmarked)
+  }
+  if (missing.size === 0) group.initializeAt = Infinity
+  else if (unmarked.size > 0 || group.initializeAt === Infinity) group.initializeAt = turn.now
+  return true
+}
+
+function markInitializing(turn: GroupTurn, group: ShareGroup, added: Assignment): void {
+  const { initializing, deleting } = partitionsOf(group)
+  writePartitions(turn, group, {
+    initializing: union(initializing, added),
+    deleting: new Set([...deleting].filter(id => !added.has(id))),
+  })
+}
+
+/** Returns null if there is nothing to do. */
+export function beginInitialization(turn: GroupTurn, groupId: string): Initialization | null {
+  const group = requireShareGroup(turn, groupId)
+  const { initializing, initialized } = partitionsOf(group)
+  const offsets = new Map<string, Map<number, number>>()
+  for (const [topicId, partitions] of without(initializing, initialized)) {
+    if (turn.cluster.topics.byId(topicId) === undefined) continue
+    // A partition that is added to a consumed topic starts at 0, so that its first records are not skipped.
+    const startOffset = initialized.has(topicId) ? 0 : -1
+    offsets.set(topicId, new Map(Array.from(partitions, partition => [partition, startOffset])))
+  }
+  if (offsets.size === 0) return null
+  // A higher epoch fences the earlier attempt. If that arrived late, it would erase what members have acknowledged.
+  if (group.unsettledEpoch >= group.epoch) raiseEpoch(turn, group)
+  group.unsettledEpoch = group.epoch
+  group.initializeAt = turn.now + turn.cluster.broker['group.share.initialize.retry.interval.ms']
+  return { stateEpoch: group.epoch, offsets }
+}
+
+/** Prepares new start offsets. Creates the group if there is none. */
+export function beginAlteration(turn: GroupTurn, groupId: string, offsets: StartOffsets): Initialization {
+  const known = findShareGroup(turn, groupId)
+  if (known?.state === 'Stable') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)
+  const partitions = partitionsIn(offsets)
+  requireRoom(turn, groupId, [], assignmentBytes(partitions) + (known === undefined ? shareGroupBytes(groupId) : 0))
+  // The new state epoch fences the partition leaders that still have the old state.
+  raiseEpoch(turn, known ?? new ShareGroup(groupId))
+  const group = requireShareGroup(turn, groupId)
+  if (partitions.size > 0) markInitializing(turn, group, partitions)
+  group.unsettledEpoch = group.epoch
+  return { stateEpoch: group.epoch, offsets }
+}
+
+/** `done` has state now. Other partitions stay marked, because a failed request may have taken effect. */
+export function finishInitialization(turn: GroupTurn, groupId: string, done: Assignment): void {
+  const group = requireShareGroup(turn, groupId)
+  const { initializing, initialized } = partitionsOf(group)
+  const left = without(initializing, done)
+  // Not `done` itself: a topic may have been deleted in the meantime.
+  const moved = without(initializing, left)
+  if (moved.size > 0) writePartitions(turn, group, { initializing: left, initialized: union(initialized, moved) })
+  if (left.size === 0) group.unsettledEpoch = -1
+  else group.initializeAt = Math.min(group.initializeAt, turn.now + RETRY_MS)
+}
+
+/** Marks those of the topics that have state as deleting, and returns them. Null if the group never had state. */
+export function beginDeletion(turn: GroupTurn, groupId: string, topics: readonly GroupTopic[]): Assignment | null {
+  const group = requireShareGroup(turn, groupId)
+  if (group.state !== 'Empty') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)
+  if (group.partitions === null) return null
+  const { initialized, deleting } = group.partitions
+  return markDeleting(
+    turn,
+    group,
+    topics.filter(({ id }) => initialized.has(id) || deleting.has(id)),
+  )
+}
+
+/** Marks all topics of a share group as deleting, and returns them. Null if there is no such group or state. */
+export function beginGroupDeletion(turn: GroupTurn, groupId: string): Assignment | null {
+  const group = turn.groups.get(groupId)
+  if (!(group instanceof ShareGroup)) return null
+  if (group.state !== 'Empty') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)
+  if (group.partitions === null) return null
+  // Share coordinators remove the state of deleted topics themselves.
+  const doomed = allPartitionsOf([...group.partitions.names.keys()].flatMap(id => turn.cluster.topics.byId(id) ?? []))
+  writePartitions(turn, group, { initializing: new Map(), initialized: new Map(), deleting: new Set(doomed.keys()) })
+  return doomed
+}
+
+function markDeleting(turn: GroupTurn, group: ShareGroup, topics: readonly GroupTopic[]): Assignment {
+  const doomed = allPartitionsOf(topics)
+  const rest = withoutTopics(partitionsOf(group), new Set(doomed.keys()))
+  writePartitions(turn, group, { ...rest, deleting: new Set([...rest.deleting, ...doomed.keys()]) })
+  return doomed
+}
+
+/** The state of these topics is deleted. */
+export function finishDeletion(turn: GroupTurn, groupId: string, topicIds: ReadonlySet<string>): void {
+  const group = requireShareGroup(turn, groupId)
+  writePartitions(turn, group, { deleting: withoutTopics(partitionsOf(group), topicIds).deleting })
+}
+
+/** These topics no longer exist. */
+export function forgetTopics(turn: GroupTurn, group: ShareGroup, topicIds: ReadonlySet<string>): void {
+  const partitions = partitionsOf(group)
+  if ([...partitions.names.keys()].some(id => topicIds.has(id)))
+    writePartitions(turn, group, withoutTopics(partitions, topicIds))
+}
+
+function partitionsOf(group: ShareGroup): StatePartitions {
+  return group.partitions ?? { initializing: new Map(), initialized: new Map(), deleting: new Set(), names: new Map() }
+}
+
+function writePartitions(turn: GroupTurn, group: ShareGroup, change: Partial<StatePartitions>): void {
+  const { initializing, initialized, deleting, names } = { ...partitionsOf(group), ...change }
+  const named = (ids: Iterable<string>) =>
+    hashMapOrder([...ids], uuidHash).map(topicId => ({
+      topicId,
+      topicName: turn.cluster.topics.byId(topicId)?.name ?? names.get(topicId) ?? '<UNKNOWN>',
+    }))
+  const listed = (topics: Assignment) =>
+    named(topics.keys()).map(topic => ({ ...topic, partitions: [...topics.get(topic.topicId)!].sort((a, b) => a - b) }))
+  const value = {
+    initializingTopics: listed(initializing),
+    initializedTopics: listed(initialized),
+    deletingTopics: named(deleting),
+  }
+  write(turn, [shareRecords.record('partitions', { groupId: group.groupId }, value)])
+}
+
+export function partitionsIn(offsets: StartOffsets): Assignment {
+  return new Map(Array.from(offsets, ([topicId, partitions]) => [topicId, new Set(partitions.keys())]))
+}
+
+function allPartitionsOf(topics: readonly GroupTopic[]): Assignment {
+  return new Map(topics.map(({ id, partitionCount }) => [id, new Set(Array(partitionCount).keys())]))
+}
+
+function union(a: Assignment, b: Assignment): Assignment {
+  const both = new Map(a)
+  for (const [topicId, partitions] of b) both.set(topicId, new Set([...(a.get(topicId) ?? []), ...partitions]))
+  return both
+}
+
+function without(all: Assignment, removed: Assignment): Assignment {
+  const rest = new Map<string, Set<number>>()
+  for (const [topicId, partitions] of all) {
+    const gone = removed.get(topicId)
+    const left = [...partitions].filter(partition => !gone?.has(partition))
+    if (left.length > 0) rest.set(topicId, new Set(left))
+  }
+  return rest
+}
+
+function withoutTopics({ initializing, initialized, deleting }: StatePartitions, topicIds: ReadonlySet<string>) {
+  const rest = (topics: Assignment) => new Map([...topics].filter(([id]) => !topicIds.has(id)))
+  return {
+    initializing: rest(initializing),
+    initialized: rest(initialized),
+    deleting: new Set([...deleting].filter(id => !topicIds.has(id))),
+  }
+}

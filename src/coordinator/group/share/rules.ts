@@ -1,0 +1,53 @@
+/** The rules of share groups. They have no committed offsets and do not expire. */
+import { ErrorCode } from '#protocol/errors.js'
+import type { ModernGroupRules } from '../group-rules.js'
+import { dropGroup } from '../group-table.js'
+import { partitionsByName } from '../heartbeats.js'
+import { ShareGroup } from './group.js'
+import { removeMember, watchSession } from './heartbeat.js'
+import { forgetTopics } from './partitions.js'
+import { type ShareContent, shareRecords } from './records.js'
+
+export const shareRules: ModernGroupRules<ShareGroup, ShareContent> = {
+  create: groupId => new ShareGroup(groupId),
+  protocolType: () => 'share',
+  epoch: group => group.epoch,
+  admitCommit: () => ErrorCode.GROUP_ID_NOT_FOUND,
+  fetchError: () => ErrorCode.NONE,
+  deleteOffsetsError: () => ErrorCode.GROUP_ID_NOT_FOUND,
+  isSubscribedTo: (group, topic) => group.subscribers.has(topic),
+  retentionStartMs: () => null,
+  expires: () => false,
+  bytesOf: group => group.bytes,
+  hasExternalState: ({ partitions }) =>
+    partitions !== null && partitions.initializing.size + partitions.initialized.size > 0,
+  tombstones: ({ groupId }) =>
+    (['targetEpoch', 'partitions', 'epoch'] as const).map(kind => shareRecords.record(kind, { groupId }, null)),
+  onTopicsDeleted: forgetTopics,
+
+  replay(tables, group, content) {
+    const { bytes } = group
+    group.replay(content)
+    tables.account.take(group.bytes - bytes)
+    if (content.kind === 'epoch' && content.value === null) dropGroup(tables, group.groupId)
+  },
+
+  member(group, memberId, topics) {
+    const { clientId, clientHost, assigned } = group.members.get(memberId)!
+    return { memberId, instanceId: null, clientId, clientHost, partitions: partitionsByName(assigned, topics) }
+  },
+
+  onLoaded(turn, group) {
+    for (const memberId of group.members.keys()) watchSession(turn, group, memberId)
+    // Requests of the previous coordinator may still be on their way.
+    if (group.partitions?.initializing.size) group.unsettledEpoch = group.epoch
+  },
+
+  onDisconnected(turn, group, memberId) {
+    if (group.members.has(memberId)) removeMember(turn, group, memberId, 'its client has closed its connections')
+  },
+
+  clearDeadlines({ deadlines }, group) {
+    for (const session of group.sessions.values()) deadlines.clear(session)
+  },
+}
