@@ -1,0 +1,57 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { hashSetOrder, javaHash } from '../../java-order.js'
+import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import type { GroupTurn } from '../group-turn.js'
+import { withTopicNames } from './embedded-protocol.js'
+import { requireGroup } from './heartbeat.js'
+import { unionOf } from './member.js'
+import { assignorOf } from './target.js'
+
+const MemberType = { CLASSIC: 0, CONSUMER: 1 } as const
+
+/** A group of a ConsumerGroupDescribe response. Throws ApiError if it is no consumer group. */
+export function describeConsumerGroup(turn: GroupTurn, groupId: string) {
+  const group = requireGroup(turn, groupId)
+  const { topics } = turn.cluster
+  return {
+    errorCode: ErrorCode.NONE as ErrorCode,
+    errorMessage: null as string | null,
+    groupId,
+    groupState: group.state as string,
+    groupEpoch: group.epoch,
+    assignmentEpoch: group.assignmentEpoch,
+    assignorName: assignorOf(turn.cluster, group) as string,
+    members: group.orderedMembers().map(({ memberId, metadata, current }) => ({
+      memberId,
+      instanceId: metadata.instanceId,
+      rackId: metadata.rackId,
+      memberEpoch: current.epoch,
+      clientId: metadata.clientId,
+      clientHost: metadata.clientHost,
+      subscribedTopicNames: hashSetOrder([...metadata.topicNames], javaHash),
+      subscribedTopicRegex: metadata.regex,
+      assignment: { topicPartitions: withTopicNames(unionOf(current.assigned, current.revoking), topics) },
+      targetAssignment: { topicPartitions: withTopicNames(group.targets.get(memberId) ?? NO_ASSIGNMENT, topics) },
+      memberType: metadata.classic === null ? MemberType.CONSUMER : MemberType.CLASSIC,
+    })),
+  }
+}
+
+export type DescribedConsumerGroup = ReturnType<typeof describeConsumerGroup>
+
+export function describeError(
+  groupId: string,
+  errorCode: ErrorCode,
+  errorMessage: string | null = null,
+): DescribedConsumerGroup {
+  return {
+    errorCode,
+    errorMessage,
+    groupId,
+    groupState: '',
+    groupEpoch: 0,
+    assignmentEpoch: 0,
+    assignorName: '',
+    members: [],
+  }
+}

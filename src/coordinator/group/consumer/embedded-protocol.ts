@@ -1,0 +1,51 @@
+/** Translates the subscriptions and assignments inside JoinGroup and SyncGroup, which name topics instead of ids. */
+import { messageCodec } from '#protocol/codec.js'
+import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
+import { ProtocolError } from '#protocol/protocol-error.js'
+import type { Decoded, Fields, Message } from '#protocol/schema.js'
+import { keptBytes } from '../../kept-bytes.js'
+import { prefixedBytes, readerOf } from '../../record-codec.js'
+import type { TopicView } from '../topic-view.js'
+import { type AnyPartitions, listOf, type TopicPartitions } from './member.js'
+
+/** Returns null if the bytes are malformed. Later versions only add fields at the end. */
+export function readEmbedded<F extends Fields>(message: Message<F>, bytes: Uint8Array): Decoded<F> | null {
+  try {
+    const reader = readerOf(bytes)
+    const version = reader.int16()
+    return version < 0 ? null : messageCodec(message, Math.min(version, message.versions.to)).read(reader)
+  } catch (error) {
+    if (error instanceof ProtocolError) return null
+    throw error
+  }
+}
+
+/** Leaves out topics that do not exist. */
+export function withTopicIds(
+  named: readonly { readonly topic: string; readonly partitions: readonly number[] }[],
+  topics: TopicView,
+): TopicPartitions {
+  return named.flatMap(({ topic, partitions }) => {
+    const topicId = topics.byName(topic)?.id
+    return topicId === undefined ? [] : { topicId, partitions }
+  })
+}
+
+/** Leaves out topics that do not exist. */
+export function withTopicNames(assignment: AnyPartitions, topics: TopicView) {
+  return listOf(assignment).flatMap(({ topicId, partitions }) => {
+    const topicName = topics.byId(topicId)?.name
+    return topicName === undefined ? [] : { topicId, topicName, partitions }
+  })
+}
+
+/** Encodes an assignment in the version of the member's subscription. */
+export function assignmentBytes(assignment: AnyPartitions, subscription: Uint8Array, topics: TopicView): Uint8Array {
+  const wanted = subscription.length < 2 ? 0 : readerOf(subscription).int16()
+  const version = Math.max(0, Math.min(wanted, ConsumerProtocolAssignment.versions.to))
+  const assignedPartitions = withTopicNames(assignment, topics).map(({ topicName, partitions }) => ({
+    topic: topicName,
+    partitions,
+  }))
+  return keptBytes(prefixedBytes(ConsumerProtocolAssignment, version, version, { assignedPartitions }))
+}

@@ -1,0 +1,176 @@
+import type { Millis } from '../../../runtime/ports.js'
+import { javaHash, timelineMapOrder } from '../../java-order.js'
+import type { Assignment } from '../assignors/types.js'
+import type { GroupBase } from '../group-rules.js'
+import {
+  type ConsumerMember,
+  type CurrentAssignment,
+  type MemberMetadata,
+  MemberState,
+  NO_METADATA,
+  UNASSIGNED,
+} from './member.js'
+import { GROUP_BYTES, metadataBytes, namesBytes, partitionsBytes } from './state-bytes.js'
+
+/** The topics that matched a regular expression. */
+export interface ResolvedRegex {
+  readonly topics: ReadonlySet<string>
+  /** The offset of the metadata log at that time. */
+  readonly version: number
+  readonly timestamp: Millis
+}
+
+/**
+ * The state of a consumer group (KIP-848), which replay.ts changes. A change of members or topics raises
+ * the group epoch, the assignor computes a target for that epoch, and each member moves to its target at its own pace:
+ *
+ *   epoch --Assigning--> assignmentEpoch --Reconciling--> the epochs of all members: Stable
+ *
+ * The indexes are counters, so they do not depend on the order of the records in a compacted log.
+ */
+export class ConsumerGroup implements GroupBase {
+  readonly type = 'consumer'
+  readonly groupId: string
+  epoch = 1
+  metadataHash = 0n
+  assignmentEpoch = 1
+  assignmentTimestampMs: Millis = 0
+  /** Whether the log has the record that Kafka 4.0 wrote instead of the metadata hash. */
+  hasPartitionMetadata = false
+  readonly members = new Map<string, ConsumerMember>()
+  readonly targets = new Map<string, Assignment>()
+  readonly resolved = new Map<string, ResolvedRegex>()
+  /** The version of the topic view at the last check of `metadataHash`. Not replicated. */
+  topicsVersion = -1
+
+  bytes: number
+  memberCountMax = 0
+  classicMemberCount = 0
+  /** For each topic, the number of members that name it plus the number of expressions that match it. */
+  readonly topicCounts = new Map<string, number>()
+  /** The number of members for each regular expression, assignor and classic protocol. */
+  readonly regexCounts = new Map<string, number>()
+  readonly assignorCounts = new Map<string, number>()
+  readonly protocolCounts = new Map<string, number>()
+  /** The number of stable members in each epoch. */
+  readonly #stableCounts = new Map<number, number>()
+  readonly #ownerCounts = new Map<string, Map<number, number>>()
+  readonly #instances = new Map<string, ConsumerMember>()
+
+  constructor(groupId: string) {
+    this.groupId = groupId
+    this.bytes = GROUP_BYTES + 2 * groupId.length
+  }
+
+  get state(): 'Empty' | 'Assigning' | 'Reconciling' | 'Stable' {
+    if (this.members.size === 0) return 'Empty'
+    if (this.epoch > this.assignmentEpoch) return 'Assigning'
+    return this.#stableCounts.get(this.assignmentEpoch) === this.members.size ? 'Stable' : 'Reconciling'
+  }
+
+  staticMember(instanceId: string | null): ConsumerMember | undefined {
+    return instanceId === null ? undefined : this.#instances.get(instanceId)
+  }
+
+  /** The members in the order in which Kafka lists them. */
+  orderedMembers(): ConsumerMember[] {
+    return timelineMapOrder([...this.members.values()], ({ memberId }) => javaHash(memberId), this.memberCountMax)
+  }
+
+  /** Whether a member has the partition or is still revoking it. */
+  isOwned(topicId: string, partition: number): boolean {
+    return this.#ownerCounts.get(topicId)?.has(partition) === true
+  }
+
+  isReconciled({ current }: ConsumerMember): boolean {
+    return current.state === MemberState.STABLE && current.epoch === this.assignmentEpoch
+  }
+
+  /** `topic` is undefined for a deleted topic. */
+  subscribes({ metadata }: ConsumerMember, topic: { readonly name: string } | undefined): boolean {
+    if (topic === undefined) return false
+    return metadata.topicNames.has(topic.name) || this.resolved.get(metadata.regex)?.topics.has(topic.name) === true
+  }
+
+  setMetadata(memberId: string, metadata: MemberMetadata): void {
+    const member = this.#memberOf(memberId)
+    this.#countMetadata(member, -1)
+    member.metadata = metadata
+    this.#countMetadata(member, 1)
+  }
+
+  setCurrent(memberId: string, current: CurrentAssignment): void {
+    const member = this.#memberOf(memberId)
+    this.#countCurrent(current, 1)
+    this.#countCurrent(member.current, -1)
+    member.current = current
+  }
+
+  remove(member: ConsumerMember): void {
+    this.#countMetadata(member, -1)
+    this.#countCurrent(member.current, -1)
+    this.members.delete(member.memberId)
+  }
+
+  setTarget(memberId: string, target: Assignment | undefined): void {
+    this.bytes += partitionsBytes(target) - partitionsBytes(this.targets.get(memberId))
+    if (target === undefined) this.targets.delete(memberId)
+    else this.targets.set(memberId, target)
+  }
+
+  setResolved(regex: string, resolved: ResolvedRegex | undefined): void {
+    const before = this.resolved.get(regex)?.topics ?? []
+    const after = resolved?.topics ?? []
+    for (const name of after) count(this.topicCounts, name, 1)
+    for (const name of before) count(this.topicCounts, name, -1)
+    this.bytes += namesBytes(after) - namesBytes(before)
+    if (resolved === undefined) this.resolved.delete(regex)
+    else this.resolved.set(regex, resolved)
+  }
+
+  #memberOf(memberId: string): ConsumerMember {
+    const known = this.members.get(memberId)
+    if (known !== undefined) return known
+    const alarms = { session: null, revoke: null, join: null, sync: null }
+    const member = { memberId, metadata: NO_METADATA, current: UNASSIGNED, alarms }
+    this.members.set(memberId, member)
+    this.memberCountMax = Math.max(this.memberCountMax, this.members.size)
+    this.#countMetadata(member, 1)
+    this.#countCurrent(UNASSIGNED, 1)
+    return member
+  }
+
+  #countMetadata(member: ConsumerMember, change: 1 | -1): void {
+    const { instanceId, topicNames, regex, serverAssignor, classic } = member.metadata
+    this.bytes += change * metadataBytes(member.memberId, member.metadata)
+    for (const name of topicNames) count(this.topicCounts, name, change)
+    if (regex !== '') count(this.regexCounts, regex, change)
+    if (serverAssignor !== null) count(this.assignorCounts, serverAssignor, change)
+    if (classic !== null) {
+      this.classicMemberCount += change
+      for (const { name } of classic.protocols) count(this.protocolCounts, name, change)
+    }
+    if (instanceId === null) return
+    if (change === 1) this.#instances.set(instanceId, member)
+    else if (this.#instances.get(instanceId) === member) this.#instances.delete(instanceId)
+  }
+
+  #countCurrent({ state, epoch, assigned, revoking }: CurrentAssignment, change: 1 | -1): void {
+    if (state === MemberState.STABLE) count(this.#stableCounts, epoch, change)
+    for (const topics of [assigned, revoking]) {
+      this.bytes += change * partitionsBytes(topics)
+      for (const [topicId, partitions] of topics) {
+        const owners = this.#ownerCounts.get(topicId) ?? new Map<number, number>()
+        for (const index of partitions.keys()) count(owners, index, change)
+        if (owners.size === 0) this.#ownerCounts.delete(topicId)
+        else this.#ownerCounts.set(topicId, owners)
+      }
+    }
+  }
+}
+
+function count<Key>(counts: Map<Key, number>, key: Key, change: number): void {
+  const sum = (counts.get(key) ?? 0) + change
+  if (sum === 0) counts.delete(key)
+  else counts.set(key, sum)
+}

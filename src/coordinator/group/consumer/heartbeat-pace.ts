@@ -1,0 +1,34 @@
+/**
+ * The intervals of `group.fast.rebalance.enable`. A member learns of a change only from the response to its next
+ * heartbeat, so the broker asks for heartbeats more often than configured. The intervals grow with the group: it sends
+ * at most 1,000 additional heartbeats a second, and 5,000 while it changes.
+ */
+import type { Millis } from '../../../runtime/ports.js'
+import type { GroupTurn } from '../group-turn.js'
+
+const CHANGING_MS_MIN: Millis = 50
+const SETTLED_MS_MIN: Millis = 500
+/** Members often start together, so a group counts as changing for this long after an assignment. */
+const SETTLING_MS: Millis = 2000
+
+export interface PacedGroup {
+  readonly members: { readonly size: number }
+  readonly assignmentTimestampMs: Millis
+}
+
+/** `isWaiting`: the member does not have its final assignment yet. */
+export function pacedHeartbeatMs(turn: GroupTurn, group: PacedGroup, configuredMs: Millis, isWaiting: boolean): Millis {
+  if (turn.config.isFastRebalanceEnabled !== true) return configuredMs
+  const { size } = group.members
+  const isChanging = isWaiting || Math.abs(turn.wallTimeMs - group.assignmentTimestampMs) < SETTLING_MS
+  return Math.min(
+    configuredMs,
+    isChanging ? Math.max(CHANGING_MS_MIN, Math.ceil(size / 5)) : Math.max(SETTLED_MS_MIN, size),
+  )
+}
+
+/** Small groups are assigned at once. In large ones, an assignment for each joining member would take quadratic time. */
+export function pacedAssignmentMs(turn: GroupTurn, group: PacedGroup, configuredMs: Millis): Millis {
+  if (turn.config.isFastRebalanceEnabled !== true) return configuredMs
+  return Math.min(configuredMs, 4 * Math.floor(group.members.size / 20))
+}

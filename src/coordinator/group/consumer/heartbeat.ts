@@ -1,0 +1,215 @@
+/** ConsumerGroupHeartbeat in the shard. All checks come before the first write. */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { ConsumerGroupHeartbeatRequest } from '#protocol/messages/consumer-group-heartbeat.js'
+import type { Millis } from '../../../runtime/ports.js'
+import { type GroupTurn, write } from '../group-turn.js'
+import { removeMembers, startTimeout, stopTimeout } from './fencing.js'
+import { ConsumerGroup } from './group.js'
+import { pacedHeartbeatMs } from './heartbeat-pace.js'
+import {
+  type ConsumerMember,
+  JOIN_EPOCH,
+  listOf,
+  type MemberMetadata,
+  MemberState,
+  NO_METADATA,
+  NO_PARTITIONS,
+  STATIC_LEAVE_EPOCH,
+  samePartitions,
+  withEpoch,
+} from './member.js'
+import {
+  changesMember,
+  type MemberUpdate,
+  reconcile,
+  requireCapacity,
+  requireMember,
+  requireRoomFor,
+  updateMember,
+} from './membership.js'
+import { planUpgrade, upgrade } from './migration.js'
+import { currentRecord } from './records.js'
+import { staleRegexes } from './regex.js'
+import { updateEpoch, updateTarget } from './target.js'
+
+export interface Heartbeat {
+  /** Has passed `heartbeatProblem`, and has a member id. */
+  readonly request: ConsumerGroupHeartbeatRequest
+  readonly clientId: string
+  readonly clientHost: string
+  /** Why the regular expression of the request is invalid, or null. */
+  readonly regexProblem: string | null
+}
+
+export interface HeartbeatResult {
+  readonly errorCode: ErrorCode
+  readonly errorMessage: string | null
+  readonly memberId: string | null
+  readonly memberEpoch: number
+  readonly heartbeatIntervalMs: Millis
+  /** Null if it has not changed. */
+  readonly assignment: { readonly topicPartitions: ReturnType<typeof listOf> } | null
+  /** Not part of the response: regular expressions to resolve with the permissions of this client. */
+  readonly staleRegexes: readonly string[] | null
+}
+
+export function heartbeatError(errorCode: ErrorCode, errorMessage: string | null): HeartbeatResult {
+  return {
+    errorCode,
+    errorMessage,
+    memberId: null,
+    memberEpoch: 0,
+    heartbeatIntervalMs: 0,
+    assignment: null,
+    staleRegexes: null,
+  }
+}
+
+/** Throws ApiError unless a consumer group has this id. */
+export function requireGroup(turn: GroupTurn, groupId: string, noun = 'Group'): ConsumerGroup {
+  const group = turn.groups.get(groupId)
+  if (group instanceof ConsumerGroup) return group
+  const message = group === undefined ? `${noun} ${groupId} not found.` : `Group ${groupId} is not a consumer group.`
+  throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, message)
+}
+
+export function consumerHeartbeat(turn: GroupTurn, heartbeat: Heartbeat): HeartbeatResult {
+  const { request } = heartbeat
+  const { groupId, memberId, memberEpoch, topicPartitions } = request
+  if (memberEpoch < 0) return leave(turn, request)
+  let group = memberEpoch === JOIN_EPOCH ? groupToJoin(turn, groupId) : requireGroup(turn, groupId, 'Consumer group')
+  const update = admit(turn, group, heartbeat)
+  let hasResubscribed = false
+  if (changesMember(update)) {
+    requireRoomFor(turn, group, update)
+    const stored = turn.groups.get(groupId)
+    if (stored?.type === 'classic') {
+      upgrade(turn, stored, group)
+      if (group.members.size > 0) startSessions(turn, requireGroup(turn, groupId))
+    }
+    hasResubscribed = updateMember(turn, groupId, update)
+    group = requireGroup(turn, groupId)
+  }
+  updateEpoch(turn, group, null)
+  updateTarget(turn, group, update.before?.memberId === memberId ? undefined : memberId)
+  const member = group.members.get(memberId)!
+  const { assigned } = member.current
+  reconcile(turn, group, member, topicPartitions, hasResubscribed)
+  startTimeout(turn, group, member, 'session')
+
+  const stale = staleRegexes(turn, group)
+  const isWaiting = stale !== null || group.epoch > group.assignmentEpoch || !group.isReconciled(member)
+  const intervalMs = turn.cluster.optionsOf(groupId)['consumer.heartbeat.interval.ms']
+  const hasAssignment = isFull(request) || !samePartitions(assigned, member.current.assigned)
+  return {
+    errorCode: ErrorCode.NONE,
+    errorMessage: null,
+    memberId,
+    memberEpoch: member.current.epoch,
+    heartbeatIntervalMs: pacedHeartbeatMs(turn, group, intervalMs, isWaiting),
+    assignment: hasAssignment ? { topicPartitions: listOf(member.current.assigned) } : null,
+    staleRegexes: stale,
+  }
+}
+
+/** Starts the deadlines of all members of a group that was loaded or upgraded. */
+export function startSessions(turn: GroupTurn, group: ConsumerGroup): void {
+  for (const member of group.members.values()) {
+    startTimeout(turn, group, member, 'session')
+    const { state, epoch } = member.current
+    const isRevoking = state === MemberState.UNREVOKED && epoch !== STATIC_LEAVE_EPOCH
+    if (isRevoking) startTimeout(turn, group, member, member.metadata.classic === null ? 'revoke' : 'join')
+  }
+}
+
+/** A client sends all fields when it joins, and after an error in which it may have missed an assignment. */
+function isFull(request: ConsumerGroupHeartbeatRequest): boolean {
+  const hasSubscription = request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null
+  return hasSubscription && request.rebalanceTimeoutMs !== -1 && request.topicPartitions !== null
+}
+
+/** A new or upgraded group is not stored yet, and serves only for the checks. */
+function groupToJoin(turn: GroupTurn, groupId: string): ConsumerGroup {
+  const group = turn.groups.get(groupId)
+  if (group === undefined) return new ConsumerGroup(groupId)
+  return group.type === 'classic' ? planUpgrade(turn, group) : requireGroup(turn, groupId)
+}
+
+function admit(turn: GroupTurn, group: ConsumerGroup, heartbeat: Heartbeat): MemberUpdate {
+  const { request, regexProblem } = heartbeat
+  const { memberId, instanceId } = request
+  requireCapacity(turn, group, memberId, instanceId)
+  const isJoining = request.memberEpoch === JOIN_EPOCH
+  const replaced = isJoining ? group.staticMember(instanceId) : undefined
+  // A static member of the classic protocol never says that it leaves.
+  if (replaced?.metadata.classic === null && replaced.current.epoch !== STATIC_LEAVE_EPOCH) {
+    const message = `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${replaced.memberId} member.`
+    throw new ApiError(ErrorCode.UNRELEASED_INSTANCE_ID, message)
+  }
+  const before = isJoining ? (replaced ?? group.members.get(memberId)) : requireMember(group, memberId, instanceId)
+  if (!isJoining) requireEpoch(before!, request)
+  const metadata = metadataOf(before?.metadata ?? NO_METADATA, heartbeat)
+  if (regexProblem !== null && !group.regexCounts.has(metadata.regex)) {
+    const message = `SubscribedTopicRegex \`${metadata.regex}\` is not a valid regular expression: ${regexProblem}.`
+    throw new ApiError(ErrorCode.INVALID_REGULAR_EXPRESSION, message)
+  }
+  return { memberId, before, isReplacement: replaced !== undefined, metadata }
+}
+
+function requireEpoch(
+  { current }: ConsumerMember,
+  { memberEpoch, topicPartitions }: ConsumerGroupHeartbeatRequest,
+): void {
+  if (memberEpoch !== current.epoch) {
+    // The response with the new epoch may have been lost.
+    const isRetry =
+      memberEpoch < current.epoch &&
+      memberEpoch === current.previousEpoch &&
+      topicPartitions?.every(({ topicId, partitions }) => {
+        const assigned = current.assigned.get(topicId)
+        return assigned !== undefined && partitions.every(index => assigned.has(index))
+      })
+    const relation = memberEpoch > current.epoch ? 'greater' : 'smaller'
+    if (!isRetry)
+      throw fenced(
+        `has a ${relation} member epoch (${memberEpoch}) than the one known by the group coordinator (${current.epoch})`,
+      )
+  }
+  if (current.state > MemberState.UNRELEASED && topicPartitions?.length !== 0) throw fenced('is in a unknown state')
+}
+
+function fenced(problem: string): ApiError {
+  const message = `The consumer group member ${problem}. The member must abandon all its partitions and rejoin.`
+  return new ApiError(ErrorCode.FENCED_MEMBER_EPOCH, message)
+}
+
+/** A heartbeat leaves out the fields that have not changed. */
+function metadataOf(old: MemberMetadata, { request, clientId, clientHost }: Heartbeat): MemberMetadata {
+  return {
+    instanceId: request.instanceId ?? old.instanceId,
+    rackId: request.rackId ?? old.rackId,
+    clientId,
+    clientHost,
+    topicNames: request.subscribedTopicNames === null ? old.topicNames : new Set(request.subscribedTopicNames),
+    regex: request.subscribedTopicRegex ?? old.regex,
+    rebalanceTimeoutMs: request.rebalanceTimeoutMs === -1 ? old.rebalanceTimeoutMs : request.rebalanceTimeoutMs,
+    serverAssignor: request.serverAssignor ?? old.serverAssignor,
+    classic: null,
+  }
+}
+
+function leave(turn: GroupTurn, request: ConsumerGroupHeartbeatRequest): HeartbeatResult {
+  const { groupId, memberId, memberEpoch } = request
+  const group = requireGroup(turn, groupId)
+  const member = requireMember(group, memberId, request.instanceId)
+  if (memberEpoch === STATIC_LEAVE_EPOCH) {
+    // The successor begins in epoch 0, and must be able to commit these partitions.
+    const assigned = withEpoch(listOf(member.current.assigned), JOIN_EPOCH)
+    const current = { ...member.current, epoch: memberEpoch, assigned, revoking: NO_PARTITIONS }
+    write(turn, [currentRecord(groupId, memberId, current)])
+    stopTimeout(turn, member, 'revoke')
+  } else {
+    removeMembers(turn, group, [member], 'it has left')
+  }
+  return { ...heartbeatError(ErrorCode.NONE, null), memberId, memberEpoch }
+}

@@ -1,0 +1,141 @@
+/** A member of a consumer group. Each of its two records is one immutable value here. */
+import type { Millis } from '../../../runtime/ports.js'
+import type { Alarm } from '../../deadlines.js'
+import type { GroupProtocol } from '../classic/group.js'
+import type { GroupDue } from '../group-turn.js'
+
+/** Member epochs with a special meaning in a heartbeat. */
+export const JOIN_EPOCH = 0
+export const LEAVE_EPOCH = -1
+/** A static member leaves and keeps its partitions for its successor. */
+export const STATIC_LEAVE_EPOCH = -2
+
+/** The codes of the record. See reconcile.ts. */
+export const MemberState = { STABLE: 0, UNREVOKED: 1, UNRELEASED: 2 } as const
+
+/** By topic id and partition: the epoch in which the member got the partition. */
+export type PartitionEpochs = ReadonlyMap<string, ReadonlyMap<number, number>>
+
+/** Partitions as requests and responses list them. */
+export type TopicPartitions = readonly { readonly topicId: string; readonly partitions: readonly number[] }[]
+
+/** What the client has said about itself. */
+export interface MemberMetadata {
+  readonly instanceId: string | null
+  readonly rackId: string | null
+  readonly clientId: string
+  readonly clientHost: string
+  readonly topicNames: ReadonlySet<string>
+  /** '' for none. */
+  readonly regex: string
+  readonly rebalanceTimeoutMs: Millis
+  readonly serverAssignor: string | null
+  /** Set if the member uses the classic protocol. */
+  readonly classic: { readonly sessionTimeoutMs: Millis; readonly protocols: readonly GroupProtocol[] } | null
+}
+
+export interface CurrentAssignment {
+  readonly epoch: number
+  readonly previousEpoch: number
+  /** A `MemberState`, or the code of a later version of Kafka. */
+  readonly state: number
+  readonly assigned: PartitionEpochs
+  /** The member owns these until it confirms that it has revoked them. */
+  readonly revoking: PartitionEpochs
+}
+
+/** What a member has to do in time: send a heartbeat, revoke partitions, or send JoinGroup or SyncGroup. */
+export type Timeout = 'session' | 'revoke' | 'join' | 'sync'
+
+export interface ConsumerMember {
+  readonly memberId: string
+  metadata: MemberMetadata
+  current: CurrentAssignment
+  /** Created at first use, and not replicated. */
+  readonly alarms: Record<Timeout, Alarm<GroupDue> | null>
+}
+
+export const NO_PARTITIONS: PartitionEpochs = new Map()
+
+export const NO_METADATA: MemberMetadata = {
+  instanceId: null,
+  rackId: null,
+  clientId: '',
+  clientHost: '',
+  topicNames: new Set(),
+  regex: '',
+  rebalanceTimeoutMs: -1,
+  serverAssignor: null,
+  classic: null,
+}
+
+export const UNASSIGNED: CurrentAssignment = {
+  epoch: JOIN_EPOCH,
+  previousEpoch: -1,
+  state: MemberState.STABLE,
+  assigned: NO_PARTITIONS,
+  revoking: NO_PARTITIONS,
+}
+
+/** Partitions by topic id, with or without epochs. */
+export type AnyPartitions = ReadonlyMap<string, { readonly size: number; keys(): Iterable<number> }>
+
+export function listOf(topics: AnyPartitions): { topicId: string; partitions: number[] }[] {
+  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions: [...partitions.keys()] }))
+}
+
+export function withEpoch(topics: TopicPartitions, epoch: number): PartitionEpochs {
+  return new Map(topics.map(({ topicId, partitions }) => [topicId, new Map(partitions.map(index => [index, epoch]))]))
+}
+
+export function unionOf(a: PartitionEpochs, b: PartitionEpochs): PartitionEpochs {
+  if (b.size === 0) return a
+  const union = new Map(a)
+  for (const [topicId, partitions] of b) union.set(topicId, new Map([...(a.get(topicId) ?? []), ...partitions]))
+  return union
+}
+
+export function samePartitions(a: PartitionEpochs, b: PartitionEpochs): boolean {
+  if (a === b) return true
+  if (a.size !== b.size) return false
+  for (const [topicId, partitions] of a) {
+    const others = b.get(topicId)
+    if (others?.size !== partitions.size) return false
+    for (const [index, epoch] of partitions) if (others.get(index) !== epoch) return false
+  }
+  return true
+}
+
+export function sameCurrent(a: CurrentAssignment, b: CurrentAssignment): boolean {
+  if (a.epoch !== b.epoch || a.previousEpoch !== b.previousEpoch || a.state !== b.state) return false
+  return samePartitions(a.assigned, b.assigned) && samePartitions(a.revoking, b.revoking)
+}
+
+export function sameNames(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
+  if (a === b) return true
+  for (const name of a) if (!b.has(name)) return false
+  return a.size === b.size
+}
+
+export function sameMetadata(a: MemberMetadata, b: MemberMetadata): boolean {
+  return (
+    a.instanceId === b.instanceId &&
+    a.rackId === b.rackId &&
+    a.clientId === b.clientId &&
+    a.clientHost === b.clientHost &&
+    a.regex === b.regex &&
+    a.rebalanceTimeoutMs === b.rebalanceTimeoutMs &&
+    a.serverAssignor === b.serverAssignor &&
+    sameNames(a.topicNames, b.topicNames) &&
+    sameClassic(a.classic, b.classic)
+  )
+}
+
+function sameClassic(a: MemberMetadata['classic'], b: MemberMetadata['classic']): boolean {
+  if (a === null || b === null) return a === b
+  if (a.sessionTimeoutMs !== b.sessionTimeoutMs || a.protocols.length !== b.protocols.length) return false
+  return a.protocols.every(({ name, metadata }, index) => {
+    const other = b.protocols[index]!
+    return name === other.name && Buffer.compare(metadata, other.metadata) === 0
+  })
+}

@@ -1,0 +1,135 @@
+/** Adds and updates members. ConsumerGroupHeartbeat and JoinGroup share these steps. */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import { type GroupTurn, write } from '../group-turn.js'
+import { requireRoom } from '../heartbeats.js'
+import { startTimeout, stopTimeout } from './fencing.js'
+import type { ConsumerGroup } from './group.js'
+import {
+  type ConsumerMember,
+  JOIN_EPOCH,
+  listOf,
+  type MemberMetadata,
+  MemberState,
+  NO_METADATA,
+  sameCurrent,
+  sameMetadata,
+  sameNames,
+  type TopicPartitions,
+} from './member.js'
+import { nextAssignment } from './reconcile.js'
+import { currentRecord, memberRecord, memberTombstones, targetRecord } from './records.js'
+import { dropUnusedRegex } from './regex.js'
+import { metadataBytes, newTopicsBytes } from './state-bytes.js'
+import { assignorOf, updateEpoch } from './target.js'
+
+/** The sender of a request. Throws ApiError if it is unknown or has been replaced. */
+export function requireMember(group: ConsumerGroup, memberId: string, instanceId: string | null): ConsumerMember {
+  const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId)
+  if (member === undefined) {
+    const message =
+      instanceId === null
+        ? `Member ${memberId} is not a member of group ${group.groupId}.`
+        : `Instance id ${instanceId} is unknown.`
+    throw new ApiError(ErrorCode.UNKNOWN_MEMBER_ID, message)
+  }
+  if (member.memberId === memberId) return member
+  const message = `Static member ${memberId} with instance id ${instanceId} was fenced by member ${member.memberId}.`
+  throw new ApiError(ErrorCode.FENCED_INSTANCE_ID, message)
+}
+
+export function requireCapacity(
+  turn: GroupTurn,
+  group: ConsumerGroup,
+  memberId: string,
+  instanceId: string | null,
+): void {
+  if (group.members.has(memberId) || group.staticMember(instanceId) !== undefined) return
+  const sizeMax = turn.cluster.broker['group.consumer.max.size']
+  if (group.members.size < sizeMax) return
+  const message = `The consumer group has reached its maximum capacity of ${sizeMax} members.`
+  throw new ApiError(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
+}
+
+export interface MemberUpdate {
+  readonly memberId: string
+  /** The member so far, or the static member that it replaces. */
+  readonly before: ConsumerMember | undefined
+  readonly isReplacement: boolean
+  readonly metadata: MemberMetadata
+}
+
+export function changesMember({ before, isReplacement, metadata }: MemberUpdate): boolean {
+  return before === undefined || isReplacement || !sameMetadata(before.metadata, metadata)
+}
+
+/** Throws ApiError if the member or its topics do not fit. This is the last check before the first write. */
+export function requireRoomFor(
+  turn: GroupTurn,
+  group: ConsumerGroup,
+  { memberId, before, metadata }: MemberUpdate,
+): void {
+  const { groupId } = group
+  let bytes = metadataBytes(memberId, metadata)
+  if (before !== undefined) bytes -= metadataBytes(before.memberId, before.metadata)
+  if (turn.groups.get(groupId) !== group) bytes += group.bytes
+  bytes += newTopicsBytes(group, metadata.topicNames, turn.cluster.topics)
+  requireRoom(turn, groupId, [memberRecord(groupId, memberId, metadata)], bytes)
+}
+
+/**
+ * Stores a member, which creates its group if necessary, and raises the group epoch if the target is affected. Returns
+ * whether the subscription has changed.
+ */
+export function updateMember(turn: GroupTurn, groupId: string, update: MemberUpdate): boolean {
+  const { memberId, before, metadata } = update
+  const old = before?.metadata ?? NO_METADATA
+  const stored = turn.groups.get(groupId) as ConsumerGroup | undefined
+  const assignor = assignorOf(turn.cluster, stored)
+  if (update.isReplacement) replaceStatic(turn, stored!, before!, memberId)
+  if (before === undefined || !sameMetadata(old, metadata)) write(turn, [memberRecord(groupId, memberId, metadata)])
+  const group = turn.groups.get(groupId) as ConsumerGroup
+  if ((old.classic === null) !== (metadata.classic === null)) {
+    for (const timeout of ['revoke', 'join', 'sync'] as const) stopTimeout(turn, group.members.get(memberId)!, timeout)
+  }
+  dropUnusedRegex(turn, group, old.regex)
+  const hasNewNames = !sameNames(old.topicNames, metadata.topicNames)
+  const hasNewRegex = old.regex !== metadata.regex
+  // An unknown expression raises the epoch later, when it is resolved.
+  const hasNewTopics = hasNewNames || (hasNewRegex && (metadata.regex === '' || group.resolved.has(metadata.regex)))
+  const reason = `member ${memberId} has ${before === undefined ? 'joined' : 'changed its subscription or assignor'}`
+  updateEpoch(turn, group, hasNewTopics || assignor !== assignorOf(turn.cluster, group) ? reason : null)
+  return hasNewNames || hasNewRegex
+}
+
+/** The successor of a static member takes over its partitions and its target, without a new group epoch. */
+function replaceStatic(turn: GroupTurn, group: ConsumerGroup, old: ConsumerMember, memberId: string): void {
+  const { groupId } = group
+  const overwritten = memberId === old.memberId ? undefined : group.members.get(memberId)?.metadata
+  write(turn, [
+    ...memberTombstones(groupId, old.memberId),
+    memberRecord(groupId, memberId, old.metadata),
+    targetRecord(groupId, memberId, listOf(group.targets.get(old.memberId) ?? NO_ASSIGNMENT)),
+    currentRecord(groupId, memberId, { ...old.current, epoch: JOIN_EPOCH, previousEpoch: JOIN_EPOCH }),
+  ])
+  if (overwritten === undefined) return
+  // The successor was a member already, and its own partitions need a new owner.
+  dropUnusedRegex(turn, group, overwritten.regex)
+  updateEpoch(turn, group, `member ${memberId} has replaced member ${old.memberId}`)
+}
+
+/** Stores the member's next step towards its target. */
+export function reconcile(
+  turn: GroupTurn,
+  group: ConsumerGroup,
+  member: ConsumerMember,
+  owned: TopicPartitions | null,
+  hasResubscribed: boolean,
+): void {
+  const next = nextAssignment(group, member, turn.cluster.topics, owned, hasResubscribed)
+  if (sameCurrent(next, member.current)) return
+  write(turn, [currentRecord(group.groupId, member.memberId, next)])
+  if (next.state === MemberState.UNREVOKED && member.metadata.classic === null)
+    startTimeout(turn, group, member, 'revoke')
+  else stopTimeout(turn, member, 'revoke')
+}

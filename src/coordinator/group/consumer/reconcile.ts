@@ -1,0 +1,111 @@
+/**
+ * Moves one member towards its target. A partition never has two owners: a member keeps its epoch until it has revoked
+ * what it loses, and gets a partition only after the previous owner has revoked it.
+ *
+ *   STABLE --loses partitions--> UNREVOKED --has revoked them: new epoch--> UNRELEASED --gets the rest--> STABLE
+ *
+ * A member skips the states in which it has nothing to wait for.
+ */
+import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import type { TopicView } from '../topic-view.js'
+import type { ConsumerGroup } from './group.js'
+import {
+  type ConsumerMember,
+  type CurrentAssignment,
+  MemberState,
+  NO_PARTITIONS,
+  type PartitionEpochs,
+  type TopicPartitions,
+  unionOf,
+} from './member.js'
+
+type Partitions = Map<string, Map<number, number>>
+
+/** `owned`: what the member says it has; null if that has not changed. */
+export function nextAssignment(
+  group: ConsumerGroup,
+  member: ConsumerMember,
+  topics: TopicView,
+  owned: TopicPartitions | null,
+  hasResubscribed: boolean,
+): CurrentAssignment {
+  const { current } = member
+  const isRevoking = current.state === MemberState.UNREVOKED && (owned === null || ownsAny(owned, current.revoking))
+  if (!isRevoking && !group.isReconciled(member)) return towardsTarget(group, member, topics, owned)
+  return hasResubscribed ? withoutUnsubscribed(group, member, topics, owned) : current
+}
+
+function towardsTarget(
+  group: ConsumerGroup,
+  member: ConsumerMember,
+  topics: TopicView,
+  owned: TopicPartitions | null,
+): CurrentAssignment {
+  const { current } = member
+  // The target can be older than the subscription.
+  const target = new Map(group.targets.get(member.memberId))
+  for (const topicId of target.keys()) if (!group.subscribes(member, topics.byId(topicId))) target.delete(topicId)
+  const { kept, lost } = split(current.assigned, (topicId, index) => target.get(topicId)?.has(index) === true)
+  if (ownsAny(owned, lost)) return unrevoked(current, kept, lost)
+  const epoch = group.assignmentEpoch
+  let state: number = MemberState.STABLE
+  for (const [topicId, partitions] of target) {
+    for (const index of partitions) {
+      if (kept.get(topicId)?.has(index)) continue
+      if (group.isOwned(topicId, index) && !current.revoking.get(topicId)?.has(index)) state = MemberState.UNRELEASED
+      else add(kept, topicId, index, epoch)
+    }
+  }
+  return { epoch, previousEpoch: current.epoch, state, assigned: kept, revoking: NO_PARTITIONS }
+}
+
+/** A member loses the topics that it no longer subscribes to at once, without a new target. */
+function withoutUnsubscribed(
+  group: ConsumerGroup,
+  member: ConsumerMember,
+  topics: TopicView,
+  owned: TopicPartitions | null,
+): CurrentAssignment {
+  const { current } = member
+  const { kept, lost } = split(current.assigned, topicId => group.subscribes(member, topics.byId(topicId)))
+  if (lost.size === 0) return current
+  const revoking = unionOf(current.revoking, lost)
+  if (ownsAny(owned, revoking)) return unrevoked(current, kept, revoking)
+  return { ...current, previousEpoch: current.epoch, assigned: kept }
+}
+
+/** Whether another member still has a partition of this member's target. */
+export function awaitsRelease(group: ConsumerGroup, { memberId, current }: ConsumerMember): boolean {
+  for (const [topicId, partitions] of group.targets.get(memberId) ?? NO_ASSIGNMENT) {
+    const assigned = current.assigned.get(topicId)
+    for (const index of partitions) if (!assigned?.has(index) && group.isOwned(topicId, index)) return true
+  }
+  return false
+}
+
+function unrevoked(
+  { epoch }: CurrentAssignment,
+  assigned: PartitionEpochs,
+  revoking: PartitionEpochs,
+): CurrentAssignment {
+  return { epoch, previousEpoch: epoch, state: MemberState.UNREVOKED, assigned, revoking }
+}
+
+function ownsAny(owned: TopicPartitions | null, topics: PartitionEpochs): boolean {
+  if (owned === null) return topics.size > 0
+  return owned.some(({ topicId, partitions }) => partitions.some(index => topics.get(topicId)?.has(index)))
+}
+
+function split(topics: PartitionEpochs, keeps: (topicId: string, index: number) => boolean) {
+  const kept: Partitions = new Map()
+  const lost: Partitions = new Map()
+  for (const [topicId, partitions] of topics) {
+    for (const [index, epoch] of partitions) add(keeps(topicId, index) ? kept : lost, topicId, index, epoch)
+  }
+  return { kept, lost }
+}
+
+function add(topics: Partitions, topicId: string, index: number, epoch: number): void {
+  if (!topics.has(topicId)) topics.set(topicId, new Map())
+  topics.get(topicId)!.set(index, epoch)
+}

@@ -1,0 +1,109 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { Clock, Millis } from '../../../runtime/ports.js'
+import { inSlices } from '../../../runtime/slices.js'
+import type { GroupCoordinator } from '../group-coordinator.js'
+import { storeResolution } from './regex.js'
+import { compileTopicPattern, type TopicPattern } from './topic-pattern.js'
+
+const SLICE_MS: Millis = 2
+/** The processor time for the expressions of one group. */
+const MATCH_MS_MAX: Millis = 10_000
+/** The matches of all expressions of one group. */
+const MATCHES_MAX = 2_000_000
+/** Many members send the same expression, so the results of the latest checks are kept. */
+const CHECKED_MAX = 100
+
+interface Allowance {
+  timeMs: Millis
+  matches: number
+}
+
+/** Matches regular expressions against all topics outside of the shard: one group at a time, and in slices. */
+export class RegexResolver {
+  readonly #groups: GroupCoordinator
+  readonly #clock: Clock
+  readonly #problems = new Map<string, Promise<string | null>>()
+  readonly #queued = new Set<string>()
+  #queue = Promise.resolve()
+  #isClosed = false
+
+  constructor(groups: GroupCoordinator, clock: Clock) {
+    this.#groups = groups
+    this.#clock = clock
+  }
+
+  /** Why the expression is invalid, or null. */
+  problemOf(regex: string): Promise<string | null> {
+    const known = this.#problems.get(regex)
+    if (known !== undefined) return known
+    if (this.#problems.size >= CHECKED_MAX) this.#problems.clear()
+    const problem = compileTopicPattern(regex).then(pattern => (typeof pattern === 'string' ? pattern : null))
+    this.#problems.set(regex, problem)
+    return problem
+  }
+
+  /** Resolves the expressions and stores the result. If that fails, the next heartbeat asks again. */
+  refresh(groupId: string, regexes: readonly string[], mayDescribe: TopicPattern): void {
+    if (this.#queued.has(groupId)) return
+    this.#queued.add(groupId)
+    const finish = () => void this.#queued.delete(groupId)
+    this.#queue = this.#queue.then(async () => {
+      try {
+        const resolution = await this.#resolve(regexes, mayDescribe)
+        // The next group does not wait for the commit.
+        void this.#groups
+          .run(
+            groupId,
+            turn => storeResolution(turn, groupId, resolution),
+            () => {},
+          )
+          .then(finish)
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error
+        finish()
+      }
+    })
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  async #resolve(regexes: readonly string[], mayDescribe: TopicPattern) {
+    const clock = this.#clock
+    const { topics } = this.#groups.cluster
+    const names = topics.names()
+    const matches = new Map<string, ReadonlySet<string> | null>(regexes.map(regex => [regex, null]))
+    const resolution = { matches, version: topics.offset, timestamp: clock.wallTime() }
+    const left: Allowance = { timeMs: MATCH_MS_MAX, matches: MATCHES_MAX }
+    const slicing = { clock, sliceMs: SLICE_MS, isOver: () => this.#isClosed }
+    for (const regex of regexes) {
+      await new Promise<void>(resolve => clock.soon(resolve))
+      if (this.#isClosed) throw new ApiError(ErrorCode.NOT_COORDINATOR)
+      const pattern = await compileTopicPattern(regex)
+      if (typeof pattern === 'string') continue
+      const found = await inSlices(
+        this.#filter(names, name => pattern(name) && mayDescribe(name), left),
+        slicing,
+      )
+      if (found === undefined) throw new ApiError(ErrorCode.NOT_COORDINATOR)
+      if (found === null) break
+      matches.set(regex, found)
+    }
+    return resolution
+  }
+
+  /** Returns null if the allowance is used up. */
+  *#filter(names: readonly string[], matches: TopicPattern, left: Allowance): Generator<void, Set<string> | null> {
+    const found = new Set<string>()
+    for (const name of names) {
+      const began = this.#clock.now()
+      if (matches(name)) found.add(name)
+      left.timeMs -= this.#clock.now() - began
+      if (left.timeMs < 0 || found.size > left.matches) return null
+      yield
+    }
+    left.matches -= found.size
+    return found
+  }
+}

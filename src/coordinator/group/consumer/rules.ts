@@ -1,0 +1,73 @@
+/** The rules of consumer groups for offsets, expiration and loading. */
+import { ErrorCode } from '#protocol/errors.js'
+import type { ModernGroupRules } from '../group-rules.js'
+import { serveClassic } from './classic-members.js'
+import { withTopicNames } from './embedded-protocol.js'
+import { removeMembers } from './fencing.js'
+import { ConsumerGroup } from './group.js'
+import { startSessions } from './heartbeat.js'
+import { type ConsumerMember, unionOf } from './member.js'
+import { type ConsumerContent, groupTombstones } from './records.js'
+import { clearAlarms, replay } from './replay.js'
+
+export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
+  create: groupId => new ConsumerGroup(groupId),
+  replay,
+  serveClassic,
+  protocolType: () => 'consumer',
+  epoch: group => group.epoch,
+  deleteOffsetsError: () => ErrorCode.NONE,
+  isSubscribedTo: (group, topic) => group.topicCounts.has(topic),
+  retentionStartMs: (_group, offset) => offset.commitTimestampMs,
+  expires: () => true,
+  tombstones: groupTombstones,
+  onLoaded: startSessions,
+  bytesOf: group => group.bytes,
+
+  member(group, memberId, topics) {
+    const { metadata, current } = group.members.get(memberId)!
+    const { instanceId, clientId, clientHost } = metadata
+    const owned = withTopicNames(unionOf(current.assigned, current.revoking), topics)
+    const partitions = new Map(owned.map(topic => [topic.topicName, topic.partitions]))
+    return { memberId, instanceId, clientId, clientHost, partitions }
+  },
+
+  admitCommit(_turn, group, command) {
+    const { memberId, generationId: epoch } = command
+    if (epoch < 0 && group.members.size === 0) return ErrorCode.NONE
+    const isTransactional = command.type === 'commitTransactional'
+    // Producers before Kafka 2.5 do not send the member that has read the records.
+    if (isTransactional && epoch === -1 && memberId === '' && command.groupInstanceId === null) return ErrorCode.NONE
+    const member = group.members.get(memberId)
+    if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
+    if (!isTransactional && !command.knowsMemberEpochs && member.metadata.classic === null)
+      return ErrorCode.UNSUPPORTED_VERSION
+    const { current } = member
+    if (epoch >= current.epoch) return epoch === current.epoch ? ErrorCode.NONE : epochError(member)
+    // A heartbeat can overtake a commit. The older epoch is valid for the partitions that the member has had since.
+    return (_topic, topicId, partition) => {
+      const since = current.assigned.get(topicId)?.get(partition) ?? current.revoking.get(topicId)?.get(partition)
+      return since !== undefined && since <= epoch ? ErrorCode.NONE : epochError(member)
+    }
+  },
+
+  fetchError(group, memberId, memberEpoch) {
+    if (memberId === null) return memberEpoch < 0 ? ErrorCode.NONE : ErrorCode.UNKNOWN_SERVER_ERROR
+    const member = group.members.get(memberId)
+    if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
+    return memberEpoch === member.current.epoch ? ErrorCode.NONE : epochError(member)
+  },
+
+  onDisconnected(turn, group, memberId) {
+    const member = group.members.get(memberId)
+    if (member !== undefined) removeMembers(turn, group, [member], 'its client has closed its connections')
+  },
+
+  clearDeadlines(tables, group) {
+    for (const member of group.members.values()) clearAlarms(tables, member)
+  },
+}
+
+function epochError({ metadata }: ConsumerMember): ErrorCode {
+  return metadata.classic === null ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION
+}

@@ -1,0 +1,38 @@
+/** Estimates of the memory of consumer groups, in bytes. */
+import type { TopicView } from '../topic-view.js'
+import type { ConsumerGroup } from './group.js'
+import type { AnyPartitions, MemberMetadata } from './member.js'
+
+export const GROUP_BYTES = 2600
+/** A partition is in a target, in a current assignment and in the table of owners. The first two count half each. */
+const PARTITION_BYTES = 60
+const TOPIC_BYTES = 400
+
+export function namesBytes(names: Iterable<string>): number {
+  let bytes = 0
+  for (const name of names) bytes += 100 + 2 * name.length
+  return bytes
+}
+
+export function metadataBytes(memberId: string, metadata: MemberMetadata): number {
+  const { instanceId, rackId, clientId, regex, topicNames, classic } = metadata
+  let bytes = 1000 + namesBytes([memberId, instanceId ?? '', rackId ?? '', clientId, regex]) + namesBytes(topicNames)
+  for (const protocol of classic?.protocols ?? []) bytes += 400 + 2 * protocol.name.length + protocol.metadata.length
+  return bytes
+}
+
+export function partitionsBytes(topics: AnyPartitions | undefined): number {
+  let bytes = 0
+  for (const { size } of topics?.values() ?? []) bytes += TOPIC_BYTES + size * PARTITION_BYTES
+  return bytes
+}
+
+/** What the topics that are new to the group will take once they are assigned. */
+export function newTopicsBytes(group: ConsumerGroup, names: Iterable<string>, topics: TopicView): number {
+  let bytes = 0
+  for (const name of names) {
+    const topic = group.topicCounts.has(name) ? undefined : topics.byName(name)
+    if (topic !== undefined) bytes += 2 * (TOPIC_BYTES + topic.partitionCount * PARTITION_BYTES)
+  }
+  return bytes
+}

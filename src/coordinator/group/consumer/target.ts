@@ -1,0 +1,82 @@
+/** The group epoch and the target assignment. */
+import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import { assignRange } from '../assignors/range.js'
+import { assignUniform } from '../assignors/uniform.js'
+import type { ClusterView } from '../cluster-view.js'
+import { type GroupTurn, log, reportRebalance, write } from '../group-turn.js'
+import { mayAssign } from '../heartbeats.js'
+import type { ConsumerGroup } from './group.js'
+import { pacedAssignmentMs } from './heartbeat-pace.js'
+import { listOf } from './member.js'
+import { consumerRecords, epochRecord, targetEpochRecord, targetRecord } from './records.js'
+
+type AssignorName = 'uniform' | 'range'
+
+/** The names in `group.consumer.assignors`, which may also list Kafka's classes. The first is the default. */
+export function assignorNames(cluster: ClusterView): AssignorName[] {
+  return cluster.broker['group.consumer.assignors'].map(name => (/range/i.test(name) ? 'range' : 'uniform'))
+}
+
+/** The assignor that most members ask for. */
+export function assignorOf(cluster: ClusterView, group: ConsumerGroup | undefined): AssignorName {
+  const uniform = group?.assignorCounts.get('uniform') ?? 0
+  const range = group?.assignorCounts.get('range') ?? 0
+  if (uniform + range === 0) return assignorNames(cluster)[0] ?? 'uniform'
+  return range > uniform ? 'range' : 'uniform'
+}
+
+/** Raises the group epoch if there is a reason, or if the subscribed topics have changed. */
+export function updateEpoch(turn: GroupTurn, group: ConsumerGroup, reason: string | null): void {
+  const { topics } = turn.cluster
+  if (reason === null && group.topicsVersion === topics.version) return
+  group.topicsVersion = topics.version
+  const { groupId, epoch } = group
+  const hash = topics.metadataHash(group.topicCounts.keys())
+  if (reason !== null || hash !== group.metadataHash) {
+    write(turn, [epochRecord(groupId, epoch + 1, hash)])
+    reportRebalance(turn, group, epoch, reason ?? 'the subscribed topics have changed')
+  }
+  if (group.hasPartitionMetadata) write(turn, [consumerRecords.record('partitions', { groupId }, null)])
+}
+
+/** Computes the target for the group epoch, unless it exists or the assignment interval has not passed. */
+export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMemberId?: string): void {
+  const { groupId, epoch } = group
+  if (group.assignmentEpoch >= epoch) return
+  const { cluster } = turn
+  const intervalMs = pacedAssignmentMs(turn, group, cluster.optionsOf(groupId)['consumer.assignment.interval.ms'])
+  if (!mayAssign(turn, group.assignmentTimestampMs, intervalMs)) return
+  const members = Array.from(group.members.values(), ({ memberId, metadata }) => ({
+    memberId,
+    instanceId: metadata.instanceId,
+    topicNames: metadata.topicNames,
+    regexTopicNames: group.resolved.get(metadata.regex)?.topics,
+    assignment: group.targets.get(memberId) ?? NO_ASSIGNMENT,
+  }))
+  const assignor = assignorOf(cluster, group)
+  const targets = (assignor === 'range' ? assignRange : assignUniform)({
+    members,
+    joiningMemberId,
+    memberCountMax: group.memberCountMax,
+    homogeneous: isHomogeneous(group),
+    topic: name => cluster.topics.byName(name),
+  })
+  for (const [memberId, target] of targets) {
+    if (target !== group.targets.get(memberId)) write(turn, [targetRecord(groupId, memberId, listOf(target))])
+  }
+  write(turn, [targetEpochRecord(groupId, epoch, turn.wallTimeMs)])
+  const fields = { group: groupId, epoch, members: members.length, assignor }
+  log(
+    turn,
+    'info',
+    fields,
+    `assigned the partitions of group ${groupId} in epoch ${epoch} to ${members.length} members`,
+  )
+}
+
+/** Whether all members name the same topics, or all have the same regular expression and name no topic. */
+function isHomogeneous({ members, regexCounts, topicCounts }: ConsumerGroup): boolean {
+  const nameCount = regexCounts.size === 0 ? topicCounts.size : 0
+  for (const { metadata } of members.values()) if (metadata.topicNames.size !== nameCount) return false
+  return [...regexCounts.values()].every(count => count === members.size)
+}

@@ -1,0 +1,39 @@
+/** Regular expressions for topic names in RE2 syntax. Matching takes linear time. The engine is loaded on first use. */
+
+/** Whether the whole name matches. */
+export type TopicPattern = (name: string) => boolean
+
+/** Enough for a list of names as long as a request allows. */
+const PROGRAM_SIZE_MAX = 40_000
+const COST_MAX = 200_000
+/** A Unicode class or range expands to many characters. Topic names are ASCII. */
+const UNICODE_COST = 10_000
+/** RE2 refuses a larger count, also as the product of nested ones. */
+const REPEAT_MAX = 1000
+const TOO_LARGE = 'expression too large'
+
+/** Returns the pattern, or the reason why it is invalid. */
+export async function compileTopicPattern(regex: string): Promise<TopicPattern | string> {
+  if (compileCostOf(regex) > COST_MAX) return TOO_LARGE
+  const { RE2JS, RE2JSException, RE2JSSyntaxException } = await import('re2js')
+  try {
+    const compiled = RE2JS.compile(regex)
+    return compiled.programSize() > PROGRAM_SIZE_MAX ? TOO_LARGE : name => compiled.matches(name)
+  } catch (error) {
+    if (error instanceof RE2JSSyntaxException) return error.getDescription()
+    if (error instanceof RE2JSException || error instanceof RangeError) return TOO_LARGE
+    throw error
+  }
+}
+
+/** Estimates from above, because compiling cannot be interrupted. A repeated group counts as the whole expression. */
+function compileCostOf(regex: string): number {
+  let size = regex.length
+  let factor = 1
+  for (const [, groupEnd, min, max] of regex.matchAll(/(\)|\\E)?\{(\d{1,4})(?:,(\d{0,4}))?\}/g)) {
+    const count = Math.min(REPEAT_MAX, Math.max(1, Number(max || min)))
+    if (groupEnd === undefined) size += count
+    else factor = Math.min(REPEAT_MAX, factor * count)
+  }
+  return size * factor + UNICODE_COST * (regex.match(/\\[pP]|-\\x\{|-[\u0100-\uffff]/g)?.length ?? 0)
+}
