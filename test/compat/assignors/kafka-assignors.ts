@@ -1,0 +1,45 @@
+import { spawn } from 'node:child_process'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { compatDirectory, oracleScript } from '../broker.js'
+import { javaPackages } from '../cache.js'
+import { compileJava } from '../java.js'
+import { runOrThrow } from '../process.js'
+import { type Case, toJson } from './cases.js'
+
+export interface KafkaResponse {
+  readonly result?: unknown
+  /** The exception, if the assignor has thrown one. */
+  readonly error?: string
+  readonly timesMs?: readonly number[]
+}
+
+export interface KafkaAssignors {
+  /** Calls may overlap. */
+  ask(input: Case, runs?: number): Promise<KafkaResponse>
+  stop(): void
+}
+
+/** Starts Assign.java with the classes of Kafka's broker. */
+export async function startKafkaAssignors(javaFlags: readonly string[]): Promise<KafkaAssignors> {
+  await javaPackages()
+  const jars = await runOrThrow('bash', [oracleScript, 'classpath'], { env: { KAFKA: 'core' }, timeoutMs: 900_000 })
+  const classpath = await compileJava(
+    'assignors',
+    [join(compatDirectory, 'assignors', 'Assign.java')],
+    jars.stdout.trim(),
+  )
+  const java = spawn('java', [...javaFlags, '-cp', classpath, 'Assign'], { stdio: ['pipe', 'pipe', 'inherit'] })
+  const lines = createInterface({ input: java.stdout })[Symbol.asyncIterator]()
+  // If Java ends, `ask` reports it.
+  java.stdin.on('error', () => {})
+  return {
+    async ask(input, runs = 1) {
+      java.stdin.write(`${toJson({ ...input, runs })}\n`)
+      const line = await lines.next()
+      if (line.done) throw new Error('Assign.java has ended')
+      return JSON.parse(line.value) as KafkaResponse
+    },
+    stop: () => void java.kill(),
+  }
+}
