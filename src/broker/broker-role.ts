@@ -30,6 +30,7 @@ import { RegisteredGate } from './registered-gate.js'
 import { LiveReplicationConfig } from './replication-config.js'
 import { ShareDelivery } from './share-delivery.js'
 import { ShareState } from './share-state.js'
+import { StreamsTopics } from './streams-topics.js'
 import { directoryIdOf, previousBrokerEpoch, topicLookup } from './support.js'
 import { TopicRequests } from './topic-requests.js'
 import { Transactions } from './transactions.js'
@@ -156,6 +157,7 @@ export class BrokerRole {
       producerIds: this.#producerIds,
       replicas: this.replicas,
       groups: this.groups,
+      streamsTopics: new StreamsTopics(this.#topicMaker, ports.clock),
       transactions: this.transactions.coordinator,
       shareLeader: this.shareDelivery.leader,
       shareCoordinator: this.shareState.coordinator,

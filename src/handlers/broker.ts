@@ -64,6 +64,9 @@ import { saslAuthenticate } from './sasl-authenticate.js'
 import { saslHandshake } from './sasl-handshake.js'
 import { shareAcknowledge } from './share-acknowledge.js'
 import { shareFetch } from './share-fetch.js'
+import { streamsGroupDescribe } from './streams-group-describe.js'
+import { streamsGroupHeartbeat } from './streams-group-heartbeat.js'
+import { streamsGroupTopologyDescriptionUpdate } from './streams-group-topology-description-update.js'
 import { syncGroup } from './sync-group.js'
 import { forwardedTokenRequest } from './token-requests.js'
 import { txnOffsetCommit } from './txn-offset-commit.js'
@@ -140,6 +143,9 @@ export const brokerHandlers = [
   writeShareGroupState,
   deleteShareGroupState,
   readShareGroupStateSummary,
+  streamsGroupHeartbeat,
+  streamsGroupDescribe,
+  streamsGroupTopologyDescriptionUpdate,
   forwarded(unregisterController),
 ] as const
 

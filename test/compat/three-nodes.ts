@@ -18,6 +18,8 @@ export interface ThreeNodeSuite {
   readonly about: string
   /** Installs what the suite needs besides kcat and Kafka. */
   readonly install: () => Promise<void>
+  /** Options of all nodes. */
+  readonly options?: MixedPlan['options']
   /** Groups of checks by name, which work alone. The nodes are running and have the ids 1 to 3. */
   readonly parts: Readonly<Record<string, (context: SuiteContext, cluster: MixedCluster) => Promise<void>>>
 }
@@ -38,7 +40,7 @@ export async function runWithThreeNodes(suite: ThreeNodeSuite, args: readonly st
   const programs = await installPrograms()
   await suite.install()
   if (values.install) return 0
-  const cluster = await MixedCluster.make(planOf(values.kafka ? 'kafka' : 'ottla'), programs, placeOf(values))
+  const cluster = await MixedCluster.make(planOf(values.kafka ? 'kafka' : 'ottla', suite), programs, placeOf(values))
   const results = new Results()
   const checks = async (context: SuiteContext) => {
     await cluster.startAll()
@@ -62,9 +64,9 @@ ${about}
 ${clusterUsage}`
 }
 
-function planOf(kind: Kind): MixedPlan {
+function planOf(kind: Kind, { options = {} }: ThreeNodeSuite): MixedPlan {
   const nodes = [1, 2, 3].map(id => ({ kind, id, roles: 'broker,controller' }) as const)
-  return { nodes, quorum: { kind: 'static', voters: [1, 2, 3] }, options: {} }
+  return { nodes, quorum: { kind: 'static', voters: [1, 2, 3] }, options }
 }
 
 /** Creates topics with three replicas and waits until all are in sync. */

@@ -11,6 +11,7 @@ import type { Step } from './step.js'
 
 /** Options that both brokers need for comparable responses. */
 const OPTIONS = [
+  'group.streams.topology.description.plugin.class=org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin',
   'log.flush.offset.checkpoint.interval.ms=60000',
   'transaction.state.log.num.partitions=5',
   'group.share.min.record.lock.duration.ms=1000',

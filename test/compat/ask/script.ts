@@ -12,6 +12,7 @@ import { scramSteps } from './security/scram.js'
 import { tokenSteps } from './security/tokens.js'
 import { serverSteps } from './server.js'
 import type { Step } from './step.js'
+import { securedStreamsSteps, streamsSteps } from './streams/script.js'
 import { deletionSteps, topicSteps } from './topics.js'
 import { transactionSteps } from './transactions/script.js'
 
@@ -26,6 +27,7 @@ const parts: Readonly<Record<string, () => Step[]>> = {
   odd: oddSteps,
   repeated: repeatedSteps,
   transactions: transactionSteps,
+  streams: streamsSteps,
   'no-authorizer': disabledAclSteps,
   deletions: deletionSteps,
 }
@@ -37,6 +39,7 @@ const securedParts: Readonly<Record<string, () => Step[]>> = {
   quotas: quotaSteps,
   acls: aclSteps,
   permissions: permissionSteps,
+  'secured-streams': securedStreamsSteps,
   logins: loginSteps,
 }
 
