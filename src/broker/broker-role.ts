@@ -7,6 +7,7 @@ import type { ControllerChannel, LocalRequests } from '../client/controller-chan
 import type { Forwarder } from '../client/forwarder.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { TopicMaker } from '../controller/internal-topics.js'
+import { ShareGroups } from '../coordinator/group/share/share-groups.js'
 import { StateBudget } from '../coordinator/state-budget.js'
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
@@ -24,7 +25,9 @@ import { CoordinatorLeadership, coordinatorLocator, type Groups, openGroups } fr
 import type { NodeDirectories } from './directories.js'
 import { DirectoryLoader } from './directory-loader.js'
 import type { DynamicConfig } from './dynamic-config.js'
+import { endOffsetsOf } from './end-offsets.js'
 import type { NodeIdentity } from './identity.js'
+import type { OwnRequests } from './own-requests.js'
 import type { BrokerPorts } from './ports.js'
 import { RegisteredGate } from './registered-gate.js'
 import { LiveReplicationConfig } from './replication-config.js'
@@ -64,6 +67,8 @@ export interface BrokerRoleParts {
   readonly ownRequests: LocalRequests
   /** The same for Produce, which has a raw handler. */
   readonly ownProduce: LocalRequests
+  /** Sends requests to any broker. */
+  readonly brokers: Pick<OwnRequests, 'call'>
   readonly leaving: ControlledShutdownParts
   readonly fail: (error: Error) => void
 }
@@ -75,6 +80,7 @@ export class BrokerRole {
   readonly groups: Groups
   readonly transactions: Transactions
   readonly shareState: ShareState
+  readonly #shareGroups: ShareGroups
   readonly shareDelivery: ShareDelivery
   /** The memory of groups and transactions. */
   readonly stateBudget: StateBudget
@@ -111,6 +117,12 @@ export class BrokerRole {
     })
     const clock = ports.dataClock ?? ports.clock
     this.groups = openGroups(options, this.#image, budget, { ...ports, clock })
+    this.#shareGroups = new ShareGroups({
+      groups: this.groups,
+      state: this.shareState.client,
+      endOffsets: partitions => endOffsetsOf(partitions, this.#image(), parts.brokers),
+      logger: ports.logger.child({ component: 'groups' }),
+    })
     this.#producerIds = this.#makeProducerIds()
     this.transactions = new Transactions({
       config: options,
@@ -160,6 +172,7 @@ export class BrokerRole {
       streamsTopics: new StreamsTopics(this.#topicMaker, ports.clock),
       transactions: this.transactions.coordinator,
       shareLeader: this.shareDelivery.leader,
+      shareGroups: this.#shareGroups,
       shareCoordinator: this.shareState.coordinator,
       partitionVerifier: this.transactions.verifier,
       clock: ports.clock,

@@ -371,6 +371,7 @@ export class Node {
       forwarder: this.#forwarder,
       authorizer: this.#authorizer,
       ownRequests: this.#makeOwnRequests(),
+      brokers: this,
       ownProduce: { call: (api, request) => this.call(this.#config.node.nodeId, api, request) },
       leaving: this.#shutdownParts,
       fail: this.#fail,

@@ -9,6 +9,7 @@ import { alterClientQuotas } from './alter-client-quotas.js'
 import { alterConfigs, splitLegacy } from './alter-configs.js'
 import { alterPartitionReassignments } from './alter-partition-reassignments.js'
 import { alterReplicaLogDirs } from './alter-replica-log-dirs.js'
+import { alterShareGroupOffsets } from './alter-share-group-offsets.js'
 import { forwardedAlterUserScramCredentials } from './alter-user-scram-credentials.js'
 import { apiVersions } from './api-versions.js'
 import { withCheckedOptions } from './checked-options.js'
@@ -19,6 +20,7 @@ import { createTopics } from './create-topics.js'
 import { deleteAcls } from './delete-acls.js'
 import { deleteGroups } from './delete-groups.js'
 import { deleteRecords } from './delete-records.js'
+import { deleteShareGroupOffsets } from './delete-share-group-offsets.js'
 import { deleteShareGroupState } from './delete-share-group-state.js'
 import { deleteTopics } from './delete-topics.js'
 import { describeAcls } from './describe-acls.js'
@@ -30,6 +32,7 @@ import { describeGroups } from './describe-groups.js'
 import { describeLogDirs } from './describe-log-dirs.js'
 import { describeProducers } from './describe-producers.js'
 import { describeQuorum } from './describe-quorum.js'
+import { describeShareGroupOffsets } from './describe-share-group-offsets.js'
 import { describeTopicPartitions } from './describe-topic-partitions.js'
 import { describeTransactions } from './describe-transactions.js'
 import { describeUserScramCredentials } from './describe-user-scram-credentials.js'
@@ -64,6 +67,8 @@ import { saslAuthenticate } from './sasl-authenticate.js'
 import { saslHandshake } from './sasl-handshake.js'
 import { shareAcknowledge } from './share-acknowledge.js'
 import { shareFetch } from './share-fetch.js'
+import { shareGroupDescribe } from './share-group-describe.js'
+import { shareGroupHeartbeat } from './share-group-heartbeat.js'
 import { streamsGroupDescribe } from './streams-group-describe.js'
 import { streamsGroupHeartbeat } from './streams-group-heartbeat.js'
 import { streamsGroupTopologyDescriptionUpdate } from './streams-group-topology-description-update.js'
@@ -136,6 +141,8 @@ export const brokerHandlers = [
   describeTopicPartitions,
   forwarded(addRaftVoter),
   forwarded(removeRaftVoter),
+  shareGroupHeartbeat,
+  shareGroupDescribe,
   shareFetch,
   shareAcknowledge,
   initializeShareGroupState,
@@ -146,6 +153,9 @@ export const brokerHandlers = [
   streamsGroupHeartbeat,
   streamsGroupDescribe,
   streamsGroupTopologyDescriptionUpdate,
+  deleteShareGroupOffsets,
+  alterShareGroupOffsets,
+  describeShareGroupOffsets,
   forwarded(unregisterController),
 ] as const
 
