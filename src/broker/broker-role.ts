@@ -35,6 +35,7 @@ import { ShareDelivery } from './share-delivery.js'
 import { ShareState } from './share-state.js'
 import { StreamsTopics } from './streams-topics.js'
 import { directoryIdOf, previousBrokerEpoch, topicLookup } from './support.js'
+import { Telemetry } from './telemetry.js'
 import { TopicRequests } from './topic-requests.js'
 import { Transactions } from './transactions.js'
 
@@ -75,6 +76,7 @@ export interface BrokerRoleParts {
 
 /** The parts of a node with the role `broker`. */
 export class BrokerRole {
+  readonly telemetry: Telemetry
   readonly replicas: ReplicaManager
   readonly lifecycle: BrokerLifecycle
   readonly groups: Groups
@@ -102,6 +104,7 @@ export class BrokerRole {
   constructor(parts: BrokerRoleParts) {
     this.#parts = parts
     const { ports, dynamic } = parts
+    this.telemetry = new Telemetry(parts.config, this.#image, ports)
     const options = (): BrokerConfig => dynamic.current
     const budget = new StateBudget(ports.groupBytesMax)
     this.stateBudget = budget
@@ -165,6 +168,7 @@ export class BrokerRole {
     const { clusterId, ports } = this.#parts
     return {
       clusterId,
+      telemetry: this.telemetry,
       topicMaker: this.#topicMaker,
       producerIds: this.#producerIds,
       replicas: this.replicas,

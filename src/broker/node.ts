@@ -403,6 +403,7 @@ export class Node {
     const controller = this.#controller?.driver ?? noController
     const deadBrokers = this.#controller?.deadBrokers ?? null
     const unstableVersions = this.#config.get('unstable.api.versions.enable')
+    const exportsMetrics = () => this.#broker?.telemetry.isExported === true
     const ofAll = {
       checkOptions: (next: BrokerConfig) => this.#security.checkChange(next),
       brokerId: nodeId,
@@ -414,7 +415,7 @@ export class Node {
         knownController(this.#ports.clock, () => this.activeControllerId, onClose),
       loggers: this.#ports.loggers,
       quorum: this.#quorum,
-      advertised: advertisedVersions(this.#image, this.#quorum, unstableVersions, this.clusterId),
+      advertised: advertisedVersions(this.#image, this.#quorum, unstableVersions, this.clusterId, exportsMetrics),
       upgradeKRaftVersion: upgradeKRaftVersion(this.#quorum),
       quotas: this.#quotas,
       clock: this.#ports.clock,

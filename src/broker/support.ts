@@ -59,12 +59,16 @@ export function upgradeKRaftVersion(quorum: RaftDriver): (level: number, validat
   }
 }
 
+/** GetTelemetrySubscriptions and PushTelemetry. Clients should not push metrics that nobody can see. */
+const TELEMETRY_KEYS = [71, 72]
+
 /** The content of ApiVersions responses: APIs and features. */
 export function advertisedVersions(
   image: () => MetadataImage,
   quorum: RaftDriver,
   unstableVersions: boolean,
   clusterId: string,
+  exportsMetrics: () => boolean,
 ): AdvertisedVersions {
   const apis = {
     broker: advertisedApis<BrokerServices>(brokerHandlers, { unstableVersions }),
@@ -74,7 +78,7 @@ export function advertisedVersions(
   return {
     clusterId,
     nodeId: quorum.nodeId,
-    apis: kind => apis[kind],
+    apis: kind => (exportsMetrics() ? apis[kind] : apis[kind].filter(({ apiKey }) => !TELEMETRY_KEYS.includes(apiKey))),
     supportedFeatures: () => features,
     finalizedFeatures: () => {
       const { features, offset } = image()

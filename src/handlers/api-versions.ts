@@ -32,9 +32,12 @@ const FEATURES_FROM_ZERO_FROM = 4
  */
 export const apiVersions = handler(
   ApiVersions,
-  ({ advertised }: { readonly advertised: AdvertisedVersions }, request, { apiVersion, listenerKind }) => {
+  ({ advertised }: { readonly advertised: AdvertisedVersions }, request, { apiVersion, listenerKind, connection }) => {
     const refusal = refusalOf(advertised, request, apiVersion, listenerKind)
     if (refusal !== ErrorCode.NONE) return { errorCode: refusal, apiKeys: [] }
+    if (connection !== undefined && apiVersion >= 3) {
+      connection.software = { name: request.clientSoftwareName, version: request.clientSoftwareVersion }
+    }
     const { epoch, levels } = advertised.finalizedFeatures()
     return {
       errorCode: ErrorCode.NONE,

@@ -42,6 +42,7 @@ import { expireDelegationToken } from './expire-delegation-token.js'
 import { fetch } from './fetch.js'
 import { findCoordinator } from './find-coordinator.js'
 import { forwarded } from './forwarded.js'
+import { getTelemetrySubscriptions } from './get-telemetry-subscriptions.js'
 import { heartbeat } from './heartbeat.js'
 import { incrementalAlterConfigs, splitIncremental } from './incremental-alter-configs.js'
 import { initProducerId } from './init-producer-id.js'
@@ -59,6 +60,7 @@ import { offsetDelete } from './offset-delete.js'
 import { offsetFetch } from './offset-fetch.js'
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.js'
 import { produce } from './produce.js'
+import { pushTelemetry } from './push-telemetry.js'
 import { readShareGroupState } from './read-share-group-state.js'
 import { readShareGroupStateSummary } from './read-share-group-state-summary.js'
 import { removeRaftVoter } from './remove-raft-voter.js'
@@ -137,6 +139,8 @@ export const brokerHandlers = [
   describeProducers,
   describeTransactions,
   listTransactions,
+  getTelemetrySubscriptions,
+  pushTelemetry,
   listConfigResources,
   describeTopicPartitions,
   forwarded(addRaftVoter),

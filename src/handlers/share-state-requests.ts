@@ -1,4 +1,4 @@
-import { hashMapOrder } from '../coordinator/java-order.js'
+import { hashMapOrder, uuidHash } from '../coordinator/java-order.js'
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.js'
 import type { ShareKey } from '../coordinator/share/share-state.js'
 import { failure, type StateOperation, type StateOutcome } from '../coordinator/share/state-operation.js'
@@ -49,5 +49,5 @@ export async function runStateRequest<Partition extends { readonly partition: nu
     for (const [partition, outcome] of outcomes) partitions.push({ ...(await outcome), partition })
     results.push({ topicId, partitions: hashMapOrder(partitions, ({ partition }) => partition) })
   }
-  return { results }
+  return { results: hashMapOrder(results.reverse(), ({ topicId }) => uuidHash(topicId)) }
 }

@@ -105,6 +105,14 @@ export const METRICS = {
   kafka_consumergroup_lag_sum: metric('Lag of all partitions with a known lag.', 'consumergroup', 'topic'),
   ottla_consumergroup_unknown_lags: metric('Committed offsets whose high watermark is not available.'),
 
+  ottla_dead_letters_total: metric(
+    'Dead letters of share groups that were written, or that failed for good.',
+    'result',
+  ),
+
+  // Clients
+  ottla_client_metrics_dropped_total: metric('Values from clients that were left out because of a limit.'),
+
   // The process
   ottla_event_loop_delay_seconds: metric('Recent delay of a timer that is due every 100 ms.', 'quantile'),
   ottla_event_loop_blocked_seconds_total: metric('Sum of these delays.'),
@@ -123,10 +131,25 @@ export type MetricName = keyof typeof METRICS
 /** Receives one series. `labels` has the values of the metric's labels; a total of all topics has none. */
 export type Report = (name: MetricName, value: number, ...labels: readonly (string | number)[]) => void
 
+export interface Metric {
+  readonly name: string
+  readonly help: string
+  readonly labels: readonly string[]
+}
+
+/** A `Report` that also takes metrics that are not in the catalog: those of clients. */
+export type SeriesTarget = (metric: MetricName | Metric, value: number, ...labels: readonly (string | number)[]) => void
+
+export function definitionOf(metric: MetricName | Metric): Metric {
+  if (typeof metric !== 'string') return metric
+  const { help, labels } = METRICS[metric]
+  return { name: metric, help, labels }
+}
+
 /** Work that yields whenever the event loop may run. */
 export type Steps = Generator<void, void, void>
 
-export function isCounter(name: MetricName): boolean {
+export function isCounter(name: string): boolean {
   return name.endsWith('_total')
 }
 

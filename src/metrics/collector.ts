@@ -1,7 +1,8 @@
 import type { Broker } from '../broker.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 import { inSlices } from '../runtime/slices.js'
-import { METRICS, type MetricName, type Report, type Steps } from './catalog.js'
+import { METRICS, type MetricName, type Report, type SeriesTarget, type Steps } from './catalog.js'
+import { reportClients } from './client-metrics.js'
 import { reportController } from './controller-metrics.js'
 import { EventLoopDelay } from './event-loop.js'
 import { reportGroups, reportLag, wantHighWatermarks } from './group-metrics.js'
@@ -46,6 +47,7 @@ export class Collector {
   refresh(): void {
     const parts = this.#parts.broker()?.parts ?? null
     if (parts !== this.#requests?.parts) this.#requests = parts === null ? null : new RequestMetrics(parts)
+    if (parts?.broker) parts.broker.telemetry.isExported = true
     const now = this.#parts.clock.now()
     if (now < this.#periodEnd) return
     this.#periodEnd = now + PERIOD_MS
@@ -53,8 +55,8 @@ export class Collector {
     this.#eventLoop.times.beginPeriod()
   }
 
-  /** Without `showsNames`, leaves out all series that name a topic or a group. */
-  async collect(target: Report, showsNames: boolean): Promise<void> {
+  /** Without `showsNames`, leaves out all series that name a topic, a group or a client. */
+  async collect(target: SeriesTarget, showsNames: boolean): Promise<void> {
     const counts = new Map<MetricName, number>()
     let omitted = 0
     const report: Report = (name, value, ...labels) => {
@@ -66,7 +68,7 @@ export class Collector {
       if (count > SERIES_MAX) omitted++
       else target(name, value, ...labels)
     }
-    await this.#collectNode(report, showsNames)
+    await this.#collectNode(report, target, showsNames)
     this.#eventLoop.report(report)
     await reportProcess(report)
     report('ottla_metrics_omitted_series', omitted)
@@ -77,7 +79,7 @@ export class Collector {
     this.#eventLoop.close()
   }
 
-  async #collectNode(report: Report, showsNames: boolean): Promise<void> {
+  async #collectNode(report: Report, target: SeriesTarget, showsNames: boolean): Promise<void> {
     const { clock, isReady } = this.#parts
     this.refresh()
     const broker = this.#parts.broker()
@@ -95,6 +97,7 @@ export class Collector {
     await run(reportTraffic(replicas.topics, report))
     await run(reportGroups(groups.machines(), report))
     if (!showsNames) return
+    await run(reportClients(parts.broker.telemetry.metrics?.series(parts.ports.clock.now()) ?? [], target))
     const ends = new HighWatermarks(broker)
     await run(wantHighWatermarks(groups.machines(), ends))
     await ends.askLeaders(clock, this.#lateLeaders)

@@ -32,6 +32,9 @@ export function reportNode(parts: NodeParts, report: Report): void {
   report('kafka_server_kafkaserver_brokerstate', BROKER_STATES[broker.lifecycle.state])
   report('kafka_server_fetchsessioncache_numincrementalfetchsessions', broker.replicas.sessions.size)
   report('ottla_delayed_requests', broker.replicas.parking.size)
+  report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.written, 'written')
+  report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.failed, 'failed')
+  report('ottla_client_metrics_dropped_total', broker.telemetry.metrics?.dropped ?? 0)
 }
 
 function reportDisks({ directories, ports }: NodeParts, report: Report): void {

@@ -4,13 +4,13 @@ import { detectResources, envDetector, type Resource, resourceFromAttributes } f
 import { AggregationTemporality, type DataPoint, DataPointType, type MetricData } from '@opentelemetry/sdk-metrics'
 import { OnceLog } from '../runtime/once-log.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
-import { isCounter, METRICS, type MetricName, type Report } from './catalog.js'
+import { definitionOf, isCounter, type SeriesTarget } from './catalog.js'
 import type { Collector } from './collector.js'
 
 /** The library encodes a request in one step, which must be short. */
 const POINTS_PER_REQUEST = 2000
 
-type Batch = Map<MetricName, DataPoint<number>[]>
+type Batch = Map<string, { readonly help: string; readonly points: DataPoint<number>[] }>
 
 export interface OtlpExportParts {
   readonly url: URL
@@ -68,19 +68,20 @@ export class OtlpExport {
     const startTime = this.#startTime
     const endTime = timeOf(this.#parts.clock)
     let count = 0
-    const report: Report = (name, value, ...labels) => {
+    const report: SeriesTarget = (metric, value, ...labels) => {
+      const { name, help, labels: names } = definitionOf(metric)
       if (count++ % POINTS_PER_REQUEST === 0) batches.push(new Map())
       const batch = batches.at(-1)!
-      const attributes = Object.fromEntries(labels.map((label, i) => [METRICS[name].labels[i], String(label)]))
-      if (!batch.has(name)) batch.set(name, [])
-      batch.get(name)!.push({ startTime, endTime, attributes, value })
+      const attributes = Object.fromEntries(labels.map((label, i) => [names[i], String(label)]))
+      if (!batch.has(name)) batch.set(name, { help, points: [] })
+      batch.get(name)!.points.push({ startTime, endTime, attributes, value })
     }
     await this.#parts.collector.collect(report, true)
     for (const batch of batches) if (!this.#isClosed) await this.#send(batch)
   }
 
   #send(batch: Batch): Promise<void> {
-    const metrics = [...batch].map(([name, points]) => metricOf(name, points))
+    const metrics = [...batch].map(([name, { help, points }]) => metricOf(name, help, points))
     const request = { resource: this.#resource, scopeMetrics: [{ scope: { name: 'ottla' }, metrics }] }
     this.#sending = new AbortController()
     const exporter = exporterOf(this.#parts.url, this.#sending.signal)
@@ -100,8 +101,8 @@ function exporterOf(url: URL, signal: AbortSignal): OTLPMetricExporter {
   return new OTLPMetricExporter({ url: url.href, headers, httpAgentOptions })
 }
 
-function metricOf(name: MetricName, dataPoints: DataPoint<number>[]): MetricData {
-  const descriptor = { name, description: METRICS[name].help, unit: '', valueType: ValueType.DOUBLE }
+function metricOf(name: string, description: string, dataPoints: DataPoint<number>[]): MetricData {
+  const descriptor = { name, description, unit: '', valueType: ValueType.DOUBLE }
   const common = { descriptor, dataPoints, aggregationTemporality: AggregationTemporality.CUMULATIVE }
   if (isCounter(name)) return { ...common, dataPointType: DataPointType.SUM, isMonotonic: true }
   return { ...common, dataPointType: DataPointType.GAUGE }

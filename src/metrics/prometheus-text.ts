@@ -1,4 +1,4 @@
-import { isCounter, METRICS, type MetricName, type Report } from './catalog.js'
+import { definitionOf, isCounter, type SeriesTarget } from './catalog.js'
 
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 /** Text becomes bytes in pieces of this length, so that no step is long and the heap stays small. */
@@ -6,10 +6,10 @@ const PIECE_LENGTH = 32_768
 
 /** Writes series in Prometheus' text format, which needs all series of a metric together. */
 export class PrometheusText {
-  readonly #metrics = new Map<MetricName, { readonly pieces: Buffer[]; rest: string }>()
+  readonly #metrics = new Map<string, { readonly pieces: Buffer[]; rest: string }>()
 
-  readonly report: Report = (name, value, ...labels) => {
-    const { help, labels: names } = METRICS[name]
+  readonly report: SeriesTarget = (metric, value, ...labels) => {
+    const { name, help, labels: names } = definitionOf(metric)
     let text = this.#metrics.get(name)
     if (text === undefined) {
       text = { pieces: [], rest: `# HELP ${name} ${help}\n# TYPE ${name} ${isCounter(name) ? 'counter' : 'gauge'}\n` }

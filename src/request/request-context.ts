@@ -4,6 +4,13 @@ import type { Login } from '../server/login.js'
 /** The connection id of requests that a node sends to itself. */
 export const OWN_PROCESS = -1
 
+/** What subscriptions to client metrics match on. */
+export interface ClientConnection {
+  readonly clientPort: number
+  /** From ApiVersions (KIP-511). */
+  software: { readonly name: string; readonly version: string } | null
+}
+
 /** What a handler may know of the request beyond its body. */
 export interface RequestContext {
   /** The wire version: for the few handlers whose behaviour differs by it. */
@@ -20,6 +27,8 @@ export interface RequestContext {
   readonly session: Session
   /** Only connections of a listener with SASL have one. */
   readonly login?: Login | null
+  /** Only requests that came directly on a connection have one. */
+  readonly connection?: ClientConnection
   /** The request came inside an Envelope. */
   readonly isForwarded: boolean
   /** A number that no other connection of this process has had; OWN_PROCESS for a request of this process. */

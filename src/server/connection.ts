@@ -1,5 +1,6 @@
 import type { ListenerKind } from '#protocol/schema.js'
 import type { RequestOrder } from '../request/raw-handler.js'
+import type { ClientConnection } from '../request/request-context.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Clock, Connection, ConnectionHandler, Millis, Timer } from '../runtime/ports.js'
@@ -108,6 +109,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   readonly transport: Connection
   readonly responses: ResponseQueue
   session: Session
+  software: ClientConnection['software'] = null
   /** Set until the TLS handshake and the first login are complete. */
   gate: Gate | null = null
   /** Null on listeners without SASL. */
@@ -199,6 +201,10 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   onSecure(peerCertificate: Buffer | null): void {
     this.gate?.onSecure(this, peerCertificate)
+  }
+
+  get clientPort(): number {
+    return this.transport.remotePort
   }
 
   get clientAddress(): string {

@@ -60,6 +60,7 @@ export class CurrentRequest implements RawRequest {
       clientAddress: channel.clientAddress,
       session: channel.session,
       login: channel.login,
+      connection: channel,
       isForwarded: false,
       connectionId: channel.id,
       onClose: forget => channel.onceClosed(() => forget(channel.isClosedByClient)),

@@ -109,6 +109,9 @@ function topicRequests(topics: readonly NamedTopic[]): GuardedRequest[] {
       { ...operations, topics: topics.map(({ topicId }) => ({ name: null, topicId })) },
       { from: 12 },
     ),
+    open('GetTelemetrySubscriptions'),
+    // It needs no permission, but an instance id.
+    failing('INVALID_REQUEST')('PushTelemetry'),
     open('Metadata', { ...operations, topics: null }, { from: 1 }),
     ofTopic('DescribeTopicPartitions', { topics: [...named, ...missing] }),
     open('DescribeTopicPartitions', { responsePartitionLimit: 1 }),

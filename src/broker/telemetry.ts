@@ -1,0 +1,44 @@
+import type { GetTelemetrySubscriptionsResponse } from '#protocol/messages/get-telemetry-subscriptions.js'
+import type { PushTelemetryRequest } from '#protocol/messages/push-telemetry.js'
+import type { BrokerConfig } from '../config/broker-config.js'
+import type { MetadataImage } from '../metadata/image.js'
+import type { ClientTelemetry, ClientTelemetryParts } from '../telemetry/client-telemetry.js'
+import type { PushedMetrics } from '../telemetry/pushed-metrics.js'
+import type { TelemetryClient } from '../telemetry/subscriptions.js'
+import type { BrokerPorts } from './ports.js'
+
+/** Loads client telemetry at its first request. */
+export class Telemetry {
+  /** Whether the node exports metrics. The image does so without an option, so its collector sets this too. */
+  isExported: boolean
+  /** Null before the first request. */
+  metrics: PushedMetrics | null = null
+  readonly #parts: ClientTelemetryParts
+  #loaded: Promise<ClientTelemetry> | null = null
+
+  constructor(config: BrokerConfig, image: () => MetadataImage, { clock, random, logger }: BrokerPorts) {
+    this.isExported = Boolean(config.get('http.listener') || config.get('metrics.otlp.endpoint'))
+    const bytesMax = config.get('telemetry.max.bytes')
+    this.#parts = { image, bytesMax, isExported: () => this.isExported, clock, random, logger }
+  }
+
+  async subscribe(instanceId: string, client: TelemetryClient): Promise<GetTelemetrySubscriptionsResponse> {
+    return (await this.#load()).subscribe(instanceId, client)
+  }
+
+  async push(request: PushTelemetryRequest, client: TelemetryClient): Promise<void> {
+    // One byte beyond the limit is enough to refuse the push.
+    const metrics = Buffer.from(request.metrics.subarray(0, this.#parts.bytesMax + 1))
+    return (await this.#load()).push({ ...request, metrics }, client)
+  }
+
+  #load(): Promise<ClientTelemetry> {
+    this.#loaded ??= import('../telemetry/client-telemetry.js').then(loaded => {
+      const logger = this.#parts.logger.child({ component: 'telemetry' })
+      const telemetry = new loaded.ClientTelemetry({ ...this.#parts, logger })
+      this.metrics = telemetry.metrics
+      return telemetry
+    })
+    return this.#loaded
+  }
+}

@@ -1,0 +1,87 @@
+/** Reads the gauges and sums of OpenTelemetry's MetricsData, the format of PushTelemetry. */
+import { ProtobufReader } from './protobuf-reader.js'
+
+// Field numbers by message.
+const DATA = { resourceMetrics: 1 }
+const RESOURCE_METRICS = { resource: 1, scopeMetrics: 2 }
+const RESOURCE = { attributes: 1 }
+const SCOPE_METRICS = { metrics: 2 }
+const METRIC = { name: 1, gauge: 5, sum: 7 }
+const SUM = { points: 1, temporality: 2, isMonotonic: 3 }
+const POINT = { double: 4, integer: 6, attributes: 7 }
+const ATTRIBUTE = { key: 1, value: 2 }
+const VALUE = { string: 1, boolean: 2, integer: 3, double: 4 }
+const DELTA = 1n
+
+export type Attribute = readonly [key: string, value: string]
+
+export interface Point {
+  readonly name: string
+  /** The value never decreases. */
+  readonly isCounter: boolean
+  /** The value is the change since the last push. */
+  readonly isDelta: boolean
+  readonly resource: readonly Attribute[]
+  readonly attributes: readonly Attribute[]
+  /** NaN if there is none. */
+  readonly value: number
+}
+
+/** Throws ProtocolError for invalid bytes, possibly after some points. Fields may come in any order. */
+export function readPoints(bytes: Buffer, onPoint: (point: Point) => void): void {
+  for (const data = new ProtobufReader(bytes); data.find(DATA.resourceMetrics); ) {
+    const head = data.message()
+    const resource = head.find(RESOURCE_METRICS.resource) ? attributesOf(head.message(), RESOURCE.attributes) : []
+    for (const scopes = data.message(); scopes.find(RESOURCE_METRICS.scopeMetrics); ) {
+      for (const metrics = scopes.message(); metrics.find(SCOPE_METRICS.metrics); ) {
+        const named = metrics.message()
+        const name = named.find(METRIC.name) ? named.string() : ''
+        for (const metric = metrics.message(); metric.next(); ) {
+          if (metric.field === METRIC.gauge || metric.field === METRIC.sum) readSum(metric, name, resource, onPoint)
+        }
+      }
+    }
+  }
+}
+
+/** Reads the current field of `metric`. A gauge is a sum that has only points. */
+function readSum(metric: ProtobufReader, name: string, resource: Attribute[], onPoint: (point: Point) => void): void {
+  let isCounter = false
+  let isDelta = false
+  for (const sum = metric.message(); sum.next(); ) {
+    if (sum.field === SUM.temporality) isDelta = sum.integer() === DELTA
+    if (sum.field === SUM.isMonotonic) isCounter = sum.integer() !== 0n
+  }
+  for (const points = metric.message(); points.find(SUM.points); ) {
+    let value = Number.NaN
+    for (const point = points.message(); point.next(); ) {
+      if (point.field === POINT.double) value = point.double()
+      if (point.field === POINT.integer) value = Number(point.fixed64())
+    }
+    onPoint({ name, isCounter, isDelta, resource, attributes: attributesOf(points.message(), POINT.attributes), value })
+  }
+}
+
+function attributesOf(message: ProtobufReader, field: number): Attribute[] {
+  const attributes: Attribute[] = []
+  while (message.find(field)) {
+    let key = ''
+    let value = ''
+    for (const attribute = message.message(); attribute.next(); ) {
+      if (attribute.field === ATTRIBUTE.key) key = attribute.string()
+      if (attribute.field === ATTRIBUTE.value) value = textOf(attribute.message())
+    }
+    // For Prometheus, an empty label is the same as none.
+    if (key !== '' && value !== '') attributes.push([key, value])
+  }
+  return attributes
+}
+
+/** Empty for lists, maps and bytes. */
+function textOf(value: ProtobufReader): string {
+  value.next()
+  if (value.field === VALUE.string) return value.string()
+  if (value.field === VALUE.boolean) return String(value.integer() !== 0n)
+  if (value.field === VALUE.integer) return String(value.integer())
+  return value.field === VALUE.double ? String(value.double()) : ''
+}

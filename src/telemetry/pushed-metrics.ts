@@ -1,0 +1,141 @@
+import type { Millis } from '../runtime/ports.js'
+import { type Attribute, type Point, readPoints } from './otlp-points.js'
+import { ALL_METRICS } from './subscriptions.js'
+
+export const SERIES_PER_CLIENT_MAX = 5000
+/** The estimated memory of all series: about 50,000 usual ones, and never more than 66,000. */
+const BYTES_MAX = 16 * 1024 * 1024
+const SERIES_BYTES = 256
+const CLIENT_BYTES = 1024
+const ATTRIBUTES_MAX = 16
+const TEXT_LENGTH_MAX = 255
+const SWEEP_INTERVAL_MS: Millis = 1000
+
+export interface Push {
+  readonly instanceId: string
+  readonly clientId: string
+  /** Other metrics are ignored. */
+  readonly prefixes: readonly string[]
+  /** MetricsData, not compressed. */
+  readonly bytes: Buffer
+  readonly expiresAt: Millis
+}
+
+export interface ClientSeries {
+  /** A valid name for Prometheus, as are those of the labels. Only counters end with `_total`. */
+  readonly name: string
+  readonly labels: readonly Attribute[]
+  readonly value: number
+}
+
+interface PushingClient {
+  readonly clientId: string
+  /** By name and labels as JSON, which needs a fraction of the memory of objects. */
+  readonly values: ReadonlyMap<string, number>
+  /** The series that add up deltas. They stay when a push does not mention them. */
+  readonly summed: ReadonlySet<string>
+  readonly bytes: number
+  readonly expiresAt: Millis
+}
+
+/** The latest values of the metrics of clients. At a limit, new series are left out and known ones continue. */
+export class PushedMetrics {
+  readonly #clients = new Map<string, PushingClient>()
+  readonly #bytesMax: number
+  #bytes = 0
+  #sweepAt: Millis = -Infinity
+  /** Points of all pushes so far that were left out because of a limit. */
+  dropped = 0
+
+  constructor(bytesMax = BYTES_MAX) {
+    this.#bytesMax = bytesMax
+  }
+
+  /** Throws ProtocolError for invalid bytes, and then changes nothing. */
+  add(push: Push, now: Millis): void {
+    const { points, refused } = wantedPoints(push)
+    this.dropped += refused
+    this.#sweep(now)
+    const before = this.#clients.get(push.instanceId)
+    const values = new Map([...(before?.values ?? [])].filter(([id]) => points.has(id) || before!.summed.has(id)))
+    const summed = new Set(before?.summed)
+    let bytes = CLIENT_BYTES
+    for (const id of values.keys()) bytes += bytesOf(id)
+    this.#forget(push.instanceId)
+    for (const [id, { value, isDelta }] of points) {
+      if (!values.has(id)) {
+        if (values.size === SERIES_PER_CLIENT_MAX || this.#bytes + bytes + bytesOf(id) > this.#bytesMax) {
+          this.dropped++
+          continue
+        }
+        bytes += bytesOf(id)
+      }
+      const total = isDelta ? value + (values.get(id) ?? 0) : value
+      values.set(id, Number.isFinite(total) ? total : value)
+      if (isDelta) summed.add(id)
+    }
+    if (values.size === 0) return
+    // A slice alone would keep the whole text in memory.
+    const clientId = Buffer.from(push.clientId.slice(0, TEXT_LENGTH_MAX)).toString()
+    this.#clients.set(push.instanceId, { clientId, values, summed, bytes, expiresAt: push.expiresAt })
+    this.#bytes += bytes
+  }
+
+  /** Pushes during the iteration do not change it. */
+  *series(now: Millis): Generator<ClientSeries, void, void> {
+    this.#sweep(now)
+    for (const [instanceId, { clientId, values }] of [...this.#clients]) {
+      for (const [id, value] of values) {
+        const [name, labels] = JSON.parse(id) as [string, Attribute[]]
+        yield { name, labels: [['client_id', clientId], ['client_instance_id', instanceId], ...labels], value }
+      }
+    }
+  }
+
+  #sweep(now: Millis): void {
+    if (now < this.#sweepAt) return
+    this.#sweepAt = now + SWEEP_INTERVAL_MS
+    for (const [instanceId, { expiresAt }] of this.#clients) if (expiresAt <= now) this.#forget(instanceId)
+  }
+
+  #forget(instanceId: string): void {
+    this.#bytes -= this.#clients.get(instanceId)?.bytes ?? 0
+    this.#clients.delete(instanceId)
+  }
+}
+
+function bytesOf(id: string): number {
+  return Math.max(SERIES_BYTES, 64 + 2 * id.length)
+}
+
+/** The subscribed points that have a value, by series, and how many others exceed a limit. */
+function wantedPoints({ bytes, prefixes }: Push): { points: ReadonlyMap<string, Point>; refused: number } {
+  const points = new Map<string, Point>()
+  let wanted = 0
+  let refused = 0
+  readPoints(bytes, point => {
+    if (!Number.isFinite(point.value)) return
+    if (!prefixes.some(prefix => prefix === ALL_METRICS || point.name.startsWith(prefix))) return
+    const id = ++wanted > SERIES_PER_CLIENT_MAX ? null : seriesIdOf(point)
+    if (id === null) refused++
+    else points.set(id, point)
+  })
+  return { points, refused }
+}
+
+/** Null if the point has too many attributes, or too long texts. */
+function seriesIdOf({ name, isCounter, resource, attributes }: Point): string | null {
+  if (name.length > TEXT_LENGTH_MAX || resource.length + attributes.length > ATTRIBUTES_MAX) return null
+  const labels = new Map<string, string>()
+  for (const [key, value] of [...resource, ...attributes]) {
+    if (key.length > TEXT_LENGTH_MAX || value.length > TEXT_LENGTH_MAX) return null
+    // Prometheus reserves the names that begin with two underscores.
+    labels.set(key.replace(/\W/g, '_').replace(/^[\d_]/, 'key_$&'), value)
+  }
+  labels.delete('client_id')
+  labels.delete('client_instance_id')
+  // With this prefix, a client cannot imitate a metric of the node.
+  const plain = `kafka_client_${name.replace(/^org\.apache\.kafka\./, '').replace(/\W/g, '_')}`
+  const suffix = isCounter === plain.endsWith('_total') ? '' : isCounter ? '_total' : '_value'
+  return JSON.stringify([plain + suffix, [...labels].sort(([a], [b]) => (a < b ? -1 : 1))])
+}

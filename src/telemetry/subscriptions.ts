@@ -1,0 +1,72 @@
+import { crc32c } from '#protocol/records/crc32c.js'
+import { clientMetricsOptions } from '../config/client-metrics-options.js'
+import type { ConfigMap } from '../config/layers.js'
+import { parseValue } from '../config/values.js'
+import { clientHostOf } from '../coordinator/group/member-id.js'
+import { hashMapOrder, javaHash, uuidHash } from '../coordinator/java-order.js'
+import { compileIdPattern, type IdPattern } from '../coordinator/transaction/id-pattern.js'
+import type { RequestContext } from '../request/request-context.js'
+import type { Logger, Millis } from '../runtime/ports.js'
+
+export const ALL_METRICS = '*'
+/** As in Kafka, this is also the longest interval that a client gets. */
+const INTERVAL_MS_DEFAULT: Millis = 300_000
+
+export type TelemetryClient = Pick<RequestContext, 'clientId' | 'clientAddress' | 'connection' | 'onClose'>
+
+/** A resource of the type CLIENT_METRICS. */
+export interface Subscription {
+  readonly prefixes: readonly string[]
+  readonly intervalMs: Millis
+  /** By attribute of the client. All must match. */
+  readonly patterns: readonly (readonly [string, IdPattern])[]
+}
+
+/** What the subscriptions together ask of one client. */
+export interface ClientSubscription extends Omit<Subscription, 'patterns'> {
+  /** The same on every broker, also on Kafka's, so that the client can push to any of them. */
+  readonly id: number
+}
+
+export async function compileSubscription(name: string, config: ConfigMap, logger: Logger): Promise<Subscription> {
+  const optionOf = <T>(option: keyof typeof clientMetricsOptions, fallback: T): T => {
+    const text = config.get(option)
+    const parsed = text === undefined ? null : parseValue(option, clientMetricsOptions[option], text)
+    return parsed?.ok ? (parsed.value as T) : fallback
+  }
+  const patterns = new Map<string, IdPattern>()
+  for (const entry of optionOf<readonly string[]>('match', [])) {
+    const [attribute = '', expression = ''] = entry.split('=').map(part => part.trim())
+    const pattern = await compileIdPattern(expression)
+    if (pattern === null) {
+      const message = 'a client metrics subscription matches no client: its pattern is not RE2 syntax, or too large'
+      logger.warn({ subscription: name, attribute }, message)
+    }
+    patterns.set(attribute, pattern ?? (() => false))
+  }
+  const intervalMs = optionOf('interval.ms', INTERVAL_MS_DEFAULT)
+  return { prefixes: optionOf<readonly string[]>('metrics', []), intervalMs, patterns: [...patterns] }
+}
+
+export function subscriptionOf(
+  subscriptions: readonly Subscription[],
+  instanceId: string,
+  { clientId, clientAddress, connection }: TelemetryClient,
+): ClientSubscription {
+  const attributes = new Map([
+    ['client_instance_id', instanceId],
+    ['client_id', clientId ?? ''],
+    ['client_software_name', connection?.software?.name ?? 'unknown'],
+    ['client_software_version', connection?.software?.version ?? 'unknown'],
+    ['client_source_address', clientHostOf(clientAddress).slice(1)],
+    ['client_source_port', String(connection?.clientPort ?? '')],
+  ])
+  const matching = subscriptions.filter(({ patterns }) =>
+    patterns.every(([attribute, matches]) => matches(attributes.get(attribute) ?? '')),
+  )
+  const wanted = new Set(matching.flatMap(each => each.prefixes))
+  const prefixes = wanted.has(ALL_METRICS) ? [ALL_METRICS] : hashMapOrder([...wanted], javaHash)
+  const intervalMs = matching.reduce((shortest, each) => Math.min(shortest, each.intervalMs), INTERVAL_MS_DEFAULT)
+  const text = Buffer.from(`[${prefixes.join(', ')}]${intervalMs}`)
+  return { id: crc32c(text, 0, text.length) ^ uuidHash(instanceId), prefixes, intervalMs }
+}
