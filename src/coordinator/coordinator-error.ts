@@ -28,9 +28,14 @@ export function coordinatorError(code: ErrorCode): ErrorCode {
   }
 }
 
+/** Messages quote ids of clients, and must fit into a string of the protocol. */
+const MESSAGE_LENGTH_MAX = 10_000
+
 /** The message for a response. As in Kafka, it is null if it says no more than the code. */
 export function clientMessageOf({ code, message }: ApiError): string | null {
-  return code === ErrorCode.UNKNOWN_SERVER_ERROR || message === errorName(code) ? null : message
+  return code === ErrorCode.UNKNOWN_SERVER_ERROR || message === errorName(code)
+    ? null
+    : message.slice(0, MESSAGE_LENGTH_MAX)
 }
 
 const STANDARD_MESSAGES: Partial<Record<ErrorName, string>> = {

@@ -18,10 +18,10 @@ export function makeMemberId(prefix: string, random: Random): string | null {
  * IPv4 addresses that are mapped to IPv6 become IPv4.
  */
 export function clientHostOf(address: string): string {
+  if (!address.includes(':')) return `/${address}`
   const plain = address.replace(/%.*$/, '')
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(plain)
   if (mapped !== null) return `/${mapped[1]}`
-  if (!plain.includes(':')) return `/${plain}`
   const [left = '', right = ''] = plain.split('::')
   const before = left === '' ? [] : left.split(':')
   const after = right === '' ? [] : right.split(':')

@@ -17,7 +17,7 @@ import { type Decoded, type Encodable, type Fields, type Message, ZERO_UUID } fr
 import { keptBytes } from '../kept-bytes.js'
 import { prefixedBytes, readerOf } from '../record-codec.js'
 import type { ShardRecord } from '../shard-machine.js'
-import type { ModernGroupType } from './group-rules.js'
+import { consumerRecords } from './consumer/records.js'
 import { readValue, type TableContent } from './record-table.js'
 import { shareRecords } from './share/records.js'
 import { streamsRecords } from './streams/records.js'
@@ -61,13 +61,6 @@ const GROUP_METADATA_VERSION = 3
 const OFFSET_COMMIT_VERSION = 4
 /** The only version with an expiration time. */
 const OFFSET_COMMIT_EXPIRING_VERSION = 1
-
-/** The record types of other groups. Each key begins with the group id. */
-const OTHER_TYPES: ReadonlyMap<number, ModernGroupType> = new Map([
-  ...[3, 4, 5, 6, 7, 8, 16].map(type => [type, 'consumer'] as const),
-  ...[10, 11, 12, 13, 14, 15].map(type => [type, 'share'] as const),
-  ...[17, 19, 20, 21, 22, 23].map(type => [type, 'streams'] as const),
-])
 
 function encodeKey<F extends Fields>(message: Message<F>, value: Encodable<F>): Buffer {
   return prefixedBytes(message, 0, message.key, value)
@@ -120,11 +113,7 @@ export function decodeGroupRecord(key: Uint8Array | null, value: Uint8Array | nu
   const reader = readerOf(key)
   const recordType = reader.int16()
   const content = contentOf(recordType, reader, value)
-  if (content !== null) return { key, value, content }
-  const type = OTHER_TYPES.get(recordType)
-  if (type === undefined) return null
-  const groupId = reader.string(reader.int16())
-  return { key, value, content: { type, groupId, kind: String(recordType), key: Buffer.from(key), value: value && {} } }
+  return content === null ? null : { key, value, content }
 }
 
 function contentOf(recordType: number, key: Reader, value: Uint8Array | null): GroupRecordContent | null {
@@ -148,7 +137,11 @@ function contentOf(recordType: number, key: Reader, value: Uint8Array | null): G
       return { type: 'offset', groupId: group, topic, partition, value: value === null ? null : readOffset(value) }
     }
     default:
-      return streamsRecords.read(recordType, key, value) ?? shareRecords.read(recordType, key, value)
+      return (
+        consumerRecords.read(recordType, key, value) ??
+        streamsRecords.read(recordType, key, value) ??
+        shareRecords.read(recordType, key, value)
+      )
   }
 }
 

@@ -47,8 +47,11 @@ export const classicRules: GroupRules<ClassicGroup> = {
   onLoaded(turn, group) {
     for (const member of group.members.values()) watchSession(turn, member)
     const { membersMax } = turn.config
-    if (group.members.size <= membersMax) return
-    prepareRebalance(turn, group, `it has ${group.members.size} members, and group.max.size is ${membersMax}`)
+    if (group.members.size > membersMax) {
+      prepareRebalance(turn, group, `it has ${group.members.size} members, and group.max.size is ${membersMax}`)
+    } else if (group.members.size > 0 && group.written?.leader === null) {
+      prepareRebalance(turn, group, 'it has not rebalanced since it was converted from a consumer group')
+    }
   },
 
   clearDeadlines({ deadlines }, group) {

@@ -1,12 +1,16 @@
 /** A group machine driven by the lines of a transcript; see `help` for the commands. */
 import assert from 'node:assert/strict'
 import { ErrorCode, errorName } from '#protocol/errors.js'
-import { ZERO_UUID } from '#protocol/schema.js'
+import { type Fields, type Message, ZERO_UUID } from '#protocol/schema.js'
+import { consumerRecords } from '#src/coordinator/group/consumer/records.js'
 import type { GroupCommand, GroupResponse } from '#src/coordinator/group/group-commands.js'
 import type { GroupConfig } from '#src/coordinator/group/group-config.js'
 import { GroupMachine } from '#src/coordinator/group/group-machine.js'
 import type { GroupEffect } from '#src/coordinator/group/group-turn.js'
 import { decodeGroupRecord, type GroupRecord } from '#src/coordinator/group/records.js'
+import { shareRecords } from '#src/coordinator/group/share/records.js'
+import { streamsRecords } from '#src/coordinator/group/streams/records.js'
+import { prefixedBytes } from '#src/coordinator/record-codec.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import type { Run } from '../../../support/transcript.js'
 import { emptyCluster } from './test-cluster.js'
@@ -211,7 +215,9 @@ class GroupScript {
     key.writeInt16BE(groupId.length, 2)
     key.write(groupId, 4)
     if (plain[0] === 'other') {
-      const value = plain[1] === 'tombstone' ? null : Buffer.from([0, 0])
+      const tables = [consumerRecords, shareRecords, streamsRecords]
+      const [, schema] = tables.flatMap(({ schemas }) => Object.values(schemas)).find(([each]) => each.key === key[1])!
+      const value = plain[1] === 'tombstone' ? null : prefixedBytes(schema as Message<Fields>, 0, 0, {})
       const record = decodeGroupRecord(key, value)
       assert(record !== null)
       this.#append(record, -1)
