@@ -16,6 +16,7 @@ export const DATA_DIRECTORY_DEFAULT = 'ottla-data'
 export const devProfile: Readonly<Record<string, string>> = {
   ...noWaitingProfile,
   'group.initial.rebalance.delay.ms': '0',
+  'group.streams.initial.rebalance.delay.ms': '0',
 }
 
 export interface ConfigChoices {

@@ -48,6 +48,7 @@ export const embeddedProfile: Readonly<Record<string, string>> = {
   'transaction.state.log.num.partitions': '4',
   'transaction.state.log.min.isr': '1',
   'group.initial.rebalance.delay.ms': '0',
+  'group.streams.initial.rebalance.delay.ms': '0',
   'metadata.max.idle.interval.ms': '0',
   ...noWaitingProfile,
 }

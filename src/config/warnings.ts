@@ -78,8 +78,8 @@ function isServedPart(name: string, text: string): boolean {
     case 'config.providers':
     case 'listeners':
       return true
-    case 'group.coordinator.rebalance.protocols':
-      return text === 'classic'
+    case 'group.streams.topology.description.plugin.class':
+      return text === 'org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin'
     default:
       return false
   }

@@ -10,8 +10,7 @@ export const groupsOptions = {
     {
       rule: listOf(['consumer', 'classic', 'share', 'streams'], false),
       importance: 'MEDIUM',
-      acts: 'partly',
-      note: 'classic only',
+      acts: true,
     },
   ),
   'group.coordinator.threads': int(4, 'Threads of the group coordinator.', {
@@ -106,43 +105,43 @@ export const groupsOptions = {
     {
       rule: atLeast(1),
       importance: 'MEDIUM',
-      acts: false,
+      acts: true,
     },
   ),
   'group.consumer.min.session.timeout.ms': int(45_000, 'Smallest session timeout of consumer groups.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.max.session.timeout.ms': int(60_000, 'Largest session timeout of consumer groups.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.heartbeat.interval.ms': int(5000, 'Heartbeat interval given to members of consumer groups.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.min.heartbeat.interval.ms': int(5000, 'Smallest heartbeat interval of consumer groups.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.max.heartbeat.interval.ms': int(15_000, 'Largest heartbeat interval of consumer groups.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.max.size': int(INT_MAX, 'Members that a consumer group may have.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.assignors': list('uniform,range', 'Assignors of consumer groups; the first is the default.', {
     rule: FILLED_LIST,
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.migration.policy': string(
     'bidirectional',
@@ -150,24 +149,24 @@ export const groupsOptions = {
     {
       rule: oneOfIgnoringCase(['DISABLED', 'DOWNGRADE', 'UPGRADE', 'BIDIRECTIONAL']),
       importance: 'MEDIUM',
-      acts: false,
+      acts: true,
     },
   ),
   'group.consumer.assignment.interval.ms': int(1000, 'Shortest time between two assignments of a consumer group.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.min.assignment.interval.ms': int(0, 'Smallest assignment interval of consumer groups.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.max.assignment.interval.ms': int(15_000, 'Largest assignment interval of consumer groups.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'group.consumer.assignor.offload.enable': boolean(
     true,
@@ -177,6 +176,6 @@ export const groupsOptions = {
   'group.consumer.regex.refresh.interval.ms': int(
     600_000,
     'Pause between two evaluations of regular-expression subscriptions.',
-    { rule: atLeast(10_000), importance: 'MEDIUM', internal: true, acts: false },
+    { rule: atLeast(10_000), importance: 'MEDIUM', internal: true, acts: true },
   ),
 }

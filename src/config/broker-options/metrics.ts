@@ -31,6 +31,6 @@ export const metricsOptions = {
   'telemetry.max.bytes': int(1_048_576, 'Largest metrics report that a client may push.', {
     rule: atLeast(1),
     importance: 'LOW',
-    acts: false,
+    acts: true,
   }),
 }

@@ -19,7 +19,7 @@ export const noWaitingOptions = {
   'group.fast.rebalance.enable': boolean(
     false,
     'The first member of an empty group waits up to 300 ms for clients that have just asked for its coordinator. ' +
-      'For tests. Not in Kafka.',
+      'Consumer, share and streams groups get shorter heartbeat and assignment intervals. For tests. Not in Kafka.',
     OWN,
   ),
   'transaction.fast.restart.enable': boolean(
