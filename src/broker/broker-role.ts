@@ -96,7 +96,7 @@ export class BrokerRole {
     this.#onUnfenced = resolve
   })
   #onClusterKnown: () => void = () => {}
-  /** Resolves when the finalized features are known. The registration depends on them. */
+  /** Resolves when the cluster has a metadata.version. The controller refuses a registration before that. */
   readonly #isClusterKnown = new Promise<void>(resolve => {
     this.#onClusterKnown = resolve
   })
@@ -120,6 +120,7 @@ export class BrokerRole {
     })
     const clock = ports.dataClock ?? ports.clock
     this.groups = openGroups(options, this.#image, budget, { ...ports, clock })
+    if (ports.onRebalance !== undefined) this.groups.watchRebalances(ports.onRebalance)
     this.#shareGroups = new ShareGroups({
       groups: this.groups,
       state: this.shareState.client,

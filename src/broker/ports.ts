@@ -1,4 +1,5 @@
 import type { Disk } from '#storage/disk.js'
+import type { RebalanceListener } from '../coordinator/group/group-turn.js'
 import type { BrokerLoggers } from '../handlers/broker-loggers.js'
 import type { Clock, Logger, Network, Random } from '../runtime/ports.js'
 import type { Web } from '../security/sasl/ports.js'
@@ -15,6 +16,8 @@ export interface BrokerPorts {
   readonly logger: Logger
   /** Sees and changes the requests of clients. Only nodes with test controls have one. */
   readonly tap?: RequestTap
+  /** For the traces of test controls. */
+  readonly onRebalance?: RebalanceListener
   /** Requests to an OAuth provider. Only nodes with SASL need it. */
   readonly web?: Web
   /** The -D flags of `KAFKA_OPTS`. */

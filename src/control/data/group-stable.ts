@@ -17,7 +17,7 @@ const FIRST_FETCH_MS_MAX = 1000
  */
 export async function groupStable(operation: Operation, groupId: string, members: number | null): Promise<StableGroup> {
   let stable: StableGroup | null = null
-  let fetches: FirstFetches | null = null
+  let fetches: Pick<FirstFetches, 'areMissing'> | null = null
   try {
     return await watchGroup(operation, groupId, async group => {
       const count = group?.members.length ?? 0
@@ -27,8 +27,17 @@ export async function groupStable(operation: Operation, groupId: string, members
         fetches = null
         throw new NotYet(`${stateText(group)}${members === null ? '' : `; expected ${counted(members, 'member')}`}`)
       }
+      const unassigned = unassignedTopic(operation, group)
+      if (unassigned !== undefined) {
+        stable = null
+        fetches = null
+        throw new NotYet(`${stateText(group)}, but partitions of ${unassigned} are not assigned`)
+      }
       stable = { members: group.members.map(stableMember) }
-      fetches ??= await FirstFetches.of(operation, groupId, group)
+      fetches ??=
+        group.type === 'share'
+          ? firstShareFetches(operation, groupId, group)
+          : await FirstFetches.of(operation, groupId, group)
       if (fetches.areMissing()) throw new NotYet('the members do not fetch yet')
       return stable
     })
@@ -42,6 +51,26 @@ export async function groupStable(operation: Operation, groupId: string, members
 function stableMember({ memberId, clientId, assignment }: GroupView['members'][number]): StableGroupMember {
   const sorted = assignment.map(({ topicName, partitions }) => [topicName, partitions.toSorted((a, b) => a - b)])
   return { memberId, clientId, assignment: Object.fromEntries(sorted) }
+}
+
+/** Consumer and share groups notice new topics only at a heartbeat, and a share group with members is always Stable. */
+function unassignedTopic({ image }: Operation, { type, members, subscribed }: GroupView): string | undefined {
+  if (type !== 'consumer' && type !== 'share') return undefined
+  const assigned = new Map([...subscribed].map(name => [name, new Set<number>()]))
+  for (const { topicName, partitions } of members.flatMap(({ assignment }) => assignment)) {
+    for (const index of partitions) assigned.get(topicName)!.add(index)
+  }
+  return [...subscribed].find(name => assigned.get(name)!.size < (image.topics.byName(name)?.partitions.length ?? 0))
+}
+
+/** The first fetch of a share group decides where it starts. */
+function firstShareFetches(operation: Operation, groupId: string, group: GroupView): Pick<FirstFetches, 'areMissing'> {
+  const until = now() + FIRST_FETCH_MS_MAX
+  const hasStarted = ({ topic, index }: Partition) =>
+    operation.nodes.some(({ parts }) =>
+      parts!.broker?.shareDelivery.hasStartOffset({ groupId, topicId: topic.id, partition: index }),
+    )
+  return { areMissing: () => now() < until && !assignedHere(operation, group).every(hasStarted) }
 }
 
 /** A fetch does not name its group. So a partition needs as many fetching connections as groups have it assigned. */

@@ -1,9 +1,9 @@
 import type { BrokerPorts } from '../../broker/ports.js'
 import type { QuorumVoter } from '../../config/broker-config.js'
+import type { RebalanceListener } from '../../coordinator/group/group-turn.js'
 import type { Clock } from '../../runtime/ports.js'
 import type { FrameHandler, ServerConnection } from '../../server/connection.js'
 import type { RequestTap } from '../../server/request-tap.js'
-import { watchRebalances } from '../trace/rebalance-logger.js'
 import { TraceLog } from '../trace/trace-log.js'
 import type { Trace, TraceControls, TraceOptions } from '../trace/trace-types.js'
 import { OPENING_APIS } from './client-apis.js'
@@ -41,10 +41,9 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
       trace.topicNames.setImage(nodeId, node.image)
       return tappedFrames(nodeId, { ...node, faults: this.#faults, trace, clock: this.#clock, wallTime })
     }
-    const logger = watchRebalances(ports.logger, fields =>
-      trace.addRebalance({ timestamp: wallTime(), nodeId, ...fields }),
-    )
-    const own = { tap, logger, network: this.#cuts.networkOf(nodeId, ports.network, ports.clock) }
+    const onRebalance: RebalanceListener = ({ groupId, epoch, reason }) =>
+      trace.addRebalance({ timestamp: wallTime(), nodeId, group: groupId, generation: epoch, reason })
+    const own = { tap, onRebalance, network: this.#cuts.networkOf(nodeId, ports.network, ports.clock) }
     return { ...ports, ...own }
   }
 

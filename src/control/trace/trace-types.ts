@@ -40,7 +40,7 @@ export interface TracedRebalance {
   readonly timestamp: number
   readonly nodeId: number
   readonly group: string
-  /** The generation that ends. */
+  /** The generation or group epoch that ends. */
   readonly generation: number
   /** Why the group rebalances, for people. */
   readonly reason: string
