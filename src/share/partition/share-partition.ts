@@ -272,7 +272,10 @@ export class SharePartition implements WaitingFetch, Parkable {
       const fields = { group: this.key.groupId, partition: this.partition.name, reason: errorMessage }
       this.#host.warnings.warn(fields, `cannot ${action} the state of a share partition: ${errorName(errorCode)}`)
     }
-    return { errorCode: clientCode, errorMessage }
+    return {
+      errorCode: clientCode,
+      errorMessage: `Error in ${action} state RPC. ${errorMessage ?? errorName(errorCode)}`,
+    }
   }
 
   /* ---- Timer, memory and closing ---- */

@@ -125,27 +125,27 @@ function storedBatches({ name, topicId }: Queue, batches: readonly (readonly num
 
 /** A plain record, then an aborted, a committed and an open transaction. */
 function transactions(queue: Queue, member: Member, level: string): Step[] {
-  const { name } = queue
-  const send = (epoch: number) => produce(12, name, epoch, 0, ['a', 'b'], { topic: name })
+  const id = `${queue.name}-producer`
+  const send = (epoch: number) => produce(12, id, epoch, 0, ['a', 'b'], { topic: queue.name })
   const retry = { pointer: '/coordinators/0/errorCode', until: 0 }
   return [
     ...queue.create({ 'share.isolation.level': level }),
     ...queue.produce([1]),
-    ask('FindCoordinator', 6, { keyType: 1, coordinatorKeys: [name] }, { retry }),
-    start(name),
+    ask('FindCoordinator', 6, { keyType: 1, coordinatorKeys: [id] }, { retry }),
+    start(id),
     send(0),
-    end(5, name, 0, 'abort'),
-    until(name, 'CompleteAbort'),
+    end(5, id, 0, 'abort'),
+    until(id, 'CompleteAbort'),
     send(1),
-    end(5, name, 1, 'commit'),
-    until(name, 'CompleteCommit'),
+    end(5, id, 1, 'commit'),
+    until(id, 'CompleteCommit'),
     send(2),
-    listOffsets(5, name, COMMITTED, -1),
+    listOffsets(5, queue.name, COMMITTED, -1),
     // The bytes contain producer ids and times.
     member.open({}, { ignore: ['records'] }),
     member.acknowledge([range(1, 2, ACCEPT)]),
     member.acknowledge([range(3, 6, GAP, ACCEPT, ACCEPT, GAP)]),
     ...queue.stored(),
-    end(5, name, 2, 'commit'),
+    end(5, id, 2, 'commit'),
   ]
 }
