@@ -106,7 +106,6 @@ function optionsOf(
 
 /** A node of the cluster. It can be stopped and restarted with its directory. */
 export class MixedNode {
-  readonly kind: Kind
   readonly id: number
   readonly roles: Roles
   /** Whether it is a controller that becomes a voter later. */
@@ -122,10 +121,11 @@ export class MixedNode {
   readonly properties: string
   readonly #plan: MixedPlan
   readonly #place: Place
+  #kind: Kind
   #process: ChildProcess | null = null
 
   constructor(node: NodePlan, plan: MixedPlan, place: Place) {
-    this.kind = node.kind
+    this.#kind = node.kind
     this.id = node.id
     this.roles = node.roles
     this.joins = node.joins ?? false
@@ -145,6 +145,10 @@ export class MixedNode {
       ([name, value]) => `${name}=${value}`,
     )
     writeFileSync(this.properties, `${lines.join('\n')}\n`)
+  }
+
+  get kind(): Kind {
+    return this.#kind
   }
 
   get isRunning(): boolean {
@@ -193,6 +197,12 @@ export class MixedNode {
       if (Date.now() > deadline) throw new Error(`${this.name} does not respond at ${address}: see ${this.logFile}`)
       await pause(50)
     }
+  }
+
+  /** Starts the program of this kind with the same options and directories. */
+  async startAs(kind: Kind): Promise<void> {
+    this.#kind = kind
+    await this.start()
   }
 
   /** Kills the node with SIGKILL. */

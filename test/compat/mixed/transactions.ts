@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode, errorName } from '#protocol/errors.js'
-import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { DescribeProducers } from '#protocol/messages/describe-producers.js'
-import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { ListTransactions } from '#protocol/messages/list-transactions.js'
 import { partitionOf } from '#src/coordinator/java-order.js'
 import { askAddress } from '../../support/cluster-client.js'
@@ -17,6 +15,7 @@ import {
 import type { Load } from '../cluster/load.js'
 import { readCommitted as readWithKcat } from '../committed-reader.js'
 import { eventually } from '../suite.js'
+import { moveLeaders } from './leaders.js'
 import { type MixedCluster, SETTLE_MS } from './mixed-cluster.js'
 import { TRANSACTION_PARTITIONS } from './node.js'
 
@@ -24,7 +23,6 @@ import { TRANSACTION_PARTITIONS } from './node.js'
 export const TRANSACTIONS = 'transactions'
 export const STATE = '__transaction_state'
 const OFFSETS = '__consumer_offsets'
-const PREFERRED = 0
 /** One transaction of this many is aborted. */
 const ABORT_ONE_IN = 3
 /** The time between two transactions of a producer while nodes fail, ms. */
@@ -60,7 +58,7 @@ export class Transactions {
     for (const turn of this.#cluster.brokers.keys()) {
       await Promise.all(writers.map(writer => writer.begin()))
       await this.#cluster.untilInSync([TRANSACTIONS, STATE, OFFSETS], 3)
-      await this.#nextLeaders()
+      await moveLeaders(this.#cluster, [TRANSACTIONS, STATE, OFFSETS], (_, replicas) => replicas[1]!)
       await Promise.all(writers.map((writer, index) => writer.end((turn + index) % ABORT_ONE_IN !== 0)))
     }
   }
@@ -132,38 +130,6 @@ export class Transactions {
         assert.deepEqual(writing, [], `open transactions in ${where}`)
       }
     }
-  }
-
-  /** Makes the next replica of each partition its preferred leader, and elects it. */
-  async #nextLeaders(): Promise<void> {
-    const { brokers } = this.#cluster
-    const names = [TRANSACTIONS, STATE, OFFSETS]
-    const moved = await Promise.all(
-      names.map(async name => {
-        const partitions = await this.#cluster.partitions(name)
-        return {
-          name,
-          partitions: partitions.map(({ partition: partitionIndex, replicas: [first, ...others] }) => {
-            return { partitionIndex, replicas: [...others, first!] }
-          }),
-        }
-      }),
-    )
-    const through = brokers[0]!.address
-    const reassigned = await askAddress(through, AlterPartitionReassignments, { topics: moved })
-    const codes = reassigned.responses.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
-    assert.deepEqual(new Set([reassigned.errorCode, ...codes]), new Set([ErrorCode.NONE]), JSON.stringify(reassigned))
-    const topicPartitions = moved.map(({ name: topic, partitions }) => {
-      return { topic, partitions: partitions.map(({ partitionIndex }) => partitionIndex) }
-    })
-    await eventually(async () => {
-      await askAddress(through, ElectLeaders, { electionType: PREFERRED, topicPartitions })
-      for (const { name, partitions } of moved) {
-        const leaders = (await this.#cluster.partitions(name)).map(({ leader }) => leader)
-        const expected = partitions.map(({ replicas }) => replicas[0])
-        assert.deepEqual(leaders, expected, `leaders of ${name}`)
-      }
-    }, SETTLE_MS)
   }
 }
 

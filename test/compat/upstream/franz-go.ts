@@ -18,26 +18,30 @@ const runMsMax = 1_200_000
 /** The reason in the record for tests that use no broker. */
 const needsNoBroker = 'needs no broker'
 
-/**
- * This test needs its own process. It shares four slots with TestGroupETL, and each skipped subtest keeps a slot, so
- * together they would wait forever.
- */
-const runsApart = 'TestTxnEtl'
+/** This test runs after the others, because it has a time limit that Kafka misses beside them. */
+const shareLoad = 'TestShareGroupETL'
 
 const access: Access = {
   listeners: { PLAINTEXT: 'PLAINTEXT', SASL: 'SASL_PLAINTEXT' },
   scram: scramUser('tester', 'secret'),
 }
-const overrides = ['group.initial.rebalance.delay.ms=0', ...saslOptions('SASL', { 'SCRAM-SHA-256': {} })]
+const overrides = [
+  'group.initial.rebalance.delay.ms=0',
+  'share.coordinator.state.topic.num.partitions=5',
+  // As in the client's own CI: TestShareGroupETL releases some records more than five times.
+  'group.share.delivery.count.limit=10',
+  ...saslOptions('SASL', { 'SCRAM-SHA-256': {} }),
+]
+const oneReplica = ['share.coordinator.state.topic.replication.factor=1', 'share.coordinator.state.topic.min.isr=1']
 
 /** The tests of franz-go's client, `pkg/kgo`, from the Go module. */
 export const franzGoTests: UpstreamSuite = {
   name: 'franz-go',
   about: 'pkg/kgo of franz-go: produce, consume, groups that change while they are read',
   jobs: 1,
-  broker: { nodeIds: [1], hasRacks: false, access, overrides },
+  broker: { nodeIds: [1], hasRacks: false, access, overrides: [...overrides, ...oneReplica] },
   unitOf,
-  isLong: () => false,
+  isLong: unit => unit === shareLoad,
   install: () => install(1, () => true),
 }
 
@@ -48,7 +52,7 @@ export const franzGoNodesTests: UpstreamSuite = {
   jobs: 1,
   broker: { nodeIds: [1, 2, 3], access, overrides: [...overrides, 'min.insync.replicas=2'] },
   unitOf,
-  isLong: () => false,
+  isLong: unit => unit === shareLoad,
   install: () => {
     const record = readRecord(franzGoTests.name)
     return install(3, unit => reasonLeftOut(record, unit) !== needsNoBroker)
@@ -81,9 +85,9 @@ async function install(replicas: number, isWanted: (unit: string) => boolean): P
   const units = list.stdout.split('\n').filter(line => line.startsWith('Test') && isWanted(line))
   const runEnv = { ...env, KGO_TEST_RF: String(replicas) }
   const runAll = async (context: UpstreamContext) => {
-    const groups = [true, false].map(isApart => context.units.filter(unit => (unit === runsApart) === isApart))
+    const groups = [false, true].map(isLast => context.units.filter(unit => (unit === shareLoad) === isLast))
     const wanted = groups.filter(group => group.length > 0)
-    await Promise.all(wanted.map(group => runTests(go, runEnv, directory, { ...context, units: group })))
+    for (const group of wanted) await runTests(go, runEnv, directory, { ...context, units: group })
   }
   return { version, units, run: runAll }
 }

@@ -34,11 +34,15 @@ export interface ClientSetup {
 }
 
 export interface UnitContext extends UpstreamContext {
+  /** The `group.protocol` of all consumers. Default: classic. */
+  readonly groupProtocol?: 'consumer'
+  /** The factor for the time limits of all tests. The default depends on the test. */
+  readonly timeoutFactor?: number
   /** Only for brokers with security. */
   readonly setupOf?: (unit: string) => ClientSetup
 }
 
-const unitMsMax = 400_000
+const unitMsMax = 900_000
 
 /**
  * Tests use only features that this broker version supports. With a version below 2.1 they skip ACLs, which lets the
@@ -136,7 +140,7 @@ async function runBatch(source: string, scratch: string, batch: Batch, context: 
       'broker.address.family=v4',
       `test.topic.prefix=${prefix}`,
       'test.topic.random=true',
-      `test.timeout.multiplier=${setup === undefined ? timeoutFactorFor(batch) : securedTimeoutFactor}`,
+      `test.timeout.multiplier=${context.timeoutFactor ?? (setup === undefined ? timeoutFactorFor(batch) : securedTimeoutFactor)}`,
       '',
     ].join('\n'),
   )
@@ -146,6 +150,7 @@ async function runBatch(source: string, scratch: string, batch: Batch, context: 
     cwd: join(source, 'tests'),
     env: {
       ...setup?.env,
+      TEST_CONSUMER_GROUP_PROTOCOL: context.groupProtocol,
       TESTS: batch.number,
       SUBTESTS: batch.part,
       TEST_SCENARIO: batch.scenario,

@@ -33,7 +33,7 @@ const transactionsOfNodes = [
  * Tests that are split, because only some parts work here or because they take too long. Maps each test to its parts.
  * Each part is either listed here or left out in the record.
  */
-const parts: Readonly<Record<string, readonly string[]>> = {
+export const parts: Readonly<Record<string, readonly string[]>> = {
   [latency]: [
     'standard settings',
     'low linger.ms',
@@ -174,7 +174,8 @@ export const librdkafkaSecurityTests: UpstreamSuite = {
   install: () => install(unit => unit in securedUnits || unit in extendedUnits, true),
 }
 
-async function install(isWanted: (unit: string) => boolean, isSecured = false): Promise<InstalledSuite> {
+/** Installs the compilers, libraries and Java tools that the tests need. */
+export async function installBuildTools(): Promise<void> {
   await javaPackages()
   // Install Kafka's jars now, before a test has to wait for them.
   await runOrThrow('bash', [oracleScript, 'classpath'], { timeoutMs: 900_000 })
@@ -191,9 +192,15 @@ async function install(isWanted: (unit: string) => boolean, isSecured = false): 
     { packages: ['rapidjson-dev'], present: has('/usr/include/rapidjson/schema.h') },
     { packages: ['debian-archive-keyring'], present: has(keyring) },
   ])
+}
+
+async function install(isWanted: (unit: string) => boolean, isSecured = false): Promise<InstalledSuite> {
+  await installBuildTools()
   const directory = await installed('librdkafka-tests', { ...debian, recipe: 3 }, async partial => {
     await fetchSource(partial)
-    await build(join(partial, `librdkafka-${upstreamVersion}`))
+    const source = join(partial, `librdkafka-${upstreamVersion}`)
+    await build(source)
+    await compileProducer(join(source, 'tests', 'java'))
   })
   const source = join(directory, `librdkafka-${upstreamVersion}`)
   const table = readTable(readFileSync(join(source, 'tests', 'test.c'), 'utf8'))
@@ -243,18 +250,18 @@ async function fetchSource(directory: string): Promise<void> {
   rmSync(apt, { recursive: true })
 }
 
-async function build(source: string): Promise<void> {
+/** Builds the library and its test program. `flags`: more arguments for `configure`. */
+export async function build(source: string, flags: readonly string[] = []): Promise<void> {
   const make = ['make', `-j${availableParallelism()}`]
   // Leave out Kerberos, and use the included copy of lz4.
   const without = ['--disable-gssapi', '--disable-lz4-ext']
   const steps = [
-    ['./configure', '--enable-curl', '--disable-debug-symbols', ...without],
+    ['./configure', '--enable-curl', '--disable-debug-symbols', ...without, ...flags],
     [...make, '-C', 'src', 'librdkafka.a', 'librdkafka.so.1'],
     [...make, '-C', 'src-cpp'],
     [...make, '-C', 'tests', 'build'],
   ]
   for (const step of steps) await runOrThrow('nice', ['-n', '15', ...step], { cwd: source, timeoutMs: 1_800_000 })
-  await compileProducer(join(source, 'tests', 'java'))
   await run('find', [source, '-name', '*.o', '-delete'])
 }
 

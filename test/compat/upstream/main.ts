@@ -5,6 +5,7 @@ import { endAllProcesses } from '../process.js'
 import { franzGoNodesTests, franzGoTests } from './franz-go.js'
 import { kafkajsTests } from './kafkajs/suite.js'
 import { librdkafkaNodesTests, librdkafkaSecurityTests, librdkafkaTests } from './librdkafka.js'
+import { librdkafkaGroupsTests } from './librdkafka-groups.js'
 import { type SuiteBrokers, startNodes } from './nodes.js'
 import { platformaticTests } from './platformatic/suite.js'
 import { type BrokerKind, readRecord, writeScores } from './record.js'
@@ -17,6 +18,7 @@ const suites: readonly UpstreamSuite[] = [
   librdkafkaTests,
   librdkafkaNodesTests,
   librdkafkaSecurityTests,
+  librdkafkaGroupsTests,
   kafkajsTests,
   platformaticTests,
 ]

@@ -95,7 +95,7 @@ export function renderScores(records: readonly SuiteRecord[]): string {
     '',
     'Generated from the JSON files next to this page by `npm run compat -- upstream --render`. A case that passes on Apache',
     'Kafka must pass on Ottla. Excluded cases are listed with their reasons. [README.md](../README.md) explains how to run',
-    'the suites. `franz-go` and `librdkafka` use one broker, the others three.',
+    'the suites. `franz-go`, `librdkafka` and `librdkafka-groups` use one broker, the others three.',
     '',
     '| suite | version | broker | passed | failed | skipped | excluded | missing in Ottla |',
     '| --- | --- | --- | --- | --- | --- | --- | --- |',

@@ -27,6 +27,8 @@ export const platformaticTests: UpstreamSuite = {
     // The options in the client's docker-compose.yml.
     overrides: [
       'group.initial.rebalance.delay.ms=0',
+      'group.consumer.heartbeat.interval.ms=200',
+      'group.consumer.min.heartbeat.interval.ms=100',
       'transaction.partition.verification.enable=false',
       ...saslOptions('SASL', {
         PLAIN: { user_admin: 'admin' },
