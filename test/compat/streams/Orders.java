@@ -13,7 +13,7 @@ import org.apache.kafka.streams.state.*;
 /**
  * Joins orders with their payments. Numbers the paid orders of each customer, and counts them for each region and window.
  *
- *   Orders BOOTSTRAP PREFIX STATE_FOLDER
+ *   Orders BOOTSTRAP PREFIX STATE_FOLDER GROUP_PROTOCOL
  *
  *   orders     order -> customer     payments     order -> amount     customers    customer -> region
  *   numbered   customer -> "number order"                             per-window   region@start -> count
@@ -28,7 +28,7 @@ public class Orders {
 
   public static void main(String[] args) {
     Topology topology = topology(args[1]);
-    KafkaStreams streams = new KafkaStreams(topology, settings(args[0], args[1], args[2]));
+    KafkaStreams streams = new KafkaStreams(topology, settings(args[0], args[1], args[2], args[3]));
     streams.setGlobalStateRestoreListener(new Restores());
     streams.setStateListener((now, before) -> System.out.println("state " + now));
     streams.setUncaughtExceptionHandler(error -> {
@@ -91,7 +91,7 @@ public class Orders {
     }
   }
 
-  static Properties settings(String bootstrap, String prefix, String stateFolder) {
+  static Properties settings(String bootstrap, String prefix, String stateFolder, String protocol) {
     Properties settings = new Properties();
     settings.put(StreamsConfig.APPLICATION_ID_CONFIG, prefix + "app");
     settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap);
@@ -103,8 +103,11 @@ public class Orders {
     // Write every update, not only the last one of a transaction.
     settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0);
     settings.put(StreamsConfig.REPARTITION_PURGE_INTERVAL_MS_CONFIG, 5000);
-    // A killed application is replaced soon.
-    settings.put(StreamsConfig.consumerPrefix(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG), 10_000);
+    settings.put(StreamsConfig.GROUP_PROTOCOL_CONFIG, protocol);
+    // A killed application is replaced soon. For streams groups, the broker sets the timeout.
+    if (protocol.equals("classic")) {
+      settings.put(StreamsConfig.consumerPrefix(ConsumerConfig.SESSION_TIMEOUT_MS_CONFIG), 10_000);
+    }
     return settings;
   }
 }

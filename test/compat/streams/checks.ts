@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { ListGroups } from '#protocol/messages/list-groups.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { compatDirectory } from '../broker.js'
@@ -29,6 +30,8 @@ const GOES_ON_RESULTS = 200
 /** How long results may be interrupted by a failure, ms. A transaction of a killed application expires after 10 s. */
 const GO_ON_MS = 180_000
 
+type GroupProtocol = 'classic' | 'streams'
+
 /** Compiles the application and returns its class path. */
 export async function installApplication(): Promise<string> {
   const files = ['Orders.java', 'Shop.java'].map(file => join(compatDirectory, 'streams', file))
@@ -36,8 +39,14 @@ export async function installApplication(): Promise<string> {
 }
 
 /** Runs the application while nodes fail, and compares its results with the input. */
-export async function streamsChecks(context: SuiteContext, cluster: MixedCluster): Promise<void> {
-  const run = await Run.start(context, cluster)
+export async function streamsChecks(
+  suite: SuiteContext,
+  cluster: MixedCluster,
+  protocol: GroupProtocol,
+): Promise<void> {
+  process.stdout.write(`     group.protocol=${protocol}\n`)
+  const context = { ...suite, prefix: `${suite.prefix}${protocol}-` }
+  const run = await Run.start(context, cluster, protocol)
   try {
     await check(context, 'the application starts and writes results', () => run.startApplication())
     for (const node of [1, 2]) await run.lose(node)
@@ -45,6 +54,7 @@ export async function streamsChecks(context: SuiteContext, cluster: MixedCluster
       run.replaceApplication(),
     )
     await run.lose(3)
+    await check(context, `the group is a stable ${protocol} group`, () => run.isStable())
     await check(context, 'processed records are deleted from the repartition topics', () => run.purgesRepartitions())
     await check(context, 'all orders are processed', () => run.finish())
     await check(context, 'each paid order has exactly one number of its customer', async () => run.numbersAreExact())
@@ -60,6 +70,7 @@ class Run {
   readonly #context: SuiteContext
   readonly #cluster: MixedCluster
   readonly #classpath: string
+  readonly #protocol: GroupProtocol
   readonly #stateFolder = mkdtempSync(join(tmpdir(), 'ottla-streams-'))
   readonly #firstTimestamp = Math.ceil(Date.now() / WINDOW_MS) * WINDOW_MS
   readonly #shop: Program
@@ -71,12 +82,12 @@ class Run {
   #restored = new Map<string, number>()
   #orders = -1
 
-  static async start(context: SuiteContext, cluster: MixedCluster): Promise<Run> {
+  static async start(context: SuiteContext, cluster: MixedCluster, protocol: GroupProtocol): Promise<Run> {
     const classpath = await installApplication()
     const names = ['orders', 'payments', 'customers', 'numbered', 'per-window']
     const topics = names.map(name => context.prefix + name)
     await createTopics(cluster, topics, PARTITIONS)
-    return new Run(context, cluster, classpath)
+    return new Run(context, cluster, classpath, protocol)
   }
 
   /** Starts the application when the customers are written, because an order without a region has no result. */
@@ -86,10 +97,11 @@ class Run {
     await this.goesOn()
   }
 
-  private constructor(context: SuiteContext, cluster: MixedCluster, classpath: string) {
+  private constructor(context: SuiteContext, cluster: MixedCluster, classpath: string, protocol: GroupProtocol) {
     this.#context = context
     this.#cluster = cluster
     this.#classpath = classpath
+    this.#protocol = protocol
     const { bootstrap, prefix } = context
     const numbers = [ORDERS_PER_SECOND, CUSTOMERS, REGIONS, this.#firstTimestamp, STEP_MS].map(String)
     this.#shop = startJava('streams-shop', classpath, ['Shop', bootstrap, prefix, ...numbers], line => {
@@ -104,7 +116,8 @@ class Run {
   #startApplication(): Program {
     const { bootstrap, prefix } = this.#context
     this.#restored = new Map()
-    return startJava('streams-application', this.#classpath, ['Orders', bootstrap, prefix, this.#stateFolder], line => {
+    const args = ['Orders', bootstrap, prefix, this.#stateFolder, this.#protocol]
+    return startJava('streams-application', this.#classpath, args, line => {
       const [word, store = '', count] = line.split(' ')
       if (word === 'restored') this.#restored.set(store, (this.#restored.get(store) ?? 0) + Number(count))
     })
@@ -144,6 +157,16 @@ class Run {
     await this.goesOn()
     const restored = [...this.#restored].filter(([, count]) => count > 0)
     assert.equal(restored.length, STORES, `restored: ${JSON.stringify([...this.#restored])}`)
+  }
+
+  async isStable(): Promise<void> {
+    await eventually(async () => {
+      const lists = await Promise.all(
+        [1, 2, 3].map(id => askAddress(this.#cluster.node(id).address, ListGroups, {}, 5)),
+      )
+      const group = lists.flatMap(list => list.groups).find(({ groupId }) => groupId === `${this.#context.prefix}app`)
+      assert.deepEqual([group?.groupType, group?.groupState], [this.#protocol, 'Stable'])
+    }, GO_ON_MS)
   }
 
   /** The log start offset of each partition must move. Streams deletes processed records every five seconds. */

@@ -26,6 +26,9 @@ import { NO_TASKS, sameTasks, taskListsOf } from './tasks.js'
 import type { InternalTopic } from './topology.js'
 import { requestDescription } from './topology-description.js'
 
+/** A status with a member id must fit into a string of the protocol. */
+const ID_LENGTH_SHOWN = 10_000
+
 export interface HeartbeatResult {
   readonly response: StreamsGroupHeartbeatResponse
   /** The caller creates them with the permissions of the client. */
@@ -191,7 +194,7 @@ function staleStatus(group: StreamsGroup, { metadata: { topologyEpoch } }: Strea
 function shutdownStatus({ shutdownRequestedBy: memberId }: StreamsGroup): Status | null {
   if (memberId === null) return null
   const what = 'encountered a fatal error and requested a shutdown for the entire application'
-  return status('SHUTDOWN_APPLICATION', `Streams group member ${memberId} ${what}.`)
+  return status('SHUTDOWN_APPLICATION', `Streams group member ${memberId.slice(0, ID_LENGTH_SHOWN)} ${what}.`)
 }
 
 function tagStatus({ metadata }: StreamsMember, required: readonly string[]): Status | null {

@@ -46,7 +46,8 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
   },
 
   fetchError(group, memberId, memberEpoch) {
-    if (memberId === null) return memberEpoch < 0 ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
+    // Kafka has no better code for an epoch without a member.
+    if (memberId === null) return memberEpoch < 0 ? ErrorCode.NONE : ErrorCode.UNKNOWN_SERVER_ERROR
     const member = group.members.get(memberId)
     if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
     return member.current.epoch === memberEpoch ? ErrorCode.NONE : ErrorCode.STALE_MEMBER_EPOCH

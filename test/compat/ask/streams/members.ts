@@ -23,7 +23,7 @@ export function epochSteps(): Step[] {
   const commits = [1, 2, 3, 4].flatMap(epoch => [0, 3].map(partition => commit(groupId, 'a', epoch, partition)))
   return [
     ...configure(groupId, AT_ONCE),
-    ...[join('a', {}, { version: 0 }), described, next('a', owning(0, 1, 2, 3)), described, join('b')],
+    ...[join('a', {}, { version: 0 }), described, next('a', owning(0, 1, 2, 3)), join('b'), described],
     ...[next('a'), next('a', owning(0, 1, 2, 3)), next('b'), described, ...commits],
     ...[next('a', owning()), next('b'), described, ...commits],
     ...[1, 2, 4].flatMap(memberEpoch =>
@@ -93,7 +93,8 @@ export function migrationSteps(): Step[] {
 }
 
 export function descriptionSteps(): Step[] {
-  const { groupId, join, next, leave } = groupOf('s-described', STATEFUL)
+  const { groupId, leave, ...group } = groupOf('s-described', STATEFUL)
+  const join = (memberId: string) => group.join(memberId, {}, { ignore: [] })
   const subtopologies = [{ subtopologyId: '0', nodes: [node('in', 1), node('count', 2), node('out', 3)] }]
   const topologyDescription = { subtopologies, globalStores: [{ source: node('in', 1), processor: node('put', 2) }] }
   const update = (change: object) =>
@@ -101,7 +102,7 @@ export function descriptionSteps(): Step[] {
   const shown = describe([groupId], { includeTopologyDescription: true })
   return [
     ...configure(groupId, AT_ONCE),
-    ...[update({}), shown, join('a'), next('a'), shown],
+    ...[update({}), shown, join('a'), shown, join('a')],
     ...[{ groupId: '' }, { memberId: ' ' }, { memberId: 'b' }, { topologyEpoch: 1 }].map(update),
     update({ topologyDescription: { subtopologies: [{ nodes: [node('odd', 4)] }] } }),
     update({ topologyDescription: { globalStores: [{ source: node('in', 1), processor: node('out', 3) }] } }),
@@ -140,7 +141,7 @@ export function randomSteps(seed: number): Step[] {
       steps.push(group.leave(id, own))
       present.delete(id)
     } else if (choice === 2) steps.push(...(index < 2 ? [group.send(id, { ...own, memberEpoch: -2 })] : []), join)
-    else if (choice === 3) steps.push(group.described)
+    else if (choice === 3) steps.push({ ...group.described, sort: ['members'] })
     else if (choice === 4) steps.push(commit(group.groupId, id, random.below(2 + (step >> 2)), random.below(4)))
     else if (choice === 5)
       steps.push(group.next(id, { ...own, [random.pick(['taskOffsets', 'taskEndOffsets'])]: offsets }))

@@ -3,10 +3,20 @@ import { joining } from '../../../support/streams-topologies.js'
 import { ask, type Step, untilLed } from '../step.js'
 
 const GROUP_RESOURCE = 32
+const MARKER = 'streams-marker'
 
 /** Clients choose their member ids, so unlike `ask`, these steps compare them, and also endpoints. */
 export function beat(groupId: string, memberId: string, fields: object, more: Step = {}): Step {
-  return { api: 'StreamsGroupHeartbeat', version: 1, request: { groupId, memberId, ...fields }, ...more }
+  return {
+    api: 'StreamsGroupHeartbeat',
+    version: 1,
+    request: { groupId, memberId, ...fields },
+    // Kafka repeats this request after a random time. Only the steps about descriptions compare it.
+    ignore: ['topologyDescriptionRequired'],
+    // Their order differs between two runs of Kafka.
+    sort: ['activePartitions'],
+    ...more,
+  }
 }
 
 export function describe(groupIds: readonly string[], fields: object = {}, more: Step = {}): Step {
@@ -54,7 +64,7 @@ let markers = 0
 
 /** Kafka shows a change before its coordinator has it. It has it when the next change shows. */
 export function untilPublished(): Step[] {
-  const resource = { resourceType: GROUP_RESOURCE, resourceName: 'streams-marker' }
+  const resource = { resourceType: GROUP_RESOURCE, resourceName: MARKER }
   const config = { name: 'streams.acceptable.recovery.lag', value: String(markers++) }
   return [
     ask('IncrementalAlterConfigs', 1, { resources: [{ ...resource, configs: [config] }] }),
@@ -65,6 +75,11 @@ export function untilPublished(): Step[] {
       { retry: { pointer: '/results/0/configs/0/value', until: config.value } },
     ),
   ]
+}
+
+export function resetOptions(groupIds: readonly string[]): Step {
+  const resources = [...groupIds, MARKER].map(resourceName => ({ resourceType: GROUP_RESOURCE, resourceName }))
+  return ask('AlterConfigs', 2, { resources }, { sort: ['responses'] })
 }
 
 /** Options with which responses do not depend on time. */

@@ -4,7 +4,16 @@ import { internal, subtopology } from '../../../support/streams-topologies.js'
 import { setAcls } from '../security/acls.js'
 import { ask, type Step, untilLed } from '../step.js'
 import { descriptionSteps, epochSteps, migrationSteps, optionSteps, randomSteps, staticSteps } from './members.js'
-import { AT_ONCE, configure, createTopics, deleteTopics, describe, groupOf, untilPublished } from './requests.js'
+import {
+  AT_ONCE,
+  configure,
+  createTopics,
+  deleteTopics,
+  describe,
+  groupOf,
+  resetOptions,
+  untilPublished,
+} from './requests.js'
 import { failedCreationSteps, invalidSteps, statusSteps, topicSteps } from './topologies.js'
 
 const GROUP_ID_NOT_FOUND = 69
@@ -20,11 +29,12 @@ function withGroups(steps: readonly Step[]): Step[] {
     ...[...groupsNames, ' '].map(id => describe([id], {}, { retry })),
     ...steps,
     ask('DeleteGroups', 2, { groupsNames }),
+    resetOptions(groupsNames),
   ]
 }
 
 export function streamsSteps(): Step[] {
-  const topologies = [invalidSteps, statusSteps, topicSteps, failedCreationSteps]
+  const topologies = [invalidSteps, topicSteps, failedCreationSteps]
   const members = [epochSteps, optionSteps, staticSteps, migrationSteps, descriptionSteps]
   return withGroups([
     ...createTopics(TOPICS),
@@ -34,7 +44,7 @@ export function streamsSteps(): Step[] {
   ])
 }
 
-/** A user gets the permissions of an application one after the other. */
+/** Topologies whose internal topics stay missing. Then a user gets the permissions of an application one after the other. */
 export function securedStreamsSteps(): Step[] {
   const logs = ['s-app-a', 's-app-b', 's-app-c']
   const stateChangelogTopics = logs.map(name => internal(name))
@@ -55,7 +65,9 @@ export function securedStreamsSteps(): Step[] {
     ask('StreamsGroupTopologyDescriptionUpdate', 0, { groupId, memberId: 'a' }, alice),
   ]
   return withGroups([
-    ...createTopics({ 's-input': 1 }),
+    ...createTopics({ ...TOPICS, 's-input': 1 }),
+    ...setAcls([allow('alice', 'READ', 'GROUP', '*'), allow('alice', 'DESCRIBE', 'TOPIC', '*')]),
+    ...statusSteps('alice'),
     ...configure(groupId, AT_ONCE),
     ...[0, 1, 2, 3, 4, 5, 6].flatMap(attempt),
     ...logs.flatMap(name => untilLed(name)),
@@ -63,6 +75,6 @@ export function securedStreamsSteps(): Step[] {
     ...[4, 3].flatMap(attempt),
     ...setAcls([]),
     leave('a'),
-    deleteTopics(['s-input', ...logs]),
+    deleteTopics(['s-input', ...logs, ...Object.keys(TOPICS)]),
   ])
 }

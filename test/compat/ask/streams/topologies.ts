@@ -1,5 +1,7 @@
 /** Invalid heartbeats, and topologies against the topics of the cluster. */
-import type { Subtopology } from '#src/coordinator/group/streams/topology.js'
+
+import { nameOf, type Subtopology } from '#src/coordinator/group/streams/topology.js'
+import { hashMapOrder, javaHash } from '#src/coordinator/java-order.js'
 import { SeededRandom } from '../../../support/random.js'
 import {
   internal,
@@ -53,8 +55,8 @@ export function invalidSteps(): Step[] {
   ]
 }
 
-/** Each topology is the first of a new group. No topic is created: internal topics exist or have too many replicas. */
-export function statusSteps(): Step[] {
+/** Each topology is the first of a new group. The user must not be allowed to create topics. */
+export function statusSteps(user: string): Step[] {
   const random = new SeededRandom(1071)
   const existing = ['s-2', 's-3', 's-4', 's-4-log']
   const topologies: Subtopology[][] = [
@@ -62,11 +64,11 @@ export function statusSteps(): Step[] {
     [subtopology('0', ['s-e', 's-d', 's-4']), subtopology('1', ['s-c', 's-b', 's-a', 's-d'])],
     [subtopology('0', ['s-4', 's-2'], joined([0, 1]))],
     [subtopology('0', ['s-4', 's-4', 's-2'], { ...joined([]), repartitionSinkTopics: ['s-z', 's-y', 's-z'] })],
-    ...Array.from({ length: 80 }, (_, index) => {
+    ...Array.from({ length: 50 }, (_, index) => {
       // The status about an existing topic shows the number of partitions that the broker has decided.
       const shown = random.pick(['r1', 'r2', 'log-x', 'log-2'])
       return randomSubtopologies(random, existing, (name, partitions) =>
-        internal(name === shown ? 's-1' : `s-${index}-${name}`, { partitions, replicationFactor: 9 }),
+        internal(name === shown ? 's-1' : `s-${index}-${name}`, { partitions }),
       )
     }),
   ]
@@ -74,7 +76,7 @@ export function statusSteps(): Step[] {
   return [
     ...configure(groupId, AT_ONCE),
     ...topologies.flatMap(each => [
-      join('a', joining(each)),
+      join('a', joining(each), { user }),
       described,
       leave('a'),
       ask('DeleteGroups', 2, { groupsNames: [groupId] }),
@@ -124,5 +126,14 @@ export function failedCreationSteps(): Step[] {
   const topicConfigs = [{ key: 'nonsense', value: '1' }]
   const stateChangelogTopics = [1, 2, 3, 4].map(n => internal(`s-refused-${n}`, { topicConfigs }))
   const { groupId, join, next, leave } = groupOf('s-refused', [subtopology('0', ['s-2'], { stateChangelogTopics })])
-  return [...configure(groupId, AT_ONCE), join('a'), ...untilPublished(), next('a'), leave('a')]
+  const shown = hashMapOrder(stateChangelogTopics.map(nameOf), javaHash).slice(0, 3)
+  const failures = shown.map(name => `${name} (Unknown topic config name: nonsense)`).join(', ')
+  const until = `Internal topics are missing: ${shown.join(', ')} and 1 additional topics; Creation failed: ${failures} and 1 more.`
+  return [
+    ...configure(groupId, AT_ONCE),
+    // Kafka's first response has the failure only if the controller is very fast.
+    join('a', {}, { ignore: ['statusDetail'], version: 0 }),
+    next('a', {}, { retry: { pointer: '/status/0/statusDetail', until } }),
+    leave('a'),
+  ]
 }
