@@ -144,7 +144,8 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     if (this.parkedAt === -1) return
     // After a failed load the fetch waits on, or the client would repeat it without a pause.
     const isLost = share.errorCode !== ErrorCode.NONE && share.inFlight !== null
-    if (isLost || this.#isReady()) this.onDeadline()
+    const mayHelp = this.#request.minBytes <= 0 || share.hasRecords(this.config)
+    if (isLost || (mayHelp && this.#isReady())) this.onDeadline()
   }
 
   onDeadline(): void {

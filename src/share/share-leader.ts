@@ -121,6 +121,7 @@ export class ShareLeader {
 
   fetch(request: ShareFetchRequest, raw: RawRequest, permissions: Permissions): void {
     const { channel, apiVersion, correlationId } = raw
+    if (channel.closed) return
     const acknowledges = request.topics.some(topic =>
       topic.partitions.some(each => each.acknowledgementBatches.length > 0),
     )
