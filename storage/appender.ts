@@ -162,7 +162,8 @@ export class Appender {
     for (let at = start; at < end; at += batch.sizeInBytes(buffer, at)) {
       const size = batch.sizeInBytes(buffer, at)
       if (at + size > end) throw new Error(`An append to ${state.name} ends within a batch`)
-      if (size > config.maxMessageBytes && origin !== 'raft') throw tooLarge(size, config.maxMessageBytes)
+      if (size > config.maxMessageBytes && origin !== 'raft' && options.isUnlimited !== true)
+        throw tooLarge(size, config.maxMessageBytes)
       if (batch.hasProducerId(buffer, at)) {
         if (origin === 'client' && state.producers.findDuplicate(buffer, at)) return this.#duplicate()
         if (batch.isControl(buffer, at)) checkControl(buffer, at)

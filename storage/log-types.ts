@@ -25,6 +25,8 @@ export interface AppendOptions {
   /** The broker's clock, ms since 1970. */
   readonly nowMs: number
   readonly origin: AppendOrigin
+  /** Accepts a batch above `max.message.bytes`: the assignment of a large group cannot be split. */
+  readonly isUnlimited?: boolean
   /** The version of the transaction protocol (0, 1 or 2, KIP-890), for transaction markers. Default: 0. */
   readonly transactionVersion?: number
   /** The result of `beginVerification`, for the first batch of a transaction. */

@@ -415,6 +415,7 @@ export class Partition {
     nowMs: number,
     transactionVersion = 0,
     guard: VerificationGuard | null = null,
+    isUnlimited = false,
   ): AppendInfo {
     this.requireLeader(-1)
     if (guard !== null) this.#requireCurrent(guard)
@@ -425,6 +426,7 @@ export class Partition {
       leaderEpoch,
       nowMs,
       origin: 'coordinator',
+      isUnlimited,
       transactionVersion,
       guard,
       verification,
