@@ -1,12 +1,16 @@
 /** Every later version opens the data directories of a released version. `make.ts` writes the archives. */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
 import { startBroker, startCluster } from '#src/index.js'
+import { commandsFor } from '../src/cli/admin/run.js'
 import { until } from '../support/cluster-client.js'
+import { HEARTBEAT_TYPES, heartbeatMember } from '../support/heartbeat-member.js'
 import { setTransactionVersion, transactionVersionOf } from '../support/transaction-version.js'
 import { readCommitted, TransactionalProducer } from '../support/transactional-producer.js'
 import { checkContents, TOPIC } from './contents.js'
@@ -69,3 +73,22 @@ for (const release of releases) {
     await commit(addresses, 2)
   })
 }
+
+test('a directory of b984358 serves the newer groups between an upgrade and a downgrade', async context => {
+  const dataDirectory = unpacked(context, 'b984358-broker.tar.gz')
+  for (let start = 0; start < 2; start++) {
+    await using broker = await startBroker({ dataDirectory })
+    const { ok } = commandsFor(broker)
+    for (const type of HEARTBEAT_TYPES) {
+      const feature = `${type === 'consumer' ? 'group' : type}.version`
+      using member = await heartbeatMember(broker.bootstrapServers, type, TOPIC)
+      assert.equal((await member.heartbeat()).errorCode, ErrorCode.UNSUPPORTED_VERSION)
+      await ok(`features upgrade ${feature}=1 --yes`)
+      await member.join()
+      await member.leave()
+      await ok(`features downgrade ${feature}=0 --yes`)
+      await until(member.heartbeat, ({ errorCode }) => errorCode === ErrorCode.UNSUPPORTED_VERSION)
+    }
+    await checkContents(broker.bootstrapServers)
+  }
+})

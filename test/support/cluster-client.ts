@@ -6,6 +6,12 @@ import { createNodeNetwork } from '#src/runtime/node/network.js'
 const network = createNodeNetwork()
 const clock = createNodeClock()
 
+export function connectTo(address: string): Promise<Peer> {
+  const [host = '', port = ''] = address.split(':')
+  const timeouts = { connectTimeoutMs: 5000, requestTimeoutMs: 30_000 }
+  return Peer.connect(network, clock, { host, port: Number(port), clientId: 'test', ...timeouts })
+}
+
 /** Sends one request to 'host:port' on a new connection, in the newest version by default. */
 export async function askAddress<Q extends Fields, R extends Fields>(
   address: string,
@@ -13,9 +19,7 @@ export async function askAddress<Q extends Fields, R extends Fields>(
   request: Encodable<Q>,
   version = api.versions.to,
 ): Promise<Decoded<R>> {
-  const [host = '', port = ''] = address.split(':')
-  const timeouts = { connectTimeoutMs: 5000, requestTimeoutMs: 30_000 }
-  const peer = await Peer.connect(network, clock, { host, port: Number(port), clientId: 'test', ...timeouts })
+  const peer = await connectTo(address)
   try {
     return await peer.send(api, version, request)
   } finally {
