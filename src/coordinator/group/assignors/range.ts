@@ -1,6 +1,6 @@
 /**
- * The `range` assignor: each subscriber gets consecutive partitions of a topic. Topics with the same subscribers and the
- * same number of partitions are divided alike, so that a consumer can join them by key.
+ * The `range` assignor: each subscriber gets consecutive partitions of a topic. Topics with the same subscribers and
+ * the same number of partitions are divided alike, so that a consumer can join them by key.
  */
 import { sameAssignment } from './assignment.js'
 import { orderedMembers, orderedNames } from './input-order.js'

@@ -82,7 +82,7 @@ export class HashTable<K> {
     return added
   }
 
-  /** Like `computeIfAbsent`: the table grows beforehand, even for a known key, and a new key is the first of its slot. */
+  /** Like `computeIfAbsent`: the table grows beforehand, even for a known key. A new key is first in its slot. */
   addFirst(key: K): void {
     if (this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
     this.#insert(key, true)
