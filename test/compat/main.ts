@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util'
 import { installMain } from '../install/main.js'
 import { askMain } from './ask/main.js'
+import { assignorsMain } from './assignors/main.js'
 import { attachToBroker, type StartedBroker, startKafka, startOttla } from './broker.js'
 import { cacheDirectory } from './cache.js'
 import { cliMain } from './cli/main.js'
@@ -10,6 +11,7 @@ import { controlsMain } from './controls/main.js'
 import { diskMain } from './disk/main.js'
 import { dockerMain } from './docker/main.js'
 import { doctorMain } from './doctor/main.js'
+import { groupsMain } from './groups/main.js'
 import { manualMain } from './manual/main.js'
 import { memoryMain } from './memory/main.js'
 import { mixedMain } from './mixed/main.js'
@@ -41,6 +43,7 @@ const suites: readonly Suite[] = [
 
 const usage = `npm run compat -- [options]
 npm run compat -- ask         compares responses of Ottla and Apache Kafka
+npm run compat -- assignors   compares the assignors with the classes of Apache Kafka
 npm run compat -- cli         runs the commands for topics, groups and users against Apache Kafka
 npm run compat -- cluster     tests three nodes with clients while nodes fail
 npm run compat -- connect     tests Kafka Connect and MirrorMaker 2 while workers and nodes fail
@@ -48,6 +51,7 @@ npm run compat -- controls    injects the same faults from JavaScript, Python an
 npm run compat -- disk        exchanges data directories between Ottla and Apache Kafka
 npm run compat -- docker      tests the container image, Docker Compose and Testcontainers
 npm run compat -- doctor      tests ottla doctor with Apache Kafka and with containers
+npm run compat -- groups      tests all group types: tools, migration, directories, mixed clusters, failures
 npm run compat -- install     installs the package into projects with test runners and TypeScript, on each Node.js
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
@@ -178,6 +182,7 @@ function print(result: CheckResult): void {
 /** Commands with their own options: `npm run compat -- ask ...`. */
 const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number>>> = {
   ask: askMain,
+  assignors: assignorsMain,
   cli: cliMain,
   cluster: clusterMain,
   connect: connectMain,
@@ -188,6 +193,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   doctor: doctorMain,
   manual: manualMain,
   memory: memoryMain,
+  groups: groupsMain,
   install: installMain,
   mixed: mixedMain,
   monitoring: monitoringMain,

@@ -11,6 +11,7 @@ import { quotaSteps } from './security/quotas.js'
 import { scramSteps } from './security/scram.js'
 import { tokenSteps } from './security/tokens.js'
 import { serverSteps } from './server.js'
+import { securedShareFetchSteps, shareFetchSteps } from './share-fetch/script.js'
 import type { Step } from './step.js'
 import { securedStreamsSteps, streamsSteps } from './streams/script.js'
 import { deletionSteps, topicSteps } from './topics.js'
@@ -28,6 +29,7 @@ const parts: Readonly<Record<string, () => Step[]>> = {
   repeated: repeatedSteps,
   transactions: transactionSteps,
   streams: streamsSteps,
+  'share-fetch': shareFetchSteps,
   'no-authorizer': disabledAclSteps,
   deletions: deletionSteps,
 }
@@ -40,6 +42,7 @@ const securedParts: Readonly<Record<string, () => Step[]>> = {
   acls: aclSteps,
   permissions: permissionSteps,
   'secured-streams': securedStreamsSteps,
+  'secured-share-fetch': securedShareFetchSteps,
   logins: loginSteps,
 }
 
