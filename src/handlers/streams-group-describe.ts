@@ -5,8 +5,7 @@ import { type DescribedStreamsGroup, describe } from '../coordinator/group/strea
 import { isStreamsEnabled } from '../coordinator/group/streams/request.js'
 import { topicNamesOf } from '../coordinator/group/streams/topology.js'
 import { handler } from '../request/handler.js'
-import { type Permissions, splitAllowed } from '../security/acl/authorizer.js'
-import { RepeatedItems } from './repeated-items.js'
+import { visibleGroups } from './visible-groups.js'
 
 /**
  * StreamsGroupDescribe 0-1.
@@ -16,38 +15,18 @@ import { RepeatedItems } from './repeated-items.js'
  */
 export const streamsGroupDescribe = handler(
   StreamsGroupDescribe,
-  async ({ groups }: { readonly groups: GroupCoordinator }, request, _context, permissions) => {
-    const { groupIds, includeTopologyDescription } = request
-    if (!isStreamsEnabled(groups.cluster))
-      return { groups: groupIds.map(id => failed(id, ErrorCode.UNSUPPORTED_VERSION)) }
-    const { allowed, denied } = splitAllowed(groupIds, id => permissions.allows('DESCRIBE', 'GROUP', id))
-    const named = allowed.filter(id => id !== '')
-    const described = await groups.runEach(named, (turn, id) => describe(turn, id, includeTopologyDescription), failed)
-    const repeated = new RepeatedItems()
-    const shown = new Map<string, DescribedStreamsGroup>()
-    for (const group of described) {
-      if (shown.has(group.groupId)) repeated.add(group)
-      else shown.set(group.groupId, visible(group, permissions, request.includeAuthorizedOperations))
-    }
-    return {
-      groups: [
-        ...denied.map(id => failed(id, ErrorCode.GROUP_AUTHORIZATION_FAILED)),
-        ...allowed.filter(id => id === '').map(id => failed(id, ErrorCode.INVALID_GROUP_ID)),
-        ...described.map(({ groupId }) => shown.get(groupId)!),
-      ],
-    }
-  },
+  async ({ groups }: { readonly groups: GroupCoordinator }, request, _context, permissions) => ({
+    groups: isStreamsEnabled(groups.cluster)
+      ? await visibleGroups(groups, request, permissions, {
+          describe: (turn, groupId) => describe(turn, groupId, request.includeTopologyDescription),
+          failed,
+          topicsOf: group => topicNamesOf(group.topology?.subtopologies ?? []),
+          topicDeniedMessage: 'The described group uses topics that the client is not authorized to describe.',
+        })
+      : request.groupIds.map(id => failed(id, ErrorCode.UNSUPPORTED_VERSION)),
+  }),
 )
 
 function failed(groupId: string, errorCode: ErrorCode, errorMessage: string | null = null): DescribedStreamsGroup {
   return { groupId, errorCode, errorMessage, groupState: '', groupEpoch: 0, assignmentEpoch: 0, members: [] }
-}
-
-function visible(group: DescribedStreamsGroup, permissions: Permissions, withOperations: boolean) {
-  if (!topicNamesOf(group.topology?.subtopologies ?? []).every(name => permissions.allows('DESCRIBE', 'TOPIC', name))) {
-    const message = 'The described group uses topics that the client is not authorized to describe.'
-    return failed(group.groupId, ErrorCode.TOPIC_AUTHORIZATION_FAILED, message)
-  }
-  if (!withOperations || group.errorCode !== ErrorCode.NONE) return group
-  return { ...group, authorizedOperations: permissions.operations('GROUP', group.groupId) }
 }

@@ -13,7 +13,6 @@ import { StatusCode } from '../coordinator/group/streams/status.js'
 import { nameOf, type TopologyValue, topicNamesOf } from '../coordinator/group/streams/topology.js'
 import { hashMapOrder, javaHash } from '../coordinator/java-order.js'
 import { handler } from '../request/handler.js'
-import type { RequestContext } from '../request/request-context.js'
 import type { Permissions } from '../security/acl/authorizer.js'
 
 export interface StreamsServices {
@@ -43,10 +42,14 @@ export const streamsGroupHeartbeat = handler(
     if (error !== null) return bareResponse(error.code, clientMessageOf(error))
     const { clientId, clientAddress, apiVersion } = context
     const client = { clientId: clientId ?? '', clientHost: clientHostOf(clientAddress), apiVersion }
-    const result = await groups.run(groupId, turn => heartbeat(turn, request, client), failed)
-    const { response } = result
+    const { response, missingTopics } = await groups.run(groupId, turn => heartbeat(turn, request, client), failed)
     if (response.memberEpoch > 0) groups.connections?.onHeartbeat(groupId, request.memberId, context)
-    const obstacle = result.missingTopics.length === 0 ? null : create(streamsTopics, result, context, permissions)
+    if (missingTopics.length === 0) return response
+    const backoffMs = 2 * groups.cluster.optionsOf(groupId)['streams.heartbeat.interval.ms']
+    const names = missingTopics.map(nameOf)
+    const denial = creationDenial(names, permissions)
+    if (denial === null) streamsTopics.create(missingTopics, context, backoffMs)
+    const obstacle = denial ?? creationFailures(names, streamsTopics)
     if (obstacle === null) return response
     const status = response.status!.map(({ statusCode, statusDetail }) => ({
       statusCode,
@@ -74,14 +77,13 @@ function topicsError(topology: TopologyValue, permissions: Permissions): ApiErro
   return isAllowed ? null : new ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 }
 
-/** Starts to create the missing topics. Returns what prevents that, or null. */
-function create(topics: StreamsTopics, result: HeartbeatResult, context: RequestContext, permissions: Permissions) {
-  const names = result.missingTopics.map(nameOf)
-  if (!permissions.allowsQuietly('CREATE', 'CLUSTER')) {
-    const denied = names.filter(name => !permissions.allows('CREATE', 'TOPIC', name))
-    if (denied.length > 0) return `Unauthorized to CREATE on topics ${denied.join(', ').slice(0, NAMES_LENGTH_MAX)}`
-  }
-  topics.create(result.missingTopics, context, 2 * result.response.heartbeatIntervalMs)
+function creationDenial(names: readonly string[], permissions: Permissions): string | null {
+  if (permissions.allowsQuietly('CREATE', 'CLUSTER')) return null
+  const denied = names.filter(name => !permissions.allows('CREATE', 'TOPIC', name))
+  return denied.length === 0 ? null : `Unauthorized to CREATE on topics ${denied.join(', ').slice(0, NAMES_LENGTH_MAX)}`
+}
+
+function creationFailures(names: readonly string[], topics: StreamsTopics): string | null {
   const failures = names.map(name => ({ name, reason: topics.failureOf(name) })).filter(each => each.reason !== null)
   if (failures.length === 0) return null
   const shown = hashMapOrder(failures, ({ name }) => javaHash(name)).slice(0, FAILURES_SHOWN)

@@ -17,9 +17,9 @@ async function repeat<T>(ask: () => Promise<T>, until: (response: T) => boolean)
   }
 }
 
-async function start(t: TestContext, changelog = internal('log')) {
+async function start(t: TestContext, changelog = internal('log'), more = {}) {
   const options = { 'group.streams.initial.rebalance.delay.ms': '0', 'group.streams.assignment.interval.ms': '0' }
-  const node = await startVirtualNode(t, options)
+  const node = await startVirtualNode(t, { ...options, ...more })
   const client = node.connect()
   const topics = [{ name: 'in', numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] }]
   await node.ask(client, CreateTopics, 7, { topics })
@@ -54,6 +54,13 @@ test('a failed creation is reported for two heartbeat intervals, and then tried 
     assert.match(await detail(), /; Creation failed: log \(Unable to replicate/)
     await node.clock.advance(1)
   }
+})
+
+test('fast rebalances shorten the heartbeat interval, but not the wait for source topics', async t => {
+  const { join } = await start(t, internal('log'), { 'group.fast.rebalance.enable': 'true' })
+  assert.equal((await join()).heartbeatIntervalMs, 50)
+  const waiting = () => join({ groupId: 'other', ...joining([subtopology('0', ['absent'])]) })
+  assert.equal((await repeat(waiting, ({ errorCode }) => errorCode === ErrorCode.NONE)).heartbeatIntervalMs, 5000)
 })
 
 test('the longest names do not break the responses of a group', async t => {

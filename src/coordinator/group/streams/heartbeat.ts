@@ -7,9 +7,11 @@
  */
 import { ErrorCode } from '#protocol/errors.js'
 import type { StreamsGroupHeartbeatResponse } from '#protocol/messages/streams-group-heartbeat.js'
+import type { Millis } from '../../../runtime/ports.js'
 import { hashMapOrder, javaHash } from '../../java-order.js'
 import type { Tasks } from '../assignors/types.js'
 import { type GroupTurn, write } from '../group-turn.js'
+import { pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { groupRecord } from '../records.js'
 import { type Admission, admit, samePlacement } from './admission.js'
 import { endpointsOf, sameEndpoint } from './endpoints.js'
@@ -20,7 +22,7 @@ import { grow } from './memory.js'
 import { activeEpochs, isReconciled, reconcile } from './reconcile.js'
 import { currentRecord, memberRecord, memberTombstones, targetEpochRecord, targetRecord } from './records.js'
 import { type HeartbeatClient, type HeartbeatRequest, JOIN_EPOCH, PAUSE_EPOCH } from './request.js'
-import { type Status, status } from './status.js'
+import { type Status, StatusCode, status } from './status.js'
 import { assignmentConfigsOf, startInitialDelay, updateTarget } from './target.js'
 import { NO_TASKS, sameTasks, taskListsOf } from './tasks.js'
 import type { InternalTopic } from './topology.js'
@@ -81,7 +83,7 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
     errorCode: ErrorCode.NONE,
     memberId,
     memberEpoch: member.current.epoch,
-    heartbeatIntervalMs: options['streams.heartbeat.interval.ms'],
+    heartbeatIntervalMs: intervalMsOf(turn, group, topology.problem, options['streams.heartbeat.interval.ms']),
     taskOffsetIntervalMs: options['streams.task.offset.interval.ms'],
     acceptableRecoveryLag: Number.isSafeInteger(lag) ? lag : Infinity,
     status: [stale, delay, topology.problem, shutdownStatus(group), tags].filter(each => each !== null),
@@ -93,6 +95,12 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
     partitionsByUserEndpoint: knowsEndpoints ? null : endpointsOf(group, member, topology, turn.cluster.topics),
   }
   return { response, missingTopics: topology.missingTopics }
+}
+
+function intervalMsOf(turn: GroupTurn, group: StreamsGroup, problem: Status | null, configuredMs: Millis): Millis {
+  // Kafka Streams fails if source topics are still missing after two intervals, so this one must not be shorter.
+  if (problem?.statusCode === StatusCode.MISSING_SOURCE_TOPICS) return configuredMs
+  return pacedHeartbeatMs(turn, group, configuredMs, problem === null && group.state !== 'Stable')
 }
 
 /** Stores what the member has sent. */

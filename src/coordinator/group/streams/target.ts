@@ -3,6 +3,7 @@ import { assignStickyTasks } from '../assignors/sticky-tasks.js'
 import type { Membership } from '../assignors/types.js'
 import type { GroupValues } from '../cluster-view.js'
 import { type GroupTurn, groupAlarm, write } from '../group-turn.js'
+import { pacedAssignmentMs } from '../heartbeat-pace.js'
 import { mayAssign } from '../heartbeats.js'
 import type { ConfiguredTopology } from './configured-topology.js'
 import type { StreamsGroup } from './group.js'
@@ -41,7 +42,7 @@ export function updateTarget(
   const { groupId, metadata, targets } = group
   if (group.initialDelay !== null) return delayedBy('initial rebalance delay')
   if (group.assignmentEpoch >= metadata.epoch) return null
-  const intervalMs = turn.cluster.optionsOf(groupId)['streams.assignment.interval.ms']
+  const intervalMs = pacedAssignmentMs(turn, group, turn.cluster.optionsOf(groupId)['streams.assignment.interval.ms'])
   if (!mayAssign(turn, group.assignmentTimestampMs, intervalMs)) return delayedBy('assignment interval')
   const assignment = assignStickyTasks({
     members: Array.from(group.members.values(), member => ({
