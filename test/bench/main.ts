@@ -2,6 +2,7 @@
  * npm run bench -- [options]             compares one broker with Apache Kafka
  * npm run bench -- cluster [options]     compares three nodes with Apache Kafka
  * npm run bench -- transactions [options] compares one broker with Apache Kafka, with transactional producers
+ * npm run bench -- groups [options]      compares consumer groups, share groups and assignors with Apache Kafka
  * npm run bench -- security [options]    measures TLS, SCRAM, ACLs and quotas
  * npm run bench -- testing [options]     writes the table of docs/testing.md
  * npm run bench -- scaling [options]     writes the table of docs/scaling.md
@@ -10,6 +11,7 @@
 
 import { compareWithCommit } from './against/main.js'
 import { clusterBench } from './cluster/main.js'
+import { groupsBench } from './groups/main.js'
 import { brokerBench } from './one-broker.js'
 import { scalingBench } from './scaling.js'
 import { securityBench } from './security.js'
@@ -22,6 +24,7 @@ const args = process.argv.slice(2)
 if (args.some(arg => /^--against(=|$)/.test(arg))) await compareWithCommit(args)
 else if (args[0] === 'cluster') await clusterBench(args.slice(1))
 else if (args[0] === 'transactions') await transactionBench(args.slice(1))
+else if (args[0] === 'groups') await groupsBench(args.slice(1))
 else if (args[0] === 'security') await securityBench(args.slice(1))
 else if (args[0] === 'testing') await testingBench(args.slice(1))
 else if (args[0] === 'scaling') await scalingBench(args.slice(1))
