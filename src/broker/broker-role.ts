@@ -7,6 +7,7 @@ import type { ControllerChannel, LocalRequests } from '../client/controller-chan
 import type { Forwarder } from '../client/forwarder.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { TopicMaker } from '../controller/internal-topics.js'
+import { ConsumerGroups } from '../coordinator/group/consumer/consumer-groups.js'
 import { ShareGroups } from '../coordinator/group/share/share-groups.js'
 import { StateBudget } from '../coordinator/state-budget.js'
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.js'
@@ -82,6 +83,7 @@ export class BrokerRole {
   readonly groups: Groups
   readonly transactions: Transactions
   readonly shareState: ShareState
+  readonly #consumerGroups: ConsumerGroups
   readonly #shareGroups: ShareGroups
   readonly shareDelivery: ShareDelivery
   /** The memory of groups and transactions. */
@@ -121,6 +123,7 @@ export class BrokerRole {
     const clock = ports.dataClock ?? ports.clock
     this.groups = openGroups(options, this.#image, budget, { ...ports, clock })
     if (ports.onRebalance !== undefined) this.groups.watchRebalances(ports.onRebalance)
+    this.#consumerGroups = new ConsumerGroups(this.groups, ports)
     this.#shareGroups = new ShareGroups({
       groups: this.groups,
       state: this.shareState.client,
@@ -174,6 +177,7 @@ export class BrokerRole {
       producerIds: this.#producerIds,
       replicas: this.replicas,
       groups: this.groups,
+      consumerGroups: this.#consumerGroups,
       streamsTopics: new StreamsTopics(this.#topicMaker, ports.clock),
       transactions: this.transactions.coordinator,
       shareLeader: this.shareDelivery.leader,
@@ -206,6 +210,7 @@ export class BrokerRole {
 
   closeCoordinators(): void {
     this.transactions.close()
+    this.#consumerGroups.close()
     this.groups.close()
     this.shareDelivery.close()
     this.shareState.close()

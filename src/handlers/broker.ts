@@ -13,6 +13,8 @@ import { alterShareGroupOffsets } from './alter-share-group-offsets.js'
 import { forwardedAlterUserScramCredentials } from './alter-user-scram-credentials.js'
 import { apiVersions } from './api-versions.js'
 import { withCheckedOptions } from './checked-options.js'
+import { consumerGroupDescribe } from './consumer-group-describe.js'
+import { consumerGroupHeartbeat } from './consumer-group-heartbeat.js'
 import { createAcls } from './create-acls.js'
 import { createDelegationToken } from './create-delegation-token.js'
 import { createPartitions } from './create-partitions.js'
@@ -139,6 +141,8 @@ export const brokerHandlers = [
   describeProducers,
   describeTransactions,
   listTransactions,
+  consumerGroupHeartbeat,
+  consumerGroupDescribe,
   getTelemetrySubscriptions,
   pushTelemetry,
   listConfigResources,

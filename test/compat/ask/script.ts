@@ -1,5 +1,7 @@
 import { compressedSteps } from './compressed.js'
 import { configSteps } from './configs.js'
+import { consumerPermissionSteps } from './consumer/permissions.js'
+import { consumerGroupSteps } from './consumer/script.js'
 import { groupSteps } from './groups.js'
 import { oddSteps } from './odd.js'
 import { recordSteps } from './records.js'
@@ -28,6 +30,7 @@ const parts: Readonly<Record<string, () => Step[]>> = {
   odd: oddSteps,
   repeated: repeatedSteps,
   transactions: transactionSteps,
+  consumer: consumerGroupSteps,
   streams: streamsSteps,
   'share-fetch': shareFetchSteps,
   'no-authorizer': disabledAclSteps,
@@ -43,6 +46,7 @@ const securedParts: Readonly<Record<string, () => Step[]>> = {
   permissions: permissionSteps,
   'secured-streams': securedStreamsSteps,
   'secured-share-fetch': securedShareFetchSteps,
+  'secured-consumer': consumerPermissionSteps,
   logins: loginSteps,
 }
 
