@@ -116,10 +116,10 @@ export function shardLogOf(partition: Partition, wallTime: () => number): ShardL
       const end = partition.log.logEndOffset
       return partition.log.read(offset, bytesMax, end, true)?.buffer ?? new Uint8Array(0)
     },
-    append: (batch, { transactionVersion, guard } = {}) => {
+    append: (batch, { transactionVersion, guard, isUnlimited } = {}) => {
       try {
-        const { baseOffset, lastOffset } = partition.appendFromCoordinator(batch, wallTime(), transactionVersion, guard)
-        return { baseOffset, lastOffset }
+        const info = partition.appendFromCoordinator(batch, wallTime(), transactionVersion, guard, isUnlimited)
+        return { baseOffset: info.baseOffset, lastOffset: info.lastOffset }
       } catch (error) {
         throw coordinatorWriteError(error)
       }

@@ -1,4 +1,4 @@
-/** DescribeGroups, ListGroups and DeleteGroups within one shard. */
+/** DescribeGroups, ListGroups, DeleteGroups and the removal of members within one shard. */
 import { ErrorCode } from '#protocol/errors.js'
 import type { Ticket } from '../../runtime/machine.js'
 import { javaHash, timelineMapOrder } from '../java-order.js'
@@ -6,7 +6,6 @@ import { NO_BYTES } from './classic/group.js'
 import type {
   DeleteGroupsCommand,
   DeleteGroupsResponse,
-  DescribeCommand,
   DescribedGroup,
   ListCommand,
   ListResponse,
@@ -16,11 +15,7 @@ import { type Group, rulesOf } from './group-types.js'
 import { allOffsetTombstones } from './offset-commands.js'
 import type { GroupRecord } from './records.js'
 
-export function describe(turn: GroupTurn, ticket: Ticket, command: DescribeCommand): void {
-  response(turn, 'describe', ticket, { groups: command.groupIds.map(groupId => describeOne(turn, groupId)) })
-}
-
-export function describeOne(turn: GroupTurn, groupId: string): DescribedGroup {
+export function describeClassic(turn: GroupTurn, groupId: string): DescribedGroup {
   const group = turn.groups.get(groupId)
   if (group?.type !== 'classic') {
     const missing = group ? `Group ${groupId} is not a classic group.` : `Group ${groupId} not found.`
@@ -86,4 +81,9 @@ function deleteOne(turn: GroupTurn, groupId: string, records: GroupRecord[]): De
   for (const record of allOffsetTombstones(turn, groupId)) records.push(record)
   for (const record of rulesOf(group).tombstones(group)) records.push(record)
   return result(ErrorCode.NONE)
+}
+
+export function removeMember(turn: GroupTurn, groupId: string, memberId: string, reason: string): void {
+  const group = turn.groups.get(groupId)
+  if (group !== undefined) rulesOf(group).onDisconnected(turn, group, memberId, reason)
 }

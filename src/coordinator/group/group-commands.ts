@@ -168,11 +168,6 @@ export interface DeleteOffsetsCommand {
   readonly topics: readonly { readonly name: string; readonly partitions: readonly number[] }[]
 }
 
-export interface DescribeCommand {
-  readonly type: 'describe'
-  readonly groupIds: readonly string[]
-}
-
 export interface DescribedGroup {
   readonly groupId: string
   /** The error message if there is no classic group of this name. */
@@ -188,10 +183,6 @@ export interface DescribedGroup {
     readonly memberMetadata: Uint8Array
     readonly memberAssignment: Uint8Array
   }[]
-}
-
-export interface DescribeResponse {
-  readonly groups: readonly DescribedGroup[]
 }
 
 export interface ListCommand {
@@ -244,8 +235,6 @@ export type GroupCommand =
   | FetchCommand
   | DeleteOffsetsCommand
   | { readonly type: 'expireOffsets' }
-  | { readonly type: 'disconnected'; readonly groupId: string; readonly memberId: string }
-  | DescribeCommand
   | ListCommand
   | DeleteGroupsCommand
   | TopicsDeletedCommand
@@ -260,10 +249,8 @@ export interface GroupResponses {
   readonly commit: PartitionErrors
   readonly commitTransactional: PartitionErrors
   readonly fetch: FetchResponse
-  readonly disconnected: Record<string, never>
   readonly expireOffsets: Record<string, never>
   readonly deleteOffsets: PartitionErrors
-  readonly describe: DescribeResponse
   readonly list: ListResponse
   readonly deleteGroups: DeleteGroupsResponse
   readonly topicsDeleted: Record<string, never>

@@ -1,18 +1,24 @@
 import { type ApiError, ErrorCode } from '#protocol/errors.js'
-import type { CompressionType } from '#protocol/records/compression.js'
 import { named } from '../../runtime/named.js'
-import type { Clock, Logger, Millis, Random } from '../../runtime/ports.js'
 import { clientMessageOf, codeOf, coordinatorError } from '../coordinator-error.js'
 import { concurrentMapOrder, hashMapOrder, javaHash, partitionOf, topicPartitionHash } from '../java-order.js'
 import { keptBytes } from '../kept-bytes.js'
 import type { ShardLog } from '../shard-log.js'
 import type { ShardLimits, TransactionMarker } from '../shard-machine.js'
 import { ShardRuntime } from '../shard-runtime.js'
-import type { StateBudget } from '../state-budget.js'
 import type { GroupProtocol } from './classic/group.js'
 import { joinError, syncError } from './classic/members.js'
 import type { ClusterView } from './cluster-view.js'
-import { describeOne } from './group-admin.js'
+import type {
+  DeleteShareState,
+  Failed,
+  GroupCoordinator,
+  GroupCoordinatorControl,
+  GroupCoordinatorOptions,
+  Outcome,
+  Request,
+} from './coordinator-types.js'
+import { describeClassic, removeMember } from './group-admin.js'
 import type {
   CommitCommand,
   CommitTransactionalCommand,
@@ -49,109 +55,7 @@ import { StartingMembers } from './starting-members.js'
 
 export const OFFSETS_TOPIC = '__consumer_offsets'
 
-type Request<Command> = Omit<Command, 'type'>
-
-type DeleteShareState = (groupId: string) => Promise<ErrorCode>
-type Failed<Failure> = (errorCode: ErrorCode, errorMessage: string | null) => Failure
-
-interface Outcome {
-  readonly errorCode: ErrorCode
-}
-
-/**
- * The coordinator of the groups whose partition of `__consumer_offsets` this broker leads. Errors of clients and of the
- * log become error codes in the response; the promises do not reject for them. The bytes of a request are copied at
- * once.
- */
-export interface GroupCoordinator {
-  /** Null without `group.disconnect.timeout.ms`. */
-  readonly connections: MemberConnections | null
-  /** Null without `group.fast.rebalance.enable`. */
-  readonly starting: StartingMembers | null
-  /** The partition of `__consumer_offsets` for a group. */
-  partitionOf(groupId: string): number
-  readonly cluster: ClusterView
-  /**
-   * Runs an operation in the shard of a group, and resolves when all that it has written or read is committed. If it
-   * throws ApiError, or the shard fails, `failed` creates the result.
-   */
-  run<Result, Failure = Result>(
-    groupId: string,
-    operation: GroupOperation<Result>,
-    failed: Failed<Failure>,
-  ): Promise<Result | Failure>
-  /** Like `run` for each group, in the order of Kafka's responses. Mentions of the same group share one result. */
-  runEach<Result>(
-    groupIds: readonly string[],
-    operation: (turn: GroupTurn, groupId: string) => Result,
-    failed: (groupId: string, errorCode: ErrorCode, errorMessage: string | null) => Result,
-  ): Promise<Result[]>
-  /** Resolves when the rebalance is complete, which may take minutes. */
-  join(request: Omit<Request<JoinCommand>, 'newMemberId'>): Promise<JoinResponse>
-  /** Resolves when the leader has sent the assignment. */
-  sync(request: Request<SyncCommand>): Promise<SyncResponse>
-  heartbeat(request: Request<HeartbeatCommand>): Promise<ErrorCode>
-  leave(request: Request<LeaveCommand>): Promise<LeaveResponse & Outcome>
-  /** The topics must be known to exist. */
-  commit(request: Request<CommitCommand>): Promise<PartitionErrors>
-  /** The topics must be known to exist, and the transaction must be verified. */
-  commitTransactional(request: Request<CommitTransactionalCommand>): Promise<PartitionErrors>
-  fetch(request: Request<FetchCommand>): Promise<FetchResponse & Outcome>
-  /** The topics must be known to exist. */
-  deleteOffsets(request: Request<DeleteOffsetsCommand>): Promise<PartitionErrors & Outcome>
-  /** Describes a group as often as it is named; the mentions share one object, so they cost no memory. */
-  describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & Outcome)[]>
-  list(request: Request<ListCommand>): Promise<ListResponse & Outcome>
-  /** Calls `deleteShareState` for each share group, and keeps the group if that fails. */
-  deleteGroups(
-    groupIds: readonly string[],
-    deleteShareState?: DeleteShareState,
-  ): Promise<DeleteGroupsResponse['results']>
-  /**
-   * Ends a transaction in a partition of `__consumer_offsets`: commits or drops its offsets. Resolves with NONE when
-   * the marker is committed. If the partition is not led here or not loaded yet, the result is NOT_LEADER_OR_FOLLOWER,
-   * as for any other partition: the transaction coordinator retries after that.
-   */
-  writeMarker(partition: number, marker: TransactionMarker): Promise<ErrorCode>
-}
-
-/** How the broker controls the coordinator. */
-export interface GroupCoordinatorControl {
-  /** This broker has become the leader of a partition of `__consumer_offsets`. */
-  lead(partition: number, log: ShardLog): void
-  resign(partition: number): void
-  /** The machines of the loaded partitions. Only for reading. */
-  machines(): readonly GroupMachine[]
-  /** Null if the group is not loaded here. */
-  summaryOf(groupId: string): GroupSummary | null
-  /** Calls the listener whenever a group begins to rebalance. */
-  watchRebalances(listener: RebalanceListener): void
-  /** Removes expired offsets now, before the next regular check. Resolves when that is committed or has failed. */
-  expireOffsets(): Promise<void>
-  /** Removes the offsets of deleted topics. */
-  topicsDeleted(topics: TopicsDeletedCommand['topics']): void
-  close(): void
-}
-
-export interface GroupCoordinatorOptions {
-  readonly config: GroupConfig
-  readonly cluster: ClusterView
-  /** The number of partitions that `__consumer_offsets` has or will have. */
-  readonly partitionCount: () => number
-  /** `offsets.commit.timeout.ms`. */
-  readonly commitTimeoutMs: Millis
-  /** `offsets.load.buffer.size`. */
-  readonly loadBytesMax: number
-  /** `offsets.topic.compression.codec`. */
-  readonly compression: CompressionType
-  /** The memory that groups share with transactions. At the limit, new members, groups and offsets are refused. */
-  readonly budget: StateBudget
-  /** Parked and queued requests per partition. */
-  readonly ticketsMax: number
-  readonly clock: Clock
-  readonly random: Random
-  readonly logger: Logger
-}
+export type { GroupCoordinator, GroupCoordinatorControl, GroupCoordinatorOptions }
 
 /** Creates the group coordinator. It serves no groups before `lead`. */
 export function createGroupCoordinator(options: GroupCoordinatorOptions): GroupCoordinator & GroupCoordinatorControl {
@@ -199,7 +103,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
       topics: this.cluster.topics,
       // If this fails, the session of the member expires.
       remove: (groupId, memberId) =>
-        void this.#submit(this.partitionOf(groupId), { type: 'disconnected', groupId, memberId }, () => null),
+        void this.#removeMember(groupId, memberId, 'its client has closed its connections'),
     })
   }
 
@@ -341,7 +245,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
   describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & Outcome)[]> {
     return this.runEach<DescribedGroup & Outcome>(
       groupIds,
-      (turn, groupId) => ({ errorCode: ErrorCode.NONE, ...describeOne(turn, groupId) }),
+      (turn, groupId) => ({ errorCode: ErrorCode.NONE, ...describeClassic(turn, groupId) }),
       (groupId, errorCode) => ({ ...NOT_DESCRIBED, groupId, errorCode }),
     )
   }
@@ -397,6 +301,28 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
 
   #machineOf(partition: number): GroupMachine | null {
     return this.#runtime.machineOf(partition) as GroupMachine | null
+  }
+
+  async removeMembers(reason: string): Promise<boolean> {
+    const groups = () => this.machines().flatMap(machine => [...machine.groups.values()])
+    const removed = await Promise.all(
+      groups().flatMap(({ groupId, members }) =>
+        Array.from(members.keys(), id => this.#removeMember(groupId, id, reason)),
+      ),
+    )
+    const isLoading = [...this.#runtime.states().values()].includes('loading')
+    return !isLoading && !removed.includes(false) && groups().every(({ members }) => members.size === 0)
+  }
+
+  /** Returns whether that is committed. */
+  async #removeMember(groupId: string, memberId: string, reason: string): Promise<boolean> {
+    return (
+      (await this.run(
+        groupId,
+        turn => removeMember(turn, groupId, memberId, reason),
+        () => false,
+      )) !== false
+    )
   }
 
   async expireOffsets(): Promise<void> {

@@ -10,7 +10,7 @@ import { joinError } from './classic/members.js'
 import { onJoinDue, onSessionDue, onSyncDue } from './classic/rebalance.js'
 import { heartbeat, leave, sync } from './classic/sync.js'
 import type { ClusterView } from './cluster-view.js'
-import { deleteGroups, describe, list } from './group-admin.js'
+import { deleteGroups, list } from './group-admin.js'
 import type { GroupCommand, GroupOperation, GroupResponse, JoinCommand } from './group-commands.js'
 import type { GroupConfig } from './group-config.js'
 import type { ClassicCommand } from './group-rules.js'
@@ -196,12 +196,6 @@ function carryOut(turn: GroupTurn, ticket: Ticket, command: GroupCommand): void 
     case 'leave':
       serveClassic(turn, ticket, command)
       break
-    case 'disconnected': {
-      const group = turn.groups.get(command.groupId)
-      if (group !== undefined) rulesOf(group).onDisconnected(turn, group, command.memberId)
-      response(turn, 'disconnected', ticket, {})
-      break
-    }
     case 'commit':
     case 'commitTransactional':
       commit(turn, ticket, command)
@@ -216,9 +210,6 @@ function carryOut(turn: GroupTurn, ticket: Ticket, command: GroupCommand): void 
       expire(turn)
       response(turn, 'expireOffsets', ticket, {})
       return
-    case 'describe':
-      describe(turn, ticket, command)
-      break
     case 'list':
       list(turn, ticket, command)
       break

@@ -27,7 +27,7 @@ export function pacedHeartbeatMs(turn: GroupTurn, group: PacedGroup, configuredM
   )
 }
 
-/** Small groups are assigned at once. In large ones, an assignment for each joining member would take quadratic time. */
+/** Small groups are assigned at once. In large ones, an assignment for each joining member takes quadratic time. */
 export function pacedAssignmentMs(turn: GroupTurn, group: PacedGroup, configuredMs: Millis): Millis {
   if (turn.config.isFastRebalanceEnabled !== true) return configuredMs
   return Math.min(configuredMs, 4 * Math.floor(group.members.size / 20))

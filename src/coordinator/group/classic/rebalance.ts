@@ -24,13 +24,6 @@ import {
 /** The shortest time between two attempts of a rebalance that no member joins. */
 const JOIN_RETRY_MS_MIN: Millis = 1000
 
-/** The fields of the log line at the start of a rebalance. Traces recognize the line by them. */
-export interface RebalanceFields {
-  readonly group: string
-  readonly generation: number
-  readonly reason: string
-}
-
 /** Starts a rebalance, or completes one that is being prepared if all members have joined. */
 export function rebalance(turn: GroupTurn, group: ClassicGroup, reason: string): void {
   if (group.canRebalance) prepareRebalance(turn, group, reason)
@@ -44,7 +37,7 @@ export function prepareRebalance(turn: GroupTurn, group: ClassicGroup, reason: s
   turn.deadlines.clear(group.syncAlarm)
   const isInitial = group.isIn('Empty')
   group.transitionTo('PreparingRebalance', turn.wallTimeMs)
-  const fields: RebalanceFields = { group: group.groupId, generation: group.generationId, reason }
+  const fields = { group: group.groupId, generation: group.generationId, reason }
   log(turn, 'info', fields, `preparing to rebalance group ${group.groupId}: ${reason}`)
   reportRebalance(turn, group, group.generationId, reason)
   if (isInitial) {
@@ -151,13 +144,13 @@ export function resetAssignment(turn: GroupTurn, group: ClassicGroup, errorCode:
 }
 
 /** The client of a member, or of an id that has not joined, is gone. See member-connections.ts. */
-export function onDisconnected(turn: GroupTurn, group: ClassicGroup, memberId: string): void {
+export function onDisconnected(turn: GroupTurn, group: ClassicGroup, memberId: string, reason: string): void {
   const { groupId } = group
   const wasMember = group.members.has(memberId)
-  const text = `removing member ${memberId} from group ${groupId}: its client has closed its connections`
+  const text = `removing member ${memberId} from group ${groupId}: ${reason}`
   log(turn, 'info', { group: groupId, member: memberId }, text)
   removeMember(turn, group, memberId)
-  if (wasMember) rebalance(turn, group, `the client of member ${memberId} has closed its connections`)
+  if (wasMember) rebalance(turn, group, `member ${memberId} is removed: ${reason}`)
   else maybeCompleteJoin(turn, group)
 }
 

@@ -12,7 +12,8 @@ export function describeShareGroup(turn: GroupTurn, groupId: string): DescribedS
   const members = timelineMapOrder(
     [...group.members.values()],
     ({ memberId }) => javaHash(memberId),
-    group.memberCountMax,
+    // Kafka's table also grows when a member is replaced.
+    group.memberCountMax + 1,
   )
   return {
     errorCode: ErrorCode.NONE,

@@ -77,25 +77,26 @@ export function beginInitialization(turn: GroupTurn, groupId: string): Initializ
     offsets.set(topicId, new Map(Array.from(partitions, partition => [partition, startOffset])))
   }
   if (offsets.size === 0) return null
-  // A higher epoch fences the earlier attempt. If that arrived late, it would erase what members have acknowledged.
-  if (group.unsettledEpoch >= group.epoch) raiseEpoch(turn, group)
-  group.unsettledEpoch = group.epoch
   group.initializeAt = turn.now + turn.cluster.broker['group.share.initialize.retry.interval.ms']
-  return { stateEpoch: group.epoch, offsets }
+  return { stateEpoch: nextStateEpoch(turn, group), offsets }
 }
 
-/** Prepares new start offsets. Creates the group if there is none. */
-export function beginAlteration(turn: GroupTurn, groupId: string, offsets: StartOffsets): Initialization {
+/** Prepares new start offsets. Creates the group if there is none. Returns null without offsets. */
+export function beginAlteration(turn: GroupTurn, groupId: string, offsets: StartOffsets): Initialization | null {
   const known = findShareGroup(turn, groupId)
   if (known?.state === 'Stable') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)
   const partitions = partitionsIn(offsets)
+  if (partitions.size === 0) return null
   requireRoom(turn, groupId, [], assignmentBytes(partitions) + (known === undefined ? shareGroupBytes(groupId) : 0))
-  // The new state epoch fences the partition leaders that still have the old state.
-  raiseEpoch(turn, known ?? new ShareGroup(groupId))
-  const group = requireShareGroup(turn, groupId)
-  if (partitions.size > 0) markInitializing(turn, group, partitions)
+  markInitializing(turn, known ?? new ShareGroup(groupId), partitions)
+  return { stateEpoch: nextStateEpoch(turn, requireShareGroup(turn, groupId)), offsets }
+}
+
+function nextStateEpoch(turn: GroupTurn, group: ShareGroup): number {
+  // A higher epoch fences an earlier attempt. If that arrived late, it would erase what members have acknowledged.
+  if (group.unsettledEpoch >= group.epoch) raiseEpoch(turn, group)
   group.unsettledEpoch = group.epoch
-  return { stateEpoch: group.epoch, offsets }
+  return group.epoch
 }
 
 /** `done` has state now. Other partitions stay marked, because a failed request may have taken effect. */

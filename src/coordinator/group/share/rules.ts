@@ -43,8 +43,8 @@ export const shareRules: ModernGroupRules<ShareGroup, ShareContent> = {
     if (group.partitions?.initializing.size) group.unsettledEpoch = group.epoch
   },
 
-  onDisconnected(turn, group, memberId) {
-    if (group.members.has(memberId)) removeMember(turn, group, memberId, 'its client has closed its connections')
+  onDisconnected(turn, group, memberId, reason) {
+    if (group.members.has(memberId)) removeMember(turn, group, memberId, reason)
   },
 
   clearDeadlines({ deadlines }, group) {

@@ -80,10 +80,9 @@ export class ShareGroups {
   /** Replaces the state of existing partitions. The group must be empty. */
   alterOffsets(groupId: string, offsets: StartOffsets): Promise<ByPartition<StateResult>> {
     return this.#inOrder(groupId, async () => {
-      const results = await this.#initialize(
-        groupId,
-        await this.#run(groupId, turn => beginAlteration(turn, groupId, offsets)),
-      )
+      const work = await this.#run(groupId, turn => beginAlteration(turn, groupId, offsets))
+      if (work === null) return new Map()
+      const results = await this.#initialize(groupId, work)
       const done = partitionsWhere(results, ({ errorCode }) => errorCode === ErrorCode.NONE)
       await this.#run(groupId, turn => finishInitialization(turn, groupId, done))
       return results

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { ClassicGroup } from '#src/coordinator/group/classic/group.js'
+import { describeClassic } from '#src/coordinator/group/group-admin.js'
 import type { GroupCommand, GroupResponse, JoinResponse, SyncResponse } from '#src/coordinator/group/group-commands.js'
 import { GroupMachine } from '#src/coordinator/group/group-machine.js'
 import { groupBytes, memberBytes, pendingBytes } from '#src/coordinator/group/group-table.js'
@@ -243,7 +244,7 @@ class World {
       case 4:
         return { type: 'topicsDeleted', topics: [{ name: 'u', topicId: ZERO_UUID }] }
       default:
-        return { type: 'describe', groupIds: [groupId] }
+        return { type: 'run', operation: turn => ({ groups: [groupId].map(id => describeClassic(turn, id)) }) }
     }
   }
 

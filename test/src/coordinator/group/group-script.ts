@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { type Fields, type Message, ZERO_UUID } from '#protocol/schema.js'
 import { consumerRecords } from '#src/coordinator/group/consumer/records.js'
+import { describeClassic } from '#src/coordinator/group/group-admin.js'
 import type { GroupCommand, GroupResponse } from '#src/coordinator/group/group-commands.js'
 import type { GroupConfig } from '#src/coordinator/group/group-config.js'
 import { GroupMachine } from '#src/coordinator/group/group-machine.js'
@@ -217,8 +218,11 @@ class GroupScript {
     if (plain[0] === 'other') {
       const tables = [consumerRecords, shareRecords, streamsRecords]
       const [, schema] = tables.flatMap(({ schemas }) => Object.values(schemas)).find(([each]) => each.key === key[1])!
-      const value = plain[1] === 'tombstone' ? null : prefixedBytes(schema as Message<Fields>, 0, 0, {})
-      const record = decodeGroupRecord(key, value)
+      const value =
+        plain[1] === 'tombstone'
+          ? null
+          : prefixedBytes(schema as Message<Fields>, 0, 0, { subscribedTopicNames: ['t'] })
+      const record = decodeGroupRecord(Buffer.concat([key.subarray(0, -2), named('member')]), value)
       assert(record !== null)
       this.#append(record, -1)
       return
@@ -306,6 +310,7 @@ function recordText({ content, key, value }: GroupRecord): string {
 }
 
 function responseText(response: GroupResponse): string {
+  if ('result' in response) return responseText(response.result as GroupResponse)
   const code = 'errorCode' in response ? errorName(response.errorCode) : ''
   if ('generationId' in response) {
     if (response.errorCode !== ErrorCode.NONE && response.generationId === -1)
@@ -399,7 +404,7 @@ function commandOf(
       return { type: 'leave', groupId, members }
     }
     case 'describe':
-      return { type: 'describe', groupIds: plain }
+      return { type: 'run', operation: turn => ({ groups: plain.map(id => describeClassic(turn, id)) }) }
     case 'list': {
       const set = (name: string) => new Set((words.get(name) ?? '').split(',').filter(Boolean))
       return { type: 'list', states: set('states'), types: set('types') }

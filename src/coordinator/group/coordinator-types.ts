@@ -1,0 +1,141 @@
+/** What handlers and the broker can ask of the group coordinator. */
+import type { ErrorCode } from '#protocol/errors.js'
+import type { CompressionType } from '#protocol/records/compression.js'
+import type { Clock, Logger, Millis, Random } from '../../runtime/ports.js'
+import type { ShardLog } from '../shard-log.js'
+import type { TransactionMarker } from '../shard-machine.js'
+import type { StateBudget } from '../state-budget.js'
+import type { ClusterView } from './cluster-view.js'
+import type {
+  CommitCommand,
+  CommitTransactionalCommand,
+  DeleteGroupsResponse,
+  DeleteOffsetsCommand,
+  DescribedGroup,
+  FetchCommand,
+  FetchResponse,
+  GroupOperation,
+  HeartbeatCommand,
+  JoinCommand,
+  JoinResponse,
+  LeaveCommand,
+  LeaveResponse,
+  ListCommand,
+  ListResponse,
+  PartitionErrors,
+  SyncCommand,
+  SyncResponse,
+  TopicsDeletedCommand,
+} from './group-commands.js'
+import type { GroupConfig } from './group-config.js'
+import type { GroupMachine } from './group-machine.js'
+import type { GroupSummary } from './group-rules.js'
+import type { GroupTurn, RebalanceListener } from './group-turn.js'
+import type { MemberConnections } from './member-connections.js'
+import type { StartingMembers } from './starting-members.js'
+
+export type Request<Command> = Omit<Command, 'type'>
+
+export type DeleteShareState = (groupId: string) => Promise<ErrorCode>
+export type Failed<Failure> = (errorCode: ErrorCode, errorMessage: string | null) => Failure
+
+export interface Outcome {
+  readonly errorCode: ErrorCode
+}
+
+/**
+ * The coordinator of the groups whose partition of `__consumer_offsets` this broker leads. Errors of clients and of the
+ * log become error codes in the response; the promises do not reject for them. The bytes of a request are copied at
+ * once.
+ */
+export interface GroupCoordinator {
+  /** Null without `group.disconnect.timeout.ms`. */
+  readonly connections: MemberConnections | null
+  /** Null without `group.fast.rebalance.enable`. */
+  readonly starting: StartingMembers | null
+  /** The partition of `__consumer_offsets` for a group. */
+  partitionOf(groupId: string): number
+  readonly cluster: ClusterView
+  /**
+   * Runs an operation in the shard of a group, and resolves when all that it has written or read is committed. If it
+   * throws ApiError, or the shard fails, `failed` creates the result.
+   */
+  run<Result, Failure = Result>(
+    groupId: string,
+    operation: GroupOperation<Result>,
+    failed: Failed<Failure>,
+  ): Promise<Result | Failure>
+  /** Like `run` for each group, in the order of Kafka's responses. Mentions of the same group share one result. */
+  runEach<Result>(
+    groupIds: readonly string[],
+    operation: (turn: GroupTurn, groupId: string) => Result,
+    failed: (groupId: string, errorCode: ErrorCode, errorMessage: string | null) => Result,
+  ): Promise<Result[]>
+  /** Resolves when the rebalance is complete, which may take minutes. */
+  join(request: Omit<Request<JoinCommand>, 'newMemberId'>): Promise<JoinResponse>
+  /** Resolves when the leader has sent the assignment. */
+  sync(request: Request<SyncCommand>): Promise<SyncResponse>
+  heartbeat(request: Request<HeartbeatCommand>): Promise<ErrorCode>
+  leave(request: Request<LeaveCommand>): Promise<LeaveResponse & Outcome>
+  /** The topics must be known to exist. */
+  commit(request: Request<CommitCommand>): Promise<PartitionErrors>
+  /** The topics must be known to exist, and the transaction must be verified. */
+  commitTransactional(request: Request<CommitTransactionalCommand>): Promise<PartitionErrors>
+  fetch(request: Request<FetchCommand>): Promise<FetchResponse & Outcome>
+  /** The topics must be known to exist. */
+  deleteOffsets(request: Request<DeleteOffsetsCommand>): Promise<PartitionErrors & Outcome>
+  /** Describes a group as often as it is named; the mentions share one object, so they cost no memory. */
+  describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & Outcome)[]>
+  list(request: Request<ListCommand>): Promise<ListResponse & Outcome>
+  /** Calls `deleteShareState` for each share group, and keeps the group if that fails. */
+  deleteGroups(
+    groupIds: readonly string[],
+    deleteShareState?: DeleteShareState,
+  ): Promise<DeleteGroupsResponse['results']>
+  /**
+   * Ends a transaction in a partition of `__consumer_offsets`: commits or drops its offsets. Resolves with NONE when
+   * the marker is committed. If the partition is not led here or not loaded yet, the result is NOT_LEADER_OR_FOLLOWER,
+   * as for any other partition: the transaction coordinator retries after that.
+   */
+  writeMarker(partition: number, marker: TransactionMarker): Promise<ErrorCode>
+}
+
+/** How the broker controls the coordinator. */
+export interface GroupCoordinatorControl {
+  /** This broker has become the leader of a partition of `__consumer_offsets`. */
+  lead(partition: number, log: ShardLog): void
+  resign(partition: number): void
+  /** The machines of the loaded partitions. Only for reading. */
+  machines(): readonly GroupMachine[]
+  /** Null if the group is not loaded here. */
+  summaryOf(groupId: string): GroupSummary | null
+  /** Calls the listener whenever a group begins to rebalance. */
+  watchRebalances(listener: RebalanceListener): void
+  /** Removes the members of all groups. Returns true if all partitions are loaded and no member is left. */
+  removeMembers(reason: string): Promise<boolean>
+  /** Removes expired offsets now, before the next regular check. Resolves when that is committed or has failed. */
+  expireOffsets(): Promise<void>
+  /** Removes the offsets of deleted topics. */
+  topicsDeleted(topics: TopicsDeletedCommand['topics']): void
+  close(): void
+}
+
+export interface GroupCoordinatorOptions {
+  readonly config: GroupConfig
+  readonly cluster: ClusterView
+  /** The number of partitions that `__consumer_offsets` has or will have. */
+  readonly partitionCount: () => number
+  /** `offsets.commit.timeout.ms`. */
+  readonly commitTimeoutMs: Millis
+  /** `offsets.load.buffer.size`. */
+  readonly loadBytesMax: number
+  /** `offsets.topic.compression.codec`. */
+  readonly compression: CompressionType
+  /** The memory that groups share with transactions. At the limit, new members, groups and offsets are refused. */
+  readonly budget: StateBudget
+  /** Parked and queued requests per partition. */
+  readonly ticketsMax: number
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
