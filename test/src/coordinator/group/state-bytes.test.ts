@@ -5,6 +5,7 @@ import { runInNewContext } from 'node:vm'
 import type { GroupConfig } from '#src/coordinator/group/group-config.js'
 import { GroupMachine } from '#src/coordinator/group/group-machine.js'
 import { decodeGroupRecord, groupRecord, offsetRecord } from '#src/coordinator/group/records.js'
+import { shareRecords } from '#src/coordinator/group/share/records.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import { emptyCluster } from './test-cluster.js'
 
@@ -94,4 +95,34 @@ test('the memory counted for groups and offsets matches the heap', () => {
     const what = `groups, members, topics, partitions, pending ${sizes}: ${real} bytes, counted ${counted}`
     assert.ok(counted > 0.8 * real && counted < 1.4 * real, what)
   }
+})
+
+test('the memory counted for share groups matches the heap', () => {
+  const before = heapBytes()
+  const account = new StateBudget(Infinity).open()
+  const machine = new GroupMachine({} as GroupConfig, { batchBytesMax: 1e6 }, account, emptyCluster())
+  const partitions = [{ topicId: TOPIC_ID, partitions: [0, 1, 2, 3, 4] }]
+  for (let index = 0; index < 5000; index++) {
+    const ids = { groupId: `queue-${index % 1000}`, memberId: `member-${index}` }
+    const records = [
+      shareRecords.record('member', ids, {
+        rackId: null,
+        clientId: 'worker',
+        clientHost: '/10.0.0.1',
+        subscribedTopicNames: ['orders'],
+      }),
+      shareRecords.record('target', ids, { topicPartitions: partitions }),
+      shareRecords.record('current', ids, {
+        memberEpoch: 2,
+        previousMemberEpoch: 0,
+        state: 0,
+        assignedPartitions: partitions,
+      }),
+    ]
+    for (const { key, value } of records) machine.replay(decodeGroupRecord(key, value)!, { offset: 0, producerId: -1 })
+  }
+  machine.step({ type: 'loaded', wallTimeMs: 0 }, 0)
+  const real = heapBytes() - before
+  assert.equal(machine.groups.size, 1000)
+  assert.ok(account.bytes > 0.8 * real && account.bytes < 1.4 * real, `${real} bytes, counted ${account.bytes}`)
 })

@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { compacted, ShareWorld, type StoredStates } from './support.js'
+
+const failPartition1: ShareWorld['intercept'] = ({ partition }) =>
+  partition === 1 ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NONE
+const succeed = () => ErrorCode.NONE
+
+/** Holds changes of share state back until the returned function is called. */
+function hold(world: ShareWorld): () => Promise<void> {
+  let release = (_: ErrorCode) => {}
+  const held = new Promise<ErrorCode>(resolve => {
+    release = resolve
+  })
+  world.intercept = () => held
+  return () => {
+    release(ErrorCode.NONE)
+    return world.clock.settle()
+  }
+}
+
+test('a failed initialization is repeated with a higher epoch and the same start offset', async () => {
+  const world = new ShareWorld()
+  world.intercept = failPartition1
+  await world.beat('a')
+  world.intercept = succeed
+  assert.deepEqual((await world.beat('a')).partitions, [])
+  assert.equal(world.states.size, 1)
+  await world.clock.advance(1000)
+  await world.beat('a')
+  assert.deepEqual([...world.states.values()], Array(2).fill({ stateEpoch: 3, startOffset: -1 }))
+  assert.deepEqual((await world.beat('a')).partitions, [0, 1])
+})
+
+test('a late initialization of the previous coordinator does not erase progress', async () => {
+  const [old, next] = [new ShareWorld(), new ShareWorld()]
+  const release = hold(old)
+  await old.beat('a')
+  old.groups.resign(0)
+  next.states = old.states
+  await next.load(old.log.batches)
+  await next.beat('a', 2)
+  for (const [id, state] of next.states) next.states.set(id, { ...state, startOffset: 7 })
+  await release()
+  assert.deepEqual(next.startOffsets, [7, 7])
+})
+
+test('a deletion waits for an initialization', async () => {
+  const world = new ShareWorld()
+  const release = hold(world)
+  await world.beat('a')
+  await world.beat('a', -1)
+  world.intercept = succeed
+  const deleted = world.deleteGroup()
+  await world.clock.settle()
+  await release()
+  assert.deepEqual([await deleted, world.states.size, world.budget.bytes], [ErrorCode.NONE, 0, 0])
+})
+
+test('a member that joins during a deletion keeps the group and gets new state', async () => {
+  const world = new ShareWorld()
+  await world.alter(0, 5)
+  const release = hold(world)
+  const deleted = world.deleteGroup()
+  await world.clock.settle()
+  world.intercept = succeed
+  await world.beat('a')
+  await release()
+  assert.equal(await deleted, ErrorCode.NON_EMPTY_GROUP)
+  await world.beat('a')
+  assert.deepEqual(
+    [(await world.beat('a')).partitions, world.startOffsets],
+    [
+      [0, 1],
+      [-1, -1],
+    ],
+  )
+})
+
+test('failed changes are reported and can be repeated', async () => {
+  const world = new ShareWorld()
+  await world.alter(1, 5)
+  world.intercept = failPartition1
+  assert.equal((await world.alter(1, 9)).get(world.topicId)!.get(1)!.errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  assert.equal((await world.deleteOffsets())!.get(world.topicId), ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  assert.equal(await world.deleteGroup(), ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  assert.deepEqual(world.startOffsets, [5])
+  world.intercept = succeed
+  assert.deepEqual([await world.deleteGroup(), world.states.size], [ErrorCode.NONE, 0])
+})
+
+test('after a crash at any write, with or without compaction, the group works and leaves no state behind', async () => {
+  const world = new ShareWorld()
+  const crashes: { batches: Buffer[]; states: StoredStates }[] = []
+  const note = () => crashes.push({ batches: [...world.log.batches], states: new Map(world.states) })
+  const append = world.log.append.bind(world.log)
+  world.log.append = batch => {
+    note()
+    return append(batch)
+  }
+  world.intercept = async ({ partition }) => {
+    // Lets the change of partition 0 take effect first.
+    for (let wait = 0; wait < 3 * partition; wait++) await null
+    note()
+    return ErrorCode.NONE
+  }
+  for (const epoch of [0, 0, -1]) for (const memberId of 'ab') await world.beat(memberId, epoch)
+  await world.deleteOffsets()
+  await world.alter(0, 5)
+  await world.deleteGroup()
+  note()
+  assert.deepEqual(new Set(crashes.map(({ states }) => states.size)), new Set([0, 1, 2]))
+  assert.equal(new Set(crashes.map(({ batches }) => batches.length)).size, world.log.batches.length + 1)
+  for (const { batches, states } of crashes) {
+    for (const log of [batches, compacted(batches, true), compacted(batches, false)]) {
+      for (const isUsed of [true, false]) {
+        const next = new ShareWorld()
+        next.states = new Map(states)
+        await next.load(log)
+        await next.clock.advance(45_000)
+        if (isUsed) {
+          await next.beat('c')
+          assert.deepEqual([(await next.beat('c')).partitions, next.states.size], [[0, 1], 2])
+          await next.beat('c', -1)
+        }
+        await next.deleteGroup()
+        assert.deepEqual([next.states.size, next.budget.bytes, compacted(next.log.batches, false)], [0, 0, []])
+      }
+    }
+  }
+})
+
+test('in a random history, assigned partitions have state, and the compacted log gives the same group', async t => {
+  const seed = testSeed()
+  t.diagnostic(`seed ${seed}`)
+  const random = new SeededRandom(seed)
+  const world = new ShareWorld()
+  world.intercept = () => (random.below(8) === 0 ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NONE)
+  const member = () => random.pick(['a', 'b', 'c'])
+  const join = () => world.beat(member(), 0, random.pick([['t'], ['u'], ['t', 'u']]))
+  const actions = [
+    join,
+    join,
+    join,
+    () => world.beat(member(), -1),
+    () => world.clock.advance(random.below(60_000)),
+    () => world.deleteGroup(),
+    () => world.cluster.setTopic('u', ((world.cluster.view.topics.byName('u')?.partitionCount ?? 0) + 1) % 4),
+  ]
+  const view = () => {
+    const summary = world.groups.summaryOf('g')
+    return { ...summary, members: new Set(summary?.members), bytes: world.budget.bytes }
+  }
+  for (let step = 0; step < 400; step++) {
+    await random.pick<() => unknown>(actions)()
+    const before = view()
+    for (const [name, partitions] of [...before.members].flatMap(each => [...each.partitions!])) {
+      for (const index of partitions) assert(world.states.has(`${world.cluster.view.topics.byName(name)!.id} ${index}`))
+    }
+    if (step % 10 !== 0) continue
+    await world.load(compacted(world.log.batches, random.below(2) === 0))
+    assert.deepEqual(view(), before)
+  }
+})
