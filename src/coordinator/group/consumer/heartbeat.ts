@@ -3,9 +3,9 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { ConsumerGroupHeartbeatRequest } from '#protocol/messages/consumer-group-heartbeat.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { type GroupTurn, write } from '../group-turn.js'
+import { pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { removeMembers, startTimeout, stopTimeout } from './fencing.js'
 import { ConsumerGroup } from './group.js'
-import { pacedHeartbeatMs } from './heartbeat-pace.js'
 import {
   type ConsumerMember,
   JOIN_EPOCH,

@@ -128,7 +128,7 @@ export function downgrade(
   const classic = classicGroupFor(turn, group, new Set(leaving))
   write(turn, groupTombstones(group))
   putGroup(turn, classic)
-  // A record without a leader tells the next coordinator to rebalance. Otherwise the freed partitions would have no owner.
+  // A record without a leader tells the next coordinator to rebalance, so that freed partitions get an owner.
   write(turn, [groupRecord(groupId, { ...classic.metadata(), leader: reason === null ? classic.leaderId : null })])
   for (const member of classic.members.values()) watchSession(turn, member)
   const fields = { group: groupId, members: classic.members.size }

@@ -2,6 +2,7 @@
 import { keptBytes } from '../../kept-bytes.js'
 import { dropGroup } from '../group-table.js'
 import type { GroupTables } from '../group-turn.js'
+import { assignmentOf } from '../heartbeats.js'
 import type { ConsumerGroup } from './group.js'
 import {
   type ConsumerMember,
@@ -34,11 +35,9 @@ export function replay(tables: GroupTables, group: ConsumerGroup, { kind, key, v
       group.assignmentEpoch = value?.assignmentEpoch ?? -1
       group.assignmentTimestampMs = value?.assignmentTimestamp ?? 0
       break
-    case 'target': {
-      const topics = value?.topicPartitions.map(({ topicId, partitions }) => [topicId, new Set(partitions)] as const)
-      group.setTarget(key.memberId, topics && new Map(topics))
+    case 'target':
+      group.setTarget(key.memberId, value === null ? undefined : assignmentOf(value.topicPartitions))
       break
-    }
     case 'regex':
       group.setResolved(
         key.regularExpression,

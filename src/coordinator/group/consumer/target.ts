@@ -4,9 +4,9 @@ import { assignRange } from '../assignors/range.js'
 import { assignUniform } from '../assignors/uniform.js'
 import type { ClusterView } from '../cluster-view.js'
 import { type GroupTurn, log, reportRebalance, write } from '../group-turn.js'
+import { pacedAssignmentMs } from '../heartbeat-pace.js'
 import { mayAssign } from '../heartbeats.js'
 import type { ConsumerGroup } from './group.js'
-import { pacedAssignmentMs } from './heartbeat-pace.js'
 import { listOf } from './member.js'
 import { consumerRecords, epochRecord, targetEpochRecord, targetRecord } from './records.js'
 
@@ -17,12 +17,12 @@ export function assignorNames(cluster: ClusterView): AssignorName[] {
   return cluster.broker['group.consumer.assignors'].map(name => (/range/i.test(name) ? 'range' : 'uniform'))
 }
 
-/** The assignor that most members ask for. */
+/** The assignor that most members ask for. As in Kafka, `range` wins a tie. */
 export function assignorOf(cluster: ClusterView, group: ConsumerGroup | undefined): AssignorName {
   const uniform = group?.assignorCounts.get('uniform') ?? 0
   const range = group?.assignorCounts.get('range') ?? 0
   if (uniform + range === 0) return assignorNames(cluster)[0] ?? 'uniform'
-  return range > uniform ? 'range' : 'uniform'
+  return range >= uniform ? 'range' : 'uniform'
 }
 
 /** Raises the group epoch if there is a reason, or if the subscribed topics have changed. */

@@ -5,7 +5,7 @@ import { ALL, assignment, group, owning, subscription } from './requests.js'
 const SAVE: Step = { save: { classic: '/memberId' } }
 const ID = '$classic'
 /** The broker generates the ids of classic members, and they determine the order. */
-const ANY_ORDER: Step = { sort: ['members'] }
+const ANY_ORDER: Step = { sort: ['partitions', 'members'] }
 
 export function migrationSteps(): Step[] {
   return [...emptySteps(), ...onlineSteps(), ...refusedSteps(), ...mixedSteps(), ...staticSteps()]
@@ -42,10 +42,7 @@ function onlineSteps(): Step[] {
     ...[g.classicJoin(ID, subscription([0, 1, 2])), g.classicSync(ID, 2), g.classicBeat(ID, 2), g.beat('a', 2)],
     ...[g.commit(ID, 1, [0]), g.commit(ID, 1, [5]), g.describe(ANY_ORDER)],
     ...[g.beat('a', -1), g.describe(), g.classicDescribe(), g.classicBeat(ID, 2), g.classicJoin(ID)],
-    ...[g.join('a'), g.describe({ ...ANY_ORDER, ignore: ['partitions'] })].map(step => ({
-      ...step,
-      ignore: [...step.ignore!, 'partitions'],
-    })),
+    ...[g.join('a', {}, { ignore: ['assignment'] }), g.classicSync(ID, 3), g.classicBeat(ID, 3)],
     ...[g.classicLeave({ memberId: ID }), g.beat('a', -1), g.delete()],
   ]
 }

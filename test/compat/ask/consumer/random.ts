@@ -16,7 +16,8 @@ export function randomSteps(seed: number): Step[] {
     const epoch = `$epoch-${id}`
     const save = { save: { [`epoch-${id}`]: id === 'classic' ? '/generationId' : '/memberEpoch' } }
     const join = () => (id === 'classic' ? g.classicJoin(id, subscription(some()), save) : g.join(id, {}, save))
-    const changes = [{}, owning(some()), owning([]), { serverAssignor: random.pick(['range', 'uniform']) }]
+    // With a tie between two assignors, Kafka raises the group epoch at every heartbeat.
+    const changes = [{}, owning(some()), owning([]), { serverAssignor: seed > 2 ? 'range' : 'uniform' }]
     const change = random.pick([...changes, ...changes, { subscribedTopicNames: random.pick([[], [TOPIC]]) }])
     const action = joined.has(id) ? random.below(10) : 0
     joined.add(id)

@@ -30,7 +30,8 @@ export function assignment(partitions: number[], userData: Buffer | null = null)
 }
 
 export function group(groupId: string) {
-  const sort = ['topicPartitions']
+  // Kafka lists these in the order of hash tables whose size depends on the version of Java.
+  const sort = ['partitions', 'topicPartitions']
   const beat = (memberId: string, memberEpoch: number | string, more: object = {}, step: Step = {}) =>
     ask('ConsumerGroupHeartbeat', 1, { groupId, memberId, memberEpoch, ...more }, { sort, ...step })
   const full = (memberId: string, epoch: number | string, more: object = {}, step: Step = {}) =>
@@ -81,7 +82,7 @@ export function group(groupId: string) {
       )
     },
     classicSync: (memberId: string, generationId: number | string, more: object = {}) =>
-      ask('SyncGroup', 5, { groupId, memberId, generationId, ...more }),
+      ask('SyncGroup', 'protocolType' in more ? 5 : 4, { groupId, memberId, generationId, ...more }),
     classicBeat: (memberId: string, generationId: number | string, more: object = {}) =>
       ask('Heartbeat', 4, { groupId, memberId, generationId, ...more }),
     classicLeave: (...members: object[]) => ask('LeaveGroup', 5, { groupId, members }),

@@ -30,20 +30,7 @@ function invalidSteps(): Step[] {
     { serverAssignor: 'sticky' },
     { serverAssignor: '' },
   ]
-  const patterns = [
-    '[',
-    '(',
-    'a)',
-    '*a',
-    'a**',
-    'a{2000}',
-    '(?=a)',
-    '(a)\\1',
-    'a\\',
-    '[z-a]',
-    '(?P<n>a)(?P<n>b)',
-    '(?<=a)b',
-  ]
+  const patterns = ['[', '(', '*a', 'a**', 'a{2000}', '(?=a)', '(a)\\1', 'a\\', '[z-a]', '(?P<n>a)(?P<n>b)', '(?<=a)b']
   return [
     ...g.prepare(),
     ...inVersions(0, 1, version => [
@@ -53,6 +40,8 @@ function invalidSteps(): Step[] {
       ...[[], [''], [g.groupId, '', g.groupId]].map(groupIds => ask('ConsumerGroupDescribe', version, { groupIds })),
     ]),
     g.join(''),
+    // Kafka calls this an internal error of its parser.
+    g.join('a', { subscribedTopicRegex: 'a)' }, { ignore: ['errorMessage'] }),
     ...patterns.map(subscribedTopicRegex => g.join('a', { subscribedTopicRegex })),
     g.describe(),
     g.join('', {}, { version: 0, save: { generated: '/memberId' } }),
@@ -107,7 +96,7 @@ function subscriptionSteps(): Step[] {
     g.beat('a', 3, {}, until('/memberEpoch', 4)),
     ask('CreatePartitions', 3, { topics: [{ name: later, count: 40, assignments: null }], timeoutMs }),
     g.beat('a', 4, {}, until('/memberEpoch', 5)),
-    ...[g.join('b', { subscribedTopicNames: [later], serverAssignor: 'uniform' }), g.beat('a', 5), g.describe()],
+    ...[g.join('b', { subscribedTopicNames: [later] }), g.beat('a', 5), g.describe()],
     ...[g.beat('a', 5, none), g.beat('b', 6), g.describe()],
     ask('DeleteTopics', 5, { topicNames: [later], timeoutMs }),
     ...[g.beat('a', 6, none, until('/memberEpoch', 7)), g.describe()],
