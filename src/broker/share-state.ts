@@ -1,6 +1,7 @@
 import { compressionTypeOf } from '#protocol/records/compression.js'
 import { type ConnectedBrokers, OWN_CLIENT_ID } from '../client/broker-clients.js'
 import { SHARE_TOPIC, type TopicMaker } from '../controller/internal-topics.js'
+import { ClusterView } from '../coordinator/group/cluster-view.js'
 import { partitionOf } from '../coordinator/java-order.js'
 import type { ShardLog } from '../coordinator/shard-log.js'
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.js'
@@ -32,10 +33,11 @@ export class ShareState implements MetadataSubscriber {
     states: () => this.#coordinator?.states() ?? new Map(),
   }
   readonly deadLetters: DeadLetters = {
-    isEnabled: groupId => hasDeadLetterTopic(this.#parts.image(), groupId),
+    isEnabled: groupId => hasDeadLetterTopic(this.#cluster, groupId),
     write: (key, range) => this.#openWriter().write(key, range),
   }
   readonly #parts: ShareStateParts
+  readonly #cluster: ClusterView
   readonly #connections: ConnectedBrokers[] = []
   /** With the same log, a new epoch of this leader loads nothing again. */
   readonly #led = new Map<number, { readonly partition: Partition; readonly log: ShardLog }>()
@@ -46,6 +48,7 @@ export class ShareState implements MetadataSubscriber {
 
   constructor(parts: ShareStateParts) {
     this.#parts = parts
+    this.#cluster = new ClusterView(parts.config, parts.image)
   }
 
   get deadLetterCounts(): Readonly<DeadLetterWriter['counts']> {
@@ -138,7 +141,7 @@ export class ShareState implements MetadataSubscriber {
   #openWriter(): DeadLetterWriter {
     if (this.#writer !== null) return this.#writer
     const { config, image, topicMaker, replicas, ports } = this.#parts
-    const topics = { image, config, topicMaker: topicMaker(), clients: this.#connect() }
+    const topics = { cluster: this.#cluster, image, config, topicMaker: topicMaker(), clients: this.#connect() }
     this.#writer = new DeadLetterWriter({
       destinationOf: key => destinationOf(topics, key),
       sourceOf: key => {

@@ -4,8 +4,7 @@ import { runStateRequest, type ShareStateServices } from './share-state-requests
 
 /**
  * InitializeShareGroupState 0.
- * Behaviour: replaces the state of share partitions by an empty one. Changes nothing if the state epoch and the start
- *            offset are the stored ones.
+ * Behaviour: replaces the state of share partitions by an empty one. The state epoch must not decrease.
  * Needs:     CLUSTER_ACTION on the cluster.
  */
 export const initializeShareGroupState = handler(

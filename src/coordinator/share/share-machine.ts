@@ -105,7 +105,6 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareResponse, S
     stored: StoredState | undefined,
     { records, wallTimeMs }: Draft,
   ): StateOutcome {
-    if (stored?.state.stateEpoch === stateEpoch && stored.state.startOffset === startOffset) return DONE
     const refusal = this.#sizeRefusal(key, stored, 0)
     if (refusal !== null) return refusal
     const snapshot = {

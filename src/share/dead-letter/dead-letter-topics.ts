@@ -4,18 +4,15 @@ import type { BrokerClients } from '../../client/broker-clients.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { topicConfigOf } from '../../config/topic-config.js'
 import type { TopicMaker } from '../../controller/internal-topics.js'
+import type { ClusterView } from '../../coordinator/group/cluster-view.js'
 import type { ShareKey } from '../../coordinator/share/share-state.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
-import { SHARE_VERSION } from '../../metadata/supported-features.js'
 
 const SHARE_VERSION_MIN = 2
+const TOPIC_OPTION = 'errors.deadletterqueue.topic.name'
 
-export function hasDeadLetterTopic(image: MetadataImage, groupId: string): boolean {
-  return image.features.level(SHARE_VERSION) >= SHARE_VERSION_MIN && optionOf(image, groupId, 'topic.name') !== ''
-}
-
-function optionOf(image: MetadataImage, groupId: string, name: 'topic.name' | 'copy.record.enable'): string {
-  return image.configs.of(ResourceType.GROUP, groupId).get(`errors.deadletterqueue.${name}`)?.trim() ?? ''
+export function hasDeadLetterTopic(cluster: ClusterView, groupId: string): boolean {
+  return cluster.levelOf('share') >= SHARE_VERSION_MIN && cluster.optionsOf(groupId)[TOPIC_OPTION] !== ''
 }
 
 /** The partition that takes the dead letters of a share partition. */
@@ -27,6 +24,7 @@ export interface Destination {
 }
 
 export interface DeadLetterTopicsParts {
+  readonly cluster: ClusterView
   readonly image: () => MetadataImage
   readonly config: () => BrokerConfig
   readonly topicMaker: Pick<TopicMaker, 'ensureTopic'>
@@ -39,7 +37,8 @@ export interface DeadLetterTopicsParts {
  */
 export async function destinationOf(parts: DeadLetterTopicsParts, key: ShareKey): Promise<Destination> {
   const { image, config, topicMaker, clients } = parts
-  const name = optionOf(image(), key.groupId, 'topic.name')
+  const groupOptions = parts.cluster.optionsOf(key.groupId)
+  const name = groupOptions[TOPIC_OPTION]
   const refusal = (reason: string) => new ApiError(ErrorCode.INVALID_CONFIG, `topic ${JSON.stringify(name)} ${reason}`)
   if (name === '' || name.startsWith('__')) throw refusal('cannot be a dead-letter topic')
   if (!name.startsWith(config().get('errors.deadletterqueue.topic.name.prefix'))) {
@@ -63,7 +62,7 @@ export async function destinationOf(parts: DeadLetterTopicsParts, key: ShareKey)
   const { leader } = topic.partitions[index]!
   if (leader === -1) throw new ApiError(ErrorCode.LEADER_NOT_AVAILABLE)
   return {
-    copiesRecords: optionOf(image(), key.groupId, 'copy.record.enable').toLowerCase() === 'true',
+    copiesRecords: groupOptions['errors.deadletterqueue.copy.record.enable'],
     bytesMax: options.maxMessageBytes,
     produce: async records => {
       const topicData = [{ name, topicId: topic.id, partitionData: [{ index, records }] }]

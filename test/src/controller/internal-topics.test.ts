@@ -117,3 +117,14 @@ test('an auto-created topic has the defaults of the controller where the broker 
     [3, 3],
   )
 })
+
+test('the share topic has no more replicas than the offsets topic, unless its own option is set', () => {
+  const replicasWith = (options: Readonly<Record<string, string>>) => {
+    const { replicationFactor, configs } = internalTopic('__share_group_state', nodeConfig(options))
+    return [replicationFactor, configs.find(({ name }) => name === 'min.insync.replicas')!.value]
+  }
+  const single = { 'offsets.topic.replication.factor': '1' }
+  assert.deepEqual(replicasWith(single), [1, '1'])
+  assert.deepEqual(replicasWith({ 'offsets.topic.replication.factor': '5' }), [3, '2'])
+  assert.deepEqual(replicasWith({ ...single, 'share.coordinator.state.topic.replication.factor': '3' }), [3, '2'])
+})

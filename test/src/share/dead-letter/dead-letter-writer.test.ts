@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { buildBatch } from '#protocol/records/build.js'
+import { readRecords } from '#protocol/records/reader.js'
+import { DeadLetterWriter, RETRY_MS_MAX } from '#src/share/dead-letter/dead-letter-writer.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
+import { keyOf } from '../../coordinator/share/support.js'
+
+const BYTES_MAX = 1000
+
+/** Offsets 0-9 are deleted, 13 is compacted, 14 is large, and the batch of 20 is damaged. */
+async function read(offset: number): Promise<Buffer | null> {
+  if (offset < 10) return null
+  const offsets = offset < 20 ? [10, 11, 12, 14, 15, 16, 17, 18, 19] : [20]
+  const records = offsets.map(at => ({
+    offset: at,
+    timestamp: 0,
+    key: null,
+    value: Buffer.from(`v${at}`.repeat(at === 14 ? 300 : 1)),
+  }))
+  const batch = buildBatch({ baseOffset: offsets[0]!, records, compression: 'gzip' })
+  return offset < 20 ? batch : batch.fill(7, 61)
+}
+
+function start() {
+  const clock = new VirtualClock()
+  const logger = keepingLogger()
+  const world = { isLeader: true, failure: null as Error | null }
+  const batches: string[] = []
+  const produce = async (batch: Buffer) => {
+    if (world.failure !== null) throw world.failure
+    assert.ok(batch.length <= BYTES_MAX)
+    batches.push([...readRecords(batch, 0)].map(({ headers, value }) => `${headers[2]!.value}=${value}`).join(' '))
+  }
+  const writer = new DeadLetterWriter({
+    destinationOf: async () => ({ copiesRecords: true, bytesMax: BYTES_MAX, produce }),
+    sourceOf: () => (world.isLeader ? { topicName: 'jobs', read } : null),
+    wallTime: () => 1,
+    clock,
+    logger,
+  })
+  const write = (firstOffset: number, lastOffset = firstOffset, partition = 0) =>
+    writer.write(keyOf(partition), { firstOffset, lastOffset, deliveryCount: 1, cause: 'rejected' })
+  return { clock, logger, world, batches, writer, write }
+}
+
+test('ranges share batches, and each offset gets a letter even if its record cannot be copied', async () => {
+  const { clock, batches, write, writer } = start()
+  const results = [write(18), write(9, 15), write(19, 20)]
+  await clock.advance(1)
+  assert.deepEqual(await Promise.all(results), [true, true, true])
+  assert.deepEqual(batches, ['18=v18 9=null 10=v10 11=v11', '12=v12 13=null 14=null 15=v15', '19=v19 20=null'])
+  assert.deepEqual(writer.counts, { written: 10, failed: 0 })
+})
+
+test('letters of many partitions outlast a temporary failure', async () => {
+  const { clock, world, batches, write } = start()
+  world.failure = new ApiError(ErrorCode.NOT_ENOUGH_REPLICAS)
+  const results = Array.from({ length: 20 }, (_, partition) => write(10, 10, partition))
+  await clock.advance(10_000)
+  world.failure = null
+  await clock.advance(2000)
+  assert.deepEqual([await Promise.all(results), batches], [Array(20).fill(true), Array(20).fill('10=v10')])
+})
+
+test('a final or lasting failure is logged and counted, and lets the group go on', async () => {
+  for (const [failure, ms] of [
+    [new ApiError(ErrorCode.INVALID_RECORD), 0],
+    [new Error('closed'), RETRY_MS_MAX + 2000],
+  ] as const) {
+    const { clock, world, logger, write, writer } = start()
+    world.failure = failure
+    const result = write(10, 12)
+    await clock.advance(ms)
+    assert.deepEqual([await result, writer.counts.failed, logger.lines.map(line => line.level)], [true, 3, ['error']])
+  }
+})
+
+test('a broker that stops or loses the partition leaves the records to the next leader', async () => {
+  for (const stops of [true, false]) {
+    const { clock, world, write, writer } = start()
+    world.failure = new Error('closed')
+    const result = write(10)
+    await clock.advance(100)
+    if (stops) writer.close()
+    else world.isLeader = false
+    await clock.advance(stops ? 0 : 2000)
+    assert.deepEqual([await result, writer.counts.failed, clock.timerCount], [false, 0, 0])
+  }
+})
