@@ -155,10 +155,15 @@ function groupRequests(topics: readonly NamedTopic[]): GuardedRequest[] {
 /** The requests of consumer, share and streams groups. Their groups do not exist. */
 function heartbeatRequests(topics: readonly NamedTopic[]): GuardedRequest[] {
   const groupIds = topics.map(({ name }) => `${name}-missing`)
-  const member = { groupId: groupIds.at(-1)!, memberId: 'stranger', memberEpoch: 5 }
+  const member = { groupId: groupIds.at(-1)!, memberId: 'stranger' }
+  const subscribedTopicNames = topics.map(({ name }) => name)
   return [
     ...['Consumer', 'Share', 'Streams'].flatMap(type => [
-      ofGroup(`${type}GroupHeartbeat`, { ...member, subscribedTopicNames: topics.map(({ name }) => name) }),
+      ofGroup(`${type}GroupHeartbeat`, {
+        ...member,
+        memberEpoch: 5,
+        ...(type === 'Streams' ? {} : { subscribedTopicNames }),
+      }),
       ofGroup(`${type}GroupDescribe`, { groupIds, includeAuthorizedOperations: true }),
     ]),
     ofGroup('StreamsGroupTopologyDescriptionUpdate', member),

@@ -1,6 +1,6 @@
 import { existingTopic } from './create-topics.js'
 import type { GroupView } from './described-group.js'
-import { committedOffsets, type GroupOffsets, shareOffsets, stateText, watchGroup } from './group-requests.js'
+import { committedOffsets, type GroupOffsets, shareLags, stateText, watchGroup } from './group-requests.js'
 import { mapConcurrently, NotYet, type Operation } from './operation.js'
 import { PartitionReader } from './partition-reader.js'
 import { type PartitionRequests, partitionsOf } from './partition-requests.js'
@@ -10,12 +10,15 @@ import { listed } from './place.js'
 export function consumed(operation: Operation, groupId: string, topics: readonly string[] | null): Promise<void> {
   const lags = new Lags()
   return watchGroup(operation, groupId, async group => {
-    const offsets = await (group?.type === 'share' ? shareOffsets : committedOffsets)(operation, groupId)
+    const isShare = group?.type === 'share'
+    const offsets = await (isShare ? shareLags : committedOffsets)(operation, groupId)
     const names = topics ?? topicsOf(operation, group, offsets)
     const partitions = names.flatMap(name => partitionsOf(operation, existingTopic(operation, name)))
-    const lines = await mapConcurrently(partitions, each =>
-      lags.of(each, offsets.get(each.topic.name)?.get(each.index)),
-    )
+    const lines = await mapConcurrently(partitions, async each => {
+      const known = offsets.get(each.topic.name)?.get(each.index)
+      if (!isShare || known === undefined) return await lags.of(each, known)
+      return known === 0 ? null : `${each.name}: lag ${known}`
+    })
     const behind = lines.filter(line => line !== null)
     if (behind.length > 0) throw new NotYet(`${stateText(group)}\n  ${listed(behind, '\n  ')}`)
   })

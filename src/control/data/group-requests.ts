@@ -12,7 +12,7 @@ import { listed } from './place.js'
 
 const OTHER_TYPE: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION]
 
-/** Committed offsets by topic and partition. */
+/** Committed offsets or lags by topic and partition. */
 export type GroupOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>
 
 /** Null if the group does not exist. May throw NotYet. */
@@ -26,18 +26,15 @@ export function describeGroup(operation: Operation, groupId: string): Promise<Gr
   })
 }
 
-/** The start offsets of a share group; infinite if all records are acknowledged. May throw NotYet. */
-export async function shareOffsets(operation: Operation, groupId: string): Promise<GroupOffsets> {
+/** The numbers of records that a share group has not finished, where they are known. May throw NotYet. */
+export async function shareLags(operation: Operation, groupId: string): Promise<GroupOffsets> {
   const request = { groups: [{ groupId, topics: null }] }
   const group = (await callCoordinator(operation, groupId, DescribeShareGroupOffsets, request))?.groups[0]
   if (group !== undefined) operation.expect(group, 'the group coordinator')
   return new Map(
     group?.topics.map(({ topicName, partitions }) => {
-      const known = partitions.filter(each => each.errorCode === ErrorCode.NONE && each.startOffset >= 0)
-      return [
-        topicName,
-        new Map(known.map(each => [each.partitionIndex, each.lag === 0 ? Infinity : each.startOffset])),
-      ]
+      const known = partitions.filter(each => each.errorCode === ErrorCode.NONE && each.lag >= 0)
+      return [topicName, new Map(known.map(each => [each.partitionIndex, each.lag]))]
     }),
   )
 }
