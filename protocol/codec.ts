@@ -179,7 +179,7 @@ function compileValue(spec: FieldSpec, version: number, flexible: boolean, path:
       return compileArray(compileValue(spec.element!, version, flexible, path), compact, nullable, path)
     case 'struct': {
       const struct = compileStruct(spec.fields!, version, flexible, path)
-      return nullable ? nullableStruct(struct) : struct
+      return nullable ? nullableStruct(struct, flexible && inRange(spec.taggedVersions, version) ? 0 : -1) : struct
     }
     default:
       return SCALARS[spec.kind]
@@ -310,11 +310,12 @@ function compileArray(element: ValueCodec, compact: boolean, nullable: boolean, 
   }
 }
 
-function nullableStruct(struct: ValueCodec): ValueCodec {
+/** `nullMarker`: the byte that stands for null, which is 0 in a tagged field. */
+function nullableStruct(struct: ValueCodec, nullMarker: 0 | -1): ValueCodec {
   return {
-    read: reader => (reader.int8() < 0 ? null : struct.read(reader)),
+    read: reader => (reader.int8() <= nullMarker ? null : struct.read(reader)),
     write: (writer, value) => {
-      writer.int8(value === null ? -1 : 1)
+      writer.int8(value === null ? nullMarker : 1)
       if (value !== null) struct.write(writer, value)
     },
   }

@@ -55,13 +55,13 @@ export const ConsumerGroupMemberMetadataValue = message({
     subscribedTopicRegex: string.nullable(),
     rebalanceTimeoutMs: int32.default(-1),
     serverAssignor: string.nullable(),
+    // Null is not the default, so it is written. Without the tag, Kafka would see a member of the classic protocol.
     classicMemberMetadata: struct({
       sessionTimeoutMs: int32,
       supportedProtocols: array(struct({ name: string, metadata: bytes })),
     })
       .nullable()
-      .tagged(0)
-      .default(null),
+      .tagged(0),
   },
 })
 

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ProtocolError } from '#protocol/protocol-error.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import { consumerRecords } from '#src/coordinator/group/consumer/records.js'
+import type { ContentOf } from '#src/coordinator/group/record-table.js'
 import {
   decodeGroupRecord,
   type GroupMetadata,
@@ -239,4 +241,12 @@ test('decoded records do not keep the read buffer in memory', () => {
   const [member] = content.value!.members
   assert(member!.subscription.buffer.byteLength < 100_000)
   assert.notEqual(member!.subscription.buffer, large.buffer)
+})
+
+test('a member of a consumer group has the bytes that Kafka 4.4 writes', () => {
+  const bytes = '0000 00 00 0461736b 0b2f3132372e302e302e31 01 01 0000ea60 00 01000100'
+  const content = decode('0005 000167 000161', bytes) as ContentOf<typeof consumerRecords>
+  assert(content.kind === 'member')
+  assert.equal(content.value!.classicMemberMetadata, null)
+  assert.deepEqual(consumerRecords.record('member', content.key, content.value).value, hex(bytes))
 })
