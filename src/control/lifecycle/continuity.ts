@@ -56,7 +56,8 @@ export class Continuity {
       if (broker === null) continue
       // A log accepts any sequence number of a producer that it does not know.
       for (const { log } of broker.replicas.onlinePartitions()) log.state.producers.expire(Number.POSITIVE_INFINITY, 0)
-      await until('the group coordinator', () => removeMembers(broker))
+      // New consumers would wait for the sessions of the saved members.
+      await until('the group coordinator', () => broker.groups.removeMembers('a snapshot was restored'))
     }
   }
 
@@ -92,7 +93,7 @@ export class Continuity {
  * A new controller gives each broker a full session, and refuses its next process until that is over. Call this when a
  * node starts from a snapshot: all earlier processes have ended.
  */
-export function endOldSessions({ quorum, controller }: NodeParts, isRestoring: () => boolean): void {
+export function endOldSessions({ quorum, controller, ports }: NodeParts, isRestoring: () => boolean): void {
   const expire: Command<void> = ({ image, sessions }) => {
     for (const id of image.cluster.brokers.keys()) if (sessions.get(id)?.lastContact !== Infinity) sessions.expire(id)
     return { records: [], response: undefined }
@@ -102,7 +103,9 @@ export function endOldSessions({ quorum, controller }: NodeParts, isRestoring: (
     // The controller must hear of the change first. It refuses the command if another node leads.
     Promise.resolve()
       .then(() => controller?.driver.run(expire))
-      .catch(() => {})
+      .catch(error => {
+ if (!(error instanceof ApiError)) ports.logger.error({ err: error }, 'cannot end the sessions of a snapshot')
+})
   }
   quorum.register({ onSnapshot: () => {}, onCommitted: () => {}, onLeaderChange })
 }
@@ -117,18 +120,4 @@ async function runOnActive(nodes: readonly NodeParts[], command: Command<number>
     }
   }
   return -1
-}
-
-/** New consumers would wait for the sessions of the saved members. Returns true when no group has members. */
-async function removeMembers({ groups }: NonNullable<NodeParts['broker']>): Promise<boolean> {
-  const listed = await groups.list({ states: new Set(), types: new Set() })
-  const described = await groups.describe(listed.groups.map(({ groupId }) => groupId))
-  const busy = described.filter(({ members, errorCode }) => members.length > 0 || errorCode !== ErrorCode.NONE)
-  const reason = 'a snapshot was restored'
-  await Promise.all(
-    busy.map(({ groupId, members }) =>
-      groups.leave({ groupId, members: members.map(({ memberId }) => ({ memberId, groupInstanceId: null, reason })) }),
-    ),
-  )
-  return listed.errorCode === ErrorCode.NONE && busy.length === 0
 }
