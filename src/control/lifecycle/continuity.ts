@@ -1,4 +1,4 @@
-import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { ApiError } from '#protocol/errors.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import { type Command, USER_RECORDS_MAX } from '../../controller/command.js'
 import { type MetadataImage, NO_LEADER, type PartitionImage } from '../../metadata/image.js'
@@ -104,8 +104,8 @@ export function endOldSessions({ quorum, controller, ports }: NodeParts, isResto
     Promise.resolve()
       .then(() => controller?.driver.run(expire))
       .catch(error => {
- if (!(error instanceof ApiError)) ports.logger.error({ err: error }, 'cannot end the sessions of a snapshot')
-})
+        if (!(error instanceof ApiError)) ports.logger.error({ err: error }, 'cannot end the sessions of a snapshot')
+      })
   }
   quorum.register({ onSnapshot: () => {}, onCommitted: () => {}, onLeaderChange })
 }

@@ -14,6 +14,7 @@ import { scramSteps } from './security/scram.js'
 import { tokenSteps } from './security/tokens.js'
 import { serverSteps } from './server.js'
 import { securedShareFetchSteps, shareFetchSteps } from './share-fetch/script.js'
+import { shareGroupAclSteps, shareGroupSteps } from './share-groups.js'
 import type { Step } from './step.js'
 import { securedStreamsSteps, streamsSteps } from './streams/script.js'
 import { deletionSteps, topicSteps } from './topics.js'
@@ -27,6 +28,7 @@ const parts: Readonly<Record<string, () => Step[]>> = {
   compressed: compressedSteps,
   configs: configSteps,
   groups: groupSteps,
+  'share-groups': shareGroupSteps,
   odd: oddSteps,
   repeated: repeatedSteps,
   transactions: transactionSteps,
@@ -47,6 +49,7 @@ const securedParts: Readonly<Record<string, () => Step[]>> = {
   'secured-streams': securedStreamsSteps,
   'secured-share-fetch': securedShareFetchSteps,
   'secured-consumer': consumerPermissionSteps,
+  'secured-share-groups': shareGroupAclSteps,
   logins: loginSteps,
 }
 
