@@ -72,9 +72,9 @@ export class ConsumerGroup implements GroupBase {
     return instanceId === null ? undefined : this.#instances.get(instanceId)
   }
 
-  /** The members in the order in which Kafka lists them. */
+  /** The members in the order in which Kafka lists them. Its table also grows when it replaces a member. */
   orderedMembers(): ConsumerMember[] {
-    return timelineMapOrder([...this.members.values()], ({ memberId }) => javaHash(memberId), this.memberCountMax)
+    return timelineMapOrder([...this.members.values()], ({ memberId }) => javaHash(memberId), this.memberCountMax + 1)
   }
 
   /** Whether a member has the partition or is still revoking it. */

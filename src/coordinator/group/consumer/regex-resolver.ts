@@ -74,7 +74,7 @@ export class RegexResolver {
     const { topics } = this.#groups.cluster
     const names = topics.names()
     const matches = new Map<string, ReadonlySet<string> | null>(regexes.map(regex => [regex, null]))
-    const resolution = { matches, version: topics.offset, timestamp: clock.wallTime() }
+    const resolution = { matches, version: topics.offset }
     const left: Allowance = { timeMs: MATCH_MS_MAX, matches: MATCHES_MAX }
     const slicing = { clock, sliceMs: SLICE_MS, isOver: () => this.#isClosed }
     for (const regex of regexes) {

@@ -10,7 +10,7 @@ import { updateEpoch } from './target.js'
 /** The shortest time between two resolutions for one group. A constant in Kafka too. */
 const REFRESH_MS_MIN: Millis = 10_000
 
-export interface Resolution extends Omit<ResolvedRegex, 'topics'> {
+export interface Resolution extends Pick<ResolvedRegex, 'version'> {
   /** The topics of each expression; null if it exceeds a limit. */
   readonly matches: ReadonlyMap<string, ReadonlySet<string> | null>
 }
@@ -34,7 +34,7 @@ export function dropUnusedRegex(turn: GroupTurn, group: ConsumerGroup, regex: st
 }
 
 /** Stores a resolution. The group may have changed or gone since it began. */
-export function storeResolution(turn: GroupTurn, groupId: string, { matches, version, timestamp }: Resolution): void {
+export function storeResolution(turn: GroupTurn, groupId: string, { matches, version }: Resolution): void {
   const group = turn.groups.get(groupId)
   if (!(group instanceof ConsumerGroup)) return
   for (const regex of group.resolved.keys()) dropUnusedRegex(turn, group, regex)
@@ -48,7 +48,7 @@ export function storeResolution(turn: GroupTurn, groupId: string, { matches, ver
       log(turn, 'warn', { group: groupId, regex }, `cannot update the topics of a regular expression: ${cause}`)
     }
     hasChanged ||= !sameNames(before, topics)
-    write(turn, [regexRecord(groupId, regex, { topics, version, timestamp })])
+    write(turn, [regexRecord(groupId, regex, { topics, version, timestamp: turn.wallTimeMs })])
   }
   group.topicsVersion = -1
   hasChanged ||= hasUnwantedTarget(turn, group)

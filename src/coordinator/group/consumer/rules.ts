@@ -58,9 +58,9 @@ export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
     return memberEpoch === member.current.epoch ? ErrorCode.NONE : epochError(member)
   },
 
-  onDisconnected(turn, group, memberId) {
+  onDisconnected(turn, group, memberId, reason) {
     const member = group.members.get(memberId)
-    if (member !== undefined) removeMembers(turn, group, [member], 'its client has closed its connections')
+    if (member !== undefined) removeMembers(turn, group, [member], reason)
   },
 
   clearDeadlines(tables, group) {

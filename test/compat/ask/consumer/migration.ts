@@ -6,6 +6,8 @@ const SAVE: Step = { save: { classic: '/memberId' } }
 const ID = '$classic'
 /** The broker generates the ids of classic members, and they determine the order. */
 const ANY_ORDER: Step = { sort: ['partitions', 'members'] }
+/** A member id that sorts after every generated one. */
+const LAST = '~'
 
 export function migrationSteps(): Step[] {
   return [...emptySteps(), ...onlineSteps(), ...refusedSteps(), ...mixedSteps(), ...staticSteps()]
@@ -35,15 +37,15 @@ function onlineSteps(): Step[] {
   const g = group('cg-online')
   return [
     ...classicGroup(g),
-    ...[g.join('a', { subscribedTopicRegex: '(' }), g.classicDescribe()],
-    ...[g.join('a'), g.describe(ANY_ORDER), g.classicDescribe(), g.classicBeat(ID, 1), g.classicSync(ID, 1)],
+    ...[g.join(LAST, { subscribedTopicRegex: '(' }), g.classicDescribe()],
+    ...[g.join(LAST), g.describe(ANY_ORDER), g.classicDescribe(), g.classicBeat(ID, 1), g.classicSync(ID, 1)],
     ...[g.commit(ID, 1, ALL, 7), g.commit(ID, 2, ALL), g.commit(ID, 0, ALL), g.fetch(ID, 2)],
-    ...[g.classicJoin(ID, subscription(ALL)), g.classicSync(ID, 1), g.classicBeat(ID, 1), g.beat('a', 2)],
-    ...[g.classicJoin(ID, subscription([0, 1, 2])), g.classicSync(ID, 2), g.classicBeat(ID, 2), g.beat('a', 2)],
+    ...[g.classicJoin(ID, subscription(ALL)), g.classicSync(ID, 1), g.classicBeat(ID, 1), g.beat(LAST, 2)],
+    ...[g.classicJoin(ID, subscription([0, 1, 2])), g.classicSync(ID, 2), g.classicBeat(ID, 2), g.beat(LAST, 2)],
     ...[g.commit(ID, 1, [0]), g.commit(ID, 1, [5]), g.describe(ANY_ORDER)],
-    ...[g.beat('a', -1), g.describe(), g.classicDescribe(), g.classicBeat(ID, 2), g.classicJoin(ID)],
-    ...[g.join('a', {}, { ignore: ['assignment'] }), g.classicSync(ID, 3), g.classicBeat(ID, 3)],
-    ...[g.classicLeave({ memberId: ID }), g.beat('a', -1), g.delete()],
+    ...[g.beat(LAST, -1), g.describe(), g.classicDescribe(), g.classicBeat(ID, 2), g.classicJoin(ID)],
+    ...[g.join(LAST, {}, { ignore: ['assignment'] }), g.classicSync(ID, 3), g.classicBeat(ID, 3)],
+    ...[g.classicLeave({ memberId: ID }), g.beat(LAST, -1), g.delete()],
   ]
 }
 
@@ -110,7 +112,7 @@ function staticSteps(): Step[] {
       g.classicSync(ID, 1, classic),
       g.classicBeat(ID, 1, classic),
     ],
-    ...[g.join('b'), g.classicJoin('', classic, SAVE), g.classicSync(ID, 2, classic), g.describe(ANY_ORDER)],
-    ...[g.classicLeave(classic, { memberId: 'b' }), g.delete()],
+    ...[g.join(LAST), g.classicJoin('', classic, SAVE), g.classicSync(ID, 2, classic), g.describe(ANY_ORDER)],
+    ...[g.classicLeave(classic, { memberId: LAST }), g.delete()],
   ]
 }

@@ -14,6 +14,7 @@ export function consumerGroupSteps(): Step[] {
     ...staticSteps(),
     ...regexSteps(),
     ...timingSteps(),
+    ...largeSteps(),
     ...migrationSteps(),
     ...[1, 2, 3, 4].flatMap(randomSteps),
   ]
@@ -146,4 +147,15 @@ function timingSteps(): Step[] {
     ...[g.join('c'), g.describe(), g.beat('b', 4, { subscribedTopicNames: [] }), g.beat('b', 4, owning([]))],
     ...[g.describe(), g.beat('b', -1), g.beat('c', -1), g.join('d'), g.beat('d', -1), g.delete()],
   ]
+}
+
+/** The targets and the order of the members, while Kafka's hash tables grow. */
+function largeSteps(): Step[] {
+  const g = group('cg-large')
+  const members = Array.from({ length: 26 }, (_, index) => ({ memberId: `${index * 7919}-member` }))
+  const joins = members.flatMap(({ memberId }) => [
+    g.join(memberId, { rackId: memberId, subscribedTopicNames: ['widely-consumed'] }),
+    g.describe(),
+  ])
+  return [...createTopic('widely-consumed', 30), ...g.prepare(), ...joins, g.classicLeave(...members), g.delete()]
 }

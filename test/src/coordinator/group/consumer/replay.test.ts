@@ -37,7 +37,7 @@ function resolve(shard: TestShard): void {
     ['t.*', new Set(['t'])],
     ['none', new Set<string>()],
   ])
-  shard.run(turn => storeResolution(turn, 'g', { matches, version: 1, timestamp: turn.wallTimeMs }))
+  shard.run(turn => storeResolution(turn, 'g', { matches, version: 1 }))
 }
 
 function act(shard: TestShard, random: SeededRandom): void {
