@@ -39,6 +39,11 @@ export class HeaderCursor {
     this.isDamaged = false
   }
 
+  /** Makes `next` return the current batch again, without reading it again. */
+  stepBack(): void {
+    this.size = 0
+  }
+
   next(): boolean {
     const position = this.position + this.size
     const left = this.#end - position

@@ -218,7 +218,7 @@ export class Segment implements IndexHome {
     const position = this.offsetIndex.positionAt(slot)
     const cursor = this.#cursorAt(position)
     if (position >= 0 && cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) === indexedOffset) {
-      cursor.start(this.file, position, this.size)
+      cursor.stepBack()
       return cursor
     }
     this.rebuildIndexes(defaultIndexIntervalBytes)
