@@ -126,6 +126,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       const share = fetched.share!
       if (missing <= 0 && share.canAcquire(config)) return true
       if (!share.hasRecords(config)) continue
+      if (missing === 1 && !share.isAtGap) return true
       try {
         const location = locateAvailable(share, config, missing)
         if (location === null) continue
@@ -196,6 +197,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     if (!share.canAcquire(this.config)) return null
     const bytesMax = Math.min(Math.floor(this.#bytesMax / this.#led.length), this.#bytesMax - this.bytes)
     const location = locateAvailable(share, this.config, bytesMax)
+    share.isAtGap = location === null && share.hasRecords(this.config)
     // Only the first batch of a response may exceed the limit.
     if (location === null || (location.length > bytesMax && this.bytes > 0)) return null
     const demand: Demand = {

@@ -64,6 +64,8 @@ export class SharePartition implements WaitingFetch, Parkable {
   readonly waiters = new Set<ShareWaiter>()
   /** A fetch is reading from the disk. Others would read the same records. */
   isReading = false
+  /** The last read found no batch although `hasRecords` was true: the log ends with a gap. */
+  isAtGap = false
   nextWaiting: WaitingFetch | null = null
   previousWaiting: WaitingFetch | null = null
   deadline: Millis = Infinity

@@ -31,6 +31,15 @@ test('gaps of compaction are skipped, also where records were released', async t
   assert.equal(await a.fetch(), '5000000-5000001x1')
 })
 
+test('fetches wait if the log ends with a gap', async t => {
+  const { a, produce, partition } = await shareSetting(t)
+  await produce([1])
+  t.mock.method(partition().log, 'locate', () => false)
+  assert.equal(await a.fetch(), '')
+  await a.send()
+  assert.equal(a.client.receiveFrame(), null)
+})
+
 test('a compressed message in an old format is not taken for a gap', async t => {
   const message = (offset: number, codec: number, value: Buffer) => {
     const bytes = Buffer.concat([Buffer.alloc(26), value])
