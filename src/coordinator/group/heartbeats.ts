@@ -12,6 +12,15 @@ export function isBlank(text: string | null): boolean {
   return text !== null && !/[!-\uffff]/.test(text)
 }
 
+/**
+ * Throws ApiError if the group of a member has vanished, as after a test has reset its broker. Clients give up after
+ * Kafka's GROUP_ID_NOT_FOUND, so with `group.fast.rebalance.enable` they get an error that makes them join again.
+ */
+export function rejoinIfVanished(turn: GroupTurn, groupId: string, memberEpoch: number): void {
+  if (turn.config.isFastRebalanceEnabled !== true || memberEpoch <= 0 || turn.groups.has(groupId)) return
+  throw new ApiError(ErrorCode.UNKNOWN_MEMBER_ID, `Group ${groupId} not found.`)
+}
+
 /** Whether the assignment interval has passed (KIP-1263). The timestamp is 0 before the first assignment. */
 export function mayAssign(turn: GroupTurn, assignmentTimestampMs: Millis, intervalMs: Millis): boolean {
   // The distance counts in both directions: the clock of the previous coordinator may have been far ahead.

@@ -86,7 +86,9 @@ function commitError(turn: GroupTurn, command: CommitCommand | CommitTransaction
   if (group === undefined) {
     // Offsets without a generation create a group of their own.
     if (command.generationId < 0) return ErrorCode.NONE
-    return command.knowsMemberEpochs ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION
+    if (!command.knowsMemberEpochs) return ErrorCode.ILLEGAL_GENERATION
+    // See `rejoinIfVanished`.
+    return turn.config.isFastRebalanceEnabled === true ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.GROUP_ID_NOT_FOUND
   }
   const check = rulesOf(group).admitCommit(turn, group, command)
   if (typeof check !== 'function') return check

@@ -6,6 +6,7 @@ import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { DeleteShareGroupOffsets } from '#protocol/messages/delete-share-group-offsets.js'
 import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
 import { Metadata } from '#protocol/messages/metadata.js'
+import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { ShareGroupHeartbeat } from '#protocol/messages/share-group-heartbeat.js'
@@ -92,4 +93,22 @@ test('an assignment may be larger than max.message.bytes', async t => {
     warnings().filter(line => line.includes('append')),
     [],
   )
+})
+
+test('with fast rebalances, a member of a vanished group is told to join again', async t => {
+  for (const [isFast, expected] of [
+    ['true', ErrorCode.UNKNOWN_MEMBER_ID],
+    ['false', ErrorCode.GROUP_ID_NOT_FOUND],
+  ] as const) {
+    const { ask, client, beat } = await setUp(t, { 'group.fast.rebalance.enable': isFast })
+    assert.equal((await beat('a', 2)).errorCode, expected)
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }] }]
+    const committed = await ask(client, OffsetCommit, 9, {
+      groupId: 'g',
+      memberId: 'a',
+      generationIdOrMemberEpoch: 2,
+      topics,
+    })
+    assert.equal(committed.topics[0]!.partitions[0]!.errorCode, expected)
+  }
 })

@@ -8,7 +8,7 @@ import { NO_ASSIGNMENT, sameAssignment } from '../assignors/assignment.js'
 import { assignSimple } from '../assignors/simple.js'
 import { type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
 import { pacedAssignmentMs, pacedHeartbeatMs } from '../heartbeat-pace.js'
-import { mayAssign, requireRoom, topicPartitionsOf } from '../heartbeats.js'
+import { mayAssign, rejoinIfVanished, requireRoom, topicPartitionsOf } from '../heartbeats.js'
 import {
   findShareGroup,
   newMember,
@@ -39,6 +39,7 @@ export function shareHeartbeat(
 ): ShareHeartbeatResult {
   const { groupId, memberId, memberEpoch } = request
   if (memberEpoch === -1) return leave(turn, groupId, memberId)
+  rejoinIfVanished(turn, groupId, memberEpoch)
   const before = admit(turn, request)
   const hasOtherTopics = updateMember(turn, before, request, client)
   const group = requireShareGroup(turn, groupId)
