@@ -33,6 +33,8 @@ public class Clients extends Thread implements ConsumerRebalanceListener {
     this.group = group;
     settings.put("bootstrap.servers", bootstrap);
     settings.put("client.id", name);
+    // By default, clients bootstrap again in a busy loop while the only node is down.
+    settings.put("metadata.recovery.strategy", "none");
   }
 
   void say(String event, Object detail) {
