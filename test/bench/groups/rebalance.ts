@@ -9,8 +9,8 @@ import type { Running } from '../brokers.js'
 import { closeAll, isStable, Member, startEvenly, until } from './member.js'
 import { check, connect, connectToCoordinator } from './requests.js'
 
-/** Longer than the assignment interval, so that the joins do not delay the next assignment. */
-const SETTLE_MS = 1500
+/** Longer than the assignment interval, and than the time for which Ottla speeds up heartbeats after a change. */
+const SETTLE_MS = 2500
 
 async function newMembers(broker: Running, groupId: string, topic: NamedTopic): Promise<Member[]> {
   const peers = await connectToCoordinator(broker, groupId, topic.partitionCount)
