@@ -1,7 +1,8 @@
 /**
- * npm run fuzz -- [--frames 1000000] [--seed S] [--connections 16]
+ * npm run fuzz -- [--frames 1000000] [--conversations 1000] [--only PATTERN] [--seed S] [--connections 16]
  * Starts a broker and sends it mutated frames on many connections, while a well-behaved client keeps working. The broker
- * must stay alive and below its memory limit, and the client must not fail.
+ * must stay alive and below its memory limit, and the client must not fail. Before that, another broker gets group
+ * requests with wrong values (group-fuzzer.ts), and must be able to load what they made it write.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
@@ -12,11 +13,15 @@ import { gunzipSync } from 'node:zlib'
 import { SeededRandom, testSeed } from '../support/random.js'
 import { freePort, type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
 import { makeFrame, type RequestVector } from './frames.js'
+import { awaitGroups, fuzzGroups } from './group-fuzzer.js'
 import { SteadyClient } from './steady-client.js'
 
 const { values: options } = parseArgs({
   options: {
     frames: { type: 'string', default: '1000000' },
+    conversations: { type: 'string', default: '1000' },
+    /** Frames only of the requests whose names match. */
+    only: { type: 'string', default: '' },
     seed: { type: 'string', default: String(testSeed()) },
     connections: { type: 'string', default: '16' },
     'resident-mib-max': { type: 'string', default: '700' },
@@ -29,6 +34,7 @@ const residentMibMax = Number(options['resident-mib-max'])
 /** Few, because the broker closes the connection at the first invalid frame and ignores the rest. */
 const FRAMES_A_WRITE = 4
 const FRAMES_A_CONNECTION_MAX = 24
+const ERROR_LINES = /^.*"level":[56]0.*$/gm
 const VECTOR_BYTES_MAX = 4096
 /** Valid requests of these kinds would break the test. */
 const LEFT_OUT = new Set(['UnregisterBrokerRequest', 'DeleteTopicsRequest', 'UpdateFeaturesRequest'])
@@ -39,6 +45,7 @@ const vectors: RequestVector[] = gunzipSync(readFileSync('test/vectors/messages.
   .filter(line => line !== '')
   .map(line => JSON.parse(line) as RequestVector)
   .filter(vector => vector.kind === 'request' && !LEFT_OUT.has(vector.name) && vector.hex.length < 2 * VECTOR_BYTES_MAX)
+  .filter(vector => new RegExp(options.only).test(vector.name))
 
 let sent = 0
 let connections = 0
@@ -89,9 +96,44 @@ async function attackUntilEnough(broker: SpawnedBroker): Promise<void> {
   }
 }
 
+/** Returns the failures. An error in the log is one: a handler has thrown, or a coordinator cannot load its records. */
+async function converse(data: string): Promise<string[]> {
+  const overrides = {
+    'offsets.topic.num.partitions': '2',
+    'share.coordinator.state.topic.num.partitions': '2',
+    'group.consumer.assignment.interval.ms': '0',
+    'group.share.assignment.interval.ms': '0',
+    'group.streams.assignment.interval.ms': '0',
+    'group.streams.initial.rebalance.delay.ms': '0',
+  }
+  const found: string[] = []
+  const withBroker = async (use: (port: number) => Promise<void>): Promise<void> => {
+    const broker = await spawnBroker({ port: await freePort(), data, overrides })
+    const errors = new Set<string>()
+    const watch = (text: Buffer | string): void => {
+      for (const line of String(text).match(ERROR_LINES) ?? []) errors.add(line.slice(0, 1000))
+    }
+    watch(broker.output())
+    broker.process.stdout!.on('data', watch)
+    broker.process.stderr!.on('data', watch)
+    await use(broker.port).catch(error => found.push(String(error)))
+    if (!broker.isRunning()) found.push(`the broker ended: ${broker.output()}`)
+    await broker.stop('SIGKILL')
+    found.push(...[...errors].slice(0, 10))
+  }
+  await withBroker(async port => {
+    const client = await SteadyClient.start(port)
+    found.push(...(await fuzzGroups(port, new SeededRandom(random.seed), Number(options.conversations))))
+    found.push(...(await client.finish()))
+  })
+  await withBroker(awaitGroups)
+  return found
+}
+
 const folder = mkdtempSync(join(tmpdir(), 'ottla-fuzz-'))
 const failures: string[] = []
 console.log(`seed ${random.seed}, ${framesWanted} frames`)
+failures.push(...(await converse(join(folder, 'groups'))))
 const broker = await spawnBroker({ port: await freePort(), data: join(folder, 'data') })
 try {
   const client = await SteadyClient.start(broker.port)

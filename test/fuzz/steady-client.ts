@@ -7,9 +7,19 @@ import { Peer } from '#src/client/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 
-const TOPIC = 'client'
+export const TOPIC = 'client'
 const PAUSE_MS = 2
 const FETCH_BYTES_MAX = 1 << 20
+
+export function connectTo(port: number): Promise<Peer> {
+  return Peer.connect(createNodeNetwork(), createNodeClock(), {
+    host: '127.0.0.1',
+    port,
+    clientId: 'client',
+    connectTimeoutMs: 5000,
+    requestTimeoutMs: 30_000,
+  })
+}
 
 /** A well-behaved client that writes numbered records, reads them back, and checks every response. */
 export class SteadyClient {
@@ -25,13 +35,7 @@ export class SteadyClient {
   }
 
   static async start(port: number): Promise<SteadyClient> {
-    const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), {
-      host: '127.0.0.1',
-      port,
-      clientId: 'client',
-      connectTimeoutMs: 5000,
-      requestTimeoutMs: 30_000,
-    })
+    const peer = await connectTo(port)
     const created = await peer.send(CreateTopics, 5, {
       topics: [{ name: TOPIC, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
       timeoutMs: 10_000,
