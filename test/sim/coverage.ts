@@ -1,3 +1,5 @@
+import { GROUP_KINDS } from './group-plan.js'
+
 /** Faults and rare paths that must occur when many seeds are run. */
 export const WANTED: readonly string[] = [
   'fault: kill',
@@ -70,6 +72,29 @@ export const WANTED: readonly string[] = [
   'transactional client crashed',
   'two producers with the same transactional id',
   'waited for a stable offset',
+  ...GROUP_KINDS.flatMap(kind =>
+    ['group checked', 'member left', 'member crashed', 'member frozen'].map(what => `${kind} ${what}`),
+  ),
+  'group migrated to classic',
+  'group migrated to consumer',
+  'static member left temporarily',
+  'member did not revoke its partitions',
+  'assigned by a regular expression',
+  'subscribed topic grew',
+  'standby task assigned',
+  'heartbeat: UNKNOWN_MEMBER_ID',
+  'heartbeat: UNRELEASED_INSTANCE_ID',
+  'commit: STALE_MEMBER_EPOCH',
+  'commit: UNKNOWN_MEMBER_ID',
+  'offsets topic compacted',
+  'share record accepted',
+  'share record released',
+  'share record rejected',
+  'share record renewed',
+  'share record delivered again',
+  'acknowledgement: INVALID_RECORD_STATE',
+  'share state pruned',
+  'dead letter',
   'admin: CreateTopics',
   'admin: DeleteTopics',
   'admin: CreatePartitions',

@@ -14,6 +14,7 @@ export class FaultInjector {
   readonly #clientHosts: readonly string[]
   #isOver = false
   #hasReplacedDisk = false
+  #isPowerFailurePlanned = false
 
   constructor(world: World, clientHosts: readonly string[]) {
     this.#world = world
@@ -77,6 +78,8 @@ export class FaultInjector {
         return true
       case 'power':
         return this.#power(node)
+      case 'power after a kill':
+        return this.#powerAfterKill(node)
       case 'replace a disk':
         return this.#replaceDisk(node)
       case 'pause':
@@ -194,6 +197,31 @@ export class FaultInjector {
     const all = this.#random.below(4) === 0
     for (const each of all ? nodes : [node]) if (each.isPowered) each.powerOff()
     if (all && nodes.length > 1) coverage.count('power failure of all nodes')
+    return true
+  }
+
+  /**
+   * Kills a process while it waits for a sync, lets consumers read from its successor, and cuts the power before
+   * producers cause the next sync. Random faults hardly ever do that. Only for --faults.
+   */
+  #powerAfterKill(node: SimNode): boolean {
+    const { scheduler, network, plan } = this.#world
+    if (node.state !== 'up' || this.#isPowerFailurePlanned) return false
+    this.#isPowerFailurePlanned = true
+    const producers = this.#clientHosts.slice(0, plan.producers.length)
+    node.mood.syncMs = [500, 0]
+    scheduler.after(400, null, 'fault', () => {
+      if (this.#isOver) return
+      node.kill()
+      node.mood.syncMs = [0.05, 1]
+      for (const host of producers) network.cut(host, node.hostName)
+    })
+    scheduler.after(3000, null, 'fault', () => {
+      if (this.#isOver) return
+      if (node.isPowered) node.powerOff()
+      for (const host of producers) network.open(host, node.hostName)
+      this.#isPowerFailurePlanned = false
+    })
     return true
   }
 

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { type GroupKind, groupKindsOf } from './group-plan.js'
 
 /** A run to repeat: its seed, and the options chosen by hand. */
 export interface KeptRun {
@@ -7,6 +8,7 @@ export interface KeptRun {
   readonly faults: readonly string[] | null
   readonly directories: number | null
   readonly transactions: boolean | null
+  readonly groups: readonly GroupKind[] | null
 }
 
 /** The runs in seeds.txt. */
@@ -16,7 +18,7 @@ export function keptRuns(): KeptRun[] {
     .map(line => line.replace(/#.*/, '').trim())
     .filter(line => line !== '')
     .map(line => {
-      const [seed, nodes, faults, directories, transactions] = line.split(';').map(part => part.trim())
+      const [seed, nodes, faults, directories, transactions, groups = 'no'] = line.split(';').map(part => part.trim())
       return {
         seed: Number(seed),
         nodes: nodes === undefined || nodes === '' ? null : Number(nodes),
@@ -24,6 +26,7 @@ export function keptRuns(): KeptRun[] {
         // Older entries were found with one directory and without transactions.
         directories: directories === undefined || directories === '' ? 1 : Number(directories),
         transactions: transactions === 'transactions',
+        groups: groupKindsOf(groups),
       }
     })
 }

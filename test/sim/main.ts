@@ -1,6 +1,6 @@
 /**
  * npm run sim -- [--seed S] [--runs N] [--nodes N] [--faults A,B] [--dirs N] [--transactions yes|no] [--first] [--twice] [--trace] [--debug]
- *   [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
+ *   [--groups KIND,KIND|no] [--until TEXT] [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
  * Runs clusters with simulated clocks, networks and disks. Each seed is one deterministic run. See docs/simulator.md.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -8,6 +8,7 @@ import { dirname } from 'node:path'
 import { parseArgs } from 'node:util'
 import { loadCompression } from '#protocol/records/compression.js'
 import { Coverage } from './coverage.js'
+import { groupKindsOf } from './group-plan.js'
 import { type KeptRun, keptRuns } from './kept.js'
 import { runMutants } from './mutants.js'
 import { type RunResult, runSeed } from './run.js'
@@ -23,9 +24,11 @@ const { values: options } = parseArgs({
     kept: { type: 'boolean', default: false },
     dump: { type: 'string' },
     first: { type: 'boolean', default: false },
+    until: { type: 'string' },
     faults: { type: 'string' },
     dirs: { type: 'string' },
     transactions: { type: 'string' },
+    groups: { type: 'string' },
     mutants: { type: 'boolean', default: false },
     only: { type: 'string' },
     brief: { type: 'boolean', default: false },
@@ -33,7 +36,7 @@ const { values: options } = parseArgs({
 })
 
 if (options.mutants) {
-  const survivors = runMutants(options.only, options.runs)
+  const survivors = runMutants(options.only, options.seed, options.runs)
   console.log(survivors.length === 0 ? 'every mutant was found' : `not found: ${survivors.join(', ')}`)
   process.exit(survivors.length === 0 ? 0 : 1)
 }
@@ -53,6 +56,7 @@ function narrowed(run: KeptRun): string {
   if (run.faults !== null) parts.push(` --faults '${run.faults}'`)
   if (run.directories !== null) parts.push(` --dirs ${run.directories}`)
   if (run.transactions !== null) parts.push(` --transactions ${run.transactions ? 'yes' : 'no'}`)
+  if (run.groups !== null) parts.push(` --groups ${run.groups.join(',') || 'no'}`)
   return parts.join('')
 }
 
@@ -74,6 +78,7 @@ const drawn = Array.from({ length: Number(options.runs ?? 1) }, (_, i) => ({
   faults,
   directories,
   transactions,
+  groups: options.groups === undefined ? null : groupKindsOf(options.groups),
 }))
 const runs: readonly KeptRun[] = options.kept ? keptRuns() : drawn
 /** With this many runs, report expected events that never occurred. */
@@ -100,7 +105,7 @@ for (const run of runs) {
   if (result.failure !== null) {
     failed.push(seed)
     report(result, run)
-    if (options.first) break
+    if (options.first || (options.until !== undefined && result.failure.message.includes(options.until))) break
   }
   if (options.twice) {
     const again = await runSeed(seed, { ...run, debug: options.debug })

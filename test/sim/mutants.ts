@@ -1,5 +1,5 @@
 /**
- * npm run sim -- --mutants [--only NAME] [--runs N]
+ * npm run sim -- --mutants [--only NAME] [--seed S] [--runs N]
  * Changes a copy of the compiled code in one place at a time and checks that the simulator finds each bug. A mutant
  * replaces a piece of text in a compiled file.
  */
@@ -7,8 +7,9 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { GROUP_MUTANTS } from './group-mutants.js'
 
-interface Mutant {
+export interface Mutant {
   readonly name: string
   /** Path below dist. */
   readonly file: string
@@ -16,8 +17,10 @@ interface Mutant {
   readonly put: string
   /** The number of nodes that shows the bug soonest; null to let the seed decide. */
   readonly nodes: number | null
-  /** First seed, for bugs that are rarely visible; 1 by default. */
-  readonly seed?: number
+  /** The invariant whose check must find the bug. By default, any failure counts. */
+  readonly breaks?: string
+  /** The kinds of groups besides classic ones; none by default. */
+  readonly groups?: string
   /** Simulator options that make the bug visible sooner. */
   readonly focus?: readonly string[]
 }
@@ -130,9 +133,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/replication/partition.js',
     find: 'if (!this.log.needsSync)',
     put: 'if (true)',
-    nodes: null,
-    seed: 100330,
-    focus: ['--dirs', '1'],
+    nodes: 1,
+    focus: ['--dirs', '1', '--faults', 'power after a kill'],
   },
   {
     name: 'appends retried batches of an idempotent producer',
@@ -262,40 +264,44 @@ export const MUTANTS: readonly Mutant[] = [
     nodes: 1,
     focus: TRANSACTIONS,
   },
+  ...GROUP_MUTANTS,
 ]
 
 const RUNS = '60'
 
 /** Tries the mutants one by one. Returns the names of those that were not found. */
-export function runMutants(only: string | undefined, runs: string | undefined): string[] {
+export function runMutants(only: string | undefined, seed: string, runs: string | undefined): string[] {
   const survivors: string[] = []
-  for (const mutant of MUTANTS) {
-    if (only !== undefined && !mutant.name.includes(only)) continue
-    const found = tryOne(mutant, runs ?? RUNS)
-    console.log(`${found === null ? 'NOT FOUND' : 'found    '}  ${mutant.name}${found === null ? '' : `: ${found}`}`)
-    if (found === null) survivors.push(mutant.name)
-  }
-  return survivors
-}
-
-function tryOne({ name, file, find, put, nodes, seed = 1, focus = [] }: Mutant, runs: string): string | null {
   const folder = mkdtempSync(join(tmpdir(), 'sim-mutant-'))
   try {
     cpSync('dist', join(folder, 'dist'), { recursive: true, filter: path => !/\.(map|d\.ts)$/.test(path) })
     cpSync('package.json', join(folder, 'package.json'))
     symlinkSync(resolve('node_modules'), join(folder, 'node_modules'))
-    const path = join(folder, 'dist', file)
-    const text = readFileSync(path, 'utf8')
-    if (text.split(find).length !== 2) throw new Error(`${name}: the text to replace must occur exactly once: ${find}`)
-    writeFileSync(
-      path,
-      text.replace(find, () => put),
-    )
-    const many = nodes === null ? [] : ['--nodes', String(nodes)]
-    const options = ['--seed', String(seed), '--runs', runs, ...many, '--brief', '--first', ...focus]
-    const run = spawnSync(process.execPath, ['dist/test/sim/main.js', ...options], { cwd: folder, encoding: 'utf8' })
-    return /seed \d+ FAILED .*/.exec(run.stdout)?.[0].slice(0, 200) ?? null
+    for (const mutant of MUTANTS) {
+      if (only !== undefined && !mutant.name.includes(only)) continue
+      const found = tryOne(folder, mutant, seed, runs ?? RUNS)
+      console.log(`${found === null ? 'NOT FOUND' : 'found    '}  ${mutant.name}${found === null ? '' : `: ${found}`}`)
+      if (found === null) survivors.push(mutant.name)
+    }
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
+  return survivors
+}
+
+function tryOne(folder: string, mutant: Mutant, seed: string, runs: string): string | null {
+  const { name, file, find, put, nodes, breaks = '', focus = [], groups = 'no' } = mutant
+  const path = join(folder, 'dist', file)
+  const text = readFileSync(path, 'utf8')
+  if (text.split(find).length !== 2) throw new Error(`${name}: the text to replace must occur exactly once: ${find}`)
+  writeFileSync(
+    path,
+    text.replace(find, () => put),
+  )
+  const many = nodes === null ? [] : ['--nodes', String(nodes)]
+  const options = ['--seed', seed, '--runs', runs, ...many, '--brief', '--until', breaks, '--groups', groups, ...focus]
+  const run = spawnSync(process.execPath, ['dist/test/sim/main.js', ...options], { cwd: folder, encoding: 'utf8' })
+  writeFileSync(path, text)
+  const failures: readonly string[] = run.stdout.match(/seed \d+ FAILED .*/g) ?? []
+  return failures.find(line => line.includes(breaks))?.slice(0, 200) ?? null
 }

@@ -3,6 +3,7 @@ import type { Millis } from '#src/runtime/ports.js'
 import { SeededRandom } from '../support/random.js'
 import type { ProcessorOptions } from './client/processor.js'
 import type { ProducerOptions } from './client/producer.js'
+import { drawGroups, type GroupKind, type GroupPlan, QUEUE_TOPIC, SIDE_TOPIC } from './group-plan.js'
 
 /** Topics of the clients that process records exactly once. */
 export const INPUT_TOPIC = 'input'
@@ -48,7 +49,10 @@ export interface Plan {
   readonly isFlushed: boolean
   readonly topics: readonly TopicPlan[]
   readonly producers: readonly ProducerOptions[]
+  /** Classic groups. */
   readonly groups: readonly { readonly name: string; readonly topic: string; readonly members: number }[]
+  /** Consumer, share and streams groups; null in seeds without them. */
+  readonly assignedGroups: GroupPlan | null
   /** Null in seeds without transactions. */
   readonly transactions: TransactionPlan | null
   /** An administrator changes topics, configurations and replicas. */
@@ -89,9 +93,39 @@ export interface Wanted {
   /** Number of log directories per node. */
   readonly directories: number | null
   readonly transactions: boolean | null
+  readonly groups: readonly GroupKind[] | null
 }
 
 export function drawPlan(seed: number, wanted: Wanted): Plan {
+  const plan = drawCluster(seed, wanted)
+  const groups = drawGroups(seed, plan.nodes, wanted.groups)
+  return groups === null ? plan : withGroups(plan, groups)
+}
+
+/** The groups and their topics replace the usual clients, so that these seeds do not take longer. */
+function withGroups(plan: Plan, groups: GroupPlan): Plan {
+  const common = {
+    replicationFactor: Math.min(3, plan.nodes),
+    configs: [],
+    allowsUnclean: false,
+    deletes: 'never',
+  } as const
+  const isFlushed = plan.isFlushed || groups.isFlushed
+  const options = new Map([...plan.options, ...groups.options])
+  if (isFlushed) options.set('log.flush.interval.messages', '1')
+  const topics = [
+    ...plan.topics.filter(({ name }) => name === INPUT_TOPIC || name === OUTPUT_TOPIC),
+    { ...common, name: QUEUE_TOPIC, partitions: groups.queuePartitions },
+    { ...common, name: SIDE_TOPIC, partitions: 1 },
+  ]
+  const producers = [
+    ...plan.producers.filter(({ topic }) => topic === INPUT_TOPIC),
+    ...slowProducers(QUEUE_TOPIC, groups.queuePartitions),
+  ]
+  return { ...plan, options, isFlushed, topics, producers, groups: [], assignedGroups: groups, hasAdmin: true }
+}
+
+function drawCluster(seed: number, wanted: Wanted): Plan {
   const { nodes: nodesWanted, faults: faultsWanted } = wanted
   const random = new SeededRandom(Math.imul(seed + 7, 0x85ebca6b) >>> 0)
   const nodes = nodesWanted ?? random.pick([1, 1, 3, 3, 3, 5])
@@ -175,7 +209,7 @@ export function drawPlan(seed: number, wanted: Wanted): Plan {
     topics.splice(1, Infinity, { name: INPUT_TOPIC, partitions: inputPartitions, ...common })
     topics.push({ name: OUTPUT_TOPIC, partitions: outputPartitions, ...common })
     const others = producers.filter(({ topic }) => topic === kept)
-    producers.splice(0, Infinity, ...others, ...inputProducers(inputPartitions))
+    producers.splice(0, Infinity, ...others, ...slowProducers(INPUT_TOPIC, inputPartitions))
     groups.splice(0, Infinity, ...groups.filter(({ topic }) => topic === kept))
     if (nodes > 1 && faultsWanted === null && third.below(2) === 0) faults.set('late markers and verifications', 4)
     for (const [name, value] of transactions.options) options.set(name, value)
@@ -194,6 +228,7 @@ export function drawPlan(seed: number, wanted: Wanted): Plan {
     topics,
     producers,
     groups,
+    assignedGroups: null,
     transactions,
     hasAdmin: initialVoters !== null || random.below(3) > 0,
     safetyMs: 5000 + random.below(25_000),
@@ -238,9 +273,13 @@ function drawTransactions(seed: number, nodes: number): TransactionPlan {
 }
 
 /** Slow producers, because each of their records is processed again. */
-function inputProducers(partitions: number): ProducerOptions[] {
-  return Array.from({ length: partitions }, (_, partition) => ({
-    topic: INPUT_TOPIC,
+function slowProducers(topic: string, partitions: number): ProducerOptions[] {
+  return Array.from({ length: partitions }, (_, partition) => slowProducer(topic, partition))
+}
+
+export function slowProducer(topic: string, partition: number): ProducerOptions {
+  return {
+    topic,
     partition,
     isIdempotent: true,
     acks: -1,
@@ -250,7 +289,7 @@ function inputProducers(partitions: number): ProducerOptions[] {
     pauseMs: 300,
     compression: 'none',
     version: 9,
-  }))
+  }
 }
 
 function deleting(topic: TopicPlan, deletes: TopicPlan['deletes']): TopicPlan {

@@ -15,6 +15,8 @@ import { readAll, SimReader } from './client/reader.js'
 import { VoterKeeper } from './client/voters.js'
 import type { Coverage } from './coverage.js'
 import { FaultInjector } from './faults.js'
+import { DEAD_LETTER_TOPIC, type GroupKind } from './group-plan.js'
+import { GroupRun } from './groups.js'
 import { CLUSTER_ID, SimNode } from './node.js'
 import { drawPlan, type TopicPlan } from './plan.js'
 import { TransactionRun } from './transactions.js'
@@ -33,6 +35,8 @@ export interface RunOptions {
   readonly directories?: number | null
   /** Whether clients use transactions. By default, every second seed does. */
   readonly transactions?: boolean | null
+  /** The kinds of groups besides classic ones. By default, every fourth seed has all. */
+  readonly groups?: readonly GroupKind[] | null
   /** Duration of the fault phase instead of the seed's, ms. */
   readonly safetyMs?: number
 }
@@ -64,9 +68,11 @@ process.on('unhandledRejection', error => {
 
 /** Runs one seed. Never rejects: the result contains the failure. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
-  const { nodes = null, faults = null, directories = null, transactions = null } = options
-  const drawn = drawPlan(seed, { nodes, faults, directories, transactions })
+  const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
+  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups })
   const plan = options.safetyMs === undefined ? drawn : { ...drawn, safetyMs: options.safetyMs }
+  // Nodes load it at first use, which would take real time.
+  if (plan.assignedGroups !== null) await import('re2js')
   const world = new World(seed, plan, options.debug === true)
   if (options.echo !== undefined) world.scheduler.echo = options.echo
   worldNow = world
@@ -126,13 +132,15 @@ class Phases {
   readonly #members: GroupMember[] = []
   readonly #running: Promise<void>[] = []
   readonly #transactions: TransactionRun | null
+  readonly #groups: GroupRun | null
   #director!: ClusterClient
   #admin: SimAdmin | null = null
   #areClientsOver = false
 
   constructor(world: World) {
     this.#world = world
-    const { transactions } = world.plan
+    const { transactions, assignedGroups } = world.plan
+    this.#groups = assignedGroups === null ? null : new GroupRun(world, assignedGroups)
     this.#transactions = transactions === null ? null : new TransactionRun(world, transactions)
   }
 
@@ -144,6 +152,11 @@ class Phases {
     this.#director = director
     const whole = world.spawn(director.process, async () => {
       for (const topic of plan.topics) await this.#createTopic(topic)
+      if (plan.assignedGroups?.hasDeadLetters) {
+        const configs = [{ name: 'errors.deadletterqueue.group.enable', value: 'true' }]
+        await this.#createTopic({ ...plan.topics[0]!, name: DEAD_LETTER_TOPIC, partitions: 1, configs })
+      }
+      await this.#groups?.configure(director)
       const hosts = this.#startClients()
       const faults = new FaultInjector(world, hosts)
       world.note('sim', `faults for ${plan.safetyMs} ms`)
@@ -268,7 +281,10 @@ class Phases {
         })
       }
     }
-    return hosts
+    const groups = this.#groups
+    if (groups === null) return hosts
+    add('p-new', client => () => groups.fillNewPartition(client, isOver))
+    return [...hosts, ...groups.start()]
   }
 
   /** All clients must make progress within the time limit. */
@@ -318,6 +334,10 @@ class Phases {
       }
     }
     await this.#expectEqualReplicas()
+    if (this.#groups !== null) {
+      await this.#groups.check(this.#director)
+      await this.#expectEqualReplicas()
+    }
     await this.#transactions?.check(this.#director, LIVENESS_MS)
     this.#director.close()
   }

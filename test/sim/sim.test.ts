@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { loadCompression } from '#protocol/records/compression.js'
+import { GROUP_KINDS } from './group-plan.js'
 import { runSeed } from './run.js'
 
 await loadCompression('zstd')
 
 test('one broker keeps all invariants under faults, and the run is deterministic', async () => {
-  const options = { nodes: 1, safetyMs: 3000 }
+  const options = { nodes: 1, safetyMs: 3000, groups: [] }
   const first = await runSeed(1, options)
-  assert.equal(first.failure, null, `npm run sim -- --seed 1 --nodes 1: ${first.failure?.message}`)
+  assert.equal(first.failure, null, `npm run sim -- --seed 1 --nodes 1 --groups no: ${first.failure?.message}`)
   assert.ok(first.acknowledged > 0)
   const second = await runSeed(1, options)
   assert.equal(second.hash, first.hash)
@@ -23,6 +24,15 @@ test('three brokers keep all invariants under faults, and the run is determinist
   const second = await runSeed(3, options)
   assert.equal(second.hash, first.hash)
   assert.equal(second.events, first.events)
+})
+
+test('groups of all kinds keep their invariants under faults, and the run is deterministic', async () => {
+  const options = { nodes: 1, safetyMs: 3000, faults: ['kill', 'break a connection'], groups: GROUP_KINDS }
+  const first = await runSeed(1, options)
+  assert.equal(first.failure, null)
+  for (const kind of GROUP_KINDS) assert.ok(first.coverage.counts.has(`${kind} group checked`), kind)
+  assert.ok(first.coverage.counts.has('share record accepted'))
+  assert.equal((await runSeed(1, options)).hash, first.hash)
 })
 
 test('different seeds give different runs', async () => {

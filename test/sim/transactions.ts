@@ -7,6 +7,7 @@ import type { ClusterClient } from './client/cluster-client.js'
 import { Processor, type ProcessorOptions } from './client/processor.js'
 import { LATEST, listed, READ_COMMITTED, readAll, SimReader } from './client/reader.js'
 import { Crash, Fenced, MustAbort, TransactionalProducer } from './client/transactional-producer.js'
+import { until } from './client/until.js'
 import { INPUT_TOPIC, OUTPUT_TOPIC, type TransactionPlan } from './plan.js'
 import type { World } from './world.js'
 
@@ -202,23 +203,4 @@ async function succeeds(step: Promise<void>): Promise<boolean> {
 function messageOf(error: unknown): string {
   if (error instanceof PeerError) return error.message
   throw error
-}
-
-/** Repeats a request until its result is not null. */
-async function until<T>(
-  client: ClusterClient,
-  deadline: Millis,
-  problem: string,
-  ask: () => Promise<T | null>,
-): Promise<T> {
-  for (;;) {
-    try {
-      const answer = await ask()
-      if (answer !== null) return answer
-    } catch (error) {
-      if (!(error instanceof PeerError)) throw error
-    }
-    if (client.clock.now() > deadline) throw new Violation(problem)
-    await client.pause(100)
-  }
 }

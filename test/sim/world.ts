@@ -39,6 +39,8 @@ export class World {
   isHealed = false
   /** The run is over: do not restart nodes. */
   isOver = false
+  /** Called when records of a partition may be lost. */
+  onDisaster: (partition: string) => void = () => {}
   readonly #producerIds = new Set<number>()
 
   constructor(seed: number, plan: Plan, logsDebug: boolean) {
@@ -84,6 +86,14 @@ export class World {
 
   note(who: string, text: string): void {
     this.scheduler.note(who, text)
+  }
+
+  /** Adds a request or response to the trace, with --debug. */
+  debug(who: string, what: string, message: unknown): void {
+    if (!this.logsDebug) return
+    const brief = (_key: string, value: { type?: unknown } | null) =>
+      value === null || value?.type === 'Buffer' ? undefined : value
+    this.note(who, `${what} ${JSON.stringify(message, brief)}`)
   }
 
   fail(error: Error): void {
@@ -150,6 +160,8 @@ export class World {
   #mindDiskChange(node: SimNode, change: DiskChange): void {
     this.logs.changed(node.id, node.disk, change)
     if (change.kind !== 'rename') return
+    if (/__consumer_offsets-.*\.log\.swap$/.test(change.path)) this.coverage.count('offsets topic compacted')
+    if (/__share_group_state-.*\.log\.deleted$/.test(change.to)) this.coverage.count('share state pruned')
     if (change.to.endsWith('/quorum-state')) this.truth.voted(node.id, node.disk.readFile(change.to).toString())
     if (change.to.endsWith('.checkpoint')) this.truth.snapshot(node.id, node.disk, change.to)
   }
@@ -205,6 +217,7 @@ export class World {
     this.coverage.count('disaster: unsynced records may be lost')
     this.note('sim', `records of ${partition} from offset ${offset} on may be lost`)
     const topic = partition.slice(0, partition.lastIndexOf('-'))
+    this.onDisaster(partition)
     if (TRANSACTION_TOPICS.includes(topic)) this.transactions.weaken()
     if (topic === '__consumer_offsets') {
       for (const group of this.history.groups.values()) group.weaken()

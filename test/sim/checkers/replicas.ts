@@ -203,7 +203,7 @@ export class ReplicaChecker {
         if (ends.size > 1) return `the replicas of ${name} end at different offsets: ${[...ends]}`
         if (isCompacted(name)) continue
         // Deletion removes whole segments, which differ between replicas.
-        const isWhole = (history.partitions.get(name)?.deletedEnd ?? 0) === 0
+        const isWhole = topic.name !== '__share_group_state' && (history.partitions.get(name)?.deletedEnd ?? 0) === 0
         const from = isWhole ? 0 : Math.max(...found.map(log => log?.start ?? 0))
         const texts = found.map(log => {
           const batches = (log?.batches() ?? []).filter(({ baseOffset }) => baseOffset >= from)

@@ -51,6 +51,11 @@ export class ClusterClient {
     this.#bootstrap = bootstrap
   }
 
+  /** A client in the same process whose requests do not wait behind those of this one. */
+  withOwnConnections(): ClusterClient {
+    return new ClusterClient(this.process, this.clock, this.#network, this.random, this.#bootstrap)
+  }
+
   get brokerIds(): readonly number[] {
     return [...this.#brokers.keys()]
   }
