@@ -141,7 +141,8 @@ groups:
             not catch up.
           description: >-
             Run `ottla groups describe GROUP`. Without members, start the consumers or delete the group. If one
-            partition is stuck, read the log of its consumer. Otherwise add consumers, up to one per partition.
+            partition is stuck, read the log of its consumer. Otherwise add consumers, up to one per partition (more in a
+            share group).
 
       - alert: OttlaEventLoopBlocked
         expr: rate(ottla_event_loop_blocked_seconds_total[5m]) > 0.3

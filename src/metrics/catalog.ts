@@ -99,11 +99,12 @@ export const METRICS = {
     'Groups that wait for their assignment.',
   ),
   kafka_coordinator_group_groupmetadatamanager_numoffsets: metric('Committed offsets.'),
+  ottla_groups: metric('Groups of a type (classic, consumer, share, streams) in a state.', 'type', 'state'),
   kafka_consumergroup_members: metric('Members of a group.', 'consumergroup'),
   kafka_consumergroup_current_offset: metric('Committed offset.', 'consumergroup', 'topic', 'partition'),
   kafka_consumergroup_lag: metric('High watermark minus committed offset.', 'consumergroup', 'topic', 'partition'),
   kafka_consumergroup_lag_sum: metric('Lag of all partitions with a known lag.', 'consumergroup', 'topic'),
-  ottla_consumergroup_unknown_lags: metric('Committed offsets whose high watermark is not available.'),
+  ottla_consumergroup_unknown_lags: metric('Lags whose high watermark or share state is not available.'),
 
   ottla_dead_letters_total: metric(
     'Dead letters of share groups that were written, or that failed for good.',

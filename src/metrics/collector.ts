@@ -1,17 +1,19 @@
 import type { Broker } from '../broker.js'
+import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 import { inSlices } from '../runtime/slices.js'
 import { METRICS, type MetricName, type Report, type SeriesTarget, type Steps } from './catalog.js'
 import { reportClients } from './client-metrics.js'
 import { reportController } from './controller-metrics.js'
 import { EventLoopDelay } from './event-loop.js'
-import { reportGroups, reportLag, wantHighWatermarks } from './group-metrics.js'
-import { HighWatermarks } from './high-watermarks.js'
+import { consumedTopics, reportGroups, reportLag, wantHighWatermarks } from './group-metrics.js'
+import { HighWatermarks, WAIT_MS_MAX } from './high-watermarks.js'
 import { labelOf } from './label.js'
 import { reportNode } from './node-metrics.js'
 import { reportProcess } from './process-metrics.js'
 import { reportReplicas } from './replica-metrics.js'
 import { RequestMetrics } from './request-metrics.js'
+import { SharePositions } from './share-positions.js'
 import { reportTraffic } from './traffic-metrics.js'
 
 /** Series of one metric that name a topic or a group. */
@@ -34,6 +36,7 @@ export class Collector {
   readonly #parts: CollectorParts
   readonly #eventLoop: EventLoopDelay
   readonly #lateLeaders = new Set<number>()
+  readonly #pendingShares = new Set<string>()
   #requests: RequestMetrics | null = null
   #periodEnd: Millis = 0
   #isClosed = false
@@ -98,9 +101,13 @@ export class Collector {
     await run(reportGroups(groups.machines(), report))
     if (!showsNames) return
     await run(reportClients(parts.broker.telemetry.metrics?.series(parts.ports.clock.now()) ?? [], target))
+    const shares = new SharePositions(parts.broker.shareState.client, this.#pendingShares)
+    await run(shares.ask(groups.machines(), parts.image().topics))
     const ends = new HighWatermarks(broker)
-    await run(wantHighWatermarks(groups.machines(), ends))
+    await run(wantHighWatermarks(consumedTopics(groups.machines(), shares.topics), ends))
+    const deadline = clock.now() + WAIT_MS_MAX
     await ends.askLeaders(clock, this.#lateLeaders)
-    await run(reportLag(groups.machines(), ends, report))
+    await pauseUntil(clock, deadline, Promise.all(shares.answers))
+    await run(reportLag(consumedTopics(groups.machines(), shares.topics), ends, report))
   }
 }

@@ -1,7 +1,30 @@
 import type { GroupMachine } from '../coordinator/group/group-machine.js'
+import type { Group } from '../coordinator/group/group-types.js'
 import type { Report, Steps } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
 import { labelOf } from './label.js'
+
+const STATES: { readonly [G in Group as G['type']]: readonly G['state'][] } = {
+  classic: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable'],
+  consumer: ['Empty', 'Assigning', 'Reconciling', 'Stable'],
+  share: ['Empty', 'Stable'],
+  streams: ['Empty', 'NotReady', 'Assigning', 'Reconciling', 'Stable'],
+}
+
+export interface Position {
+  /** The committed offset, or the start offset of a share group. */
+  readonly offset: number
+  /** Later records that a share group has acknowledged or archived. */
+  readonly finished?: number
+}
+
+export interface ConsumedTopic {
+  /** As a label. */
+  readonly group: string
+  readonly topic: string
+  /** Null if the position is not available. */
+  readonly partitions: Iterable<readonly [number, Position | null]>
+}
 
 /** Counts the groups that this broker coordinates. */
 export function* reportGroups(shards: readonly GroupMachine[], report: Report): Steps {
@@ -10,13 +33,16 @@ export function* reportGroups(shards: readonly GroupMachine[], report: Report): 
   let groupCount = 0
   let offsetCount = 0
   for (const { groups, offsets } of shards) {
-    for (const { groupId, state, members } of [...groups.values()]) {
+    for (const { groupId, type, state, members } of [...groups.values()]) {
       groupCount++
-      states.set(state, countOf(state) + 1)
+      for (const key of [state, type + state]) states.set(key, countOf(key) + 1)
       for (const partitions of offsets.of(groupId).values()) offsetCount += partitions.size
       report('kafka_consumergroup_members', members.size, labelOf(groupId))
       yield
     }
+  }
+  for (const [type, names] of Object.entries(STATES)) {
+    for (const state of names) report('ottla_groups', countOf(type + state), type, state)
   }
   report('kafka_coordinator_group_groupmetadatamanager_numgroups', groupCount)
   report('kafka_coordinator_group_groupmetadatamanager_numgroupsstable', countOf('Stable'))
@@ -27,8 +53,8 @@ export function* reportGroups(shards: readonly GroupMachine[], report: Report): 
 }
 
 /** Notes the partitions for which groups have offsets. */
-export function* wantHighWatermarks(shards: readonly GroupMachine[], ends: HighWatermarks): Steps {
-  for (const { topic, partitions } of committedTopics(shards)) {
+export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighWatermarks): Steps {
+  for (const { topic, partitions } of topics) {
     for (const [partition] of partitions) {
       ends.want(topic, partition)
       yield
@@ -36,12 +62,17 @@ export function* wantHighWatermarks(shards: readonly GroupMachine[], ends: HighW
   }
 }
 
-export function* reportLag(shards: readonly GroupMachine[], ends: HighWatermarks, report: Report): Steps {
+export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks, report: Report): Steps {
   let unknown = 0
-  for (const { group, topic, partitions } of committedTopics(shards)) {
+  for (const { group, topic, partitions } of topics) {
     let sum: number | null = null
-    for (const [partition, { offset }] of partitions) {
+    for (const [partition, position] of partitions) {
       yield
+      if (position === null) {
+        unknown++
+        continue
+      }
+      const { offset, finished = 0 } = position
       // Some clients commit -1 for "no offset".
       if (offset < 0) continue
       report('kafka_consumergroup_current_offset', offset, group, topic, partition)
@@ -51,7 +82,7 @@ export function* reportLag(shards: readonly GroupMachine[], ends: HighWatermarks
         continue
       }
       // The commit may be newer than the high watermark.
-      const lag = Math.max(0, end - offset)
+      const lag = Math.max(0, end - offset - finished)
       report('kafka_consumergroup_lag', lag, group, topic, partition)
       sum = (sum ?? 0) + lag
     }
@@ -61,10 +92,17 @@ export function* reportLag(shards: readonly GroupMachine[], ends: HighWatermarks
 }
 
 /** Iterates over copies: an entry that is deleted and added again between two steps would come twice. */
-function* committedTopics(shards: readonly GroupMachine[]) {
+export function* consumedTopics(
+  shards: readonly GroupMachine[],
+  shared: readonly ConsumedTopic[],
+): Iterable<ConsumedTopic> {
+  yield* shared
+  // A share group may have been replaced by another group since.
+  const sharing = new Set(shared.map(({ group }) => group))
   for (const { offsets } of shards) {
     for (const groupId of offsets.groupIds()) {
       const group = labelOf(groupId)
+      if (sharing.has(group)) continue
       for (const [topic, partitions] of [...offsets.of(groupId)]) yield { group, topic, partitions: [...partitions] }
     }
   }

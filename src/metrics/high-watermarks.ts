@@ -10,7 +10,7 @@ const CONSUMER = -1
 /** A larger request would hold up the event loop of the leader. */
 const PARTITIONS_PER_REQUEST = 1000
 /** A scrape waits this long for other brokers. */
-const WAIT_MS_MAX: Millis = 2000
+export const WAIT_MS_MAX: Millis = 2000
 
 interface Wanted {
   readonly topic: string

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { startBroker } from '#src/index.js'
+import { scrape } from '../../src/metrics/scrape.js'
+import { compatDirectory } from '../broker.js'
+import { javaPackages, logDirectory } from '../cache.js'
+import { kafkaClasspath, startJava } from '../java.js'
+import { PrintedResults } from '../printed-results.js'
+import { runOrThrow } from '../process.js'
+import { Program } from '../program.js'
+import { check } from '../suite.js'
+import { confluentPython } from '../suites/confluent.js'
+
+const WAIT_MS_MAX = 90_000
+
+/** `npm run compat -- telemetry`: real clients push their metrics, and /metrics shows them. Returns the exit status. */
+export async function telemetryMain(): Promise<number> {
+  await javaPackages()
+  const [classpath, python] = [await kafkaClasspath(), await confluentPython()]
+  const broker = await startBroker({ options: { 'http.listener': 0 }, topics: { events: {} } })
+  const bootstrap = broker.bootstrapServers
+  const results = new PrintedResults()
+  const context = { bootstrap, prefix: '', match: '', report: results.report }
+  const tool = (name: string, args: string) => [
+    `org.apache.kafka.tools.${name}`,
+    '--bootstrap-server',
+    bootstrap,
+    ...args.split(' '),
+  ]
+  const programs: Program[] = []
+
+  /** Waits until a series has at least this value. */
+  const reaches = async (pattern: RegExp, least: number): Promise<void> => {
+    for (const deadline = Date.now() + WAIT_MS_MAX; ; await sleep(200)) {
+      const series = [...(await scrape(broker))].filter(([name]) => name.startsWith('kafka_client_'))
+      if (series.some(([name, value]) => pattern.test(name) && value >= least)) return
+      assert.ok(Date.now() < deadline, `${pattern} did not reach ${least}:\n${series.join('\n')}`)
+    }
+  }
+
+  try {
+    await check(context, 'kafka-client-metrics subscribes', async () => {
+      const args =
+        '--alter --name all --metrics * --interval 500 --match client_software_name=apache-kafka-java|confluent.*'
+      await runOrThrow('java', ['-cp', classpath, ...tool('ClientMetricsCommand', args)])
+    })
+    await check(context, 'the pushes of a Java producer add up', async () => {
+      const args = tool('VerifiableProducer', '--topic events --throughput 50 --max-messages 6000')
+      programs.push(startJava('telemetry-java', classpath, args))
+      await reaches(/^kafka_client_producer_topic_record_send_total\{client_id="producer-1".*topic="events"/, 100)
+      await reaches(/^kafka_client_producer_record_size_max\{/, 1)
+    })
+    await check(context, 'a producer and a consumer of librdkafka push', async () => {
+      programs.push(
+        new Program('telemetry-librdkafka', [python, join(compatDirectory, 'telemetry', 'clients.py'), bootstrap]),
+      )
+      await reaches(/^kafka_client_producer_request_latency_max\{client_id="librdkafka"/, 1)
+      await reaches(/^kafka_client_consumer_coordinator_assigned_partitions\{.*group_id="readers"/, 1)
+      assert.equal((await scrape(broker)).get('ottla_client_metrics_dropped_total'), 0)
+    })
+  } finally {
+    for (const program of programs) program.kill()
+    await broker.close()
+  }
+  return results.end(logDirectory)
+}
