@@ -104,13 +104,17 @@ export class ClientTelemetry {
     }
   }
 
-  /** An instance begins anew when it has expired, when its connection has closed, and when subscriptions change. */
+  /** An instance begins anew when it has expired, when its first connection closes, and when subscriptions change. */
   async #instanceOf(id: string, client: TelemetryClient): Promise<ClientInstance> {
     const subscriptions = await this.#currentSubscriptions()
     const now = this.#parts.clock.now()
     const before = this.#instances.get(id)
-    const isCurrent = before?.subscriptions === subscriptions && now < before.expiresAt
-    const instance = isCurrent ? before.instance : new ClientInstance(subscriptionOf(subscriptions, id, client))
+    if (before?.subscriptions === subscriptions && now < before.expiresAt) {
+      this.#instances.delete(id)
+      this.#instances.set(id, { ...before, expiresAt: now + before.instance.lifetimeMs })
+      return before.instance
+    }
+    const instance = new ClientInstance(subscriptionOf(subscriptions, id, client))
     this.#forget(id)
     if (this.#instances.size === INSTANCES_MAX) this.#forget(this.#instances.keys().next().value!)
     const known = { instance, subscriptions, expiresAt: now + instance.lifetimeMs, stopWatching: () => {} }

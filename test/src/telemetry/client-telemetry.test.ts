@@ -79,6 +79,16 @@ test('after a change, a client gets the metrics of all subscriptions that match 
   )
 })
 
+test('an instance stays with its first connection, and may ask again when that has closed', async () => {
+  const { subscribe, watchers } = start()
+  const { id } = await subscribe()
+  const [onClosed] = watchers
+  await assert.rejects(subscribe(id), /THROTTLING_QUOTA_EXCEEDED/)
+  assert.deepEqual([...watchers], [onClosed])
+  onClosed!()
+  await subscribe(id)
+})
+
 test('every compression is read, up to the limit', async () => {
   const { subscribe, seriesCount } = start()
   for (const [compressionType, type] of compressionTypes.entries()) {
