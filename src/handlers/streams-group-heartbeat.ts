@@ -6,7 +6,12 @@ import { topicNameProblem } from '../controller/topic-name.js'
 import { clientMessageOf } from '../coordinator/coordinator-error.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { clientHostOf } from '../coordinator/group/member-id.js'
-import { bareResponse, type HeartbeatResult, heartbeat } from '../coordinator/group/streams/heartbeat.js'
+import {
+  bareResponse,
+  type HeartbeatResult,
+  heartbeat,
+  onResponseLost,
+} from '../coordinator/group/streams/heartbeat.js'
 import { invalidTopology } from '../coordinator/group/streams/partition-counts.js'
 import { isStreamsEnabled, requestError } from '../coordinator/group/streams/request.js'
 import { StatusCode } from '../coordinator/group/streams/status.js'
@@ -40,9 +45,12 @@ export const streamsGroupHeartbeat = handler(
     if (!permissions.allows('READ', 'GROUP', groupId)) return bareResponse(ErrorCode.GROUP_AUTHORIZATION_FAILED)
     const error = (topology && topicsError(topology, permissions)) ?? requestError(request)
     if (error !== null) return bareResponse(error.code, clientMessageOf(error))
-    const { clientId, clientAddress, apiVersion } = context
-    const client = { clientId: clientId ?? '', clientHost: clientHostOf(clientAddress), apiVersion }
+    const { clientId, clientAddress, apiVersion, connectionId } = context
+    const client = { clientId: clientId ?? '', clientHost: clientHostOf(clientAddress), apiVersion, connectionId }
     const { response, missingTopics } = await groups.run(groupId, turn => heartbeat(turn, request, client), failed)
+    if (response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
+      void groups.run(groupId, turn => onResponseLost(turn, groupId, request.memberId), failed)
+    }
     if (response.memberEpoch > 0) groups.connections?.onHeartbeat(groupId, request.memberId, context)
     if (missingTopics.length === 0) return response
     const backoffMs = 2 * groups.cluster.optionsOf(groupId)['streams.heartbeat.interval.ms']

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { StreamsGroupDescribeResponse } from '#protocol/messages/streams-group-describe.js'
-import { hashMapOrder, javaHash, timelineMapOrder } from '../../java-order.js'
+import { hashMapOrder, javaHash } from '../../java-order.js'
 import type { GroupTurn } from '../group-turn.js'
 import type { StreamsGroup, StreamsMember } from './group.js'
 import { ascending, sortedBy } from './lists.js'
@@ -15,7 +15,7 @@ const DescriptionStatus = { NOT_REQUESTED: 0, NOT_STORED: 1, AVAILABLE: 3 }
 /** Throws ApiError if there is no such streams group. */
 export function describe(turn: GroupTurn, groupId: string, withDescription: boolean): DescribedStreamsGroup {
   const group = requireGroup(turn, groupId)
-  const members = timelineMapOrder([...group.members.values()], each => javaHash(each.memberId), group.memberCountMax)
+  const members = group.inListOrder([...group.members.values()])
   const availability = group.description === null ? DescriptionStatus.NOT_STORED : DescriptionStatus.AVAILABLE
   return {
     errorCode: ErrorCode.NONE,

@@ -1,5 +1,5 @@
 /** Tells members which instance has the state of each partition, for interactive queries. */
-import { hashMapOrder, javaHash, timelineMapOrder } from '../../java-order.js'
+import { hashMapOrder, javaHash } from '../../java-order.js'
 import type { Assignment } from '../assignors/types.js'
 import type { TopicView } from '../topic-view.js'
 import type { ConfiguredTopology } from './configured-topology.js'
@@ -32,8 +32,7 @@ export function endpointsOf(
   const others = [...group.members.values()].filter(
     member => member !== asking && member.metadata.userEndpoint !== null,
   )
-  const ordered = timelineMapOrder(others, ({ memberId }) => javaHash(memberId), group.memberCountMax)
-  return [...ordered, asking].flatMap(member => {
+  return [...group.inListOrder(others), asking].flatMap(member => {
     const { userEndpoint } = member.metadata
     if (userEndpoint === null) return []
     if (member.served?.topology !== topology) {

@@ -1,5 +1,6 @@
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
+import { javaHash, timelineMapOrder } from '../../java-order.js'
 import type { Tasks } from '../assignors/types.js'
 import type { GroupBase } from '../group-rules.js'
 import type { GroupDue } from '../group-turn.js'
@@ -49,6 +50,8 @@ export class StreamsMember {
   current = UNASSIGNED
   taskOffsets: TaskNumbers = NONE
   taskEndOffsets: TaskNumbers = NONE
+  /** The connection that got the last response; null if the member may have missed it. */
+  connectionId: number | null = null
   session: Alarm<GroupDue> | null = null
   revocation: Alarm<GroupDue> | null = null
   /** A target that is known to equal the assigned tasks, so that heartbeats need not compare them. */
@@ -125,6 +128,11 @@ export class StreamsGroup implements GroupBase {
     if (this.topology?.epoch !== this.metadata.validatedTopologyEpoch) return 'NotReady'
     if (this.metadata.epoch > this.assignmentEpoch) return 'Assigning'
     return this.#stableByEpoch.get(this.assignmentEpoch) === this.members.size ? 'Stable' : 'Reconciling'
+  }
+
+  /** Sorts members as Kafka lists them. Its table grows when a member is updated, as if one more had joined. */
+  inListOrder(members: readonly StreamsMember[]): StreamsMember[] {
+    return timelineMapOrder(members, ({ memberId }) => javaHash(memberId), this.memberCountMax + 1)
   }
 
   /** Adds or changes a member. */

@@ -15,7 +15,7 @@ import { pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { groupRecord } from '../records.js'
 import { type Admission, admit, samePlacement } from './admission.js'
 import { endpointsOf, sameEndpoint } from './endpoints.js'
-import type { StreamsGroup, StreamsMember } from './group.js'
+import { StreamsGroup, type StreamsMember } from './group.js'
 import { samePairs } from './lists.js'
 import { removeMember, requireGroup, requireMember, startEpoch, watchRevocation, watchSession } from './members.js'
 import { grow } from './memory.js'
@@ -72,7 +72,8 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
     group.endpointEpoch = endpointEpoch
     group.configuration = admission.configuration
   }
-  const sendsTasks = hasNewTasks || request.memberEpoch === JOIN_EPOCH
+  const sendsTasks = hasNewTasks || request.memberEpoch === JOIN_EPOCH || hasMissedTasks(member, client, admission)
+  member.connectionId = client.connectionId
   const tasks = sendsTasks ? taskListsOf(member.current.assigned, ids => hashMapOrder(ids, javaHash)) : null
   const knowsEndpoints = endpointEpoch === request.endpointInformationEpoch
   const options = turn.cluster.optionsOf(groupId)
@@ -95,6 +96,18 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
     partitionsByUserEndpoint: knowsEndpoints ? null : endpointsOf(group, member, topology, turn.cluster.topics),
   }
   return { response, missingTopics: topology.missingTopics }
+}
+
+/** Kafka sends an assignment once. If that response is lost, nobody runs the new tasks until the next change. */
+function hasMissedTasks(member: StreamsMember, client: HeartbeatClient, { owned }: Admission): boolean {
+  return member.connectionId !== client.connectionId && owned !== null && !sameTasks(owned, member.current.assigned)
+}
+
+/** The member got an error because its records were not committed in time. They may still take effect. */
+export function onResponseLost({ groups }: GroupTurn, groupId: string, memberId: string): void {
+  const group = groups.get(groupId)
+  const member = group instanceof StreamsGroup ? group.members.get(memberId) : undefined
+  if (member !== undefined) member.connectionId = null
 }
 
 function intervalMsOf(turn: GroupTurn, group: StreamsGroup, problem: Status | null, configuredMs: Millis): Millis {

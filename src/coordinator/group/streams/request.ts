@@ -12,6 +12,7 @@ export interface HeartbeatClient {
   readonly clientId: string
   readonly clientHost: string
   readonly apiVersion: number
+  readonly connectionId: number
 }
 
 export const JOIN_EPOCH = 0

@@ -60,9 +60,9 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
     }
   },
 
-  onDisconnected(turn, group, memberId) {
+  onDisconnected(turn, group, memberId, reason) {
     const member = group.members.get(memberId)
-    if (member?.metadata.instanceId === null) removeMember(turn, group, member, 'has closed its connections')
+    if (member !== undefined) removeMember(turn, group, member, `is removed: ${reason}`)
   },
 
   clearDeadlines(tables, group) {

@@ -2,7 +2,7 @@
  * The processor graph of an application, for tools (KIP-1331). As with Kafka's in-memory plugin, the log holds only its
  * epoch. A coordinator that does not have the graph asks a member for it.
  */
-import type { StreamsGroupTopologyDescriptionUpdateRequest as UpdateRequest } from '#protocol/messages/streams-group-topology-description-update.js'
+import type * as messages from '#protocol/messages/streams-group-topology-description-update.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { ClusterView } from '../cluster-view.js'
 import { type GroupTurn, write } from '../group-turn.js'
@@ -13,6 +13,7 @@ import { bytesOf, grow } from './memory.js'
 import { metadataRecord } from './records.js'
 import { invalidRequest } from './request.js'
 
+type UpdateRequest = messages.StreamsGroupTopologyDescriptionUpdateRequest
 export type TopologyDescription = UpdateRequest['topologyDescription']
 type GraphNode = TopologyDescription['globalStores'][number]['source']
 

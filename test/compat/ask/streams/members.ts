@@ -141,7 +141,7 @@ export function randomSteps(seed: number): Step[] {
       steps.push(group.leave(id, own))
       present.delete(id)
     } else if (choice === 2) steps.push(...(index < 2 ? [group.send(id, { ...own, memberEpoch: -2 })] : []), join)
-    else if (choice === 3) steps.push({ ...group.described, sort: ['members'] })
+    else if (choice === 3) steps.push(group.described)
     else if (choice === 4) steps.push(commit(group.groupId, id, random.below(2 + (step >> 2)), random.below(4)))
     else if (choice === 5)
       steps.push(group.next(id, { ...own, [random.pick(['taskOffsets', 'taskEndOffsets'])]: offsets }))

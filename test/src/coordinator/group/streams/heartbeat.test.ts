@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { onResponseLost } from '#src/coordinator/group/streams/heartbeat.js'
 import { UNASSIGNED } from '#src/coordinator/group/streams/reconcile.js'
 import { currentRecord } from '#src/coordinator/group/streams/records.js'
 import { type Status, StatusCode } from '#src/coordinator/group/streams/status.js'
@@ -51,6 +52,19 @@ test('the previous epoch is accepted only for tasks that the member still has', 
   }
   assert.equal(shard.commitError('', -1, 0), ErrorCode.UNKNOWN_MEMBER_ID)
   assert.equal(shard.commitError('', -1, 0, { type: 'commitTransactional' }), ErrorCode.NONE)
+})
+
+test('an assignment is repeated after a new coordinator, a new connection or a failed response', () => {
+  const shard = revoking()
+  shard.settle()
+  const { activeTasks } = owning(2, 3)
+  assert.deepEqual(shard.reloaded().beat('b', owning()).activeTasks, activeTasks)
+  assert.equal(shard.reloaded().confirm('b').activeTasks, null)
+  shard.client.connectionId++
+  assert.deepEqual(shard.beat('b', owning()).activeTasks, activeTasks)
+  assert.equal(shard.beat('b', owning()).activeTasks, null)
+  shard.run(turn => onResponseLost(turn, 'app', 'b'))
+  assert.deepEqual(shard.beat('b', owning()).activeTasks, activeTasks)
 })
 
 test('members are removed at the rebalance timeout and at the session timeout, also by a new coordinator', () => {

@@ -41,6 +41,7 @@ export class StreamsShard {
   readonly budget: StateBudget
   readonly machine: GroupMachine
   readonly batches: (readonly GroupRecord[])[] = []
+  readonly client = { clientId: 'test', clientHost: '/host', apiVersion: 1, connectionId: 1 }
   #now = 0
 
   constructor(cluster = streamsCluster(), log: readonly GroupRecord[] = [], bytesMax = Infinity) {
@@ -88,7 +89,7 @@ export class StreamsShard {
     const request: HeartbeatRequest = { ...UNCHANGED, memberId, memberEpoch, ...fields }
     const error = requestError(request)
     if (error !== null) throw error
-    return this.run(turn => heartbeat(turn, request, { clientId: 'test', clientHost: '/host', apiVersion: 1 })).response
+    return this.run(turn => heartbeat(turn, request, this.client)).response
   }
 
   join(memberId: string, fields: object = {}) {
