@@ -28,6 +28,7 @@ import { kafkaToolsSuite } from './suites/kafka-tools.js'
 import { kafkajsSuite } from './suites/kafkajs.js'
 import { kcatSuite } from './suites/kcat.js'
 import { platformaticSuite } from './suites/platformatic.js'
+import { telemetryMain } from './telemetry/main.js'
 import { toolsMain } from './tools/main.js'
 import { upstreamMain } from './upstream/main.js'
 
@@ -56,6 +57,7 @@ npm run compat -- install     installs the package into projects with test runne
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
+npm run compat -- telemetry   lets a Java client and librdkafka push their metrics
 npm run compat -- monitoring  tests the dashboard and the alerts with Prometheus
 npm run compat -- processors  copies topics with Spark and Flink while they and a node fail
 npm run compat -- readme      tests the commands and quick-starts in the README
@@ -196,6 +198,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   groups: groupsMain,
   install: installMain,
   mixed: mixedMain,
+  telemetry: telemetryMain,
   monitoring: monitoringMain,
   processors: processorsMain,
   security: securityMain,

@@ -2,6 +2,7 @@ import { compressedSteps } from './compressed.js'
 import { configSteps } from './configs.js'
 import { consumerPermissionSteps } from './consumer/permissions.js'
 import { consumerGroupSteps } from './consumer/script.js'
+import { deadLetterSteps } from './dead-letters.js'
 import { groupSteps } from './groups.js'
 import { oddSteps } from './odd.js'
 import { recordSteps } from './records.js'
@@ -15,8 +16,10 @@ import { tokenSteps } from './security/tokens.js'
 import { serverSteps } from './server.js'
 import { securedShareFetchSteps, shareFetchSteps } from './share-fetch/script.js'
 import { shareGroupAclSteps, shareGroupSteps } from './share-groups.js'
+import { shareStateSteps } from './share-state.js'
 import type { Step } from './step.js'
 import { securedStreamsSteps, streamsSteps } from './streams/script.js'
+import { telemetrySteps } from './telemetry.js'
 import { deletionSteps, topicSteps } from './topics.js'
 import { transactionSteps } from './transactions/script.js'
 
@@ -36,6 +39,9 @@ const parts: Readonly<Record<string, () => Step[]>> = {
   streams: streamsSteps,
   'share-fetch': shareFetchSteps,
   'no-authorizer': disabledAclSteps,
+  'share-state': shareStateSteps,
+  'dead-letters': deadLetterSteps,
+  telemetry: telemetrySteps,
   deletions: deletionSteps,
 }
 
