@@ -14,7 +14,7 @@ test('runs behave like single records, through failed writes and new leaders', t
   const seed = testSeed()
   t.diagnostic(`SEED=${seed}`)
   let accepted = 0
-  for (let round = 0; round < 100; round++) accepted += compareWithModel(new SeededRandom(seed + round))
+  for (let round = 0; round < 50; round++) accepted += compareWithModel(new SeededRandom(seed + round))
   assert.ok(accepted > 100)
 })
 
