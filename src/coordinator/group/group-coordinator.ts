@@ -83,15 +83,10 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     const kind = { topic: OFFSETS_TOPIC, createMachine, decode: decodeGroupRecord, baseSequence: 0, ...common }
     this.#runtime = new ShardRuntime(kind, clock, logger)
     this.connections = this.#watchConnections(config)
-    this.starting = config.isFastRebalanceEnabled === true ? new StartingMembers(clock, this.#classicGroupOf) : null
+    this.starting = config.isFastRebalanceEnabled === true ? new StartingMembers(clock, this.#groupOf) : null
   }
 
   readonly #groupOf = (groupId: string) => this.#machineOf(this.partitionOf(groupId))?.groups.get(groupId)
-
-  readonly #classicGroupOf = (groupId: string) => {
-    const group = this.#groupOf(groupId)
-    return group?.type === 'classic' ? group : undefined
-  }
 
   #watchConnections(config: GroupConfig): MemberConnections | null {
     const { disconnectTimeoutMs: timeoutMs = -1 } = config

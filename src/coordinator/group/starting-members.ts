@@ -1,6 +1,6 @@
 import type { RequestContext } from '../../request/request-context.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
-import type { ClassicGroup } from './classic/group.js'
+import type { Group } from './group-types.js'
 
 /** How long after the first sign of a starting consumer others are waited for. */
 const WAIT_MS_MAX: Millis = 300
@@ -23,10 +23,10 @@ interface Start {
  */
 export class StartingMembers {
   readonly #clock: Clock
-  readonly #groupOf: (groupId: string) => ClassicGroup | undefined
+  readonly #groupOf: (groupId: string) => Group | undefined
   readonly #starts = new Map<string, Start>()
 
-  constructor(clock: Clock, groupOf: (groupId: string) => ClassicGroup | undefined) {
+  constructor(clock: Clock, groupOf: (groupId: string) => Group | undefined) {
     this.#clock = clock
     this.#groupOf = groupOf
   }
@@ -64,7 +64,7 @@ export class StartingMembers {
   #startOf(groupId: string): Start | null {
     const known = this.#starts.get(groupId)
     if (known !== undefined) return known
-    if (this.#groupOf(groupId)?.isIn('Empty') === false || this.#starts.size >= GROUPS_MAX) return null
+    if ((this.#groupOf(groupId)?.state ?? 'Empty') !== 'Empty' || this.#starts.size >= GROUPS_MAX) return null
     const timer = this.#clock.at(this.#clock.now() + WAIT_MS_MAX, () => this.#end(groupId))
     const start: Start = { seekers: new Map(), expected: 0, joins: [], timer }
     this.#starts.set(groupId, start)
@@ -72,7 +72,8 @@ export class StartingMembers {
   }
 
   #endIfComplete(groupId: string, { expected, joins }: Start): void {
-    if (joins.length >= Math.max(expected, this.#groupOf(groupId)?.pendingJoin.size ?? 0)) this.#end(groupId)
+    const group = this.#groupOf(groupId)
+    if (joins.length >= Math.max(expected, group?.type === 'classic' ? group.pendingJoin.size : 0)) this.#end(groupId)
   }
 
   #end(groupId: string): void {
