@@ -40,7 +40,7 @@ export class ConsumerGroup implements GroupBase {
   readonly members = new Map<string, ConsumerMember>()
   readonly targets = new Map<string, Assignment>()
   readonly resolved = new Map<string, ResolvedRegex>()
-  /** The version of the topic view at the last check of `metadataHash`. Not replicated. */
+  /** The version of the topic view for which `metadataHash` is right, or -1. Not replicated. */
   topicsVersion = -1
 
   bytes: number
@@ -121,8 +121,8 @@ export class ConsumerGroup implements GroupBase {
   setResolved(regex: string, resolved: ResolvedRegex | undefined): void {
     const before = this.resolved.get(regex)?.topics ?? []
     const after = resolved?.topics ?? []
-    for (const name of after) count(this.topicCounts, name, 1)
-    for (const name of before) count(this.topicCounts, name, -1)
+    this.#countTopics(after, 1)
+    this.#countTopics(before, -1)
     this.bytes += namesBytes(after) - namesBytes(before)
     if (resolved === undefined) this.resolved.delete(regex)
     else this.resolved.set(regex, resolved)
@@ -143,7 +143,7 @@ export class ConsumerGroup implements GroupBase {
   #countMetadata(member: ConsumerMember, change: 1 | -1): void {
     const { instanceId, topicNames, regex, serverAssignor, classic } = member.metadata
     this.bytes += change * metadataBytes(member.memberId, member.metadata)
-    for (const name of topicNames) count(this.topicCounts, name, change)
+    this.#countTopics(topicNames, change)
     if (regex !== '') count(this.regexCounts, regex, change)
     if (serverAssignor !== null) count(this.assignorCounts, serverAssignor, change)
     if (classic !== null) {
@@ -153,6 +153,12 @@ export class ConsumerGroup implements GroupBase {
     if (instanceId === null) return
     if (change === 1) this.#instances.set(instanceId, member)
     else if (this.#instances.get(instanceId) === member) this.#instances.delete(instanceId)
+  }
+
+  #countTopics(names: Iterable<string>, change: 1 | -1): void {
+    const { size } = this.topicCounts
+    for (const name of names) count(this.topicCounts, name, change)
+    if (this.topicCounts.size !== size) this.topicsVersion = -1
   }
 
   #countCurrent({ state, epoch, assigned, revoking }: CurrentAssignment, change: 1 | -1): void {

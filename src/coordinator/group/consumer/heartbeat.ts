@@ -4,6 +4,7 @@ import type { ConsumerGroupHeartbeatRequest } from '#protocol/messages/consumer-
 import type { Millis } from '../../../runtime/ports.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { pacedHeartbeatMs } from '../heartbeat-pace.js'
+import { rejoinIfVanished } from '../heartbeats.js'
 import { removeMembers, startTimeout, stopTimeout } from './fencing.js'
 import { ConsumerGroup } from './group.js'
 import {
@@ -76,6 +77,7 @@ export function requireGroup(turn: GroupTurn, groupId: string, noun = 'Group'): 
 export function consumerHeartbeat(turn: GroupTurn, heartbeat: Heartbeat): HeartbeatResult {
   const { request } = heartbeat
   const { groupId, memberId, memberEpoch, topicPartitions } = request
+  rejoinIfVanished(turn, groupId, memberEpoch)
   if (memberEpoch < 0) return leave(turn, request)
   let group = memberEpoch === JOIN_EPOCH ? groupToJoin(turn, groupId) : requireGroup(turn, groupId, 'Consumer group')
   const update = admit(turn, group, heartbeat)

@@ -50,7 +50,6 @@ export function storeResolution(turn: GroupTurn, groupId: string, { matches, ver
     hasChanged ||= !sameNames(before, topics)
     write(turn, [regexRecord(groupId, regex, { topics, version, timestamp: turn.wallTimeMs })])
   }
-  group.topicsVersion = -1
   hasChanged ||= hasUnwantedTarget(turn, group)
   updateEpoch(turn, group, hasChanged ? 'the topics of a regular expression have changed' : null)
 }

@@ -28,10 +28,11 @@ export function assignorOf(cluster: ClusterView, group: ConsumerGroup | undefine
 /** Raises the group epoch if there is a reason, or if the subscribed topics have changed. */
 export function updateEpoch(turn: GroupTurn, group: ConsumerGroup, reason: string | null): void {
   const { topics } = turn.cluster
-  if (reason === null && group.topicsVersion === topics.version) return
+  const isHashCurrent = group.topicsVersion === topics.version
+  if (reason === null && isHashCurrent) return
   group.topicsVersion = topics.version
   const { groupId, epoch } = group
-  const hash = topics.metadataHash(group.topicCounts.keys())
+  const hash = isHashCurrent ? group.metadataHash : topics.metadataHash(group.topicCounts.keys())
   if (reason !== null || hash !== group.metadataHash) {
     write(turn, [epochRecord(groupId, epoch + 1, hash)])
     reportRebalance(turn, group, epoch, reason ?? 'the subscribed topics have changed')

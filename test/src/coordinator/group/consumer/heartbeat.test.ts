@@ -148,3 +148,8 @@ test('offsets expire only when their topic is no longer subscribed, and the empt
   shard.advance(1000)
   assert.deepEqual([shard.state, shard.budget.bytes], ['none', 0])
 })
+
+test('with fast rebalances, the member of a vanished group is told to join again', () => {
+  assert.equal(new TestShard().beat('a', 2), 'GROUP_ID_NOT_FOUND')
+  assert.equal(new TestShard({}, { isFastRebalanceEnabled: true }).beat('a', 2), 'UNKNOWN_MEMBER_ID')
+})

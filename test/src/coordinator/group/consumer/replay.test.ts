@@ -97,6 +97,9 @@ test('after every batch, the log and its compacted forms load as the same group,
     for (let step = 0; step < 60; step++) {
       const written = live.batches.length
       act(live, random)
+      if (live.state.startsWith('consumer')) {
+        assert.equal(live.group.metadataHash, live.cluster.view.topics.metadataHash(live.group.topicCounts.keys()))
+      }
       loaded.now = live.now
       for (let count = written + 1; count <= live.batches.length; count++) {
         const records = live.batches.slice(0, count).flat()
