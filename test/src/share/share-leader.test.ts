@@ -13,7 +13,6 @@ import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { deny } from '../../support/acls.js'
 import { askAddress, until } from '../../support/cluster-client.js'
-import { valuesOf } from '../../support/plain-requests.js'
 import { FETCH, type Range, summaryOf, topicsOf } from './support.js'
 
 /** A whole node with the topics 't' and 'dlq.t', and the share group 'g' at offset 0. */
@@ -70,10 +69,7 @@ test('a rejected record reaches the dead-letter topic', async t => {
   assert.equal(summaryOf(await fetch()), '0-2x1')
   assert.equal(summaryOf(await fetch([[0, 2, 1, 3, 2]])), '2-2x2')
   assert.deepEqual(
-    await until(
-      () => valuesOf(kafka, 'dlq.t'),
-      values => values.length > 0,
-    ),
+    (await kafka.records('dlq.t', { count: 1, timeoutMs: 30_000 })).map(({ value }) => value),
     ['bad'],
   )
 })
