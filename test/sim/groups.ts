@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { CreatePartitions } from '#protocol/messages/create-partitions.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { findUnsettled } from './checkers/assignments.js'
@@ -13,7 +14,7 @@ import { CoordinatorLink, Unavailable } from './client/groups/coordinator-link.j
 import { HeartbeatMembership } from './client/groups/heartbeat-membership.js'
 import { consumerProtocol, shareProtocol, streamsProtocol } from './client/groups/heartbeat-protocols.js'
 import { type Incarnation, Member } from './client/groups/member.js'
-import { indexOf, topicOf } from './client/groups/membership.js'
+import { indexOf, partitionNames, topicOf } from './client/groups/membership.js'
 import { checkOffsets, listGroup, shareOffsets } from './client/groups/observer.js'
 import { ShareConsumer } from './client/groups/share-consumer.js'
 import { SimProducer } from './client/producer.js'
@@ -171,38 +172,46 @@ export class GroupRun {
 
   /** Call when all replicas are in sync, the other clients have ended and all partitions were read to their ends. */
   async check(director: ClusterClient): Promise<void> {
-    const world = this.#world
-    const deadline = director.clock.now() + SETTLE_MS
-    const expect = async (invariant: string, find: () => Promise<string | null>): Promise<void> => {
-      for (;;) {
-        const problem = await find().catch(describeUnavailable)
-        if (problem === null) return
-        if (director.clock.now() > deadline) throw new Violation(`${invariant}: after ${SETTLE_MS} ms, ${problem}`)
-        await director.pause(200)
-      }
-    }
-    const floors = this.#groups.map(({ ownership }) => ownership.floors())
-    for (const [index, group] of this.#groups.entries()) {
-      const { kind, ownership } = group
-      const link = new CoordinatorLink(world, director, kind)
+    await this.#expectSettled(director)
+    // Until now, the changes of members would have hidden a group that ignores those of topics.
+    await this.#growQueue(director)
+    await this.#expectSettled(director)
+    for (const { kind, ownership } of this.#groups) {
       const isVoid = kind === 'share' ? this.#isShareStateLost : ownership.isVoid
-      world.coverage.count(`${kind} group ${isVoid ? 'not checked after a disaster' : 'checked'}`)
-      if (isVoid) continue
-      await expect(`assignments settle in group ${kind}`, async () => {
-        const state = (await listGroup(link))?.groupState
-        const views = group.members.map(({ view }) => view)
-        const unsettled =
-          findUnsettled(views, kind === 'share') ?? (state === 'Stable' ? null : `its state is ${state}`)
-        if (unsettled !== null || kind === 'share') return unsettled
-        const names = this.#queuePartitions.map(partition => `${QUEUE_TOPIC}-${partition}`)
-        const idle = names.find(name => ownership.floors().get(name) === floors[index]!.get(name))
-        return idle === undefined ? null : `nobody commits ${idle}`
-      })
-      if (kind === 'share') await expect('no share record is skipped', () => this.#findUndelivered(link))
+      this.#world.coverage.count(`${kind} group ${isVoid ? 'only settled after a disaster' : 'checked'}`)
+      if (kind !== 'share') continue
+      const link = new CoordinatorLink(this.#world, director, kind)
+      await eventually(director, 'no share record is skipped', () => this.#findUndelivered(link))
     }
     this.#isOver = true
     await Promise.all(this.#running)
     if (this.#plan.hasDeadLetters && !this.#areDeadLettersLost) await this.#checkDeadLetters(director)
+  }
+
+  async #expectSettled(director: ClusterClient): Promise<void> {
+    const checks = this.#groups.map(({ kind, members, ownership }) => {
+      const link = new CoordinatorLink(this.#world, director, kind)
+      const before = ownership.floors()
+      return eventually(director, `assignments settle in group ${kind}`, async () => {
+        const state = (await listGroup(link))?.groupState
+        const views = members.map(({ view }) => view)
+        const unsettled = findUnsettled(views, kind === 'share') ?? (state === 'Stable' ? null : `it is ${state}`)
+        if (unsettled !== null || kind === 'share') return unsettled
+        const now = ownership.floors()
+        const idle = partitionNames(QUEUE_TOPIC, this.#queuePartitions).find(name => now.get(name) === before.get(name))
+        return idle === undefined ? null : `nobody commits ${idle}`
+      })
+    })
+    await Promise.all(checks)
+  }
+
+  async #growQueue(director: ClusterClient): Promise<void> {
+    const count = this.#queuePartitions.length + 1
+    const request = { topics: [{ name: QUEUE_TOPIC, count, assignments: null }], timeoutMs: 8000, validateOnly: false }
+    await until(director, director.clock.now() + SETTLE_MS, `cannot add a partition to ${QUEUE_TOPIC}`, async () => {
+      await director.ask(-1, CreatePartitions, 1, request)
+      return this.#queuePartitions.length >= count || null
+    })
   }
 
   async #checkDeadLetters(director: ClusterClient): Promise<void> {
@@ -228,6 +237,17 @@ export class GroupRun {
       this.#deliveriesOf(partition).completed(firmEnd)
     }
     return null
+  }
+}
+
+/** Waits until `find` returns no problem. */
+async function eventually(client: ClusterClient, invariant: string, find: () => Promise<string | null>): Promise<void> {
+  const deadline = client.clock.now() + SETTLE_MS
+  for (;;) {
+    const problem = await find().catch(describeUnavailable)
+    if (problem === null) return
+    if (client.clock.now() > deadline) throw new Violation(`${invariant}: after ${SETTLE_MS} ms, ${problem}`)
+    await client.pause(200)
   }
 }
 

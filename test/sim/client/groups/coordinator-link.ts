@@ -6,6 +6,8 @@ import type { World } from '../../world.js'
 import type { Address, ClusterClient } from '../cluster-client.js'
 import { isPassing, unexpected } from '../errors.js'
 
+const LOST_ONE_IN = 25
+
 /** The coordinator has moved, is loading or cannot be reached. */
 export class Unavailable extends Error {}
 
@@ -37,6 +39,11 @@ export class CoordinatorLink {
       const { nodeId } = this.#coordinator
       this.world.debug(this.client.clientId, `${api.name} to n${nodeId}`, request)
       const response = await this.client.askAt(this.#coordinator, api, version, request)
+      // Faults of the network rarely hit the one response that has a new epoch or assignment.
+      if (!this.world.isHealed && this.client.random.below(LOST_ONE_IN) === 0) {
+        this.client.close()
+        throw this.#forget()
+      }
       this.world.debug(this.client.clientId, `${api.name} from n${nodeId}`, response)
       return response
     } catch (error) {
