@@ -49,6 +49,7 @@ const STANDARD_MESSAGES: Partial<Record<ErrorName, string>> = {
   NOT_COORDINATOR: 'This is not the correct coordinator.',
   INVALID_GROUP_ID: 'The group id is invalid.',
   TOPIC_AUTHORIZATION_FAILED: 'Topic authorization failed.',
+  GROUP_AUTHORIZATION_FAILED: 'Group authorization failed.',
   UNSUPPORTED_VERSION: 'The version of API is not supported.',
   NON_EMPTY_GROUP: 'The group is not empty.',
   FENCED_STATE_EPOCH: 'The coordinator rejected the request because the state epoch did not match.',

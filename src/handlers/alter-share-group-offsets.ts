@@ -15,7 +15,7 @@ export const alterShareGroupOffsets = handler(
   AlterShareGroupOffsets,
   async ({ groups: { cluster }, shareGroups }: ShareGroupServices, request, _context, permissions) => {
     if (cluster.levelOf('share') === 0) throw standardError(ErrorCode.UNSUPPORTED_VERSION)
-    permissions.require('READ', 'GROUP', request.groupId)
+    if (!permissions.allows('READ', 'GROUP', request.groupId)) throw standardError(ErrorCode.GROUP_AUTHORIZATION_FAILED)
     if (request.groupId === '') throw standardError(ErrorCode.INVALID_GROUP_ID)
     const asked = request.topics.map(({ topicName, partitions }) => {
       const { id: topicId = ZERO_UUID, partitionCount = 0 } = cluster.topics.byName(topicName) ?? {}

@@ -20,7 +20,8 @@ export const deleteShareGroupOffsets = handler(
   DeleteShareGroupOffsets,
   async ({ groups: { cluster }, shareGroups }: ShareGroupServices, request, _context, permissions) => {
     if (cluster.levelOf('share') === 0) throw standardError(ErrorCode.UNSUPPORTED_VERSION)
-    permissions.require('DELETE', 'GROUP', request.groupId)
+    if (!permissions.allows('DELETE', 'GROUP', request.groupId))
+      throw standardError(ErrorCode.GROUP_AUTHORIZATION_FAILED)
     if (request.groupId === '') throw standardError(ErrorCode.INVALID_GROUP_ID)
     const names = request.topics.map(({ topicName }) => topicName)
     const { allowed, denied } = splitAllowed(names, name => permissions.allows('READ', 'TOPIC', name))
