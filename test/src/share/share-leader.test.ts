@@ -69,7 +69,7 @@ test('a rejected record reaches the dead-letter topic', async t => {
   assert.equal(summaryOf(await fetch()), '0-2x1')
   assert.equal(summaryOf(await fetch([[0, 2, 1, 3, 2]])), '2-2x2')
   assert.deepEqual(
-    (await kafka.records('dlq.t', { count: 1, timeoutMs: 30_000 })).map(({ value }) => value),
+    (await kafka.records('dlq.t', { count: 1, timeout: 30_000 })).map(({ value }) => value),
     ['bad'],
   )
 })
