@@ -63,6 +63,11 @@ test('fast rebalances shorten the heartbeat interval, but not the wait for sourc
   assert.equal((await repeat(waiting, ({ errorCode }) => errorCode === ErrorCode.NONE)).heartbeatIntervalMs, 5000)
 })
 
+test('with fast rebalances, a member of a vanished group is told to join again', async t => {
+  const { join } = await start(t, internal('log'), { 'group.fast.rebalance.enable': 'true' })
+  assert.equal((await join({ memberEpoch: 2, topology: null })).errorCode, ErrorCode.UNKNOWN_MEMBER_ID)
+})
+
 test('the longest names do not break the responses of a group', async t => {
   const { join } = await start(t)
   const long = 'x'.repeat(32_767)

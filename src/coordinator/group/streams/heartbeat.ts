@@ -12,6 +12,7 @@ import { hashMapOrder, javaHash } from '../../java-order.js'
 import type { Tasks } from '../assignors/types.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { pacedHeartbeatMs } from '../heartbeat-pace.js'
+import { rejoinIfVanished } from '../heartbeats.js'
 import { groupRecord } from '../records.js'
 import { type Admission, admit, samePlacement } from './admission.js'
 import { endpointsOf, sameEndpoint } from './endpoints.js'
@@ -45,6 +46,7 @@ export function bareResponse(errorCode: ErrorCode, errorMessage: string | null =
 
 /** The request must have passed `requestError`. Throws ApiError. */
 export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: HeartbeatClient): HeartbeatResult {
+  rejoinIfVanished(turn, request.groupId, request.memberEpoch)
   if (request.memberEpoch < 0) return leave(turn, request)
   const { groupId, memberId } = request
   const admission = admit(turn, request, client)
