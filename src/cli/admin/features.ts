@@ -1,4 +1,4 @@
-/** `ottla features`: the feature levels of a cluster. They do not rise by themselves when its nodes get a new version. */
+/** `ottla features`: the feature levels of a cluster. A new version of its nodes does not raise them. */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { KRAFT_VERSION } from '../../metadata/supported-features.js'

@@ -2,7 +2,7 @@
 import type { ConfigMap } from '../../config/layers.js'
 import type { Finding } from './finding.js'
 
-const CONSUMER_GROUP_HEARTBEAT = 68
+const PROTOCOL_FEATURES = new Map([['consumer', 'group.version'], ['streams', 'streams.version']])
 
 /** The client's option, the side on which it is wrong, the broker's limit, and the effect. */
 const LIMITS = [
@@ -12,11 +12,11 @@ const LIMITS = [
   ['max.request.size', 'above', 'message.max.bytes', 'warning', 'Topics without their own limit reject large records'],
 ] as const
 
-/** `apiKeys`: the APIs that the broker serves. Options that are missing on either side are not compared. */
+/** `features`: those with a level above 0. Options that are missing on either side are not compared. */
 export function* clientOptionFindings(
   client: ConfigMap,
   broker: ConfigMap,
-  apiKeys: readonly number[],
+  features: readonly string[],
 ): Generator<Finding> {
   const textOf = (name: string) => client.get(name)?.trim().toLowerCase()
   for (const [name, side, limitName, severity, effect] of LIMITS) {
@@ -38,8 +38,11 @@ export function* clientOptionFindings(
   if (isIdempotent && ['0', '1'].includes(textOf('acks') ?? '')) {
     yield conflict(`Idempotent and transactional producers do not start with acks=${textOf('acks')}.`, 'acks', 'all')
   }
-  if (textOf('group.protocol') === 'consumer' && !apiKeys.includes(CONSUMER_GROUP_HEARTBEAT)) {
-    yield conflict('The broker does not support group.protocol=consumer (KIP-848).', 'group.protocol', 'classic')
+  const protocol = textOf('group.protocol') ?? ''
+  const feature = PROTOCOL_FEATURES.get(protocol)
+  if (feature !== undefined && !features.includes(feature)) {
+    const problem = `group.protocol=${protocol} needs ${feature} 1, which the cluster lacks (see 'ottla features').`
+    yield conflict(problem, 'group.protocol', 'classic')
   }
 }
 

@@ -169,9 +169,13 @@ class Examination {
 
   async options(): Promise<string> {
     const { peer } = await this.#link()
-    const { apiKeys } = await peer.send(ApiVersions, 0, { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' })
-    const keys = apiKeys.map(({ apiKey }) => apiKey)
-    this.findings.push(...clientOptionFindings(this.#visit.options, this.#anyOptions(), keys))
+    const software = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
+    const { apiKeys } = await peer.send(ApiVersions, 0, software)
+    // Features are in version 3.
+    const version = Math.min(apiKeys.find(({ apiKey }) => apiKey === ApiVersions.key)?.maxVersion ?? 0, 3)
+    const { finalizedFeatures } = await peer.send(ApiVersions, version, software)
+    const features = finalizedFeatures.filter(each => each.maxVersionLevel > 0).map(({ name }) => name)
+    this.findings.push(...clientOptionFindings(this.#visit.options, this.#anyOptions(), features))
     if (this.#placement === null) throw new Skipped('needs the check of the partitions')
     this.findings.push(...brokerOptionFindings(this.#options, this.#placement))
     if (this.#options.size === 0) throw new Skipped('needs a broker, and the permission DescribeConfigs on the cluster')
