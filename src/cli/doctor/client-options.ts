@@ -2,7 +2,10 @@
 import type { ConfigMap } from '../../config/layers.js'
 import type { Finding } from './finding.js'
 
-const PROTOCOL_FEATURES = new Map([['consumer', 'group.version'], ['streams', 'streams.version']])
+const PROTOCOL_FEATURES = new Map([
+  ['consumer', 'group.version'],
+  ['streams', 'streams.version'],
+])
 
 /** The client's option, the side on which it is wrong, the broker's limit, and the effect. */
 const LIMITS = [

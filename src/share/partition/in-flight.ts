@@ -67,7 +67,7 @@ export class InFlight {
     this.endOffset = startOffset
     for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stored) {
       if (lastOffset < Math.max(firstOffset, this.endOffset)) continue
-      // Records in their first delivery have no stored state.
+      // Records in their first delivery have no stored state. They become available, so no share record is skipped.
       this.extendTo(firstOffset)
       this.extendTo(lastOffset + 1)
       const run = this.runs.at(-1)!

@@ -51,7 +51,7 @@ interface Change {
 /**
  * A partition that this broker leads, as one share group consumes it. Loads the state from the share coordinator, and
  * stores each transition before it takes effect. One write is in progress at a time, and the next one has all
- * transitions that began meanwhile.
+ * transitions that began meanwhile. So acknowledged share records are not delivered again by a later leader.
  */
 export class SharePartition implements WaitingFetch, Parkable {
   readonly key: ShareKey

@@ -1,5 +1,5 @@
 /**
- * Moves one member towards its target. A partition never has two owners: a member keeps its epoch until it has revoked
+ * Moves one member towards its target. There is one owner per partition: a member keeps its epoch until it has revoked
  * what it loses, and gets a partition only after the previous owner has revoked it.
  *
  *   STABLE --loses partitions--> UNREVOKED --has revoked them: new epoch--> UNRELEASED --gets the rest--> STABLE

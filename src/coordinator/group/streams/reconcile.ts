@@ -5,7 +5,7 @@
  *
  * A step with nothing to wait for is skipped. One member of the group runs a task as active. One member of a process
  * holds it in any role, because they share the state directory. A member changes the role of a task without a gap, so
- * that it keeps the state.
+ * that it keeps the state. Only active tasks commit, so there is one owner per partition.
  */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Tasks } from '../assignors/types.js'
