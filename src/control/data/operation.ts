@@ -61,7 +61,10 @@ export class Operation {
     const release = keepProcessAlive()
     this.restartTimeout()
     try {
-      return await work(this)
+      const result = await work(this)
+      // Reading may need no I/O. A test that polls in a loop would then never let the broker and the clients run.
+      await new Promise<void>(soon)
+      return result
     } finally {
       release()
     }

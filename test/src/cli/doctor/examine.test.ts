@@ -5,6 +5,7 @@ import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { diskFindings } from '#src/cli/doctor/disks.js'
 import { voterFindings } from '#src/cli/doctor/quorum.js'
 import { askAddress, until } from '../../../support/cluster-client.js'
+import { commandsFor } from '../admin/run.js'
 import { broker, cluster, createTopic, diagnose, expectFindings, forward, login, namesOf } from './setups.js'
 
 const HOUR_MS = 3_600_000
@@ -117,6 +118,8 @@ for (const [name, value, expected] of [
 
 test('conflicting options of a client, and the proposed settings', async context => {
   const { bootstrapServers } = await broker(context)
+  expectFindings(await diagnose(bootstrapServers, { 'group.protocol': 'consumer' }))
+  await commandsFor({ bootstrapServers }).ok('features downgrade group.version=0 --yes')
   for (const [severity, properties] of [
     ['error', { 'session.timeout.ms': '1' }],
     ['error', { 'session.timeout.ms': '99000000' }],

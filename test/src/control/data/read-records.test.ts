@@ -84,3 +84,14 @@ test('a wait ends in real time under fake timers, with its signal, and when the 
   await kafka.nodes[0]!.stop()
   await stopped
 })
+
+test('a loop that polls for records lets the event loop turn', async t => {
+  const kafka = await ownNodes(t, 1)
+  await kafka.createTopics(['t'])
+  let hasTurned = false
+  setImmediate(() => {
+    hasTurned = true
+  })
+  await kafka.records('t')
+  assert.ok(hasTurned)
+})
