@@ -9,8 +9,11 @@ import type { Running } from '../brokers.js'
 import { closeAll, isStable, Member, startEvenly, until } from './member.js'
 import { check, connect, connectToCoordinator } from './requests.js'
 
-/** Longer than the assignment interval, and than the time for which Ottla speeds up heartbeats after a change. */
-const SETTLE_MS = 2500
+/** Longer than the assignment interval, so that the joins do not delay the next assignment. */
+const SETTLE_MS = 1100
+/** Longer than the time for which `group.fast.rebalance.enable` keeps its shortest intervals after a change. */
+const FAST_SETTLE_MS = 2500
+const DEFAULT_INTERVAL_MS = 5000
 
 async function newMembers(broker: Running, groupId: string, topic: NamedTopic): Promise<Member[]> {
   const peers = await connectToCoordinator(broker, groupId, topic.partitionCount)
@@ -50,7 +53,7 @@ async function replace(broker: Running, leaving: Member, others: readonly Member
   const owner = () => others.find(member => member.partitions.includes(partition))
   const expected = nextOwner(others, partition)
   const fetcher = await connect(broker)
-  await sleep(SETTLE_MS)
+  await sleep(expected.intervalMs < DEFAULT_INTERVAL_MS ? FAST_SETTLE_MS : SETTLE_MS)
   const settled = performance.now()
   const halfway = () => expected.respondedAtMs + expected.intervalMs / 2
   await until('heartbeat', () => halfway() >= settled)
