@@ -113,7 +113,8 @@ public class Clients extends Thread implements ConsumerRebalanceListener {
   }
 
   @Override public void onPartitionsLost(Collection<TopicPartition> partitions) {
-    for (var one : partitions) say("lost", one.partition());
+    // A classic member that closes during a rebalance also reports its partitions as lost.
+    for (var one : partitions) say(stopping ? "revoked" : "lost", one.partition());
   }
 
   void share() {

@@ -22,7 +22,21 @@ const ADMIN = '0081_admin'
 const MANY_TOPICS = '0045'
 
 /** The units that run without `--long`. */
-const QUICK: readonly string[] = []
+const QUICK: readonly string[] = [
+  '0175_share_consumer_groups',
+  '0029_assign_offset',
+  '0030_offset_commit',
+  '0056_balanced_group_mt',
+  '0069_consumer_add_parts',
+  '0099_commit_metadata',
+  '0102_static_group_rebalance',
+  '0081_admin/do_test_DescribeConfigs_groups',
+  '0081_admin/do_test_DeleteConsumerGroupOffsets',
+  '0113_cooperative_rebalance/b_subscribe_with_cb_test',
+  '0113_cooperative_rebalance/h_delete_topic',
+  '0113_cooperative_rebalance/k_add_partition',
+  '0113_cooperative_rebalance/l_unsubscribe',
+]
 
 /** librdkafka's tests of groups with `group.protocol=consumer`, and its tests of share groups. */
 export const librdkafkaGroupsTests: UpstreamSuite = {
