@@ -12,6 +12,7 @@ import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import type { AppendInfo, AppendOptions } from '#storage/log-types.js'
 import type { VerificationGuard } from '#storage/verification-guards.js'
+import { SHARE_TOPIC } from '../controller/internal-topics.js'
 import type { PartitionImage } from '../metadata/image.js'
 import type { Millis } from '../runtime/ports.js'
 import type { BrokerView } from './broker-view.js'
@@ -57,6 +58,9 @@ export interface TransactionalProducer {
   /** The client uses transaction version 2 (Produce 12+, TxnOffsetCommit 5+). */
   readonly addsPartition?: boolean
 }
+
+/** The limit that replaces `max.message.bytes`. Recovery, the log cleaner and followers take at most 256 MiB. */
+const COORDINATOR_BATCH_BYTES_MAX = 128 * 1024 * 1024
 
 /** Shared by all partitions: a batch is validated and appended before the next one is validated. */
 const validated: ValidatedBatch = newValidatedBatch()
@@ -273,9 +277,26 @@ export class Partition {
   /** Takes over the leader's high watermark and log start offset, as far as this log reaches. Throws LogError. */
   followLeader(highWatermark: number, logStartOffset: number): void {
     const { log } = this
-    if (logStartOffset > log.logStartOffset) log.advanceStart(Math.min(logStartOffset, log.logEndOffset))
+    if (logStartOffset > log.logStartOffset) {
+      if (this.topic.name !== SHARE_TOPIC) log.advanceStart(Math.min(logStartOffset, log.logEndOffset))
+      else if (highWatermark <= log.logEndOffset) this.#pruneAfterSync(logStartOffset)
+    }
     this.#setHighWatermark(Math.min(Math.max(highWatermark, log.logStartOffset), log.logEndOffset))
     this.#wakeLater()
+  }
+
+  /** Without the sync, a power failure could lose new snapshots of share state after the old ones are deleted. */
+  #pruneAfterSync(offset: number): void {
+    const { log } = this
+    const { truncations } = this.#progress
+    const prune = (): void => {
+      if (this.log !== log || this.isRemoved || this.isOffline || this.leader !== null) return
+      if (truncations === this.#progress.truncations) log.advanceStart(Math.min(offset, this.highWatermark))
+    }
+    log
+      .sync()
+      .then(prune)
+      .catch(error => this.#host.onSyncFailure(this, log, error))
   }
 
   /** Truncates the log to `offset`, where it diverges from the leader's log. Throws LogError. */
@@ -426,7 +447,7 @@ export class Partition {
       leaderEpoch,
       nowMs,
       origin: 'coordinator',
-      isUnlimited,
+      isUnlimited: isUnlimited && batch.length <= COORDINATOR_BATCH_BYTES_MAX,
       transactionVersion,
       guard,
       verification,

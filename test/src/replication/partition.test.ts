@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Produce } from '#protocol/messages/produce.js'
+import { appendFetched } from '#src/replication/follower/follower-log.js'
 import { batchOf, produceRequest, produceTo, replicaSetting } from '../handlers/replica-support.js'
 
 async function leading() {
@@ -63,4 +64,46 @@ test('flush.messages=1: records from a killed process count only after a sync', 
   await clock.settle()
   assert.equal(client.receive(Produce, 9).responses[0]!.partitionResponses[0]!.baseOffset, 0)
   assert.equal(partition.highWatermark, 1)
+})
+
+test('a follower prunes share state only when the newer snapshots are on its device', async () => {
+  const { broker, disk, clock } = await replicaSetting()
+  broker.createTopic('__share_group_state', 1, { replicas: [1, 2], isr: [1] })
+  const partition = broker.replicas.partitionOf('__share_group_state', 0)
+  partition.appendFromCoordinator(batchOf(['old', 'new']), 0)
+  broker.changePartition('__share_group_state', 0, { leader: 2, isr: [1, 2] })
+  partition.followLeader(3, 1)
+  await clock.settle()
+  const release = disk.holdSyncs()
+  partition.followLeader(2, 1)
+  await clock.settle()
+  assert.equal(partition.log.logStartOffset, 0)
+  release()
+  await clock.settle()
+  assert.deepEqual([partition.log.logStartOffset, partition.log.recoveryPoint], [1, 2])
+})
+
+test('a batch of a coordinator above max.message.bytes is replicated and recovered', async () => {
+  const { partition } = await leading()
+  partition.appendFromCoordinator(batchOf(['x'.repeat(3_000_000)]), 0, 0, null, true)
+  const follower = await replicaSetting()
+  const id = follower.broker.createTopic('t', 1)
+  for (const offset of [0, 2]) {
+    const records = Buffer.from(partition.log.read(offset, 1, 3, true)!.buffer)
+    appendFetched(follower.broker.replicas.partitionOf('t', 0), 4, { records, highWatermark: 0, logStartOffset: 0 }, 0)
+  }
+  const { broker } = await replicaSetting({
+    disk: follower.disk.killed(),
+    clock: follower.clock,
+    prepare: again => again.createTopic('t', 1, { id, leaderEpoch: 5 }),
+  })
+  assert.ok(broker.replicas.partitionOf('t', 0).log.read(2, 1, 3, true)!.buffer.length > 3_000_000)
+})
+
+test('a coordinator cannot append a batch that recovery and followers would refuse', async () => {
+  const { partition } = await leading()
+  const batch = Buffer.alloc(129 * 1024 * 1024)
+  batchOf(['a']).copy(batch)
+  batch.writeInt32BE(batch.length - 12, 8)
+  assert.throws(() => partition.appendFromCoordinator(batch, 0, 0, null, true), { code: 'MESSAGE_TOO_LARGE' })
 })
