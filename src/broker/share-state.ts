@@ -34,7 +34,7 @@ export class ShareState implements MetadataSubscriber {
   }
   readonly deadLetters: DeadLetters = {
     isEnabled: groupId => hasDeadLetterTopic(this.#cluster, groupId),
-    write: (key, range) => this.#openWriter().write(key, range),
+    write: (key, range, owner) => this.#openWriter().write(key, range, owner),
   }
   readonly #parts: ShareStateParts
   readonly #cluster: ClusterView

@@ -4,7 +4,7 @@ import type { StateResult } from '../coordinator/share/share-state.js'
 import type { HostedTopic, TopicIndex } from '../replication/topic-index.js'
 import type { Permissions } from '../security/acl/authorizer.js'
 import { areWellFormed } from './partition/acknowledge.js'
-import { SUCCESS } from './partition/share-partition.js'
+import { type SharePartition, SUCCESS } from './partition/share-partition.js'
 import type { DeliveryConfig } from './share-config.js'
 import type { SharePartitions } from './share-partitions.js'
 import type { ShareSession } from './share-sessions.js'
@@ -13,6 +13,9 @@ const NOT_LOADED: StateResult = {
   errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   errorMessage: 'This server does not host this topic-partition.',
 }
+
+/** Repeated partitions in one request. Each may take a pass over all records in flight. */
+const REPEATS_MAX = 100
 
 /** The member that sent a request. */
 export interface Requester {
@@ -44,6 +47,8 @@ export function acknowledgeAll(
   done: (partitions: readonly AcknowledgedPartition[]) => void,
 ): void {
   const all: AcknowledgedPartition[] = []
+  const seen = new Set<SharePartition>()
+  let repeats = 0
   let hasValid = false
   let waiting = 1
   const finishOne = (): void => {
@@ -68,6 +73,11 @@ export function acknowledgeAll(
         entry.result = NOT_LOADED
         continue
       }
+      if (seen.has(share) && ++repeats > REPEATS_MAX) {
+        entry.result = { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: null }
+        continue
+      }
+      seen.add(share)
       waiting++
       share.acknowledge(session.memberId, batches, config, result => {
         entry.result = result

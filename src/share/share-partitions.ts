@@ -6,6 +6,8 @@ import { SHARE_PARTITION_BYTES, SharePartition, type SharePartitionHost } from '
 interface Group {
   readonly shares: Map<Partition, SharePartition>
   users: number
+  /** The users that are sessions. The others are connections. */
+  sessions: number
 }
 
 /**
@@ -22,7 +24,7 @@ export class SharePartitions {
 
   /** Keeps the share partitions of a group until `release` is called. */
   retain(groupId: string): void {
-    const group: Group = this.#groups.get(groupId) ?? { shares: new Map(), users: 0 }
+    const group: Group = this.#groups.get(groupId) ?? { shares: new Map(), users: 0, sessions: 0 }
     this.#groups.set(groupId, group)
     if (group.users++ === 0) for (const share of group.shares.values()) share.setUsed(true)
   }
@@ -32,6 +34,18 @@ export class SharePartitions {
     if (--group.users > 0) return
     if (group.shares.size === 0) this.#groups.delete(groupId)
     for (const share of group.shares.values()) share.setUsed(false)
+  }
+
+  /** Like `retain`. While the group had no session, its offsets may have changed. */
+  addSession(groupId: string): void {
+    this.retain(groupId)
+    const group = this.#groups.get(groupId)!
+    if (group.sessions++ === 0) for (const share of group.shares.values()) void share.verify()
+  }
+
+  removeSession(groupId: string): void {
+    this.#groups.get(groupId)!.sessions--
+    this.release(groupId)
   }
 
   find(groupId: string, partition: Partition | undefined): SharePartition | undefined {

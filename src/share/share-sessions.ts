@@ -64,7 +64,7 @@ export class ShareSessions {
     const old = this.#sessions.get(key)
     const isFull = this.#sessions.size >= this.#sessionsMax() || !this.#account.hasRoomFor(bytesOf(groupId))
     if (old === undefined && isFull) return null
-    this.#partitions.retain(groupId)
+    this.#partitions.addSession(groupId)
     if (old !== undefined) this.#remove(old)
     const connection = this.#connect(channel, groupId)
     const session: ShareSession = { groupId, memberId, partitions: new Map(), connection, epoch: 1, fetches: 0 }
@@ -144,7 +144,7 @@ export class ShareSessions {
     session.connection.sessions.delete(session)
     this.#sessions.delete(sessionKeyOf(session.groupId, session.memberId))
     this.#account.give(bytesOf(session.groupId) + session.partitions.size * PARTITION_BYTES)
-    this.#partitions.release(session.groupId)
+    this.#partitions.removeSession(session.groupId)
   }
 }
 

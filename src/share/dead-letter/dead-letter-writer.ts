@@ -1,16 +1,16 @@
-import { ApiError, isRetriable } from '#protocol/errors.js'
+import { ApiError, ErrorCode, isRetriable } from '#protocol/errors.js'
 import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
 import type { ShareKey } from '../../coordinator/share/share-state.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { Destination } from './dead-letter-topics.js'
-import type { DeadLetterRange } from './dead-letters.js'
+import type { DeadLetterRange, LetterOwner } from './dead-letters.js'
 import { buildLetters } from './letter-batch.js'
 import { type ReadBatch, SourceReader } from './source-reader.js'
 
 /** Batches that are built or sent at the same time. */
 const WRITES_MAX = 8
-/** After failing for this long, records are archived without a dead letter, so that their group can go on. */
-export const RETRY_MS_MAX: Millis = 120_000
+/** A lasting failure is logged about once a minute. */
+const FAILURES_PER_WARNING = 30
 const PAUSE_MS_MIN: Millis = 20
 const PAUSE_MS_MAX: Millis = 2000
 
@@ -25,8 +25,7 @@ export interface DeadLetterWriterParts {
 
 interface Unwritten extends DeadLetterRange {
   firstOffset: number
-  /** The end of retries. The first failure sets it. */
-  deadline: Millis
+  readonly owner: LetterOwner | undefined
   readonly resolve: (mayArchive: boolean) => void
 }
 
@@ -53,13 +52,17 @@ export class DeadLetterWriter {
   }
 
   /** See `DeadLetters.write`. */
-  write(key: ShareKey, { firstOffset, lastOffset, deliveryCount, cause }: DeadLetterRange): Promise<boolean> {
+  write(
+    key: ShareKey,
+    { firstOffset, lastOffset, deliveryCount, cause }: DeadLetterRange,
+    owner?: LetterOwner,
+  ): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false)
     return new Promise(resolve => {
       const id = coordinatorKeyOf(key)
       const known = this.#queues.get(id)
       const queue = known ?? { key, ranges: [], failures: 0, pause: null }
-      queue.ranges.push({ firstOffset, lastOffset, deliveryCount, cause, deadline: Infinity, resolve })
+      queue.ranges.push({ firstOffset, lastOffset, deliveryCount, cause, owner, resolve })
       if (known !== undefined) return
       this.#queues.set(id, queue)
       this.#schedule(queue)
@@ -97,7 +100,8 @@ export class DeadLetterWriter {
   async #writeBatch(queue: LetterQueue): Promise<void> {
     const { sourceOf, destinationOf, wallTime, logger } = this.#parts
     const { key } = queue
-    const origin = this.#isClosed ? null : sourceOf(key)
+    dropClosed(queue)
+    const origin = this.#isClosed || queue.ranges.length === 0 ? null : sourceOf(key)
     // The next leader finds the records in the state ARCHIVING, and writes them.
     if (origin === null) return abandon(queue)
     const { topicName } = origin
@@ -118,24 +122,33 @@ export class DeadLetterWriter {
     } catch (error) {
       queue.failures++
       const firstOffset = queue.ranges[0]?.firstOffset
-      const isFinal = error instanceof ApiError && !isRetriable(error.code)
-      const records = finish(queue, isFinal ? attempted : this.#overdueRecords(queue))
-      if (records === 0) return
-      this.counts.failed += records
       const reason = (error as Error).message
-      const message = 'cannot write to the dead-letter topic: archiving the records without dead letters'
-      logger.error({ ...fields, firstOffset, records, reason }, message)
+      if (isFinal(error)) {
+        const records = finish(queue, attempted)
+        if (records === 0) return
+        this.counts.failed += records
+        const message = 'cannot write to the dead-letter topic: archiving the records without dead letters'
+        logger.error({ ...fields, firstOffset, records, reason }, message)
+      } else if (queue.failures % FAILURES_PER_WARNING === 0) {
+        logger.warn(
+          { ...fields, firstOffset, reason },
+          'cannot write to the dead-letter topic: keeping the records and retrying',
+        )
+      }
     }
   }
+}
 
-  #overdueRecords({ ranges }: LetterQueue): number {
-    const now = this.#parts.clock.now()
-    let records = 0
-    for (const range of ranges) {
-      range.deadline = Math.min(range.deadline, now + RETRY_MS_MAX)
-      if (range.deadline <= now) records += range.lastOffset - range.firstOffset + 1
-    }
-    return records
+function isFinal(error: unknown): boolean {
+  // Creating the topic fails with INVALID_REPLICATION_FACTOR while brokers are missing.
+  return error instanceof ApiError && !isRetriable(error.code) && error.code !== ErrorCode.INVALID_REPLICATION_FACTOR
+}
+
+/** Removes the ranges of closed share partitions, because the next load hands them over again. */
+function dropClosed({ ranges }: LetterQueue): void {
+  for (const range of ranges.splice(0)) {
+    if (range.owner?.isOpen === false) range.resolve(false)
+    else ranges.push(range)
   }
 }
 

@@ -8,6 +8,11 @@ export interface DeadLetterRange {
   readonly cause: 'rejected' | 'delivery-limit'
 }
 
+/** The share partition that waits for dead letters. */
+export interface LetterOwner {
+  readonly isOpen: boolean
+}
+
 /** Writes to the dead-letter topics of share groups (KIP-1191). */
 export interface DeadLetters {
   /** Whether `share.version` has dead-letter topics and the group names one. */
@@ -15,7 +20,7 @@ export interface DeadLetters {
   /**
    * Writes one record for each offset. Call it on the leader of the partition, after the state ARCHIVING is stored.
    * Resolves with true when the records may be archived: they are written, or the failure is final and logged. Resolves
-   * with false if this broker stops or loses the leadership first. Does not reject.
+   * with false if this broker stops or loses the leadership first, or if `owner` closes. Does not reject.
    */
-  write(key: ShareKey, range: DeadLetterRange): Promise<boolean>
+  write(key: ShareKey, range: DeadLetterRange, owner?: LetterOwner): Promise<boolean>
 }

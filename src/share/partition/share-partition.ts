@@ -74,6 +74,9 @@ export class SharePartition implements WaitingFetch, Parkable {
   readonly #host: SharePartitionHost
   #leaderEpoch: number
   #stateEpoch = -1
+  /** The share coordinator has at least this start offset. */
+  #storedStart = -1
+  #isVerifying = false
   #queued: Change[] = []
   #isWriting = false
   #deadLetterWrites = 0
@@ -106,6 +109,7 @@ export class SharePartition implements WaitingFetch, Parkable {
     const startOffset = stored.startOffset === -1 ? await this.#resetOffset() : stored.startOffset
     if (!this.isOpen) return
     this.#stateEpoch = stored.stateEpoch
+    this.#storedStart = stored.startOffset
     this.inFlight = new InFlight(startOffset, stored.stateBatches)
     const { deliveryCountLimit } = this.#config
     for (const run of this.inFlight.runs) {
@@ -114,6 +118,18 @@ export class SharePartition implements WaitingFetch, Parkable {
     }
     this.#afterChange()
     for (const waiter of [...this.waiters]) waiter.onChanged(this)
+  }
+
+  /** Closes the share partition if its offsets were reset or deleted since it was loaded. */
+  async verify(): Promise<void> {
+    if (this.inFlight === null || this.#isVerifying || !this.isOpen) return
+    const storedStart = this.#storedStart
+    this.#isVerifying = true
+    const { errorCode, stateEpoch, startOffset } = await this.#host.state.read(this.key, this.#leaderEpoch)
+    this.#isVerifying = false
+    // A new group of the same name may have the same state epoch.
+    const isCurrent = errorCode === ErrorCode.NONE && stateEpoch === this.#stateEpoch && startOffset >= storedStart
+    if (!isCurrent) this.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   async #resetOffset(): Promise<number> {
@@ -221,10 +237,11 @@ export class SharePartition implements WaitingFetch, Parkable {
     this.#queued = []
     this.#isWriting = true
     const runs = changes.length === 1 ? changes[0]!.runs : changes.flatMap(change => change.runs)
+    const { startOffset } = this.inFlight!
     const written = this.#host.state.write(this.key, {
       stateEpoch: this.#stateEpoch,
       leaderEpoch: this.#leaderEpoch,
-      startOffset: this.inFlight!.startOffset,
+      startOffset,
       deliveryCompleteCount: Math.min(this.inFlight!.completeCount, INT32_MAX),
       stateBatches: runs.map(({ firstOffset, lastOffset, nextState, deliveryCount }) => ({
         firstOffset,
@@ -236,6 +253,9 @@ export class SharePartition implements WaitingFetch, Parkable {
     void written.then(stored => {
       const result = stored.errorCode === ErrorCode.NONE ? SUCCESS : this.#failure('write', stored)
       this.#isWriting = false
+      if (result === SUCCESS) this.#storedStart = startOffset
+      // The state was deleted. A repeated write could reach a new group of the same name.
+      if (stored.errorCode === ErrorCode.INVALID_REQUEST) this.close(result.errorCode)
       if (this.errorCode === ErrorCode.NONE) this.#settle(runs, result)
       this.#write()
       for (const { done } of changes) done?.(result)
@@ -258,7 +278,8 @@ export class SharePartition implements WaitingFetch, Parkable {
     const { firstOffset, lastOffset, deliveryCount } = run
     const cause = isRejected ? 'rejected' : 'delivery-limit'
     this.#deadLetterWrites++
-    void this.#host.deadLetters.write(this.key, { firstOffset, lastOffset, deliveryCount, cause }).then(isDone => {
+    const range = { firstOffset, lastOffset, deliveryCount, cause } as const
+    void this.#host.deadLetters.write(this.key, range, this).then(isDone => {
       this.#deadLetterWrites--
       // The records stay ARCHIVING, so the next load hands them over again.
       if (!isDone) this.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)

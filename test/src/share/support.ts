@@ -60,11 +60,18 @@ class FakeState {
   /** Each ends a write. */
   readonly held: (() => void)[] = []
   holdsWrites = false
+  stateEpoch = 1
   errorCode: ErrorCode = ErrorCode.NONE
 
   async read({ partition }: ShareKey) {
     const { startOffset, batches } = this.stored[partition]!
-    return { errorCode: this.errorCode, errorMessage: null, stateEpoch: 1, startOffset, stateBatches: batches }
+    return {
+      errorCode: this.errorCode,
+      errorMessage: null,
+      stateEpoch: this.stateEpoch,
+      startOffset,
+      stateBatches: batches,
+    }
   }
 
   async write({ partition }: ShareKey, change: StateWrite): Promise<StateResult> {

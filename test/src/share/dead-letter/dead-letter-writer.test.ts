@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { readRecords } from '#protocol/records/reader.js'
-import { DeadLetterWriter, RETRY_MS_MAX } from '#src/share/dead-letter/dead-letter-writer.js'
+import { DeadLetterWriter } from '#src/share/dead-letter/dead-letter-writer.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { keyOf } from '../../coordinator/share/support.js'
@@ -65,17 +65,41 @@ test('letters of many partitions outlast a temporary failure', async () => {
   assert.deepEqual([await Promise.all(results), batches], [Array(20).fill(true), Array(20).fill('10=v10')])
 })
 
-test('a final or lasting failure is logged and counted, and lets the group go on', async () => {
-  for (const [failure, ms] of [
-    [new ApiError(ErrorCode.INVALID_RECORD), 0],
-    [new Error('closed'), RETRY_MS_MAX + 2000],
-  ] as const) {
-    const { clock, world, logger, write, writer } = start()
+test('a final failure is logged and counted, and lets the group go on', async () => {
+  const { clock, world, logger, write, writer } = start()
+  world.failure = new ApiError(ErrorCode.INVALID_RECORD)
+  const result = write(10, 12)
+  await clock.advance(0)
+  assert.deepEqual([await result, writer.counts.failed, logger.lines.map(line => line.level)], [true, 3, ['error']])
+})
+
+test('a long outage is logged and loses no letter', async () => {
+  for (const failure of [
+    new Error('closed'),
+    new ApiError(ErrorCode.NOT_ENOUGH_REPLICAS),
+    new ApiError(ErrorCode.INVALID_REPLICATION_FACTOR),
+  ]) {
+    const { clock, world, logger, write, batches } = start()
     world.failure = failure
-    const result = write(10, 12)
-    await clock.advance(ms)
-    assert.deepEqual([await result, writer.counts.failed, logger.lines.map(line => line.level)], [true, 3, ['error']])
+    const result = write(10)
+    await clock.advance(600_000)
+    world.failure = null
+    await clock.advance(2000)
+    assert.deepEqual([await result, batches, logger.lines[0]?.level], [true, ['10=v10'], 'warn'])
   }
+})
+
+test('a share partition that is loaded again during an outage does not multiply its letters', async () => {
+  const { clock, world, write, writer, batches } = start()
+  world.failure = new Error('closed')
+  const owner = { isOpen: true }
+  const old = writer.write(keyOf(0), { firstOffset: 10, lastOffset: 10, deliveryCount: 1, cause: 'rejected' }, owner)
+  await clock.advance(100)
+  owner.isOpen = false
+  const again = write(10)
+  world.failure = null
+  await clock.advance(2000)
+  assert.deepEqual([await old, await again, batches], [false, true, ['10=v10']])
 })
 
 test('a broker that stops or loses the partition leaves the records to the next leader', async () => {

@@ -196,3 +196,43 @@ test('records are archived only after their dead letters, also by the next leade
   await clock.settle()
   assert.deepEqual([state.stored[0]!.startOffset, states(), stateBudget.bytes], [2, [RecordState.ARCHIVED], 0])
 })
+
+for (const change of ['reset', 'deleted'] as const) {
+  test(`offsets that were ${change} take effect although a former member is still connected`, async t => {
+    const { a, b, produce, state } = await shareSetting(t)
+    await produce([2])
+    await a.fetch()
+    await a.acknowledge([0, 1, ACCEPT])
+    await a.fetch({ shareSessionEpoch: -1 })
+    state.stored[0] = new StoredRecords()
+    if (change === 'reset') {
+      state.stateEpoch++
+      state.stored[0].write(0, [])
+    }
+    assert.deepEqual([await b.fetch(), await b.fetch()], ['NOT_LEADER_OR_FOLLOWER', '0-1x1'])
+  })
+}
+
+test('the state of a deleted group is not written into a new group of the same name', async t => {
+  const { a, produce, state, clock } = await shareSetting(t)
+  await produce([3])
+  await a.fetch()
+  await a.acknowledge([0, 1, ACCEPT])
+  state.errorCode = ErrorCode.INVALID_REQUEST
+  await clock.advance(31_000)
+  state.errorCode = ErrorCode.NONE
+  state.stored[0] = new StoredRecords()
+  await clock.advance(2000)
+  assert.equal(await a.fetch(), '0-2x1')
+})
+
+test('a request cannot repeat the acknowledgements of a partition without limit', async t => {
+  const { a, produce, topicId } = await shareSetting(t)
+  await produce([2])
+  await a.fetch()
+  const renew = (length: number) => {
+    const topics = Array.from({ length }, () => topicsOf(topicId, [[0, 1, RENEW]])).flat()
+    return a.fetch({ topics, isRenewAck: true, maxWaitMs: 0, minBytes: 0, maxBytes: 0, maxRecords: 0 })
+  }
+  assert.deepEqual([await renew(2), await renew(200)], ['', 'INVALID_REQUEST'])
+})
