@@ -85,5 +85,5 @@ function deleteOne(turn: GroupTurn, groupId: string, records: GroupRecord[]): De
 
 export function removeMember(turn: GroupTurn, groupId: string, memberId: string, reason: string): void {
   const group = turn.groups.get(groupId)
-  if (group !== undefined) rulesOf(group).onDisconnected(turn, group, memberId, reason)
+  if (group !== undefined) rulesOf(group).removeMember(turn, group, memberId, reason)
 }

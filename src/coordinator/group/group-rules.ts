@@ -74,8 +74,8 @@ export interface GroupRules<G extends GroupBase> {
   tombstones(group: G): readonly GroupRecord[]
   /** The log has been replayed: starts the deadlines. */
   onLoaded(turn: GroupTurn, group: G): void
-  /** The client of a member is gone: removes the member, also a static one, if it still exists. */
-  onDisconnected(turn: GroupTurn, group: G, memberId: string, reason: string): void
+  /** Removes a member, also a static one, if it still exists. */
+  removeMember(turn: GroupTurn, group: G, memberId: string, reason: string): void
   /** The group is removed from memory. */
   clearDeadlines(tables: GroupTables, group: G): void
   /** Taken from the account when the group is added, and given back when it is removed. Account for all changes. */

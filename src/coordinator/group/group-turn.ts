@@ -21,7 +21,7 @@ export type GroupDue =
   | { readonly type: 'expiry' }
   | { readonly type: 'call'; readonly onDue: (turn: GroupTurn) => void }
 
-/** Creates a deadline for `turn.deadlines`. */
+/** Creates a deadline for `turn.deadlines`. `onDue` must hold only ids: a cleared alarm can stay in the heap. */
 export function groupAlarm(onDue: (turn: GroupTurn) => void): Alarm<GroupDue> {
   return alarm({ type: 'call', onDue })
 }

@@ -144,7 +144,7 @@ export function resetAssignment(turn: GroupTurn, group: ClassicGroup, errorCode:
 }
 
 /** The client of a member, or of an id that has not joined, is gone. See member-connections.ts. */
-export function onDisconnected(turn: GroupTurn, group: ClassicGroup, memberId: string, reason: string): void {
+export function evictMember(turn: GroupTurn, group: ClassicGroup, memberId: string, reason: string): void {
   const { groupId } = group
   const wasMember = group.members.has(memberId)
   const text = `removing member ${memberId} from group ${groupId}: ${reason}`

@@ -7,7 +7,7 @@ import { groupBytes, memberBytes, pendingBytes } from '../group-table.js'
 import { groupRecord } from '../records.js'
 import type { ClassicGroup } from './group.js'
 import { memberError, watchSession } from './members.js'
-import { onDisconnected, prepareRebalance } from './rebalance.js'
+import { evictMember, prepareRebalance } from './rebalance.js'
 
 export const classicRules: GroupRules<ClassicGroup> = {
   protocolType: group => group.protocolType ?? '',
@@ -18,7 +18,7 @@ export const classicRules: GroupRules<ClassicGroup> = {
   isSubscribedTo: (group, topic) => group.isSubscribedTo(topic),
   expires: () => true,
   tombstones: group => [groupRecord(group.groupId, null)],
-  onDisconnected,
+  removeMember: evictMember,
 
   member(group, memberId) {
     const { groupInstanceId: instanceId, clientId, clientHost, assignment } = group.members.get(memberId)!

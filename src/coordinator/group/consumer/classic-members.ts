@@ -2,6 +2,7 @@
  * Serves members of the classic protocol in a consumer group. The generation is the member epoch, and no member is the
  * leader. Heartbeat asks a member to join when it can take a step, JoinGroup takes the step, and SyncGroup returns it.
  */
+
 import { ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Ticket } from '../../../runtime/machine.js'
@@ -18,18 +19,12 @@ import type {
 } from '../group-commands.js'
 import type { ClassicCommand } from '../group-rules.js'
 import { type GroupTurn, refuse, response } from '../group-turn.js'
+import { requireMember } from '../member-checks.js'
 import { assignmentBytes, readEmbedded, withTopicIds } from './embedded-protocol.js'
 import { removeMembers, startTimeout, stopTimeout } from './fencing.js'
 import type { ConsumerGroup } from './group.js'
 import { type ConsumerMember, MemberState, NO_METADATA } from './member.js'
-import {
-  type MemberUpdate,
-  reconcile,
-  requireCapacity,
-  requireMember,
-  requireRoomFor,
-  updateMember,
-} from './membership.js'
+import { type MemberUpdate, reconcile, requireCapacity, requireRoomFor, updateMember } from './membership.js'
 import { allowsMigration, downgrade, mayDowngrade } from './migration.js'
 import { awaitsRelease } from './reconcile.js'
 import { updateEpoch, updateTarget } from './target.js'

@@ -27,7 +27,6 @@ export function stopTimeout(turn: GroupTurn, member: ConsumerMember, timeout: Ti
   if (alarm !== null) turn.deadlines.clear(alarm)
 }
 
-/** Holds only ids, because a cleared alarm can stay in the heap long after its member is gone. */
 function alarmOf(groupId: string, memberId: string, timeout: Timeout) {
   return groupAlarm(turn => {
     const group = turn.groups.get(groupId) as ConsumerGroup

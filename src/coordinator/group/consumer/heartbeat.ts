@@ -1,10 +1,12 @@
 /** ConsumerGroupHeartbeat in the shard. All checks come before the first write. */
+
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { ConsumerGroupHeartbeatRequest } from '#protocol/messages/consumer-group-heartbeat.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { rejoinIfVanished } from '../heartbeats.js'
+import { requireMember, unreleasedInstance } from '../member-checks.js'
 import { removeMembers, startTimeout, stopTimeout } from './fencing.js'
 import { ConsumerGroup } from './group.js'
 import {
@@ -24,7 +26,6 @@ import {
   type MemberUpdate,
   reconcile,
   requireCapacity,
-  requireMember,
   requireRoomFor,
   updateMember,
 } from './membership.js'
@@ -145,8 +146,7 @@ function admit(turn: GroupTurn, group: ConsumerGroup, heartbeat: Heartbeat): Mem
   const replaced = isJoining ? group.staticMember(instanceId) : undefined
   // A static member of the classic protocol never says that it leaves.
   if (replaced?.metadata.classic === null && replaced.current.epoch !== STATIC_LEAVE_EPOCH) {
-    const message = `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${replaced.memberId} member.`
-    throw new ApiError(ErrorCode.UNRELEASED_INSTANCE_ID, message)
+    throw unreleasedInstance(memberId, instanceId!, replaced.memberId)
   }
   const before = isJoining ? (replaced ?? group.members.get(memberId)) : requireMember(group, memberId, instanceId)
   if (!isJoining) requireEpoch(before!, request)

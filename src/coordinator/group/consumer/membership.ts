@@ -1,8 +1,9 @@
 /** Adds and updates members. ConsumerGroupHeartbeat and JoinGroup share these steps. */
-import { ApiError, ErrorCode } from '#protocol/errors.js'
+
 import { NO_ASSIGNMENT } from '../assignors/assignment.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
+import { requireVacancy } from '../member-checks.js'
 import { startTimeout, stopTimeout } from './fencing.js'
 import type { ConsumerGroup } from './group.js'
 import {
@@ -23,32 +24,13 @@ import { dropUnusedRegex } from './regex.js'
 import { metadataBytes, newTopicsBytes } from './state-bytes.js'
 import { assignorOf, updateEpoch } from './target.js'
 
-/** The sender of a request. Throws ApiError if it is unknown or has been replaced. */
-export function requireMember(group: ConsumerGroup, memberId: string, instanceId: string | null): ConsumerMember {
-  const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId)
-  if (member === undefined) {
-    const message =
-      instanceId === null
-        ? `Member ${memberId} is not a member of group ${group.groupId}.`
-        : `Instance id ${instanceId} is unknown.`
-    throw new ApiError(ErrorCode.UNKNOWN_MEMBER_ID, message)
-  }
-  if (member.memberId === memberId) return member
-  const message = `Static member ${memberId} with instance id ${instanceId} was fenced by member ${member.memberId}.`
-  throw new ApiError(ErrorCode.FENCED_INSTANCE_ID, message)
-}
-
 export function requireCapacity(
   turn: GroupTurn,
   group: ConsumerGroup,
   memberId: string,
   instanceId: string | null,
 ): void {
-  if (group.members.has(memberId) || group.staticMember(instanceId) !== undefined) return
-  const sizeMax = turn.cluster.broker['group.consumer.max.size']
-  if (group.members.size < sizeMax) return
-  const message = `The consumer group has reached its maximum capacity of ${sizeMax} members.`
-  throw new ApiError(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
+  if (!group.members.has(memberId) && group.staticMember(instanceId) === undefined) requireVacancy(turn, group)
 }
 
 export interface MemberUpdate {

@@ -1,4 +1,5 @@
 /** Converts a classic group to a consumer group and back, in one atomic batch. Its offsets stay. */
+
 import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { NO_ASSIGNMENT } from '../assignors/assignment.js'
@@ -7,6 +8,7 @@ import { joinError, respondToJoin, respondToSync, syncError, watchSession } from
 import { prepareRebalance } from '../classic/rebalance.js'
 import { putGroup } from '../group-table.js'
 import { type GroupTurn, log, write } from '../group-turn.js'
+import { capacityOf } from '../member-checks.js'
 import { groupRecord } from '../records.js'
 import { assignmentBytes, readEmbedded, withTopicIds } from './embedded-protocol.js'
 import { ConsumerGroup } from './group.js'
@@ -35,7 +37,7 @@ export function planUpgrade(turn: GroupTurn, classic: ClassicGroup): ConsumerGro
   if (classic.members.size === 0) return group
   if (!allowsMigration(turn, 'upgrade')) throw noUpgrade(classic, 'online upgrade is disabled')
   if (!classic.usesConsumerProtocol) throw noUpgrade(classic, 'the group does not use the consumer embedded protocol')
-  if (classic.members.size > turn.cluster.broker['group.consumer.max.size']) {
+  if (classic.members.size > capacityOf(turn, group)) {
     throw noUpgrade(classic, 'the group size exceeds the consumer group maximum size')
   }
   // During the first rebalance the generation is 0, which is no valid member epoch.

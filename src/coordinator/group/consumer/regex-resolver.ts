@@ -80,7 +80,10 @@ export class RegexResolver {
     for (const regex of regexes) {
       await new Promise<void>(resolve => clock.soon(resolve))
       if (this.#isClosed) throw new ApiError(ErrorCode.NOT_COORDINATOR)
+      const began = clock.now()
       const pattern = await compileTopicPattern(regex)
+      left.timeMs -= clock.now() - began
+      if (left.timeMs < 0) break
       if (typeof pattern === 'string') continue
       const found = await inSlices(
         this.#filter(names, name => pattern(name) && mayDescribe(name), left),

@@ -1,6 +1,8 @@
 /** The rules of consumer groups for offsets, expiration and loading. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import type { ModernGroupRules } from '../group-rules.js'
+import { mayCommitWithoutMember } from '../member-checks.js'
 import { serveClassic } from './classic-members.js'
 import { withTopicNames } from './embedded-protocol.js'
 import { removeMembers } from './fencing.js'
@@ -34,10 +36,8 @@ export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
 
   admitCommit(_turn, group, command) {
     const { memberId, generationId: epoch } = command
-    if (epoch < 0 && group.members.size === 0) return ErrorCode.NONE
+    if (mayCommitWithoutMember(group, command)) return ErrorCode.NONE
     const isTransactional = command.type === 'commitTransactional'
-    // Producers before Kafka 2.5 do not send the member that has read the records.
-    if (isTransactional && epoch === -1 && memberId === '' && command.groupInstanceId === null) return ErrorCode.NONE
     const member = group.members.get(memberId)
     if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
     if (!isTransactional && !command.knowsMemberEpochs && member.metadata.classic === null)
@@ -58,7 +58,7 @@ export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
     return memberEpoch === member.current.epoch ? ErrorCode.NONE : epochError(member)
   },
 
-  onDisconnected(turn, group, memberId, reason) {
+  removeMember(turn, group, memberId, reason) {
     const member = group.members.get(memberId)
     if (member !== undefined) removeMembers(turn, group, [member], reason)
   },

@@ -1,4 +1,5 @@
 /** ShareGroupHeartbeat: members join, get their partitions, and leave. */
+
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type {
   ShareGroupHeartbeatRequest,
@@ -9,6 +10,7 @@ import { assignSimple } from '../assignors/simple.js'
 import { type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
 import { pacedAssignmentMs, pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { mayAssign, rejoinIfVanished, requireRoom, topicPartitionsOf } from '../heartbeats.js'
+import { requireVacancy, unknownMember } from '../member-checks.js'
 import {
   findShareGroup,
   newMember,
@@ -89,13 +91,7 @@ function admit(
     throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, `Share group ${groupId} not found.`)
   }
   const member = group.members.get(memberId)
-  const sizeMax = turn.cluster.broker['group.share.max.size']
-  if (member === undefined && group.members.size >= sizeMax) {
-    throw new ApiError(
-      ErrorCode.GROUP_MAX_SIZE_REACHED,
-      `The share group has reached its maximum capacity of ${sizeMax} members.`,
-    )
-  }
+  if (member === undefined) requireVacancy(turn, group)
   if (memberEpoch === 0) return member
   if (member === undefined) throw unknownMember(groupId, memberId)
   const isGreater = memberEpoch > member.epoch
@@ -107,10 +103,6 @@ function admit(
     `The share group member has a ${isGreater ? 'greater' : 'smaller'} member epoch (${memberEpoch}) than the one ` +
       `known by the group coordinator (${member.epoch})${previous}. The member must abandon all its partitions and rejoin.`,
   )
-}
-
-function unknownMember(groupId: string, memberId: string): ApiError {
-  return new ApiError(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${memberId} is not a member of group ${groupId}.`)
 }
 
 /** Writes the member if it has changed. Returns whether its subscription has. */
@@ -223,7 +215,10 @@ function leave(turn: GroupTurn, groupId: string, memberId: string): ShareHeartbe
 export function watchSession(turn: GroupTurn, group: ShareGroup, memberId: string): void {
   let session = group.sessions.get(memberId)
   if (session === undefined) {
-    session = groupAlarm(later => removeMember(later, group, memberId, 'its session has expired'))
+    const { groupId } = group
+    session = groupAlarm(later =>
+      removeMember(later, requireShareGroup(later, groupId), memberId, 'its session has expired'),
+    )
     group.sessions.set(memberId, session)
   }
   turn.deadlines.set(session, turn.now + turn.cluster.optionsOf(group.groupId)['share.session.timeout.ms'])

@@ -43,7 +43,7 @@ export const shareRules: ModernGroupRules<ShareGroup, ShareContent> = {
     if (group.partitions?.initializing.size) group.unsettledEpoch = group.epoch
   },
 
-  onDisconnected(turn, group, memberId, reason) {
+  removeMember(turn, group, memberId, reason) {
     if (group.members.has(memberId)) removeMember(turn, group, memberId, reason)
   },
 

@@ -1,14 +1,16 @@
 /** Checks a heartbeat against its group, in Kafka's order. Nothing changes here, so a refusal leaves no trace. */
+
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Tasks } from '../assignors/types.js'
 import type { GroupTurn } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
+import { requireMember, requireVacancy, unreleasedInstance } from '../member-checks.js'
 import type { GroupRecord } from '../records.js'
 import { type ConfiguredTopology, configureTopology } from './configured-topology.js'
 import { sameEndpoint } from './endpoints.js'
 import { type Configuration, type MemberMetadata, NO_METADATA, type StreamsGroup, type StreamsMember } from './group.js'
 import { entryOf, malformed, requireDistinct, samePairs, sortedPairs } from './lists.js'
-import { requireGroup, requireMember } from './members.js'
+import { requireGroup } from './members.js'
 import { bytesOf, GROUP_BYTES, MEMBER_BYTES, TASK_BYTES, topologyBytes } from './memory.js'
 import { memberRecord, topologyRecord } from './records.js'
 import { type HeartbeatClient, type HeartbeatRequest, invalidRequest, JOIN_EPOCH, PAUSE_EPOCH } from './request.js'
@@ -91,17 +93,13 @@ function groupToJoin(turn: GroupTurn, groupId: string): StreamsGroup | undefined
 }
 
 function joiningMember(turn: GroupTurn, group: StreamsGroup, { memberId, instanceId }: HeartbeatRequest) {
-  const owner = instanceId === null ? undefined : group.byInstanceId.get(instanceId)
+  const owner = group.staticMember(instanceId)
   if (owner !== undefined && owner.current.epoch !== PAUSE_EPOCH) {
-    const refusal = `Static member ${memberId} with instance id ${instanceId} cannot join the group`
-    const message = `${refusal} because the instance id is owned by ${owner.memberId} member.`
-    throw new ApiError(ErrorCode.UNRELEASED_INSTANCE_ID, message)
+    throw unreleasedInstance(memberId, instanceId!, owner.memberId)
   }
   const member = owner ?? group.members.get(memberId)
-  const membersMax = turn.cluster.broker['group.streams.max.size']
-  if (member !== undefined || group.members.size < membersMax) return member
-  const message = `The streams group has reached its maximum capacity of ${membersMax} members.`
-  throw new ApiError(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
+  if (member === undefined) requireVacancy(turn, group)
+  return member
 }
 
 function ownedTasksOf({ activeTasks, standbyTasks, warmupTasks }: HeartbeatRequest): Tasks | null {

@@ -12,6 +12,8 @@ import { type InternalTopic, inputsOf, nameOf, type SubtopologyTopics, type Topo
 
 /** Limits the work of one assignment. A small request can name a large topic in many subtopologies. */
 export const TASKS_MAX = 250_000
+/** Limits the lists of partitions by endpoint. A topic counts for each subtopology that reads it. */
+const INPUT_PARTITIONS_MAX = 1_000_000
 /** Topics that a status names. */
 const TOPICS_SHOWN = 3
 
@@ -48,6 +50,10 @@ export function configureTopology(topology: Topology, existing: PartitionCountOf
   }))
   const taskCount = configured.reduce((sum, each) => sum + each.taskCount, 0)
   if (taskCount > TASKS_MAX) throw invalidTopology(`The topology has ${taskCount} tasks. The limit is ${TASKS_MAX}.`)
+  const inputCount = configured.flatMap(inputsOf).reduce((sum, name) => sum + (existing(name) ?? counts.get(name)!), 0)
+  if (inputCount > INPUT_PARTITIONS_MAX) {
+    throw invalidTopology(`The topology reads ${inputCount} partitions. The limit is ${INPUT_PARTITIONS_MAX}.`)
+  }
 
   const internalTopics = configured.flatMap(each => each.repartitionSourceTopics.concat(each.stateChangelogTopics))
   const internal = new Map(internalTopics.map(topic => [topic.name, topic]))

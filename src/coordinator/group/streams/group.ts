@@ -52,6 +52,8 @@ export class StreamsMember {
   taskEndOffsets: TaskNumbers = NONE
   /** The connection that got the last response; null if the member may have missed it. */
   connectionId: number | null = null
+  /** Whether that response changed the tasks. */
+  gotNewTasks = false
   session: Alarm<GroupDue> | null = null
   revocation: Alarm<GroupDue> | null = null
   /** A target that is known to equal the assigned tasks, so that heartbeats need not compare them. */
@@ -118,6 +120,8 @@ export class StreamsGroup implements GroupBase {
   nextDescriptionRequestAt: Millis = -Infinity
   /** The memory of all parts whose size varies. */
   bytes = 0
+  /** The account is charged at least this much, because tasks are assigned some time after they are admitted. */
+  reservedBytes = 0
 
   constructor(groupId: string) {
     this.groupId = groupId
@@ -128,6 +132,10 @@ export class StreamsGroup implements GroupBase {
     if (this.topology?.epoch !== this.metadata.validatedTopologyEpoch) return 'NotReady'
     if (this.metadata.epoch > this.assignmentEpoch) return 'Assigning'
     return this.#stableByEpoch.get(this.assignmentEpoch) === this.members.size ? 'Stable' : 'Reconciling'
+  }
+
+  staticMember(instanceId: string | null): StreamsMember | undefined {
+    return instanceId === null ? undefined : this.byInstanceId.get(instanceId)
   }
 
   /** Sorts members as Kafka lists them. Its table grows when a member is updated, as if one more had joined. */

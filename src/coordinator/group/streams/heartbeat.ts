@@ -5,6 +5,7 @@
  *   assignment epoch   the assignor has computed a target for all members
  *   member epoch       this member has given up the tasks that are not in its target
  */
+
 import { ErrorCode } from '#protocol/errors.js'
 import type { StreamsGroupHeartbeatResponse } from '#protocol/messages/streams-group-heartbeat.js'
 import type { Millis } from '../../../runtime/ports.js'
@@ -13,13 +14,14 @@ import type { Tasks } from '../assignors/types.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { rejoinIfVanished } from '../heartbeats.js'
+import { requireMember } from '../member-checks.js'
 import { groupRecord } from '../records.js'
 import { type Admission, admit, samePlacement } from './admission.js'
 import { endpointsOf, sameEndpoint } from './endpoints.js'
 import { StreamsGroup, type StreamsMember } from './group.js'
 import { samePairs } from './lists.js'
-import { removeMember, requireGroup, requireMember, startEpoch, watchRevocation, watchSession } from './members.js'
-import { grow } from './memory.js'
+import { removeMember, requireGroup, startEpoch, watchRevocation, watchSession } from './members.js'
+import { grow, reserveTasks } from './memory.js'
 import { activeEpochs, isReconciled, reconcile } from './reconcile.js'
 import { currentRecord, memberRecord, memberTombstones, targetEpochRecord, targetRecord } from './records.js'
 import { type HeartbeatClient, type HeartbeatRequest, JOIN_EPOCH, PAUSE_EPOCH } from './request.js'
@@ -60,6 +62,7 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
 
   const group = store(turn, request, admission)
   const member = group.members.get(memberId)!
+  reserveTasks(turn, group, topology.problem === null ? topology.taskCount : 0)
   watchSession(turn, group, member)
   updateGroupEpoch(turn, group, member, request, admission)
   if (isFirstMember) startInitialDelay(turn, group)
@@ -76,6 +79,7 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
   }
   const sendsTasks = hasNewTasks || request.memberEpoch === JOIN_EPOCH || hasMissedTasks(member, client, admission)
   member.connectionId = client.connectionId
+  member.gotNewTasks = hasNewTasks
   const tasks = sendsTasks ? taskListsOf(member.current.assigned, ids => hashMapOrder(ids, javaHash)) : null
   const knowsEndpoints = endpointEpoch === request.endpointInformationEpoch
   const options = turn.cluster.optionsOf(groupId)
@@ -102,7 +106,8 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
 
 /** Kafka sends an assignment once. If that response is lost, nobody runs the new tasks until the next change. */
 function hasMissedTasks(member: StreamsMember, client: HeartbeatClient, { owned }: Admission): boolean {
-  return member.connectionId !== client.connectionId && owned !== null && !sameTasks(owned, member.current.assigned)
+  if (member.connectionId === client.connectionId) return false
+  return owned === null ? member.gotNewTasks : !sameTasks(owned, member.current.assigned)
 }
 
 /** The member got an error because its records were not committed in time. They may still take effect. */

@@ -12,20 +12,6 @@ export function requireGroup({ groups }: GroupTables, groupId: string, noun = 'G
   throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, message)
 }
 
-export function requireMember(group: StreamsGroup, memberId: string, instanceId: string | null): StreamsMember {
-  const member = instanceId === null ? group.members.get(memberId) : group.byInstanceId.get(instanceId)
-  if (member === undefined) {
-    const message =
-      instanceId === null
-        ? `Member ${memberId} is not a member of group ${group.groupId}.`
-        : `Instance id ${instanceId} is unknown.`
-    throw new ApiError(ErrorCode.UNKNOWN_MEMBER_ID, message)
-  }
-  if (member.memberId === memberId) return member
-  const message = `Static member ${memberId} with instance id ${instanceId} was fenced by member ${member.memberId}.`
-  throw new ApiError(ErrorCode.FENCED_INSTANCE_ID, message)
-}
-
 export function startEpoch(
   turn: GroupTurn,
   group: StreamsGroup,
@@ -46,8 +32,11 @@ export function removeMember(turn: GroupTurn, group: StreamsGroup, { memberId }:
   if (group.members.size === 0) write(turn, [targetEpochRecord(group.groupId, group.metadata.epoch, 0)])
 }
 
-function removal(group: StreamsGroup, member: StreamsMember, why: string) {
-  return groupAlarm(turn => removeMember(turn, group, member, why))
+function removal({ groupId }: StreamsGroup, { memberId }: StreamsMember, why: string) {
+  return groupAlarm(turn => {
+    const group = requireGroup(turn, groupId)
+    removeMember(turn, group, group.members.get(memberId)!, why)
+  })
 }
 
 export function watchSession(turn: GroupTurn, group: StreamsGroup, member: StreamsMember): void {

@@ -33,6 +33,17 @@ export function memberBytes({ memberId, metadata, current }: StreamsMember): num
 
 /** `bytes` is negative if the group shrinks. */
 export function grow({ account }: GroupTables, group: StreamsGroup, bytes: number): void {
+  const before = chargedBytes(group)
   group.bytes += bytes
-  account.take(bytes)
+  account.take(chargedBytes(group) - before)
+}
+
+export function reserveTasks({ account }: GroupTables, group: StreamsGroup, taskCount: number): void {
+  const before = chargedBytes(group)
+  group.reservedBytes = TASK_BYTES * taskCount
+  account.take(chargedBytes(group) - before)
+}
+
+export function chargedBytes({ bytes, reservedBytes }: StreamsGroup): number {
+  return Math.max(bytes, reservedBytes)
 }

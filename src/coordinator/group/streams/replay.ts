@@ -4,7 +4,7 @@ import type { GroupTables } from '../group-turn.js'
 import { type MemberMetadata, type StreamsGroup, StreamsMember } from './group.js'
 import { sortedPairs } from './lists.js'
 import { clearMemberDeadlines } from './members.js'
-import { bytesOf, grow, memberBytes, topologyBytes } from './memory.js'
+import { bytesOf, grow, memberBytes, reserveTasks, topologyBytes } from './memory.js'
 import { type CurrentAssignment, UNASSIGNED } from './reconcile.js'
 import { currentOf, type StreamsContent } from './records.js'
 import { tasksOf } from './tasks.js'
@@ -74,5 +74,6 @@ function dropMember(tables: GroupTables, group: StreamsGroup, memberId: string):
   if (member === undefined) return
   clearMemberDeadlines(tables, member)
   group.remove(member)
+  if (group.members.size === 0) reserveTasks(tables, group, 0)
   grow(tables, group, -memberBytes(member) - bytesOf(member.taskOffsets) - bytesOf(member.taskEndOffsets))
 }

@@ -1,10 +1,12 @@
 /** The rules of streams groups for offsets, expiration and loading. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import type { ModernGroupRules } from '../group-rules.js'
+import { mayCommitWithoutMember } from '../member-checks.js'
 import { inputPartitions } from './endpoints.js'
 import { StreamsGroup } from './group.js'
 import { clearMemberDeadlines, removeMember, watchRevocation, watchSession } from './members.js'
-import { bytesOf, GROUP_BYTES } from './memory.js'
+import { bytesOf, chargedBytes, GROUP_BYTES } from './memory.js'
 import { groupTombstones, type StreamsContent } from './records.js'
 import { replay } from './replay.js'
 
@@ -18,7 +20,7 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
   retentionStartMs: (_group, offset) => offset.commitTimestampMs,
   expires: () => true,
   tombstones: group => groupTombstones(group.groupId),
-  bytesOf: group => GROUP_BYTES + bytesOf(group.groupId) + group.bytes,
+  bytesOf: group => GROUP_BYTES + bytesOf(group.groupId) + chargedBytes(group),
 
   member(group, memberId, topics) {
     const { metadata, current } = group.members.get(memberId)!
@@ -31,8 +33,7 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
   admitCommit(_turn, group, command) {
     const { memberId, generationId: epoch } = command
     const isTransactional = command.type === 'commitTransactional'
-    if (epoch < 0 && group.members.size === 0) return ErrorCode.NONE
-    if (isTransactional && epoch === -1 && memberId === '' && command.groupInstanceId === null) return ErrorCode.NONE
+    if (mayCommitWithoutMember(group, command)) return ErrorCode.NONE
     const current = group.members.get(memberId)?.current
     if (current === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
     if (!isTransactional && !command.knowsMemberEpochs) return ErrorCode.UNSUPPORTED_VERSION
@@ -60,7 +61,7 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
     }
   },
 
-  onDisconnected(turn, group, memberId, reason) {
+  removeMember(turn, group, memberId, reason) {
     const member = group.members.get(memberId)
     if (member !== undefined) removeMember(turn, group, member, `is removed: ${reason}`)
   },

@@ -14,6 +14,9 @@ export interface Status {
   readonly statusDetail: string
 }
 
+/** Details quote ids and topics, and must fit into a string of the protocol. */
+const DETAIL_LENGTH_MAX = 10_900
+
 export function status(name: keyof typeof StatusCode, statusDetail: string): Status {
-  return { statusCode: StatusCode[name], statusDetail }
+  return { statusCode: StatusCode[name], statusDetail: statusDetail.slice(0, DETAIL_LENGTH_MAX) }
 }

@@ -1,4 +1,5 @@
 /** Decides when a streams group gets a new target assignment, and writes it. */
+
 import { assignStickyTasks } from '../assignors/sticky-tasks.js'
 import type { Membership } from '../assignors/types.js'
 import type { GroupValues } from '../cluster-view.js'
@@ -8,6 +9,7 @@ import { mayAssign } from '../heartbeats.js'
 import type { ConfiguredTopology } from './configured-topology.js'
 import type { StreamsGroup } from './group.js'
 import type { KeyValue } from './lists.js'
+import { requireGroup } from './members.js'
 import { targetEpochRecord, targetRecord } from './records.js'
 import { type Status, status } from './status.js'
 
@@ -25,11 +27,14 @@ export function assignmentConfigsOf(options: GroupValues): KeyValue[] {
 export function startInitialDelay(turn: GroupTurn, group: StreamsGroup): void {
   const delayMs = turn.cluster.optionsOf(group.groupId)['streams.initial.rebalance.delay.ms']
   if (delayMs === 0 || group.initialDelay !== null) return
-  group.initialDelay = groupAlarm(later => {
-    group.initialDelay = null
-    if (group.configuration !== null) updateTarget(later, group, group.configuration.topology)
-  })
+  const { groupId } = group
+  group.initialDelay = groupAlarm(later => endInitialDelay(later, requireGroup(later, groupId)))
   turn.deadlines.set(group.initialDelay, turn.now + delayMs)
+}
+
+function endInitialDelay(turn: GroupTurn, group: StreamsGroup): void {
+  group.initialDelay = null
+  if (group.configuration !== null) updateTarget(turn, group, group.configuration.topology)
 }
 
 /** Brings the target to the group epoch, or returns why that must wait. */

@@ -2,13 +2,15 @@
  * The processor graph of an application, for tools (KIP-1331). As with Kafka's in-memory plugin, the log holds only its
  * epoch. A coordinator that does not have the graph asks a member for it.
  */
+
 import type * as messages from '#protocol/messages/streams-group-topology-description-update.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { ClusterView } from '../cluster-view.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
+import { requireMember } from '../member-checks.js'
 import type { StreamsGroup } from './group.js'
-import { requireGroup, requireMember } from './members.js'
+import { requireGroup } from './members.js'
 import { bytesOf, grow } from './memory.js'
 import { metadataRecord } from './records.js'
 import { invalidRequest } from './request.js'

@@ -153,3 +153,9 @@ test('with fast rebalances, the member of a vanished group is told to join again
   assert.equal(new TestShard().beat('a', 2), 'GROUP_ID_NOT_FOUND')
   assert.equal(new TestShard({}, { isFastRebalanceEnabled: true }).beat('a', 2), 'UNKNOWN_MEMBER_ID')
 })
+
+test('a very long group id limits the members, because one batch repeats it for each of them', () => {
+  const shard = new TestShard({ 'group.consumer.assignment.interval.ms': 1000 })
+  const join = (index: number) => shard.beat(`m${index}`, 0, { groupId: 'g'.repeat(32_000) })
+  assert.equal(Array.from({ length: 501 }, (_, index) => join(index)).indexOf('GROUP_MAX_SIZE_REACHED'), 500)
+})

@@ -125,3 +125,15 @@ test('damaged subscriptions and assignments are either accepted, or refused with
     assert.equal(shard.beat('a', -1), '-1', `seed ${seed}`)
   }
 })
+
+test('offsets keep a group if the JoinGroup that converts an empty group is refused or incomplete', () => {
+  for (const request of [{ protocols: [] }, { mustKnowMemberId: true }]) {
+    const shard = new TestShard()
+    assert.equal(shard.commit('a', shard.send('a', 0).memberEpoch, 0), 'NONE')
+    shard.beat('a', -1)
+    shard.join('c', request)
+    assert.match(shard.state, /Empty 0/)
+    shard.reload()
+    assert.match(shard.state, /Empty 0/)
+  }
+})

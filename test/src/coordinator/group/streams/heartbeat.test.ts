@@ -176,3 +176,16 @@ test('members continue when the memory limit is exceeded, but nobody joins', () 
   shard.settle()
   assert.throws(() => shard.join('c'), { code: ErrorCode.COORDINATOR_NOT_AVAILABLE })
 })
+
+test('tasks that a late heartbeat on an old connection has received are sent again', () => {
+  const shard = new StreamsShard()
+  shard.join('a')
+  shard.join('b')
+  shard.settle()
+  shard.beat('b', { memberEpoch: -1 })
+  const { activeTasks } = shard.beat('a')
+  assert.equal(activeTasks?.[0]?.partitions.length, 4)
+  shard.client.connectionId++
+  assert.deepEqual(shard.beat('a').activeTasks, activeTasks)
+  assert.equal(shard.beat('a').activeTasks, null)
+})

@@ -14,6 +14,9 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed
 }
 
+/** An earlier shard that is collected during a measurement would be subtracted from it. */
+const measured: StreamsShard[] = []
+
 for (const [groups, members, subtopologies, partitions] of [
   [1000, 1, 1, 1],
   [200, 10, 1, 20],
@@ -22,6 +25,7 @@ for (const [groups, members, subtopologies, partitions] of [
 ] as const) {
   test(`the estimate is near the heap: ${members} members, ${subtopologies} subtopologies of ${partitions} tasks`, () => {
     const shard = new StreamsShard()
+    measured.push(shard)
     for (const name of ['in', 'log']) shard.cluster.setTopic(name, partitions)
     const part = (_: unknown, n: number) => subtopology(String(n), ['in'], { stateChangelogTopics: [internal('log')] })
     const before = heapBytes()
