@@ -157,7 +157,7 @@ export const groupOptions = {
   'streams.assignor.name': string(null, 'Task assignor of this group.', {
     importance: 'MEDIUM',
     synonyms: ['group.streams.assignors'],
-    acts: true,
+    acts: false,
   }),
   'errors.deadletterqueue.topic.name': string('', 'Topic for undeliverable records of this share group.', {
     importance: 'MEDIUM',

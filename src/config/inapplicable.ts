@@ -3,6 +3,7 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^(security\.providers|ssl\.secure\.random\.implementation)$/, 'all cryptography comes from the OpenSSL in Node.js'],
   [/^principal\.builder\.class$/, "principals are built as by Kafka's default class, and other classes are rejected"],
   [/^client\.quota\.callback\.class$|\.policy\.class\.name$/, 'Java classes cannot be loaded, and are rejected'],
+  [/^group\.(share|streams)\.assignors$|^streams\.assignor\.name$/, 'this type of group has only one assignor'],
 ]
 
 /** Why an option of Kafka will never have an effect here; null for all other options. */

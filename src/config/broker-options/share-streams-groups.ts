@@ -46,7 +46,7 @@ export const shareStreamsGroupsOptions = {
   'group.share.assignors': list('simple', 'Assignors of share groups.', {
     rule: FILLED_LIST,
     importance: 'MEDIUM',
-    acts: true,
+    acts: false,
   }),
   'group.share.assignment.interval.ms': int(1000, 'Shortest time between two assignments of a share group.', {
     rule: atLeast(0),
@@ -158,7 +158,7 @@ export const shareStreamsGroupsOptions = {
   'group.streams.assignors': list('sticky', 'Task assignors of streams groups; the first is the default.', {
     rule: FILLED_LIST,
     importance: 'MEDIUM',
-    acts: true,
+    acts: false,
   }),
   'group.streams.assignor.offload.enable': boolean(true, 'Computes assignments of streams groups in the background.', {
     importance: 'MEDIUM',

@@ -5,6 +5,7 @@ import { clientMetricsOptions } from '#src/config/client-metrics-options.js'
 import { groupOptions } from '#src/config/group-options.js'
 import type { OptionTable } from '#src/config/option.js'
 import { brokerOptions } from '#src/config/options.js'
+import { GROUP_BOUNDS } from '#src/config/resource-checks.js'
 import { topicOptions } from '#src/config/topic-options.js'
 
 /** Files of src/config that pass options on to the rest of the program. The others only declare and validate them. */
@@ -41,6 +42,10 @@ function isTopicOptionRead(option: string): boolean {
 
 function isBrokerOptionRead(option: string): boolean {
   if (isNamedIn([...users, ...accessors], option)) return true
+  // The default or a limit of a group option.
+  const groupOption =
+    GROUP_BOUNDS.find(([, min, max]) => min === option || max === option)?.[0] ?? option.replace(/^group\./, '')
+  if (groupOption in groupOptions) return isNamedIn(users, groupOption)
   const defaultOf = Object.entries(topicOptions).filter(([, { synonyms }]) => synonyms.includes(option))
   return defaultOf.some(([topicOption]) => isTopicOptionRead(topicOption))
 }

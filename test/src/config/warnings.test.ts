@@ -28,10 +28,12 @@ test('the warning about an unknown option suggests a name, and that about a remo
 })
 
 test('a partly effective option causes a warning only if its value is not supported', () => {
-  assert.deepEqual(warningsFor({ 'group.coordinator.rebalance.protocols': 'classic,consumer' }), [
-    'option group.coordinator.rebalance.protocols is only partly supported: classic only',
+  const name = 'group.streams.topology.description.plugin.class'
+  const plugin = 'InMemoryTopologyDescriptionPlugin'
+  assert.deepEqual(warningsFor({ [name]: 'org.example.Plugin' }), [
+    `option ${name} is only partly supported: only Kafka's ${plugin}`,
   ])
-  assert.deepEqual(warningsFor({ 'group.coordinator.rebalance.protocols': 'classic' }), [])
+  assert.deepEqual(warningsFor({ [name]: `org.apache.kafka.server.streams.${plugin}` }), [])
 })
 
 test('an ineffective option of a listener causes a warning even with the default of the broker', () => {

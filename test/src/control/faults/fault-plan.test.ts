@@ -22,8 +22,8 @@ function sample(fields: Fields, ids: readonly string[], index = 0): Body {
     if (/^(cursor|forgottenTopicsData|configs|assignments)$/.test(name)) return undefined
     if (spec.kind === 'array') return [0, 1].map(each => valueFor(name, spec.element!, each))
     if (spec.kind === 'struct') return sample(spec.fields!, ids, at)
-    if (/^(name|topic|topicNames|resourceName)$/.test(name)) return NAMES[at]
-    if (/^(groupId|groups|groupsNames|key|coordinatorKeys)$/.test(name)) return GROUPS[at]
+    if (/^(name|topic|topicNames?|resourceName)$/.test(name)) return NAMES[at]
+    if (/^(groupIds?|groups|groupsNames|key|coordinatorKeys)$/.test(name)) return GROUPS[at]
     if (/^(index|partitions?|partitionIndex(es)?)$/.test(name)) return at
     if (spec.kind === 'string') return 'x'
     if (name === 'producerIdFilters') return at
@@ -62,6 +62,8 @@ async function* outcomes(t: TestContext, filter: object, isWanted: (api: Api) =>
     for (let version = api.name === 'DescribeLogDirs' ? 3 : api.versions.from; version <= last; version++) {
       const fault = kafka.fault({ api: api.name, error, ...filter })
       const request = sample(api.request.fields, api.name === 'Metadata' && version < 12 ? [] : ids)
+      // The group g has offsets, so it cannot become a share group.
+      if (api.name === 'AlterShareGroupOffsets' && !('group' in filter)) request.groupId = 'h'
       const places = placesOf(await peer.send(api, version, request), ids)
       const what = `${api.name} ${version}`
       assert.equal(fault.hits, 1, what)
@@ -86,11 +88,12 @@ test('every version of every API returns the error', async t => {
 test('a partition filter fails only that partition, by topic name or id', async t => {
   const filter = { topic: 'b', partition: 1 }
   for await (const { name, version, what, failed, others } of outcomes(t, filter, api => canFilter(api, 'partition'))) {
-    const hasGroups = name === 'OffsetFetch' && version >= 8
+    const hasGroups = (name === 'OffsetFetch' && version >= 8) || name === 'DescribeShareGroupOffsets'
     assert.deepEqual(failed, FAIL_WHOLE.includes(name) ? [''] : hasGroups ? ['g/b/1', 'h/b/1'] : ['b/1'], what)
     // The samples of these two fail as a whole, because their group does not exist.
     if (FAIL_WHOLE.includes(name) || name === 'OffsetFetch' || name === 'OffsetDelete') continue
-    assert.deepEqual(others.filter(place => /^[ab]\/\d$/.test(place)).sort(), ['a/0', 'a/1', 'b/0'], what)
+    const ofFirstGroup = others.map(place => place.replace(/^g\//, ''))
+    assert.deepEqual(ofFirstGroup.filter(place => /^[ab]\/\d$/.test(place)).sort(), ['a/0', 'a/1', 'b/0'], what)
   }
 })
 
