@@ -30,7 +30,7 @@ test('the warning about an unknown option suggests a name, and that about a remo
 test('a partly effective option causes a warning only if its value is not supported', () => {
   const name = 'group.streams.topology.description.plugin.class'
   const plugin = 'InMemoryTopologyDescriptionPlugin'
-  assert.deepEqual(warningsFor({ [name]: 'org.example.Plugin' }), [
+  assert.deepEqual(warningsFor({ [name]: 'org.apache.kafka.OtherPlugin' }), [
     `option ${name} is only partly supported: only Kafka's ${plugin}`,
   ])
   assert.deepEqual(warningsFor({ [name]: `org.apache.kafka.server.streams.${plugin}` }), [])

@@ -35,5 +35,6 @@ function compileCostOf(regex: string): number {
     if (groupEnd === undefined) size += count
     else factor = Math.min(REPEAT_MAX, factor * count)
   }
+  if (size > PROGRAM_SIZE_MAX + regex.length) return Infinity
   return size * factor + UNICODE_COST * (regex.match(/\\[pP]|-\\x\{|-[\u0100-\uffff]/g)?.length ?? 0)
 }

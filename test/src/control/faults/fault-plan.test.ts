@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { Produce } from '#protocol/messages/produce.js'
 import type { Api, FieldSpec, Fields } from '#protocol/schema.js'
@@ -58,12 +59,11 @@ async function* outcomes(t: TestContext, filter: object, isWanted: (api: Api) =>
   const ids = NAMES.map(wanted => topics.find(({ name }) => name === wanted)!.topicId)
   for (const api of [...CLIENT_APIS.values()].filter(isWanted)) {
     const last = api.name === 'AddPartitionsToTxn' ? 3 : versionMaxOf(api, false)
+    if (api.name.includes('ShareGroup')) await peer.send(FindCoordinator, 3, { key: 'h' })
     // Earlier versions of DescribeLogDirs have no error code.
     for (let version = api.name === 'DescribeLogDirs' ? 3 : api.versions.from; version <= last; version++) {
       const fault = kafka.fault({ api: api.name, error, ...filter })
       const request = sample(api.request.fields, api.name === 'Metadata' && version < 12 ? [] : ids)
-      // The group g has offsets, so it cannot become a share group.
-      if (api.name === 'AlterShareGroupOffsets' && !('group' in filter)) request.groupId = 'h'
       const places = placesOf(await peer.send(api, version, request), ids)
       const what = `${api.name} ${version}`
       assert.equal(fault.hits, 1, what)
