@@ -18,6 +18,11 @@ const runMsMax = 1_200_000
 /** The reason in the record for tests that use no broker. */
 const needsNoBroker = 'needs no broker'
 
+/**
+ * This test needs its own process. It shares four slots with TestGroupETL, and each skipped subtest keeps a slot, so
+ * together they would wait forever.
+ */
+const runsApart = 'TestTxnEtl'
 /** This test runs after the others, because it has a time limit that Kafka misses beside them. */
 const shareLoad = 'TestShareGroupETL'
 
@@ -85,9 +90,15 @@ async function install(replicas: number, isWanted: (unit: string) => boolean): P
   const units = list.stdout.split('\n').filter(line => line.startsWith('Test') && isWanted(line))
   const runEnv = { ...env, KGO_TEST_RF: String(replicas) }
   const runAll = async (context: UpstreamContext) => {
-    const groups = [false, true].map(isLast => context.units.filter(unit => (unit === shareLoad) === isLast))
-    const wanted = groups.filter(group => group.length > 0)
-    for (const group of wanted) await runTests(go, runEnv, directory, { ...context, units: group })
+    const runThose = async (isChosen: (unit: string) => boolean) => {
+      const chosen = context.units.filter(isChosen)
+      if (chosen.length > 0) await runTests(go, runEnv, directory, { ...context, units: chosen })
+    }
+    await Promise.all([
+      runThose(unit => unit === runsApart),
+      runThose(unit => unit !== runsApart && unit !== shareLoad),
+    ])
+    await runThose(unit => unit === shareLoad)
   }
   return { version, units, run: runAll }
 }
