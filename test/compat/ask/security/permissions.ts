@@ -15,7 +15,15 @@ const TOPICS = NAMES.map(name => ({ name, topicId: `$${name}` }))
 const timeoutMs = 10_000
 
 /** Values that differ between any two clusters. */
-const ignore = ['producerId', 'transactionStartTimeMs', 'logDir', 'totalBytes', 'usableBytes']
+const ignore = [
+  'producerId',
+  'transactionStartTimeMs',
+  'logDir',
+  'totalBytes',
+  'usableBytes',
+  'clientInstanceId',
+  'subscriptionId',
+]
 /** The lists that Kafka takes from hash tables or shuffles, by API. */
 const UNORDERED: Readonly<Record<string, string>> = {
   Produce: 'responses',
