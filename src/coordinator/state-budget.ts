@@ -29,6 +29,7 @@ export class StateBudget {
         `groups and transactions have reached their memory limit of ${this.bytesMax} bytes, ` +
         'half of the Node.js heap; raise --max-old-space-size',
       hasRoomFor: bytes => this.#bytes + bytes <= this.bytesMax,
+      hasReserveFor: bytes => this.#bytes + bytes <= 1.25 * this.bytesMax,
       take: move,
       give: bytes => move(-bytes),
       close: () => move(-own),
@@ -42,6 +43,8 @@ export interface StateAccount {
   /** The reason for log messages when `hasRoomFor` returns false. */
   readonly fullMessage: string
   hasRoomFor(bytes: number): boolean
+  /** Allows a quarter more, so that admitted members get their assignments while new ones are refused. */
+  hasReserveFor(bytes: number): boolean
   /** Takes the bytes even if that exceeds the limit. */
   take(bytes: number): void
   give(bytes: number): void

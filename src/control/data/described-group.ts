@@ -1,14 +1,9 @@
-/** Each type of group has its own request for a description. This gives their responses one shape. */
-import { messageCodec } from '#protocol/codec.js'
-import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { ConsumerGroupDescribe } from '#protocol/messages/consumer-group-describe.js'
 import { DescribeGroups } from '#protocol/messages/describe-groups.js'
 import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
-import { Reader } from '#protocol/reader.js'
 import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
-import { subscribedTopicsOf } from '../../coordinator/group/consumer-subscription.js'
+import { assignedPartitionsOf, subscribedTopicsOf } from '../../coordinator/group/consumer-subscription.js'
 
 type Assignment = readonly { readonly topicName: string; readonly partitions: readonly number[] }[]
 
@@ -61,17 +56,9 @@ function classicView(group: ResponseOutputOf<typeof DescribeGroups>['groups'][nu
   }
 }
 
-/** Empty during a rebalance, and for a client with a format of its own. All versions begin like version 0. */
+/** Empty during a rebalance, and for a client with a format of its own. */
 function decoded(bytes: Uint8Array): Assignment {
-  try {
-    const reader = new Reader(Buffer.from(bytes))
-    reader.int16()
-    const { assignedPartitions } = messageCodec(ConsumerProtocolAssignment, 0).read(reader)
-    return assignedPartitions.map(({ topic, partitions }) => ({ topicName: topic, partitions }))
-  } catch (error) {
-    if (error instanceof ProtocolError) return []
-    throw error
-  }
+  return Array.from(assignedPartitionsOf(bytes) ?? [], ([topicName, partitions]) => ({ topicName, partitions }))
 }
 
 function subscriberView(

@@ -29,7 +29,6 @@ import type {
 } from './group-commands.js'
 import type { GroupConfig } from './group-config.js'
 import type { GroupMachine } from './group-machine.js'
-import type { GroupSummary } from './group-rules.js'
 import type { GroupTurn, RebalanceListener } from './group-turn.js'
 import type { MemberConnections } from './member-connections.js'
 import type { StartingMembers } from './starting-members.js'
@@ -107,8 +106,6 @@ export interface GroupCoordinatorControl {
   resign(partition: number): void
   /** The machines of the loaded partitions. Only for reading. */
   machines(): readonly GroupMachine[]
-  /** Null if the group is not loaded here. */
-  summaryOf(groupId: string): GroupSummary | null
   /** Calls the listener whenever a group begins to rebalance. */
   watchRebalances(listener: RebalanceListener): void
   /** Removes the members of all groups. Returns true if all partitions are loaded and no member is left. */

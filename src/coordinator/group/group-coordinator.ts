@@ -45,9 +45,7 @@ import type {
 } from './group-commands.js'
 import type { GroupConfig } from './group-config.js'
 import { GroupMachine } from './group-machine.js'
-import type { GroupSummary } from './group-rules.js'
 import type { GroupTurn, RebalanceListener } from './group-turn.js'
-import { summaryOf } from './group-types.js'
 import { MemberConnections } from './member-connections.js'
 import { makeMemberId } from './member-id.js'
 import { decodeGroupRecord, type GroupRecord } from './records.js'
@@ -146,11 +144,6 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
       )
     })
     return (await Promise.all(results)).flat()
-  }
-
-  summaryOf(groupId: string): GroupSummary | null {
-    const group = this.#groupOf(groupId)
-    return group === undefined ? null : summaryOf(group, this.cluster.topics)
   }
 
   watchRebalances(listener: RebalanceListener): void {

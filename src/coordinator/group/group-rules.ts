@@ -29,19 +29,9 @@ export interface GroupBase {
 }
 
 export interface MemberSummary {
-  readonly memberId: string
   readonly instanceId: string | null
-  readonly clientId: string
-  readonly clientHost: string
   /** The assigned partitions by topic name; null if the broker cannot read the assignment. */
   readonly partitions: ReadonlyMap<string, readonly number[]> | null
-}
-
-/** A copy of what groups of all types have in common. */
-export interface GroupSummary extends Omit<GroupBase, 'members'> {
-  /** The group epoch, or the generation of a classic group. */
-  readonly epoch: number
-  readonly members: readonly MemberSummary[]
 }
 
 /** Checks one partition of a commit. An error fails the whole commit. */
@@ -49,7 +39,6 @@ export type PartitionCheck = (topic: string, topicId: string, partition: number)
 
 export interface GroupRules<G extends GroupBase> {
   protocolType(group: G): string
-  epoch(group: G): number
   /** The member must exist. */
   member(group: G, memberId: string, topics: TopicView): MemberSummary
   /** Returns NONE, an error, or a check for each partition. */

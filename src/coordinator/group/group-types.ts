@@ -3,13 +3,12 @@ import type { ClassicGroup } from './classic/group.js'
 import { classicRules } from './classic/rules.js'
 import type { ConsumerGroup } from './consumer/group.js'
 import { consumerRules } from './consumer/rules.js'
-import type { GroupRules, GroupSummary, ModernGroupRules, ModernGroupType } from './group-rules.js'
+import type { GroupRules, ModernGroupRules, ModernGroupType } from './group-rules.js'
 import type { TableContent } from './record-table.js'
 import type { ShareGroup } from './share/group.js'
 import { shareRules } from './share/rules.js'
 import type { StreamsGroup } from './streams/group.js'
 import { streamsRules } from './streams/rules.js'
-import type { TopicView } from './topic-view.js'
 
 export type ModernGroup = ConsumerGroup | ShareGroup | StreamsGroup
 export type Group = ClassicGroup | ModernGroup
@@ -22,10 +21,4 @@ export function modernRulesOf(type: ModernGroupType): ModernGroupRules<ModernGro
 
 export function rulesOf(group: Group): GroupRules<Group> {
   return group.type === 'classic' ? classicRules : modernRulesOf(group.type)
-}
-
-export function summaryOf(group: Group, topics: TopicView): GroupSummary {
-  const rules = rulesOf(group)
-  const members = Array.from(group.members.keys(), memberId => rules.member(group, memberId, topics))
-  return { type: group.type, groupId: group.groupId, state: group.state, epoch: rules.epoch(group), members }
 }

@@ -11,7 +11,6 @@ import { evictMember, prepareRebalance } from './rebalance.js'
 
 export const classicRules: GroupRules<ClassicGroup> = {
   protocolType: group => group.protocolType ?? '',
-  epoch: group => group.generationId,
   fetchError: () => ErrorCode.NONE,
   deleteOffsetsError: group =>
     group.isIn('Empty') || group.usesConsumerProtocol ? ErrorCode.NONE : ErrorCode.NON_EMPTY_GROUP,
@@ -21,9 +20,9 @@ export const classicRules: GroupRules<ClassicGroup> = {
   removeMember: evictMember,
 
   member(group, memberId) {
-    const { groupInstanceId: instanceId, clientId, clientHost, assignment } = group.members.get(memberId)!
+    const { groupInstanceId: instanceId, assignment } = group.members.get(memberId)!
     const partitions = group.usesConsumerProtocol ? assignedPartitionsOf(assignment) : null
-    return { memberId, instanceId, clientId, clientHost, partitions }
+    return { instanceId, partitions }
   },
 
   admitCommit(turn, group, command) {

@@ -42,6 +42,8 @@ export class ConsumerGroup implements GroupBase {
   readonly resolved = new Map<string, ResolvedRegex>()
   /** The version of the topic view for which `metadataHash` is right, or -1. Not replicated. */
   topicsVersion = -1
+  /** No assignment is tried before this time, because the last one did not fit. Not replicated. */
+  memoryRetryAt: Millis = -Infinity
 
   bytes: number
   memberCountMax = 0

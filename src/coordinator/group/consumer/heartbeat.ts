@@ -187,15 +187,23 @@ function fenced(problem: string): ApiError {
 
 /** A heartbeat leaves out the fields that have not changed. */
 function metadataOf(old: MemberMetadata, { request, clientId, clientHost }: Heartbeat): MemberMetadata {
+  const { instanceId, rackId, subscribedTopicNames, subscribedTopicRegex, serverAssignor } = request
+  const hasFields =
+    (rackId ?? subscribedTopicNames ?? subscribedTopicRegex ?? serverAssignor) !== null ||
+    request.rebalanceTimeoutMs !== -1
+  const isSameClient =
+    (instanceId ?? old.instanceId) === old.instanceId && clientId === old.clientId && clientHost === old.clientHost
+  // V8 sees that these objects live long, and would put one into the old generation for each heartbeat.
+  if (!hasFields && isSameClient && old.classic === null) return old
   return {
-    instanceId: request.instanceId ?? old.instanceId,
-    rackId: request.rackId ?? old.rackId,
+    instanceId: instanceId ?? old.instanceId,
+    rackId: rackId ?? old.rackId,
     clientId,
     clientHost,
-    topicNames: request.subscribedTopicNames === null ? old.topicNames : new Set(request.subscribedTopicNames),
-    regex: request.subscribedTopicRegex ?? old.regex,
+    topicNames: subscribedTopicNames === null ? old.topicNames : new Set(subscribedTopicNames),
+    regex: subscribedTopicRegex ?? old.regex,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs === -1 ? old.rebalanceTimeoutMs : request.rebalanceTimeoutMs,
-    serverAssignor: request.serverAssignor ?? old.serverAssignor,
+    serverAssignor: serverAssignor ?? old.serverAssignor,
     classic: null,
   }
 }

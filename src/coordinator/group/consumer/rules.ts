@@ -17,7 +17,6 @@ export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
   replay,
   serveClassic,
   protocolType: () => 'consumer',
-  epoch: group => group.epoch,
   deleteOffsetsError: () => ErrorCode.NONE,
   isSubscribedTo: (group, topic) => group.topicCounts.has(topic),
   retentionStartMs: (_group, offset) => offset.commitTimestampMs,
@@ -28,10 +27,10 @@ export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
 
   member(group, memberId, topics) {
     const { metadata, current } = group.members.get(memberId)!
-    const { instanceId, clientId, clientHost } = metadata
+    const { instanceId } = metadata
     const owned = withTopicNames(unionOf(current.assigned, current.revoking), topics)
     const partitions = new Map(owned.map(topic => [topic.topicName, topic.partitions]))
-    return { memberId, instanceId, clientId, clientHost, partitions }
+    return { instanceId, partitions }
   },
 
   admitCommit(_turn, group, command) {

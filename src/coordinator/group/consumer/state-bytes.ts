@@ -36,3 +36,11 @@ export function newTopicsBytes(group: ConsumerGroup, names: Iterable<string>, to
   }
   return bytes
 }
+
+/** What the subscribed partitions that are in no target will take. Topics may have appeared or grown since a join. */
+export function unassignedBytes(group: ConsumerGroup, topics: TopicView): number {
+  let count = 0
+  for (const name of group.topicCounts.keys()) count += topics.byName(name)?.partitionCount ?? 0
+  for (const target of group.targets.values()) for (const { size } of target.values()) count -= size
+  return 2 * PARTITION_BYTES * count
+}

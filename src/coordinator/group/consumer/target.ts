@@ -1,4 +1,5 @@
 /** The group epoch and the target assignment. */
+
 import { NO_ASSIGNMENT } from '../assignors/assignment.js'
 import { assignRange } from '../assignors/range.js'
 import { assignUniform } from '../assignors/uniform.js'
@@ -9,6 +10,9 @@ import { mayAssign } from '../heartbeats.js'
 import type { ConsumerGroup } from './group.js'
 import { listOf } from './member.js'
 import { consumerRecords, epochRecord, targetEpochRecord, targetRecord } from './records.js'
+import { unassignedBytes } from './state-bytes.js'
+
+const MEMORY_RETRY_MS = 10_000
 
 type AssignorName = 'uniform' | 'range'
 
@@ -46,7 +50,7 @@ export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMembe
   if (group.assignmentEpoch >= epoch) return
   const { cluster } = turn
   const intervalMs = pacedAssignmentMs(turn, group, cluster.optionsOf(groupId)['consumer.assignment.interval.ms'])
-  if (!mayAssign(turn, group.assignmentTimestampMs, intervalMs)) return
+  if (!mayAssign(turn, group.assignmentTimestampMs, intervalMs) || !hasMemory(turn, group)) return
   const members = Array.from(group.members.values(), ({ memberId, metadata }) => ({
     memberId,
     instanceId: metadata.instanceId,
@@ -73,6 +77,16 @@ export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMembe
     fields,
     `assigned the partitions of group ${groupId} in epoch ${epoch} to ${members.length} members`,
   )
+}
+
+/** Without memory for a larger target, the members keep their partitions. */
+function hasMemory(turn: GroupTurn, group: ConsumerGroup): boolean {
+  if (turn.now < group.memoryRetryAt) return false
+  const bytes = unassignedBytes(group, turn.cluster.topics)
+  if (bytes <= 0 || turn.account.hasReserveFor(bytes)) return true
+  group.memoryRetryAt = turn.now + MEMORY_RETRY_MS
+  log(turn, 'warn', { group: group.groupId }, `postponing an assignment: ${turn.account.fullMessage}`)
+  return false
 }
 
 /** Whether all members name the same topics, or all have the same regular expression and name no topic. */

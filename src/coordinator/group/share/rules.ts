@@ -11,7 +11,6 @@ import { type ShareContent, shareRecords } from './records.js'
 export const shareRules: ModernGroupRules<ShareGroup, ShareContent> = {
   create: groupId => new ShareGroup(groupId),
   protocolType: () => 'share',
-  epoch: group => group.epoch,
   admitCommit: () => ErrorCode.GROUP_ID_NOT_FOUND,
   fetchError: () => ErrorCode.NONE,
   deleteOffsetsError: () => ErrorCode.GROUP_ID_NOT_FOUND,
@@ -33,8 +32,8 @@ export const shareRules: ModernGroupRules<ShareGroup, ShareContent> = {
   },
 
   member(group, memberId, topics) {
-    const { clientId, clientHost, assigned } = group.members.get(memberId)!
-    return { memberId, instanceId: null, clientId, clientHost, partitions: partitionsByName(assigned, topics) }
+    const { assigned } = group.members.get(memberId)!
+    return { instanceId: null, partitions: partitionsByName(assigned, topics) }
   },
 
   onLoaded(turn, group) {

@@ -14,7 +14,6 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
   create: groupId => new StreamsGroup(groupId),
   replay,
   protocolType: () => 'streams',
-  epoch: group => group.metadata.epoch,
   deleteOffsetsError: () => ErrorCode.NONE,
   isSubscribedTo: (group, topic) => group.members.size > 0 && group.topology?.readers.has(topic) === true,
   retentionStartMs: (_group, offset) => offset.commitTimestampMs,
@@ -24,10 +23,10 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
 
   member(group, memberId, topics) {
     const { metadata, current } = group.members.get(memberId)!
-    const { instanceId, clientId, clientHost } = metadata
+    const { instanceId } = metadata
     const inputs = inputPartitions([current.assigned.active], group.topology?.byId ?? new Map(), topics)
     const partitions = new Map(inputs.map(input => [input.topic, input.partitions]))
-    return { memberId, instanceId, clientId, clientHost, partitions }
+    return { instanceId, partitions }
   },
 
   admitCommit(_turn, group, command) {

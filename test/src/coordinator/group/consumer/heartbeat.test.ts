@@ -159,3 +159,16 @@ test('a very long group id limits the members, because one batch repeats it for 
   const join = (index: number) => shard.beat(`m${index}`, 0, { groupId: 'g'.repeat(32_000) })
   assert.equal(Array.from({ length: 501 }, (_, index) => join(index)).indexOf('GROUP_MAX_SIZE_REACHED'), 500)
 })
+
+test('a topic that appears later is assigned only when there is memory for it', () => {
+  const shard = new TestShard({}, {}, 200_000)
+  shard.send('a', 0, { subscribedTopicNames: ['large'] })
+  const other = shard.budget.open()
+  other.take(190_000)
+  shard.cluster.setTopic('large', 1000)
+  shard.advance(1000)
+  assert.deepEqual([shard.send('a', 2).assignment, shard.group.state], [null, 'Assigning'])
+  other.close()
+  shard.advance(10_000)
+  assert.equal(shard.send('a', 2).assignment?.topicPartitions[0]?.partitions.length, 1000)
+})

@@ -18,7 +18,7 @@ test('a member gets partitions after their state is initialized, and steady hear
     rebalances.map(({ groupType, epoch }) => `${groupType} ${epoch}`),
     ['share 1', 'share 2'],
   )
-  assert.deepEqual(world.groups.summaryOf('g')!.members[0]!.partitions, new Map([['t', [0, 1]]]))
+  assert.deepEqual(world.summary!.members[0]!.partitions, new Map([['t', [0, 1]]]))
 })
 
 test('only the current and the previous epoch of a member are accepted', async () => {
@@ -40,7 +40,7 @@ test('a silent member loses its partitions, also after a reload, and the empty g
   await world.clock.advance(1)
   assert.deepEqual((await world.beat('a')).partitions, [0, 1])
   await world.clock.advance(2_000_000)
-  assert.equal(world.groups.summaryOf('g')?.state, 'Empty')
+  assert.equal(world.summary?.state, 'Empty')
 })
 
 test('a new assignment waits for the interval, but an unsubscribed topic is taken away at once', async () => {
@@ -86,5 +86,5 @@ test('the broker can remove all members', async () => {
   for (const memberId of 'ab') await world.beat(memberId)
   assert.equal(await world.settled(world.groups.removeMembers('a test')), true)
   await world.load()
-  assert.equal(world.groups.summaryOf('g')!.state, 'Empty')
+  assert.equal(world.summary!.state, 'Empty')
 })

@@ -150,7 +150,7 @@ test('in a random history, assigned partitions have state, and the compacted log
     () => world.cluster.setTopic('u', ((world.cluster.view.topics.byName('u')?.partitionCount ?? 0) + 1) % 4),
   ]
   const view = () => {
-    const summary = world.groups.summaryOf('g')
+    const summary = world.summary
     return { ...summary, members: new Set(summary?.members), bytes: world.budget.bytes }
   }
   for (let step = 0; step < 400; step++) {

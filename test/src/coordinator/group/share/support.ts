@@ -4,6 +4,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { GroupConfig } from '#src/coordinator/group/group-config.js'
 import { createGroupCoordinator } from '#src/coordinator/group/group-coordinator.js'
+import { partitionsByName } from '#src/coordinator/group/heartbeats.js'
 import { ShareGroups } from '#src/coordinator/group/share/share-groups.js'
 import type { ShareKey, ShareStateClient, StateResult } from '#src/coordinator/share/share-state.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
@@ -65,6 +66,19 @@ export class ShareWorld {
     if (epoch < (this.states.get(idOf(key))?.stateEpoch ?? 0)) errorCode = ErrorCode.FENCED_STATE_EPOCH
     if (errorCode === ErrorCode.NONE) change()
     return { errorCode, errorMessage: null }
+  }
+
+  /** A copy of the group; null if it does not exist. */
+  get summary() {
+    const group = this.groups.machines()[0]?.groups.get('g')
+    if (group?.type !== 'share') return null
+    const members = Array.from(group.members, ([memberId, { clientId, clientHost, assigned }]) => ({
+      memberId,
+      clientId,
+      clientHost,
+      partitions: partitionsByName(assigned, this.cluster.view.topics),
+    }))
+    return { state: group.state, epoch: group.epoch, members }
   }
 
   get startOffsets(): number[] {
