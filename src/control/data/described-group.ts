@@ -18,6 +18,8 @@ export interface GroupView {
     readonly assignment: Assignment
   }[]
   readonly subscribed: ReadonlySet<string>
+  /** The regular expressions that the broker resolves. `subscribed` has their topics once they are assigned. */
+  readonly regexes?: ReadonlySet<string>
 }
 
 interface Outcome {
@@ -39,7 +41,10 @@ export async function describeAnyGroup(groupId: string, ask: AskForGroup): Promi
   const classic = await ask(DescribeGroups, { groups: [groupId] }, first)
   if (classic !== null && classic.groupState !== 'Dead') return classicView(classic)
   const consumer = await ask(ConsumerGroupDescribe, request, first)
-  if (consumer !== null) return subscriberView('consumer', consumer)
+  if (consumer !== null) {
+    const regexes = new Set(consumer.members.flatMap(each => each.subscribedTopicRegex || []))
+    return { ...subscriberView('consumer', consumer), regexes }
+  }
   const streams = await ask(StreamsGroupDescribe, request, first)
   if (streams !== null) return streamsView(streams)
   const share = await ask(ShareGroupDescribe, request, first)
@@ -66,7 +71,6 @@ function subscriberView(
   group: ResponseOutputOf<typeof ShareGroupDescribe>['groups'][number],
 ): GroupView {
   const members = group.members.map(each => ({ ...each, assignment: each.assignment.topicPartitions }))
-  // Only the assignment shows the topics that match a regular expression.
   const topics = members.flatMap(each => [...each.subscribedTopicNames, ...each.assignment.map(one => one.topicName)])
   return { type, state: group.groupState, members, subscribed: new Set(topics) }
 }

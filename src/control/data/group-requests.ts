@@ -4,6 +4,7 @@ import { ListGroups } from '#protocol/messages/list-groups.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { GROUP_TOPIC } from '../../controller/internal-topics.js'
+import { compileTopicPattern } from '../../coordinator/group/consumer/topic-pattern.js'
 import { partitionOf } from '../../coordinator/java-order.js'
 import { counted } from '../../runtime/counted.js'
 import { describeAnyGroup, type GroupView } from './described-group.js'
@@ -76,10 +77,22 @@ export function watchGroup<T>(
     async () => {
       const group = await describeGroup(operation, groupId)
       isMissing = group === null
-      return await attempt(group)
+      return await attempt(group && (await withMatches(operation, group)))
     },
     async () => (isMissing ? `\n  Groups: ${listed(await listGroups(operation))}` : ''),
   )
+}
+
+/** Adds the topics that the coordinator has yet to find. With ACLs, only it knows which of them the members may see. */
+async function withMatches({ node, image }: Operation, group: GroupView): Promise<GroupView> {
+  if (node.parts!.config().get('authorizer.class.name')) return group
+  const subscribed = new Set(group.subscribed)
+  for (const regex of group.regexes ?? []) {
+    const matches = await compileTopicPattern(regex)
+    if (typeof matches === 'string') continue
+    for (const { name } of image.topics.all()) if (matches(name)) subscribed.add(name)
+  }
+  return { ...group, subscribed }
 }
 
 export function stateText(group: GroupView | null): string {

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartbeat.js'
+import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { startBroker } from '#src/index.js'
+import { askAddress, until } from '../../../support/cluster-client.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../../../support/heartbeat-member.js'
 import { commandsFor } from '../../cli/admin/run.js'
 
@@ -62,3 +65,26 @@ for (const type of HEARTBEAT_TYPES) {
     assert.equal((await member.heartbeat()).errorCode, ErrorCode.UNKNOWN_MEMBER_ID)
   })
 }
+
+test('a group is not stable before it has the topics that match its regular expression', async () => {
+  await using kafka = await startBroker({ topics: ['jobs'] })
+  await askAddress(kafka.bootstrapServers, FindCoordinator, { key: 'g' }, 3)
+  const request = {
+    groupId: 'g',
+    memberId: 'm',
+    memberEpoch: 0,
+    rebalanceTimeoutMs: 60_000,
+    subscribedTopicRegex: 'job.*',
+    topicPartitions: [],
+  }
+  const untilTopics = (count: number) =>
+    until(
+      () => askAddress(kafka.bootstrapServers, ConsumerGroupHeartbeat, request),
+      ({ assignment }) => assignment?.topicPartitions.length === count,
+    )
+  await untilTopics(1)
+  await kafka.createTopics(['jobs-2'])
+  await assert.rejects(kafka.groupStable('g', { timeout: 100 }), /partitions of jobs-2 are not assigned/)
+  await untilTopics(2)
+  assert.deepEqual((await kafka.groupStable('g')).members[0]!.assignment, { jobs: [0], 'jobs-2': [0] })
+})
