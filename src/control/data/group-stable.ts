@@ -1,3 +1,4 @@
+import type { FetchOperation } from '../../replication/fetch/fetch-operation.js'
 import type { FetchPartition } from '../../replication/fetch/fetch-partition.js'
 import type { Partition } from '../../replication/partition.js'
 import type { WaitingFetch } from '../../replication/waiting-fetches.js'
@@ -77,6 +78,7 @@ function firstShareFetches(operation: Operation, groupId: string, group: GroupVi
 class FirstFetches {
   readonly #until = now() + FIRST_FETCH_MS_MAX
   readonly #partitions = new Map<Partition, { groups: number; readonly connections: Set<number> }>()
+  readonly #earlier = new Set<FetchOperation>()
 
   static async of(operation: Operation, groupId: string, group: GroupView): Promise<FirstFetches> {
     const fetches = new FirstFetches()
@@ -84,6 +86,8 @@ class FirstFetches {
     for (const partition of assignedHere(operation, group)) {
       if (offsets.get(partition.topic.name)?.has(partition.index)) continue
       fetches.#partitions.set(partition, { groups: 1, connections: new Set() })
+      // Such a member joins again while the fetch for its lost assignment still waits.
+      if (group.type !== 'classic') for (const fetch of waitingFetches(partition)) fetches.#earlier.add(fetch)
     }
     if (fetches.#partitions.size === 0) return fetches
     const otherIds = (await listGroups(operation, ['Stable'])).filter(id => id !== groupId)
@@ -98,7 +102,7 @@ class FirstFetches {
 
   areMissing(): boolean {
     for (const [partition, { groups, connections }] of this.#partitions) {
-      for (const id of waitingConsumers(partition)) connections.add(id)
+      for (const fetch of waitingFetches(partition)) if (!this.#earlier.has(fetch)) connections.add(fetch.channel.id)
       if (connections.size >= groups) this.#partitions.delete(partition)
     }
     return this.#partitions.size > 0 && now() < this.#until
@@ -116,15 +120,15 @@ function assignedHere({ nodes }: Operation, group: GroupView | null): Partition[
   )
 }
 
-/** The ids of the connections on which consumers wait for records. An entry that is added leads to all others. */
-function waitingConsumers(partition: Partition): number[] {
+/** The fetches of consumers that wait for records. An entry that is added leads to all others. */
+function waitingFetches(partition: Partition): FetchOperation[] {
   const first: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved: () => {} }
-  const ids: number[] = []
+  const fetches: FetchOperation[] = []
   partition.addWaiting(first)
   for (let each = first.nextWaiting; each !== null; each = each.nextWaiting) {
     const { operation } = each as Partial<FetchPartition>
-    if (operation && operation.parameters.replicaId < 0) ids.push(operation.channel.id)
+    if (operation && operation.parameters.replicaId < 0) fetches.push(operation)
   }
   partition.removeWaiting(first)
-  return ids
+  return fetches
 }
