@@ -9,10 +9,10 @@ import type { MonitoredNode } from './nodes.js'
 /** The examples of the manual in one language. */
 export function examples(language: string): string[] {
   const blocks = [...readFileSync('docs/monitoring.md', 'utf8').matchAll(/^```(\w+)\n(.*?)^```/gms)]
-  // test/src/http/health.test.ts checks the JSON.
+  // test/src/http/health.test.ts checks the JSON, and the suite `telemetry` runs the text.
   assert.deepEqual(
     blocks.map(block => block[1]).filter(name => name !== 'sh'),
-    ['json', 'yaml', 'yaml'],
+    ['json', 'yaml', 'yaml', 'text'],
     'test the new example',
   )
   return blocks.filter(block => block[1] === language).map(block => block[2]!)

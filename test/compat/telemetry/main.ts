@@ -6,6 +6,7 @@ import { scrape } from '../../src/metrics/scrape.js'
 import { compatDirectory } from '../broker.js'
 import { javaPackages, logDirectory } from '../cache.js'
 import { kafkaClasspath, startJava } from '../java.js'
+import { examples } from '../monitoring/manual.js'
 import { PrintedResults } from '../printed-results.js'
 import { runOrThrow } from '../process.js'
 import { Program } from '../program.js'
@@ -40,6 +41,14 @@ export async function telemetryMain(): Promise<number> {
   }
 
   try {
+    await check(context, 'the command of the manual creates a subscription', async () => {
+      const args = examples('text')[0]!
+        .replace(/^.*localhost:9092|['\\]/g, '')
+        .trim()
+        .replace(/\s+/g, ' ')
+      const { stdout } = await runOrThrow('java', ['-cp', classpath, ...tool('ClientMetricsCommand', args)])
+      assert.match(stdout, /Altered client metrics config for billing/)
+    })
     await check(context, 'kafka-client-metrics subscribes', async () => {
       const args =
         '--alter --name all --metrics * --interval 500 --match client_software_name=apache-kafka-java|confluent.*'

@@ -18,8 +18,6 @@ const CONSUMER_TESTS = new Set([
 /** The numbers of the share consumer's tests that use a broker. */
 const SHARE_TESTS = new Set([170, 171, 172, 173, 174, 175, 176, 177, 178, 179, 180, 181, 184, 185])
 const ADMIN = '0081_admin'
-/** These tests run last. They create so many topics that Kafka is too slow for the others meanwhile. */
-const MANY_TOPICS = '0045'
 
 /** The units that run without `--long`. */
 const QUICK: readonly string[] = [
@@ -77,12 +75,7 @@ async function install(): Promise<InstalledSuite> {
     version: manifest.librdkafka,
     // The longest tests first.
     units: [...among(SHARE_TESTS), ...among(CONSUMER_TESTS).flatMap(unitsOf)],
-    run: async context => {
-      for (const isLast of [false, true]) {
-        const units = context.units.filter(unit => unit.startsWith(MANY_TOPICS) === isLast)
-        await runUnits(source, table, { ...context, units, groupProtocol: 'consumer', timeoutFactor: 3 })
-      }
-    },
+    run: context => runUnits(source, table, { ...context, groupProtocol: 'consumer', timeoutFactor: 3 }),
   }
 }
 
