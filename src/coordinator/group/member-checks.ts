@@ -4,13 +4,19 @@ import type { CommitCommand, CommitTransactionalCommand } from './group-commands
 import type { GroupBase, ModernGroupType } from './group-rules.js'
 import type { GroupTurn } from './group-turn.js'
 
+const SIZE_OPTIONS = {
+  consumer: 'group.consumer.max.size',
+  share: 'group.share.max.size',
+  streams: 'group.streams.max.size',
+} as const
+
 type ModernGroup = GroupBase & { readonly type: ModernGroupType }
 
 /** One batch can repeat the group id three times for each member, and must fit into a segment. */
 const GROUP_ID_BYTES_MAX = 16_000_000
 
 export function capacityOf(turn: GroupTurn, { type, groupId }: ModernGroup): number {
-  const configured = turn.cluster.broker[`group.${type}.max.size`]
+  const configured = turn.cluster.broker[SIZE_OPTIONS[type]]
   return Math.min(configured, Math.floor(GROUP_ID_BYTES_MAX / Buffer.byteLength(groupId)))
 }
 
