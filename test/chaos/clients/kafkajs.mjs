@@ -89,6 +89,8 @@ async function member(index) {
       rebalanceTimeout: 6000,
       heartbeatInterval: 500,
       maxWaitTimeInMs: 100,
+      // This loop replaces a crashed consumer. If kafkajs restarted it too, it would run while it is disconnected.
+      retry: { restartOnFailure: async () => false },
     })
     let crashed = false
     consumer.on(consumer.events.CRASH, () => {
