@@ -53,8 +53,9 @@ async function preferred({ cluster, tools }: ToolCluster): Promise<void> {
   assert.match(again.stdout, /Valid replica already elected for partitions/)
 }
 
+/** With acks=1, a follower that is killed next might not have the record yet. */
 async function produce({ tools }: ToolCluster, value: string): Promise<void> {
-  await tools().succeed('console-producer', ['--topic', LOSSY, '--command-property', 'acks=1'], `${value}\n`)
+  await tools().succeed('console-producer', ['--topic', LOSSY, '--command-property', 'acks=all'], `${value}\n`)
 }
 
 /**
