@@ -1,0 +1,86 @@
+/** What the registry and the console need from Avro, JSON Schema and Protobuf. A format is loaded on first use. */
+
+export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
+export type SchemaType = (typeof SCHEMA_TYPES)[number]
+
+/** A schema, a payload or a JSON value is invalid or exceeds a limit. Formats throw no other error for bad input. */
+export class FormatError extends Error {
+  override readonly name = 'FormatError'
+}
+
+export interface ResolvedReference {
+  /** The name by which the schema refers to it: a type name, a URL or a file name. */
+  readonly name: string
+  readonly text: string
+}
+
+export interface ParseOptions {
+  /** Direct and indirect references, each name once, each after the references that it uses itself. */
+  readonly references?: readonly ResolvedReference[]
+  /** Adds the checks that Confluent makes only for a new schema with `normalize`, such as that of Avro defaults. */
+  readonly strict?: boolean
+}
+
+export interface DecodedPayload {
+  /** Compact JSON. Integers keep all their digits, so `JSON.parse` may round them. */
+  readonly json: string
+  /** Protobuf: the full name of the message that the payload's indexes select. */
+  readonly message?: string
+}
+
+/** Tags to add to and remove from one record or field, as in `POST /subjects/S/versions/V/tags`. */
+export interface TagChange {
+  readonly entityType: 'sr_record' | 'sr_field'
+  readonly entityPath: string
+  readonly add: readonly string[]
+  readonly remove: readonly string[]
+}
+
+/** The words for the two schemas in the reasons of an incompatibility. */
+export interface Roles {
+  readonly reader: 'new' | 'old'
+  readonly writer: 'new' | 'old'
+}
+
+export interface ParsedSchema {
+  readonly type: SchemaType
+  /** The text that Confluent stores and returns. */
+  readonly text: string
+  /** For subject name strategies: the full name of the Avro record or first Protobuf message, or the JSON title. */
+  readonly recordName: string | undefined
+  /** Protobuf: the full names of the messages that `encode` accepts. Otherwise empty. */
+  readonly messages: readonly string[]
+  /** The names of the top-level fields, for the check of reserved fields. */
+  readonly fieldNames: readonly string[]
+  /** The text that Confluent stores with `normalize=true`. */
+  normalized(): string
+  /** The text for the `format` parameter (`resolved`, `serialized`, `ignore_extensions`). Others give `text`. */
+  formatted(format: string): string
+  /** The text with changed inline tags. */
+  withTags(changes: readonly TagChange[]): string
+  /** Confluent's messages on why this schema cannot read data of `writer`; empty if it can. */
+  incompatibilities(writer: ParsedSchema, roles: Roles): string[]
+  /** `payload` follows the magic byte and the schema id. In Protobuf it starts with the message indexes. */
+  decode(payload: Uint8Array): DecodedPayload
+  /** The reverse of `decode`. `message` selects a Protobuf message; the default is the first one. */
+  encode(json: string, message?: string): Uint8Array
+}
+
+export interface Format {
+  parse(text: string, options?: ParseOptions): ParsedSchema
+}
+
+/** The only incompatibility between schemas of two formats. */
+export const DIFFERENT_TYPE = 'Incompatible because of different schema type'
+
+const LOADERS: Partial<Record<SchemaType, () => Promise<Format>>> = {}
+
+export function isSchemaType(name: string): name is SchemaType {
+  return (SCHEMA_TYPES as readonly string[]).includes(name)
+}
+
+export async function loadFormat(type: SchemaType): Promise<Format> {
+  const load = LOADERS[type]
+  if (load === undefined) throw new FormatError(`Invalid schema type ${type}`)
+  return load()
+}
