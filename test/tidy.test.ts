@@ -12,6 +12,7 @@ const LONG_TEXT = /https?:|'[^']{80,}'|`[^`]{80,}`/
 const WORLD = [
   /^storage\/node-(disk|file|files|lock)\.ts$/,
   /^src\/runtime\/node\//,
+  /^src\/admin\//,
   /^src\/cli\//,
   /^src\/console\//,
   /^src\/http\/server\.ts$/,
@@ -56,6 +57,9 @@ const FOLDERS = [
   'control',
   'metrics',
   'http',
+  'registry',
+  'admin',
+  'console',
   'testing',
   'index.ts',
   'runners',

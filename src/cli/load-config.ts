@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { isLocal } from '../admin/exposure.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { noWaitingProfile, singleNodeProfile } from '../config/profiles.js'
 import { parseProperties } from '../config/properties.js'
@@ -7,7 +8,6 @@ import { type ConfigSource, fileSource, mergeSources } from '../config/sources.j
 import { brokerConfigFrom, type StartInput } from '../config/start.js'
 import { decodeText } from '../config/text-file.js'
 import { nodeProviderSources } from '../runtime/node/provider-sources.js'
-import { isLocal } from './exposure.js'
 
 /** The default data directory of `ottla start`, relative to the working directory. */
 export const DATA_DIRECTORY_DEFAULT = 'ottla-data'

@@ -1,5 +1,5 @@
 import type { Logger } from '../runtime/logger.js'
-import { silentLogger } from './silent-logger.js'
+import { silentLogger } from '../runtime/silent-logger.js'
 
 const ignore = (): void => {}
 

@@ -1,6 +1,9 @@
 import { CreateAcls } from '#protocol/messages/create-acls.js'
 import { DeleteAcls } from '#protocol/messages/delete-acls.js'
 import { DescribeAcls } from '#protocol/messages/describe-acls.js'
+import type { Client } from '../../admin/client.js'
+import { checked, suggestion, usage } from '../../admin/failure.js'
+import { sortedBy, unique } from '../../admin/lists.js'
 import {
   AclOperation,
   AclResourceType,
@@ -13,9 +16,6 @@ import {
   WILDCARD,
 } from '../../metadata/acl-codes.js'
 import { addressBits, hostText } from '../../metadata/acl-hosts.js'
-import type { Client } from './client/client.js'
-import { checked, suggestion, usage } from './failure.js'
-import { sortedBy, unique } from './lists.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
 

@@ -2,13 +2,14 @@
 
 import { type Command, Option } from 'commander'
 import { compressionTypes } from '#protocol/records/compression.js'
+import { Status, suggestion } from '../../admin/failure.js'
+import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from '../../admin/values.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { printable } from '../../runtime/printable.js'
 import * as acls from './acls.js'
 import * as brokers from './brokers.js'
 import { addCompletion } from './completion.js'
 import * as configs from './configs.js'
-import { Status, suggestion } from './failure.js'
 import * as features from './features.js'
 import * as groups from './groups.js'
 import { consume } from './records/consume.js'
@@ -17,7 +18,6 @@ import { runSession, type Session } from './session.js'
 import type { Stdio } from './terminal.js'
 import * as topics from './topics.js'
 import * as users from './users.js'
-import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from './values.js'
 
 /** What commands use of `process`. */
 export interface Host extends Stdio {

@@ -1,11 +1,11 @@
 /** Shell completion. The scripts only pass the words to `ottla __complete`, so they work with every later version. */
 import { homedir } from 'node:os'
 import { Argument, type Command, type Option } from 'commander'
+import { Client } from '../../admin/client.js'
+import { groupNames } from '../../admin/groups.js'
+import { topicNames } from '../../admin/partitions.js'
+import { settingsOf } from '../../admin/settings.js'
 import { say } from '../say.js'
-import { Client } from './client/client.js'
-import { groupNames } from './client/groups.js'
-import { topicNames } from './client/partitions.js'
-import { settingsOf } from './client/settings.js'
 import { type Stdio, Terminal } from './terminal.js'
 
 const SCRIPTS = {

@@ -1,15 +1,15 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
-import type { Client } from './client/client.js'
-import { groupOffsets } from './client/group-offsets.js'
-import { expectNoMembers, findGroup, type Group, groupNames } from './client/groups.js'
-import { LATEST, listOffsets, offsetsAt, rangesOf, within } from './client/offsets.js'
-import { getPartitions, getTopics, inOrder, nameOf, type TopicPartition } from './client/partitions.js'
-import { Failure, hasCode, missing, usage } from './failure.js'
-import { allFinished, sum, unique } from './lists.js'
+import type { Client } from '../../admin/client.js'
+import { Failure, hasCode, missing, usage } from '../../admin/failure.js'
+import { groupOffsets } from '../../admin/group-offsets.js'
+import { expectNoMembers, findGroup, type Group, groupNames } from '../../admin/groups.js'
+import { allFinished, sum, unique } from '../../admin/lists.js'
+import { LATEST, listOffsets, offsetsAt, rangesOf, within } from '../../admin/offsets.js'
+import { getPartitions, getTopics, inOrder, nameOf, type TopicPartition } from '../../admin/partitions.js'
+import type { Position } from '../../admin/values.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
-import type { Position } from './values.js'
 
 const GROUPS_AT_ONCE = 50
 

@@ -1,8 +1,8 @@
 import { ErrorCode, isRetriable } from '#protocol/errors.js'
+import { Client } from '../../admin/client.js'
+import { Failure, Status, usage } from '../../admin/failure.js'
+import { type ConnectionOptions, settingsOf } from '../../admin/settings.js'
 import { onSignals } from '../signals.js'
-import { Client } from './client/client.js'
-import { type ConnectionOptions, settingsOf } from './client/settings.js'
-import { Failure, Status, usage } from './failure.js'
 import { type Columns, table } from './table.js'
 import { type Stdio, Terminal } from './terminal.js'
 

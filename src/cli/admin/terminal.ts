@@ -1,8 +1,8 @@
 import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'
+import { Failure, Status } from '../../admin/failure.js'
 import { printable } from '../../runtime/printable.js'
-import { Failure, Status } from './failure.js'
 
 /** What commands use of `process`. */
 export interface Stdio {

@@ -3,8 +3,11 @@ import { CreatePartitions } from '#protocol/messages/create-partitions.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
-import type { Client } from './client/client.js'
-import { LATEST, listOffsets, offsetsAt, rangesOf } from './client/offsets.js'
+import type { Client } from '../../admin/client.js'
+import { checked, Failure, hasCode } from '../../admin/failure.js'
+import { sum, unique } from '../../admin/lists.js'
+import { LATEST, listOffsets, offsetsAt, rangesOf } from '../../admin/offsets.js'
+import { healthOf, worstHealth } from '../../admin/partition-health.js'
 import {
   byTopic,
   findTopics,
@@ -14,14 +17,11 @@ import {
   nameOf,
   type Topic,
   toLeaders,
-} from './client/partitions.js'
+} from '../../admin/partitions.js'
+import type { Pair, Position } from '../../admin/values.js'
 import { topicConfigs, withOptionHint } from './configs.js'
-import { checked, Failure, hasCode } from './failure.js'
-import { sum, unique } from './lists.js'
-import { healthOf, worstHealth } from './partition-health.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
-import type { Pair, Position } from './values.js'
 
 export async function list(session: Session, options: { readonly internal?: boolean }): Promise<void> {
   const topics = (await findTopics(session.client, null)).filter(({ isInternal }) => options.internal || !isInternal)

@@ -1,14 +1,14 @@
 import { lookup } from 'node:dns/promises'
 import { readFileSync } from 'node:fs'
+import { accessOfFile } from '../../admin/dial-security.js'
+import { type Address, parseAddress } from '../../admin/doctor/address.js'
+import type { Client } from '../../admin/doctor/client.js'
+import { examine } from '../../admin/doctor/examine.js'
 import { parseProperties } from '../../config/properties.js'
 import { decodeText } from '../../config/text-file.js'
 import { parseDuration } from '../../runtime/duration.js'
 import { printable } from '../../runtime/printable.js'
-import { accessOfFile } from '../health-access.js'
 import { say } from '../say.js'
-import { type Address, parseAddress } from './address.js'
-import type { Client } from './client.js'
-import { examine } from './examine.js'
 import { reportJson, reportText } from './report.js'
 
 export interface DoctorOptions {

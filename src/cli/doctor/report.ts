@@ -1,6 +1,6 @@
+import type { Finding } from '../../admin/doctor/finding.js'
 import { counted } from '../../runtime/counted.js'
 import { printable } from '../../runtime/printable.js'
-import type { Finding } from './finding.js'
 
 export interface Check {
   readonly name: string

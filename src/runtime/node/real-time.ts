@@ -52,3 +52,8 @@ function isFake(timer: object): boolean {
 function isNative(candidate: object): boolean {
   return Function.prototype.toString.call(candidate).includes('[native code]')
 }
+
+/** The date of a text or a time. Fakes convert these as `Date` does. */
+export function dateOf(value: string | Millis): Date {
+  return new Date(value)
+}

@@ -5,7 +5,7 @@ import { processHeartbeat } from '#src/controller/broker-heartbeat.js'
 import { registerBroker } from '#src/controller/register-broker.js'
 import type { LeaderAndEpoch } from '#src/metadata/metadata-log.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
-import { silentLogger } from '#src/testing/silent-logger.js'
+import { silentLogger } from '#src/runtime/silent-logger.js'
 import { SeededRandom } from '../../support/random.js'
 import { CLUSTER_ID, MemoryMetadataLog, nodeConfig, registration, settled, TestClock } from '../controller/support.js'
 

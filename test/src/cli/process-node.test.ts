@@ -7,8 +7,8 @@ import { openNode, type ProcessNode } from '#src/cli/process-node.js'
 import { startCluster } from '#src/index.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import type { Clock, Timer } from '#src/runtime/ports.js'
+import { silentLogger } from '#src/runtime/silent-logger.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
-import { silentLogger } from '#src/testing/silent-logger.js'
 
 const ports = { ...embeddedPorts(true), logger: silentLogger }
 const controlled = { http: '0', controls: true }

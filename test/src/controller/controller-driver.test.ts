@@ -9,7 +9,7 @@ import { ControllerDriver, type RunOptions } from '#src/controller/controller-dr
 import { createTopics } from '#src/controller/create-topics.js'
 import { registerBroker } from '#src/controller/register-broker.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
-import { silentLogger } from '#src/testing/silent-logger.js'
+import { silentLogger } from '#src/runtime/silent-logger.js'
 import { SeededRandom } from '../../support/random.js'
 import { identity, MemoryMetadataLog, nodeConfig, registration, settled, TestClock } from './support.js'
 

@@ -1,6 +1,6 @@
 import type { StoredRecord } from '#protocol/records/reader.js'
-import { usage } from '../failure.js'
-import type { Pair } from '../values.js'
+import { usage } from '../../../admin/failure.js'
+import type { Pair } from '../../../admin/values.js'
 import { asBuffer } from './json.js'
 
 export interface FilterOptions {

@@ -1,4 +1,4 @@
-import { Failure } from '../failure.js'
+import { Failure } from '../../../admin/failure.js'
 import { sizeText } from '../table.js'
 
 type Chunks = AsyncIterable<Buffer>

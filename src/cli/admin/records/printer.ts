@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { StoredRecord } from '#protocol/records/reader.js'
+import { nameOf, type TopicPartition } from '../../../admin/partitions.js'
 import { printable } from '../../../runtime/printable.js'
-import { nameOf, type TopicPartition } from '../client/partitions.js'
 import type { Terminal } from '../terminal.js'
 import { asBuffer, recordToJson } from './json.js'
 

@@ -11,11 +11,11 @@ import { format } from '#src/metadata/bootstrap.js'
 import { formatOptionsOf } from '#src/metadata/node-format.js'
 import type { Logger } from '#src/runtime/logger.js'
 import { nodeProviderSources } from '#src/runtime/node/provider-sources.js'
+import { silentLogger } from '#src/runtime/silent-logger.js'
 import { EmbeddedSecurity } from '#src/testing/embedded-security.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import type { BrokerOptions } from '#src/testing/option-texts.js'
 import type { SecurityOptions } from '#src/testing/security-options.js'
-import { silentLogger } from '#src/testing/silent-logger.js'
 
 /** For waits that must succeed, also on a slow machine. */
 export const PATIENT = { timeout: '60s' } as const

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Failure } from '#src/cli/admin/failure.js'
-import { sortedBy } from '#src/cli/admin/lists.js'
+import { Failure } from '#src/admin/failure.js'
+import { sortedBy } from '#src/admin/lists.js'
 import { recordOfJson, recordToJson } from '#src/cli/admin/records/json.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 

@@ -1,5 +1,6 @@
 import type { DialSecurity } from '../../client/dialer.js'
 import type { ConfigMap } from '../../config/layers.js'
+import { startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 
 export const CLIENT_ID = 'ottla-doctor'
@@ -25,7 +26,7 @@ export interface Visit extends Client {
 /** Rejects if the work takes too long. The work continues. */
 export function within<T>(timeoutMs: Millis, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`no result within ${timeoutMs} ms`)), timeoutMs)
-    work.then(resolve, reject).finally(() => clearTimeout(timer))
+    const cancel = startTimer(timeoutMs, () => reject(new Error(`no result within ${timeoutMs} ms`)))
+    work.then(resolve, reject).finally(cancel)
   })
 }

@@ -2,11 +2,20 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import { diskFindings } from '#src/cli/doctor/disks.js'
-import { voterFindings } from '#src/cli/doctor/quorum.js'
+import { diskFindings } from '#src/admin/doctor/disks.js'
+import { voterFindings } from '#src/admin/doctor/quorum.js'
 import { askAddress, until } from '../../../support/cluster-client.js'
-import { commandsFor } from '../admin/run.js'
-import { broker, cluster, createTopic, diagnose, expectFindings, forward, login, namesOf } from './setups.js'
+import { commandsFor } from '../../cli/admin/run.js'
+import {
+  broker,
+  cluster,
+  createTopic,
+  diagnose,
+  expectFindings,
+  forward,
+  login,
+  namesOf,
+} from '../../cli/doctor/setups.js'
 
 const HOUR_MS = 3_600_000
 

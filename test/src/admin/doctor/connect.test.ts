@@ -4,7 +4,17 @@ import net from 'node:net'
 import { test } from 'node:test'
 import tls from 'node:tls'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
-import { broker, cluster, diagnose, expectFindings, forward, login, refusing, serve, trusting } from './setups.js'
+import {
+  broker,
+  cluster,
+  diagnose,
+  expectFindings,
+  forward,
+  login,
+  refusing,
+  serve,
+  trusting,
+} from '../../cli/doctor/setups.js'
 
 const DAY_MS = 86_400_000
 const users = { alice: 'open-sesame' }

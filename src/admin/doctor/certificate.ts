@@ -1,4 +1,5 @@
 import type { X509Certificate } from 'node:crypto'
+import { dateOf } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { addressText } from '../address-text.js'
 import type { Address } from './address.js'
@@ -10,7 +11,7 @@ const NOTICE_SHARE = 0.1
 
 /** Null if the certificate is valid, and stays so for a while. */
 export function datesFinding(address: Address, certificate: X509Certificate, now: Millis): Finding | null {
-  const [from, until] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)]
+  const [from, until] = [dateOf(certificate.validFrom).getTime(), dateOf(certificate.validTo).getTime()]
   if (now >= from && until - now > Math.min(NOTICE_MS, (until - from) * NOTICE_SHARE)) return null
   const state =
     now < from
@@ -19,7 +20,7 @@ export function datesFinding(address: Address, certificate: X509Certificate, now
   return {
     id: 'certificate-dates',
     severity: now < from || now > until ? 'error' : 'warning',
-    problem: `The certificate of ${addressText(address)} ${state}. The time here is ${new Date(now).toUTCString()}.`,
+    problem: `The certificate of ${addressText(address)} ${state}. The time here is ${dateOf(now).toUTCString()}.`,
     fix: 'If that time is right, renew the certificate (ottla certificates --renew), and set on the broker:',
     settings: { 'ssl.keystore.location': '<file with the new certificate>' },
   }

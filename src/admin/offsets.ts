@@ -1,8 +1,8 @@
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import { checked } from '../failure.js'
-import type { Position } from '../values.js'
 import type { Client } from './client.js'
+import { checked } from './failure.js'
 import { byTopic, leaderless, nameOf, type TopicPartition, toLeaders } from './partitions.js'
+import type { Position } from './values.js'
 
 export const LATEST = -1
 export const EARLIEST = -2

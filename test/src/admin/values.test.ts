@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { InvalidArgumentError } from 'commander'
-import { integer, position, timeout } from '#src/cli/admin/values.js'
-import { SeededRandom, testSeed } from '../../../support/random.js'
+import { integer, position, timeout } from '#src/admin/values.js'
+import { SeededRandom, testSeed } from '../../support/random.js'
 
 test('times are UTC unless they have a zone, and must exist', () => {
   for (const text of ['2025-03-01', '2025-03-01 00:00', '2025-03-01T02:00:00.000+02:00']) {

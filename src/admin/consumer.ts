@@ -3,10 +3,11 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { loadCompression } from '#protocol/records/compression.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { type ResponseOutputOf, ZERO_UUID } from '#protocol/schema.js'
-import { fetchedBatches } from '../../../control/data/fetched-batches.js'
-import { checked, Failure, refusal } from '../failure.js'
-import { groupBy, sortedBy } from '../lists.js'
+import { fetchedBatches } from '../control/data/fetched-batches.js'
+import { now } from '../runtime/node/real-time.js'
 import type { Client } from './client.js'
+import { checked, Failure, refusal } from './failure.js'
+import { groupBy, sortedBy } from './lists.js'
 import { rangesOf } from './offsets.js'
 import { byTopic, findTopics, leaderless, nameOf, type Topic, type TopicPartition } from './partitions.js'
 
@@ -68,7 +69,7 @@ export class Consumer {
   /** Yields the batches of one response after the other, until all cursors are at their ends. */
   async *responses(): AsyncGenerator<AsyncIterable<Portion>> {
     while (!this.#options.signal.aborted) {
-      if (performance.now() >= this.#refreshAt) await this.#refresh()
+      if (now() >= this.#refreshAt) await this.#refresh()
       const idle = this.cursors.filter(cursor => cursor.offset < cursor.end && !this.#busy.has(cursor))
       const leaderOf = ({ topic, partition }: Cursor) => this.#topics.get(topic)?.partitions[partition]?.leader ?? null
       for (const [leader, cursors] of groupBy(idle, leaderOf)) {
@@ -98,7 +99,7 @@ export class Consumer {
         if (!this.#cursors.has(nameOf(cursor))) this.#cursors.set(nameOf(cursor), cursor)
       }
     }
-    this.#refreshAt = performance.now() + METADATA_AGE_MS
+    this.#refreshAt = now() + METADATA_AGE_MS
   }
 
   /** Never rejects. */
@@ -129,7 +130,7 @@ export class Consumer {
   }
 
   #fail(cursor: Cursor, error: unknown): void {
-    this.#failures.set(cursor, { since: this.#failures.get(cursor)?.since ?? performance.now(), error })
+    this.#failures.set(cursor, { since: this.#failures.get(cursor)?.since ?? now(), error })
   }
 
   async *#portionsOf({ asked, results }: Reply): AsyncGenerator<Portion> {

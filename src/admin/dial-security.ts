@@ -1,4 +1,4 @@
-/** The TLS settings and the login of `ottla health`. All functions reject with a message for the user. */
+/** The TLS settings and the login of the commands. All functions reject with a message for the user. */
 import { readFileSync } from 'node:fs'
 import { nodeDisk } from '#storage/node-disk.js'
 import type { DialSecurity } from '../client/dialer.js'
@@ -13,9 +13,9 @@ import { createNodeNetwork } from '../runtime/node/network.js'
 import { createNodeRandom } from '../runtime/node/random.js'
 import { createNodeWeb } from '../runtime/node/web.js'
 import type { TlsContext, TlsSettings } from '../runtime/ports.js'
+import { silentLogger } from '../runtime/silent-logger.js'
 import type { ClientMechanism } from '../security/sasl/mechanism.js'
 import type { SaslPorts } from '../security/sasl/ports.js'
-import { silentLogger } from '../testing/silent-logger.js'
 
 /** Reads the properties file of a Java client. `bytes`: its content, if the caller has read it. */
 export async function accessOfFile(path: string, bytes?: Uint8Array): Promise<DialSecurity> {

@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
-import { describeAnyGroup } from '../../../control/data/described-group.js'
-import { checked, Failure, hasCode } from '../failure.js'
-import { allFinished, unique } from '../lists.js'
-import { counted } from '../table.js'
+import { describeAnyGroup } from '../control/data/described-group.js'
+import { counted } from '../runtime/counted.js'
 import type { Client } from './client.js'
+import { checked, Failure, hasCode } from './failure.js'
+import { allFinished, unique } from './lists.js'
 import { inOrder, type TopicPartition } from './partitions.js'
 
 export interface Member {

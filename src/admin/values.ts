@@ -1,6 +1,8 @@
 /** Parsers for the values of options. They throw InvalidArgumentError, to which commander adds the option. */
+
 import { InvalidArgumentError } from 'commander'
-import { parseDuration } from '../../runtime/duration.js'
+import { parseDuration } from '../runtime/duration.js'
+import { dateOf, wallTime } from '../runtime/node/real-time.js'
 
 /** A place in a partition. */
 export type Position = { readonly offset: number } | { readonly beforeEnd: number } | { readonly timeMs: number }
@@ -57,7 +59,7 @@ export function position(text: string): Position {
   if (text === 'latest') return { beforeEnd: 0 }
   if (/^\d{1,15}$/.test(text)) return { offset: Number(text) }
   if (/^-\d{1,15}$/.test(text)) return { beforeEnd: Number(text.slice(1)) }
-  const timeMs = /[smhd]$/.test(text) ? Date.now() - durationOf(text) : timeOf(text)
+  const timeMs = /[smhd]$/.test(text) ? wallTime() - durationOf(text) : timeOf(text)
   // Negative times have other meanings in requests.
   if (!Number.isNaN(timeMs)) return { timeMs: Math.max(timeMs, 0) }
   throw new InvalidArgumentError(
@@ -78,6 +80,6 @@ function durationOf(text: string): number {
 function timeOf(text: string): number {
   const [, day = '', time = '00:00', zone = 'Z'] = TIME.exec(text) ?? []
   // Date.parse takes February 30 for a day in March.
-  const isDay = new Date(day).getUTCDate() === Number(day.slice(-2))
-  return isDay ? Date.parse(`${day}T${time}${zone}`) : Number.NaN
+  const isDay = dateOf(day).getUTCDate() === Number(day.slice(-2))
+  return isDay ? dateOf(`${day}T${time}${zone}`).getTime() : Number.NaN
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { commandsFor } from '../run.js'
+import { commandsFor } from '../cli/admin/run.js'
 
 const kafka = await startBroker()
 after(() => kafka.close())

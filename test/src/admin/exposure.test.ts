@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { exposureWarnings, whoCanConnect } from '#src/cli/exposure.js'
+import { exposureWarnings, whoCanConnect } from '#src/admin/exposure.js'
 import { type ConfigChoices, loadConfig } from '#src/cli/load-config.js'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 

@@ -1,5 +1,5 @@
-import type { Partition } from './client/partitions.js'
-import type { ConfigEntry } from './configs.js'
+import type { ConfigEntry } from '../cli/admin/configs.js'
+import type { Partition } from './partitions.js'
 
 /** The worst comes first. */
 export const HEALTHS = ['offline', 'under-min-isr', 'under-replicated', 'ok'] as const

@@ -1,13 +1,13 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
-import { createDialer } from '../../../client/dialer.js'
-import { Peer, PeerError } from '../../../client/peer.js'
-import { createNodeClock } from '../../../runtime/node/clock.js'
-import { createNodeNetwork } from '../../../runtime/node/network.js'
-import type { Network, Timer } from '../../../runtime/ports.js'
-import { addressText } from '../../address-text.js'
-import { checked, Failure, Status } from '../failure.js'
+import { createDialer } from '../client/dialer.js'
+import { Peer, PeerError } from '../client/peer.js'
+import { createNodeClock } from '../runtime/node/clock.js'
+import { createNodeNetwork } from '../runtime/node/network.js'
+import type { Network, Timer } from '../runtime/ports.js'
+import { addressText } from './address-text.js'
+import { checked, Failure, Status } from './failure.js'
 import type { Address, ClientSettings } from './settings.js'
 
 /** Later versions name topics by id or have another shape. Earlier ones create topics, or lack what commands need. */
@@ -33,12 +33,13 @@ interface Link {
 export class Connections {
   readonly #settings: ClientSettings
   readonly #clock = createNodeClock()
-  readonly #network = createNodeNetwork()
+  readonly #network: Network
   readonly #links = new Map<string, Promise<Link>>()
   #isClosed = false
 
   constructor(settings: ClientSettings) {
     this.#settings = settings
+    this.#network = settings.network ?? createNodeNetwork()
   }
 
   /** Sends a request in the highest version that both sides support. Rejects with Failure. */

@@ -1,5 +1,5 @@
 import { ErrorCode, type ErrorName, errorName } from '#protocol/errors.js'
-import { closestName } from '../../config/closest-name.js'
+import { closestName } from '../config/closest-name.js'
 
 export const Status = { OK: 0, FAILED: 1, USAGE: 2, UNREACHABLE: 3, INTERRUPTED: 130 } as const
 

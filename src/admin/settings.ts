@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs'
-import type { DialSecurity } from '../../../client/dialer.js'
-import { parseProperties } from '../../../config/properties.js'
-import { decodeText } from '../../../config/text-file.js'
-import { accessOfFile } from '../../health-access.js'
-import { usage } from '../failure.js'
+import type { DialSecurity } from '../client/dialer.js'
+import { parseProperties } from '../config/properties.js'
+import { decodeText } from '../config/text-file.js'
+import type { Network } from '../runtime/ports.js'
+import { accessOfFile } from './dial-security.js'
+import { usage } from './failure.js'
 
 export interface ConnectionOptions {
   readonly bootstrapServer?: string | undefined
@@ -22,6 +23,8 @@ export interface ClientSettings {
   readonly security: DialSecurity
   readonly clientId: string
   readonly timeoutMs: number
+  /** By default the network of Node.js. */
+  readonly network?: Network
 }
 
 const PORT_MAX = 65535

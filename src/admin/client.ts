@@ -1,11 +1,12 @@
-import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode, isRetriable } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
-import { addressText } from '../../address-text.js'
-import { checked, Failure, hasCode, type Outcome, refusal, Status } from '../failure.js'
+import { pause } from '../runtime/node/pause.js'
+import { now } from '../runtime/node/real-time.js'
+import { addressText } from './address-text.js'
 import { Connections } from './connections.js'
+import { checked, Failure, hasCode, type Outcome, refusal, Status } from './failure.js'
 import type { Address, ClientSettings } from './settings.js'
 
 export type ClusterMetadata = ResponseOutputOf<typeof Metadata>
@@ -42,7 +43,7 @@ export class Client {
 
   /** Repeats `attempt` after errors that may pass, until the timeout. */
   async retrying<T>(attempt: () => Promise<T>): Promise<T> {
-    const since = performance.now()
+    const since = now()
     for (;;) {
       try {
         return await attempt()
@@ -54,7 +55,7 @@ export class Client {
 
   /** Waits before the next attempt at something that has failed `since` then. Throws the error if there is none. */
   async backOff(error: unknown, since: number): Promise<void> {
-    const elapsedMs = performance.now() - since
+    const elapsedMs = now() - since
     if (!(error instanceof Failure) || !isRetriable(error.code) || elapsedMs >= this.timeoutMs) throw error
     this.#onRetry(error.message)
     await pause(Math.min(BACKOFF_MS_MIN + elapsedMs / 2, BACKOFF_MS_MAX))

@@ -1,9 +1,11 @@
 import { setMaxListeners } from 'node:events'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import type { Check, Report } from '../../cli/doctor/report.js'
 import { UnsupportedVersionError } from '../../client/versioned-peer.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { counted } from '../../runtime/counted.js'
+import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { addressText } from '../address-text.js'
 import type { Address } from './address.js'
@@ -17,7 +19,6 @@ import { type Finding, listed, Skipped } from './finding.js'
 import { protocolOf } from './handshake.js'
 import { type Placement, partitionFindings, readPlacement } from './partitions.js'
 import { clockFindings, type Quorum, readQuorum, voterFindings } from './quorum.js'
-import type { Check, Report } from './report.js'
 
 /** One step may take this share of the time, so that time remains to find out why it failed. */
 const STEP_SHARE = 1 / 6
@@ -29,7 +30,8 @@ export async function examine(addresses: readonly Address[], client: Client, tim
   setMaxListeners(0, end.signal)
   const visit = { ...client, stepMs: Math.ceil(timeoutMs * STEP_SHARE), signal: end.signal }
   const examination = new Examination(visit)
-  const timer = setTimeout(() => end.abort(), timeoutMs)
+  const cancel = startTimer(timeoutMs, () => end.abort())
+  const release = keepProcessAlive()
   const expired = new Promise<never>((_, reject) => {
     end.signal.addEventListener('abort', () => reject(new Error(`the time of ${timeoutMs} ms is over`)))
   })
@@ -60,7 +62,8 @@ export async function examine(addresses: readonly Address[], client: Client, tim
     findings.push(...found)
     if (!examination.isConnected || end.signal.aborted) break
   }
-  clearTimeout(timer)
+  cancel()
+  release()
   end.abort()
   const errors = findings.filter(isError)
   return { ok: errors.length === 0, checks, findings: [...errors, ...findings.filter(one => !isError(one))] }

@@ -1,0 +1,39 @@
+/** What the server of the console and its routes know of each other. */
+import type { Client } from '../admin/client.js'
+import type { ClientSettings } from '../admin/settings.js'
+import type { Broker } from '../broker.js'
+import type { HttpRequest, Method } from '../http/route.js'
+
+export interface ConsoleRoute {
+  readonly method: Method
+  /** Begins with /api/. */
+  readonly path: string
+  /** The route changes nothing although its method is not GET, so a read-only console serves it. */
+  readonly isReading?: boolean
+  /** The result is sent as JSON. An HttpError or a Failure becomes `{ error }` with a matching status. */
+  handle(request: HttpRequest, context: ConsoleContext): Promise<unknown>
+}
+
+/** The view of one user. It is the same object for all their requests, so a WeakMap can keep caches with it. */
+export interface ConsoleContext {
+  /** Has the permissions of the user. Its connections are shared, so requests must not wait in the broker. */
+  readonly client: Client
+  readonly settings: ClientSettings
+  /** Null without a schema registry. */
+  readonly registry: RegistryAccess | null
+  /** The node that serves the console; null for `ottla console`. Using it bypasses the user's permissions. */
+  readonly node: Broker | null
+  /** Aborted when the context ends. */
+  readonly signal: AbortSignal
+}
+
+/** Confluent's REST API, with the permissions of the user. */
+export interface RegistryAccess {
+  /** `path` is encoded, and may have a query. Rejects with HttpError only if the registry gives no JSON response. */
+  request(method: Method, path: string, body?: unknown): Promise<RegistryResponse>
+}
+
+export interface RegistryResponse {
+  readonly status: number
+  readonly body: unknown
+}
