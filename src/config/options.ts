@@ -9,6 +9,7 @@ import { noWaitingOptions } from './broker-options/no-waiting.js'
 import { oauthOptions } from './broker-options/oauth.js'
 import { quorumOptions } from './broker-options/quorum.js'
 import { quotaOptions } from './broker-options/quota.js'
+import { registryOptions } from './broker-options/registry.js'
 import { replicationOptions } from './broker-options/replication.js'
 import { saslOptions } from './broker-options/sasl.js'
 import { securityOptions } from './broker-options/security.js'
@@ -49,6 +50,7 @@ export const brokerOptions = {
   ...oauthOptions,
   ...throttleOptions,
   ...httpOptions,
+  ...registryOptions,
   ...noWaitingOptions,
 }
 

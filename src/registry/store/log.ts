@@ -1,0 +1,43 @@
+/** What the operations of the registry know of the schemas topic. */
+import type { RegistryRecord } from './records.js'
+
+export interface ReplayedState {
+  replay(record: RegistryRecord): void
+}
+
+export interface Decision<T> {
+  /** Appended as one batch. May be empty. */
+  readonly records: readonly RegistryRecord[]
+  readonly result: T
+}
+
+export type Decide<S, T> = (state: S) => Decision<T> | Promise<Decision<T>>
+
+export interface RegistryLog<S extends ReplayedState> {
+  /** Replaced by a new object if the topic is deleted or truncated. */
+  readonly state: S
+  /**
+   * Resolves when `state` has every write that was acknowledged on any node before the call. If the partition has no
+   * reachable leader, it resolves with what is in memory. Rejects with StoreError if the topic was never loaded.
+   */
+  catchUp(): Promise<void>
+  /**
+   * Catches up, calls `decide`, and appends its records if nothing else was appended in the meantime. Otherwise calls
+   * `decide` again. The state does not change while `decide` runs, so `decide` must not wait for this log. Resolves
+   * when the records are committed and replayed. Rejects with the error of `decide`, or with StoreError.
+   */
+  write<T>(decide: Decide<S, T>): Promise<T>
+}
+
+/** After `timeout` the write may still take effect. After the others it has none. */
+export type StoreProblem = 'timeout' | 'unavailable' | 'too-large' | 'full'
+
+export class StoreError extends Error {
+  override readonly name = 'StoreError'
+  readonly problem: StoreProblem
+
+  constructor(problem: StoreProblem, message: string) {
+    super(message)
+    this.problem = problem
+  }
+}
