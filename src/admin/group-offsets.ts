@@ -1,10 +1,12 @@
 /** The positions of groups. A share group commits no offsets: it has start offsets, with requests of their own. */
+
 import { AlterShareGroupOffsets } from '#protocol/messages/alter-share-group-offsets.js'
 import { DeleteShareGroupOffsets } from '#protocol/messages/delete-share-group-offsets.js'
 import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetDelete } from '#protocol/messages/offset-delete.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import type { ResponseOutputOf } from '#protocol/schema.js'
 import type { Client } from './client.js'
 import type { Outcome } from './failure.js'
 import { unique } from './lists.js'
@@ -34,14 +36,10 @@ export function groupOffsets(client: Client, groupId: string, type = 'classic'):
 function committedOffsets(client: Client, groupId: string): GroupOffsets {
   return {
     async read() {
-      const { topics } = await client.toCoordinator(groupId, OffsetFetch, { groupId, topics: null }, response => [
-        response,
-        ...partitionsOf(response.topics),
-      ])
-      const all = topics.flatMap(({ name, partitions }) =>
-        partitions.map(one => ({ topic: name, partition: one.partitionIndex, offset: one.committedOffset })),
+      const response = await client.toCoordinator(groupId, OffsetFetch, offsetFetchOf([groupId]), whole =>
+        outcomesOf(whole.groups[0] ?? whole),
       )
-      return inOrder(all.filter(({ offset }) => offset >= 0))
+      return committedOf(response.groups[0] ?? response)
     },
     async write(offsets) {
       const topics = byTopic(offsets, ({ partition, offset }) => ({
@@ -68,17 +66,9 @@ function startOffsets(client: Client, groupId: string): GroupOffsets {
     async read() {
       const request = { groups: [{ groupId, topics: null }] }
       const { groups } = await client.toCoordinator(groupId, DescribeShareGroupOffsets, request, response =>
-        response.groups.flatMap(group => [group, ...partitionsOf(group.topics)]),
+        response.groups.flatMap(outcomesOf),
       )
-      const all = groups[0]!.topics.flatMap(({ topicName, partitions }) =>
-        partitions.map(({ partitionIndex, startOffset, lag }) => ({
-          topic: topicName,
-          partition: partitionIndex,
-          offset: startOffset,
-          ...(lag < 0 ? {} : { lag }),
-        })),
-      )
-      return inOrder(all.filter(({ offset }) => offset >= 0))
+      return startOffsetsOf(groups[0]!)
     },
     async write(offsets) {
       const named = byTopic(offsets, ({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset }))
@@ -96,4 +86,34 @@ function startOffsets(client: Client, groupId: string): GroupOffsets {
       ])
     },
   }
+}
+
+/** Before version 8, the request has only the first group, and the response has no `groups`. */
+export function offsetFetchOf(names: readonly string[]) {
+  return { groupId: names[0]!, topics: null, groups: names.map(groupId => ({ groupId, topics: null })) }
+}
+
+export function outcomesOf(group: Outcome & { readonly topics: Parameters<typeof partitionsOf>[0] }): Outcome[] {
+  return [group, ...partitionsOf(group.topics)]
+}
+
+export function committedOf({ topics }: Pick<ResponseOutputOf<typeof OffsetFetch>, 'topics'>): Committed[] {
+  const all = topics.flatMap(({ name, partitions }) =>
+    partitions.map(one => ({ topic: name, partition: one.partitionIndex, offset: one.committedOffset })),
+  )
+  return inOrder(all.filter(({ offset }) => offset >= 0))
+}
+
+export function startOffsetsOf(
+  group: ResponseOutputOf<typeof DescribeShareGroupOffsets>['groups'][number],
+): Committed[] {
+  const all = group.topics.flatMap(({ topicName, partitions }) =>
+    partitions.map(({ partitionIndex, startOffset, lag }) => ({
+      topic: topicName,
+      partition: partitionIndex,
+      offset: startOffset,
+      ...(lag < 0 ? {} : { lag }),
+    })),
+  )
+  return inOrder(all.filter(({ offset }) => offset >= 0))
 }

@@ -1,4 +1,4 @@
-import type { ConfigEntry } from '../cli/admin/configs.js'
+import type { ConfigEntry } from './configs.js'
 import type { Partition } from './partitions.js'
 
 /** The worst comes first. */

@@ -2,11 +2,12 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import type { Client } from '../../admin/client.js'
 import { Failure, hasCode, missing, usage } from '../../admin/failure.js'
+import { consumedPartitions, withLag } from '../../admin/group-lag.js'
 import { groupOffsets } from '../../admin/group-offsets.js'
 import { expectNoMembers, findGroup, type Group, groupNames } from '../../admin/groups.js'
-import { allFinished, sum, unique } from '../../admin/lists.js'
+import { allFinished, unique } from '../../admin/lists.js'
 import { LATEST, listOffsets, offsetsAt, rangesOf, within } from '../../admin/offsets.js'
-import { getPartitions, getTopics, inOrder, nameOf, type TopicPartition } from '../../admin/partitions.js'
+import { getPartitions, getTopics, nameOf } from '../../admin/partitions.js'
 import type { Position } from '../../admin/values.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
@@ -28,7 +29,7 @@ export async function list(session: Session, options: { readonly topic?: string 
   for (let at = 0; at < names.length; at += GROUPS_AT_ONCE) {
     terminal.progress(`${at} of ${names.length} groups`)
     const found = (await allFinished(names.slice(at, at + GROUPS_AT_ONCE).map(find))).flatMap(one => one ?? [])
-    for (const { group, type, state, members, lag, partitions } of await withLag(client, found, options.topic)) {
+    for (const { group, type, state, members, lag, partitions } of await readLags(client, found, options.topic)) {
       if (options.topic !== undefined && partitions.length === 0) continue
       rows.push({ group, type, state, members: members.length, lag, topics: unique(partitions.map(one => one.topic)) })
     }
@@ -44,7 +45,7 @@ export async function list(session: Session, options: { readonly topic?: string 
 }
 
 export async function describe(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
-  const groups = await withLag(session.client, await getGroups(session.client, names))
+  const groups = await readLags(session.client, await getGroups(session.client, names))
   const lines = groups.flatMap(({ group, state, members, lag, partitions }) => {
     const clientIds = new Map<string | null, string>(members.map(({ id, clientId }) => [id, clientId]))
     const memberLines = table(members, {
@@ -80,34 +81,17 @@ async function getGroups(client: Client, names: readonly string[]): Promise<Grou
   return groups
 }
 
-/** The partitions that have a committed offset or a member. */
-async function partitionsOf(client: Client, { group, type, members }: Group, onlyTopic: string | undefined) {
-  const rows = new Map<string, TopicPartition & { offset: number | null; member: string | null; lag?: number }>()
-  const committed = await groupOffsets(client, group, type).read()
-  for (const one of committed) rows.set(nameOf(one), { ...one, member: null })
-  for (const { id, partitions } of members) {
-    for (const one of partitions) rows.set(nameOf(one), { ...one, offset: null, ...rows.get(nameOf(one)), member: id })
-  }
-  return inOrder(rows.values()).filter(({ topic }) => topic === (onlyTopic ?? topic))
-}
-
-async function withLag(client: Client, groups: readonly Group[], onlyTopic?: string) {
-  const consumed = await allFinished(groups.map(group => partitionsOf(client, group, onlyTopic)))
+async function readLags(client: Client, groups: readonly Group[], onlyTopic?: string) {
+  const consumed = await allFinished(
+    groups.map(async group => {
+      const committed = await groupOffsets(client, group.group, group.type).read()
+      return consumedPartitions(group, committed).filter(({ topic }) => topic === (onlyTopic ?? topic))
+    }),
+  )
   // Only topics that the user may describe have committed offsets here. Asking for others would fail.
   const withOffset = consumed.flat().filter(({ offset }) => offset !== null)
   const ends = await listOffsets(client, withOffset, LATEST, { skipsOffline: true })
-  return groups.map((group, at) => {
-    const partitions = consumed[at]!.map(one => {
-      const end = ends.get(nameOf(one)) ?? null
-      return {
-        ...one,
-        end,
-        lag: one.lag ?? (end === null || one.offset === null ? null : Math.max(end - one.offset, 0)),
-      }
-    })
-    const lags = partitions.filter(({ offset }) => offset !== null).map(({ lag }) => lag)
-    return { ...group, lag: lags.length > 0 && lags.every(lag => lag !== null) ? sum(lags) : null, partitions }
-  })
+  return groups.map((group, at) => withLag(group, consumed[at]!, ends))
 }
 
 interface ResetOptions {

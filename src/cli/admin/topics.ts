@@ -4,6 +4,7 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import type { Client } from '../../admin/client.js'
+import { topicConfigs, withOptionHint } from '../../admin/configs.js'
 import { checked, Failure, hasCode } from '../../admin/failure.js'
 import { sum, unique } from '../../admin/lists.js'
 import { LATEST, listOffsets, offsetsAt, rangesOf } from '../../admin/offsets.js'
@@ -19,7 +20,6 @@ import {
   toLeaders,
 } from '../../admin/partitions.js'
 import type { Pair, Position } from '../../admin/values.js'
-import { topicConfigs, withOptionHint } from './configs.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
 

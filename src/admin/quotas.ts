@@ -1,9 +1,9 @@
 import { AlterClientQuotas } from '#protocol/messages/alter-client-quotas.js'
 import { DescribeClientQuotas } from '#protocol/messages/describe-client-quotas.js'
-import type { Client } from '../../admin/client.js'
-import { checked, suggestion, usage } from '../../admin/failure.js'
-import { sortedBy } from '../../admin/lists.js'
+import type { Client } from './client.js'
 import type { ConfigChange, ConfigResource } from './configs.js'
+import { checked, suggestion, usage } from './failure.js'
+import { sortedBy } from './lists.js'
 
 export interface QuotaOwner {
   readonly user?: string

@@ -1,0 +1,120 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import type { ResponseOutputOf } from '#protocol/schema.js'
+import { topicOptions } from '../config/topic-options.js'
+import type { Client } from './client.js'
+import { checked, Failure, hasCode, suggestion } from './failure.js'
+import { sortedBy } from './lists.js'
+import type { Topic } from './partitions.js'
+
+export interface ConfigEntry {
+  readonly name: string
+  readonly value: string | null
+  readonly source: string
+  readonly sensitive: boolean
+}
+
+/** A null value removes the option. */
+export interface ConfigChange {
+  readonly name: string
+  readonly value: string | null
+}
+
+/** Something that has options. */
+export interface ConfigResource {
+  readonly subject: string
+  /** The source of the entries that are set for this resource itself. */
+  readonly source: string
+  read(): Promise<readonly ConfigEntry[]>
+  change(changes: readonly ConfigChange[], validateOnly: boolean): Promise<unknown>
+}
+
+const RESOURCE_TYPES = { topic: 2, broker: 4, cluster: 4, group: 32 } as const
+const SOURCES: Readonly<Record<number, string>> = {
+  1: 'topic',
+  2: 'broker',
+  3: 'cluster',
+  4: 'file',
+  5: 'default',
+  8: 'group',
+}
+const Operation = { SET: 0, DELETE: 1 } as const
+const TOPICS_PER_REQUEST = 500
+export const SECRET_NAME = /password|secret|jaas|\.key$/i
+
+export function configResource(
+  client: Client,
+  source: keyof typeof RESOURCE_TYPES,
+  resourceName: string,
+): ConfigResource {
+  const subject = source === 'cluster' ? 'the cluster' : `${source} ${resourceName}`
+  const resource = { resourceType: RESOURCE_TYPES[source], resourceName }
+  // Only a broker itself knows its file, and can check its new options.
+  const send: Client['toAny'] = (api, request) =>
+    source === 'broker' ? client.toBroker(Number(resourceName), api, request) : client.toAny(api, request)
+  return {
+    subject,
+    source,
+    read: async () => {
+      const { results } = await send(DescribeConfigs, { resources: [{ ...resource, configurationKeys: null }] })
+      return entriesOf(checked(results[0]!, subject))
+    },
+    change: (changes, validateOnly) => {
+      const configs = changes.map(one => ({
+        ...one,
+        configOperation: one.value === null ? Operation.DELETE : Operation.SET,
+      }))
+      const request = { resources: [{ ...resource, configs }], validateOnly }
+      return client.retrying(async () => checked((await send(IncrementalAlterConfigs, request)).responses[0]!, subject))
+    },
+  }
+}
+
+function entriesOf({ configs }: ResponseOutputOf<typeof DescribeConfigs>['results'][number]): ConfigEntry[] {
+  return sortedBy(configs, ({ name }) => name).map(({ name, value, configSource, isSensitive }) => ({
+    name,
+    value,
+    source: SOURCES[configSource] ?? 'unknown',
+    sensitive: isSensitive,
+  }))
+}
+
+/** The options without default values, by topic. A topic whose options the user may not read has none. */
+export async function topicConfigs(
+  client: Client,
+  topics: readonly Topic[],
+  configurationKeys: readonly string[] | null,
+) {
+  const configs = new Map<string, readonly ConfigEntry[]>()
+  for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST) {
+    const resources = topics
+      .slice(at, at + TOPICS_PER_REQUEST)
+      .map(({ name }) => ({ resourceType: RESOURCE_TYPES.topic, resourceName: name, configurationKeys }))
+    for (const result of (await client.toAny(DescribeConfigs, { resources })).results) {
+      const entries = entriesOf(result).filter(({ source }) => source !== 'default')
+      configs.set(result.resourceName, entries)
+    }
+  }
+  return configs
+}
+
+export function mayDeleteRecords({
+  name,
+  previous,
+  value,
+}: ConfigChange & { readonly previous: string | null }): boolean {
+  if (/^(log\.)?cleanup\.policy$/.test(name)) return value !== previous
+  if (!/^(log\.)?retention\.(ms|bytes)$/.test(name)) return false
+  const limitOf = (text: string | null) => (text === null || Number(text) < 0 ? Infinity : Number(text))
+  return value === null || limitOf(value) < limitOf(previous)
+}
+
+/** Adds the closest name to a broker's complaint about an unknown option of a topic. */
+export function withOptionHint(error: unknown, changes: readonly ConfigChange[]): unknown {
+  if (!hasCode(error, ErrorCode.INVALID_CONFIG)) return error
+  const { message } = error as Failure
+  const known = Object.keys(topicOptions)
+  const unknown = changes.find(({ name }) => !known.includes(name) && message.includes(name))
+  return unknown === undefined ? error : new Failure(message.replace(/\.$/, '') + suggestion(unknown.name, known))
+}
