@@ -1,0 +1,76 @@
+/** What one id stands for, and the GUID that Confluent's registry derives from it. */
+import { createHash } from 'node:crypto'
+import type { Metadata, Rule, RuleSet, SchemaReference, SchemaValue } from '../store/records.js'
+
+export type Content = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
+
+/** The 16 bytes of a GUID, one character each. Different contents can have the same digest. */
+export function digestOf({ schema, references, metadata, ruleSet }: Content): string {
+  const hash = createHash('md5').update(schema)
+  for (const { name, subject, version } of references) {
+    hash.update(name + subject).update(Uint8Array.of(version >> 24, version >> 16, version >> 8, version))
+  }
+  if (metadata) hash.update(`\x01${metadataParts(metadata).flat(3).join('')}`)
+  if (ruleSet) hash.update(`\x01${ruleSetParts(ruleSet).flat(4).join('')}`)
+  return hash.digest('binary')
+}
+
+export function guidOfDigest(digest: string): string {
+  const hex = Buffer.from(digest, 'binary').toString('hex')
+  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}
+
+/** Returns a digest that no content has if the text is no GUID. */
+export function digestOfGuid(guid: string): string {
+  const hex = guid.replaceAll('-', '')
+  return /^[\da-f]{32}$/i.test(hex) ? Buffer.from(hex, 'hex').toString('binary') : ''
+}
+
+export function isSameContent(a: Content, b: Content): boolean {
+  return (
+    a.schemaType === b.schemaType &&
+    a.schema === b.schema &&
+    areSameReferences(a.references, b.references) &&
+    isSameMetadata(a.metadata, b.metadata) &&
+    isSameRuleSet(a.ruleSet, b.ruleSet)
+  )
+}
+
+export function areSameReferences(a: readonly SchemaReference[], b: readonly SchemaReference[]): boolean {
+  return a.length === b.length && a.every((reference, index) => referenceKey(reference) === referenceKey(b[index]!))
+}
+
+export function referenceKey({ name, subject, version }: SchemaReference): string {
+  return JSON.stringify([name, subject, version])
+}
+
+export function isSameMetadata(a: Metadata | undefined, b: Metadata | undefined): boolean {
+  return JSON.stringify(a && metadataParts(a)) === JSON.stringify(b && metadataParts(b))
+}
+
+export function isSameRuleSet(a: RuleSet | undefined, b: RuleSet | undefined): boolean {
+  return JSON.stringify(a && ruleSetParts(a)) === JSON.stringify(b && ruleSetParts(b))
+}
+
+export function sortedEntries<T>(map: Readonly<Record<string, T>> = {}): [string, T][] {
+  return Object.entries(map).sort(([a], [b]) => (a < b ? -1 : 1))
+}
+
+export function sortedSet(items: readonly string[] = []): string[] {
+  return [...new Set(items)].sort()
+}
+
+function metadataParts({ tags, properties, sensitive }: Metadata): unknown[] {
+  const tagParts = sortedEntries(tags).map(([path, names]) => [path, sortedSet(names)])
+  return [tagParts, sortedEntries(properties), sortedSet(sensitive)]
+}
+
+function ruleSetParts({ migrationRules = [], domainRules = [] }: RuleSet): unknown[] {
+  return [migrationRules.map(ruleParts), domainRules.map(ruleParts)]
+}
+
+function ruleParts(rule: Rule): unknown[] {
+  const { name, doc, kind = 'TRANSFORM', mode = 'WRITEREAD', type, tags, params, expr, onSuccess, onFailure } = rule
+  const parts = [name, doc, kind, mode, type, sortedSet(tags), sortedEntries(params), expr, onSuccess, onFailure]
+  return [...parts.map(part => part ?? ''), rule.disabled ? '\x01' : '']
+}

@@ -1,0 +1,37 @@
+/** A subject outside the default context is written `:.context:name`. With an empty name it stands for the context. */
+
+export const DEFAULT_CONTEXT = '.'
+/** Only in the prefix of a search: `:*:name`. */
+export const ANY_CONTEXT = '*'
+
+export interface SubjectName {
+  readonly context: string
+  readonly name: string
+}
+
+function isQualified(subject: string): boolean {
+  return subject.startsWith(':.') || subject.startsWith(':*:')
+}
+
+export function splitSubject(subject: string): SubjectName {
+  if (!isQualified(subject)) return { context: DEFAULT_CONTEXT, name: subject }
+  const end = subject.indexOf(':', 2)
+  if (end < 0) return { context: subject.slice(1), name: '' }
+  return { context: subject.slice(1, end), name: subject.slice(end + 1) }
+}
+
+export function contextOf(subject: string): string {
+  return splitSubject(subject).context
+}
+
+/** The stored form of a subject. `context` applies unless the subject names its own. */
+export function qualify(subject: string, context = DEFAULT_CONTEXT): string {
+  const parts = isQualified(subject) ? splitSubject(subject) : { context, name: subject }
+  if (parts.context === DEFAULT_CONTEXT && !isQualified(parts.name)) return parts.name
+  return `:${parts.context}:${parts.name}`
+}
+
+export function hasPrefix(subject: string, prefix: SubjectName): boolean {
+  const { context, name } = splitSubject(subject)
+  return (prefix.context === ANY_CONTEXT || prefix.context === context) && name.startsWith(prefix.name)
+}

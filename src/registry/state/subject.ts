@@ -1,0 +1,73 @@
+import type { SchemaValue } from '../store/records.js'
+
+/** The version number that stands for the highest version that is not deleted. */
+export const LATEST = -1
+
+export interface SchemaVersion extends SchemaValue {
+  readonly subject: string
+  readonly version: number
+  readonly digest: string
+  readonly timestamp: number | undefined
+}
+
+/** The versions of one subject, including the soft-deleted ones. Only RegistryState changes it. */
+export class Subject {
+  readonly name: string
+  readonly #versions: SchemaVersion[]
+  /** The highest version number that this object has had. */
+  #versionMax: number
+  #revision = 0
+
+  constructor(first: SchemaVersion) {
+    this.name = first.subject
+    this.#versions = [first]
+    this.#versionMax = first.version
+  }
+
+  /** Oldest first. Copy the array to use it after a wait. */
+  get versions(): readonly SchemaVersion[] {
+    return this.#versions
+  }
+
+  /** Changes when a version number gets a new schema, unless the number is higher than all earlier ones. */
+  get revision(): number {
+    return this.#revision
+  }
+
+  get(version: number): SchemaVersion | undefined {
+    if (version === LATEST) return this.#versions.findLast(({ deleted }) => !deleted)
+    const found = this.#versions[this.#indexFrom(version)]
+    return found?.version === version ? found : undefined
+  }
+
+  after(version: number): SchemaVersion | undefined {
+    return this.#versions[this.#indexFrom(version + 1)]
+  }
+
+  /** Versions may be added and removed between two steps. */
+  *newestFirst(): Generator<SchemaVersion> {
+    for (let next = this.#versions.at(-1); next; next = this.#versions[this.#indexFrom(next.version) - 1]) yield next
+  }
+
+  put(added: SchemaVersion): void {
+    const old = this.get(added.version)
+    if (added.version <= this.#versionMax && old?.digest !== added.digest) this.#revision++
+    this.#versionMax = Math.max(this.#versionMax, added.version)
+    this.#versions.splice(this.#indexFrom(added.version), old === undefined ? 0 : 1, added)
+  }
+
+  remove({ version }: SchemaVersion): void {
+    this.#versions.splice(this.#indexFrom(version), 1)
+  }
+
+  #indexFrom(version: number): number {
+    let low = 0
+    let high = this.#versions.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#versions[middle]!.version < version) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}
