@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { consolePage } from './console/build.mjs'
 
 /*
  * What the package ships, from the output of tsc:
@@ -11,8 +12,9 @@ import { join } from 'node:path'
  *   jest.*, vitest.*                  ottla/jest and ottla/vitest, with their types
  *   licenses.txt                      of the packages in the scripts
  *   program.cjs, broker.cjs, …        scripts that all of them load: src/cli/compiled-scripts.ts
+ *   console/                          the page of the web console: console/build.mjs
  *
- * Nothing is minified: it saves no time at start, and stack traces stay readable.
+ * Only the page is minified: for scripts it saves no time at start, and stack traces stay readable.
  */
 const dir = 'dist/bundle'
 rmSync(dir, { recursive: true, force: true })
@@ -151,6 +153,7 @@ function runnerEntry(name, extension) {
 }
 
 export default [
+  consolePage(`${dir}/console`, licensesOf),
   runnerEntry('jest', 'js'),
   runnerEntry('jest', 'cjs'),
   // Vitest can only be imported.

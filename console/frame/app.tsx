@@ -1,0 +1,45 @@
+import { SESSION_PATH } from '../ui/api.js'
+import { ErrorNotice, Page, useData } from '../ui/index.js'
+import { Toasts } from '../ui/notice.js'
+import { usePath } from '../ui/router.js'
+import { credentials, type Session, SessionContext } from '../ui/session.js'
+import { useStore } from '../ui/store.js'
+import { AreaView, areaAt } from './areas.js'
+import { Login } from './login.js'
+import { Sidebar } from './sidebar.js'
+
+/** Each login and logout discards all components, so that no data of the previous user remains. */
+export function App() {
+  const { key, hasExpired } = useStore(credentials)
+  return <Frame key={`${key} ${hasExpired}`} hasExpired={hasExpired} />
+}
+
+function Frame({ hasExpired }: { hasExpired: boolean }) {
+  const { data: session, error, reload } = useData<Session>(SESSION_PATH)
+  const area = areaAt(usePath())
+  if (session === undefined) {
+    if (error === undefined) return <p class="splash">Ottla</p>
+    return (
+      <main class="entrance">
+        <Page title="The console is not available">
+          <ErrorNotice error={error} onRetry={reload} />
+        </Page>
+      </main>
+    )
+  }
+  return (
+    <SessionContext.Provider value={session}>
+      {session.login === 'none' || session.isLoggedIn ? (
+        <div class="frame">
+          <Sidebar current={area} />
+          <main>
+            <AreaView key={area.path} area={area} />
+            <Toasts />
+          </main>
+        </div>
+      ) : (
+        <Login hasExpired={hasExpired} />
+      )}
+    </SessionContext.Provider>
+  )
+}

@@ -1,0 +1,64 @@
+import { useState } from 'preact/hooks'
+import { SESSION_PATH } from '../ui/api.js'
+import { focusHeading } from '../ui/focus.js'
+import { api, Badge, Button, Icon, useSession } from '../ui/index.js'
+import { setKey } from '../ui/session.js'
+import { useStore } from '../ui/store.js'
+import { switchTheme, theme } from '../ui/theme.js'
+import { AREAS, type Area } from './areas.js'
+
+/** Forgets the key at once, even if the server does not respond. The session then ends by its timeout. */
+function logOut(): void {
+  api('DELETE', SESSION_PATH).catch(() => {})
+  setKey(null)
+}
+
+/** On a phone, a bar at the top with a menu. */
+export function Sidebar({ current }: { current: Area }) {
+  const { login, user, nodeId, isReadOnly } = useSession()
+  const [isOpen, setOpen] = useState(false)
+  const isDark = useStore(theme) === 'dark'
+  return (
+    <header class={isOpen ? 'sidebar open' : 'sidebar'}>
+      <button type="button" class="button skip" onClick={focusHeading}>
+        Skip to content
+      </button>
+      <div class="sidebar-head">
+        <span class="brand">Ottla</span>
+        {nodeId !== null && <span class="hint">node {nodeId}</span>}
+        <Button
+          kind="quiet"
+          icon={isOpen ? 'close' : 'menu'}
+          aria-label="Menu"
+          aria-expanded={isOpen}
+          onClick={() => setOpen(!isOpen)}
+        />
+      </div>
+      <nav aria-label="Main">
+        {AREAS.map(area => (
+          <a
+            key={area.path}
+            href={area.path}
+            aria-current={area === current ? 'page' : undefined}
+            onClick={() => setOpen(false)}
+          >
+            <Icon name={area.icon} />
+            {area.title}
+          </a>
+        ))}
+      </nav>
+      <div class="sidebar-foot">
+        {isReadOnly && <Badge tone="info">Read-only</Badge>}
+        {user && <span class="hint">Logged in as {user}</span>}
+        <Button kind="quiet" icon="theme" onClick={switchTheme}>
+          {isDark ? 'Light theme' : 'Dark theme'}
+        </Button>
+        {login !== 'none' && (
+          <Button kind="quiet" icon="logout" onClick={logOut}>
+            Log out
+          </Button>
+        )}
+      </div>
+    </header>
+  )
+}

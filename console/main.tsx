@@ -1,0 +1,14 @@
+import { render } from 'preact'
+import { App } from './frame/app.js'
+import { preloadArea } from './frame/areas.js'
+import { startRouter } from './ui/router.js'
+import { watchOtherTabs } from './ui/session.js'
+import { startTheme } from './ui/theme.js'
+
+startTheme()
+startRouter()
+watchOtherTabs()
+preloadArea(location.pathname)
+const root = document.getElementById('app')!
+root.replaceChildren()
+render(<App />, root)

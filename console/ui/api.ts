@@ -1,0 +1,48 @@
+import { credentials, setKey } from './session.js'
+
+export const SESSION_PATH = '/api/session'
+
+export class ApiError extends Error {
+  /** The HTTP status, or 0 if there was no response. */
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}
+
+type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+
+/** Sends and receives JSON. Rejects with ApiError, or with the reason of the signal. Status 401 opens the login form. */
+export async function api<T = unknown>(method: Method, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
+  const { key } = credentials.value
+  const headers = new Headers()
+  if (key !== null) headers.set('authorization', `Bearer ${key}`)
+  if (method !== 'GET') headers.set('content-type', 'application/json')
+  const unreachable = (): never => {
+    signal?.throwIfAborted()
+    throw new ApiError(0, 'Cannot reach the server of the console.')
+  }
+  const response = await fetch(path, { method, headers, body: JSON.stringify(body), signal }).catch(unreachable)
+  const text = await response.text().catch(unreachable)
+  const { status } = response
+  if (status === 401 && path !== SESSION_PATH && key === credentials.value.key) setKey(null, { hasExpired: true })
+  const unexpected = `Unexpected response with status ${status}.`
+  let value: { error?: string } | null
+  try {
+    value = text === '' ? null : JSON.parse(text)
+  } catch {
+    throw new ApiError(status, unexpected)
+  }
+  if (!response.ok) throw new ApiError(status, value?.error ?? unexpected)
+  return value as T
+}
+
+export function get<T>(path: string, signal?: AbortSignal): Promise<T> {
+  return api('GET', path, undefined, signal)
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

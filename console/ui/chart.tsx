@@ -1,0 +1,56 @@
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { formatNumber, formatTime, NONE } from './format.js'
+import type { Plot } from './plot.js'
+import { useStore } from './store.js'
+import { theme } from './theme.js'
+
+export interface Series {
+  readonly label: string
+  /** One for each time. Null leaves a gap. */
+  readonly values: readonly (number | null)[]
+}
+
+interface ChartProps {
+  label: string
+  /** Milliseconds since 1970, ascending. */
+  times: readonly number[]
+  /** At most three. */
+  series: readonly Series[]
+  format?(value: number): string
+}
+
+/** Lines over time. The caption has the values under the pointer, or the latest ones. */
+export function Chart({ label, times, series, format = formatNumber }: ChartProps) {
+  const box = useRef<HTMLDivElement>(null)
+  const [plot, setPlot] = useState<Plot | 'failed' | null>(null)
+  const [pointed, setPointed] = useState<number | null>(null)
+  const colors = useStore(theme)
+  useEffect(() => {
+    const gone = new AbortController()
+    const options = { lines: series.length, format, onPoint: setPointed, signal: gone.signal }
+    import('./plot.js').then(
+      ({ createPlot }) => box.current !== null && !gone.signal.aborted && setPlot(createPlot(box.current, options)),
+      () => setPlot('failed'),
+    )
+    return () => gone.abort()
+  }, [colors, series.length])
+  useEffect(() => {
+    if (plot !== 'failed') plot?.show(times, series)
+  }, [plot, times, series])
+  const textAt = (value: number | null = null) => (value === null ? NONE : format(value))
+  return (
+    <figure class="chart">
+      <figcaption>
+        {series.map((line, index) => (
+          <span key={line.label}>
+            <i class={`swatch line-${index}`} />
+            {line.label} <strong>{textAt(line.values.at(pointed ?? -1))}</strong>
+          </span>
+        ))}
+        {pointed !== null && <span>{formatTime(times[pointed]).slice(-8)}</span>}
+        {plot === 'failed' && <span>Reload the page to see the chart.</span>}
+      </figcaption>
+      <div class="plot" ref={box} role="img" aria-label={label} />
+    </figure>
+  )
+}

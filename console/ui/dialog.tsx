@@ -1,0 +1,57 @@
+import { useId, useLayoutEffect, useRef } from 'preact/hooks'
+import { messageOf } from './api.js'
+import { refreshAll } from './data.js'
+import { restoreFocus } from './focus.js'
+import { Button, Form, type FormProps } from './form.js'
+import { notify } from './notice.js'
+
+interface DialogProps extends Partial<FormProps> {
+  title: string
+  onClose(): void
+  isWide?: boolean
+}
+
+/**
+ * A modal dialog, open for as long as it is rendered. With `onSubmit` it is a form: after success it reloads the data
+ * of the page and closes. It stays open if `onSubmit` throws or returns false.
+ */
+export function Dialog({ title, onClose, isWide, onSubmit, submitLabel = 'Save', actions, ...form }: DialogProps) {
+  const element = useRef<HTMLDialogElement>(null)
+  const titleId = useId()
+  useLayoutEffect(() => {
+    const opener = document.activeElement
+    element.current!.showModal()
+    // The page is inert until the dialog has left it.
+    return () => queueMicrotask(() => restoreFocus(opener))
+  }, [])
+  const submit = async () => {
+    try {
+      if ((await onSubmit!()) === false) return
+    } catch (error) {
+      // The user closed the dialog while its request was in progress.
+      if (element.current === null) notify(messageOf(error), 'bad')
+      throw error
+    }
+    if (element.current !== null) onClose()
+    refreshAll()
+  }
+  const buttons = (
+    <>
+      <Button onClick={onClose}>{onSubmit ? 'Cancel' : 'Close'}</Button>
+      {actions}
+    </>
+  )
+  return (
+    <dialog ref={element} class={isWide ? 'wide' : undefined} aria-labelledby={titleId} onClose={onClose}>
+      <h2 id={titleId}>{title}</h2>
+      {onSubmit ? (
+        <Form {...form} submitLabel={submitLabel} onSubmit={submit} actions={buttons} />
+      ) : (
+        <div class="stack">
+          {form.children}
+          <div class="row form-actions">{buttons}</div>
+        </div>
+      )}
+    </dialog>
+  )
+}

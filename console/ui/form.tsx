@@ -1,0 +1,178 @@
+import type { ButtonHTMLAttributes, ComponentChildren } from 'preact'
+import { useId, useState } from 'preact/hooks'
+import { Icon, type IconName } from './icon.js'
+import { ErrorNotice, notify } from './notice.js'
+import { useSession } from './session.js'
+
+/** Browsers become slow with thousands of suggestions. */
+const SUGGESTIONS_MAX = 50
+
+interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement>, 'role'> {
+  kind?: 'primary' | 'danger' | 'quiet'
+  icon?: IconName
+  isSmall?: boolean
+  /** The button changes the cluster, so a read-only console does not show it. */
+  writes?: boolean
+}
+
+export function Button({ kind, icon, isSmall, writes, children, ...rest }: ButtonProps) {
+  const session = useSession()
+  if (writes && session.isReadOnly) return null
+  return (
+    <button type="button" class={`button ${kind ?? ''} ${isSmall ? 'small' : ''}`} {...rest}>
+      {icon && <Icon name={icon} />}
+      {children}
+    </button>
+  )
+}
+
+/** Absent where browsers offer no clipboard: without TLS on hosts other than localhost. */
+export function CopyButton({ text, label = 'Copy' }: { text: string; label?: string }) {
+  if (!isSecureContext) return null
+  const copy = () =>
+    navigator.clipboard.writeText(text).then(
+      () => notify('Copied.'),
+      () => notify('The browser does not allow copying.', 'bad'),
+    )
+  return <Button kind="quiet" icon="copy" isSmall aria-label={label} title={label} onClick={copy} />
+}
+
+interface FieldProps<T> {
+  label: string
+  value: T
+  onChange(value: T): void
+  hint?: ComponentChildren
+  /** Only screen readers get the label. */
+  hidesLabel?: boolean
+  required?: boolean
+  disabled?: boolean
+}
+
+/** Splits the properties of a field into the attributes of its control, and a function that adds label and hint. */
+function useField<Props extends FieldProps<string>>({ label, hint, hidesLabel, onChange, ...rest }: Props) {
+  const id = useId()
+  const onInput = (event: Event) => onChange((event.currentTarget as HTMLInputElement).value)
+  const labelled = (control: ComponentChildren) => (
+    <div class="field">
+      <label for={id} class={hidesLabel ? 'visually-hidden' : undefined}>
+        {label}
+      </label>
+      {control}
+      {hint && (
+        <div class="hint" id={`${id}-hint`}>
+          {hint}
+        </div>
+      )}
+    </div>
+  )
+  return [{ ...rest, id, onInput, 'aria-describedby': hint ? `${id}-hint` : undefined }, labelled] as const
+}
+
+interface TextFieldProps extends FieldProps<string> {
+  type?: 'text' | 'number' | 'password' | 'search' | 'datetime-local'
+  placeholder?: string
+  pattern?: string
+  autocomplete?: string
+  min?: number
+  max?: number
+  step?: number | 'any'
+  /** Any number of values; the browser offers those that contain the text. */
+  suggestions?: readonly string[]
+}
+
+export function TextField({ suggestions, type = 'text', ...props }: TextFieldProps) {
+  const [control, labelled] = useField(props)
+  const list = suggestions && `${control.id}-list`
+  const typed = props.value.toLowerCase()
+  const offered = suggestions?.filter(text => text.toLowerCase().includes(typed)).slice(0, SUGGESTIONS_MAX)
+  return labelled(
+    <>
+      <input
+        type={type as 'text'}
+        list={list}
+        autocomplete="off"
+        autocapitalize="off"
+        spellcheck={false}
+        {...control}
+      />
+      {offered && (
+        <datalist id={list}>
+          {offered.map(text => (
+            <option key={text} value={text} />
+          ))}
+        </datalist>
+      )}
+    </>,
+  )
+}
+
+export function TextArea(props: FieldProps<string> & { rows?: number; placeholder?: string }) {
+  const [control, labelled] = useField(props)
+  return labelled(<textarea rows={6} autocapitalize="off" spellcheck={false} {...control} />)
+}
+
+interface SelectProps<T> extends FieldProps<T> {
+  options: readonly (T | { readonly value: T; readonly label: string })[]
+}
+
+export function Select<T extends string>({ options, ...props }: SelectProps<T>) {
+  const [control, labelled] = useField<FieldProps<string>>(props)
+  const choices = options.map(option => (typeof option === 'string' ? { value: option, label: option } : option))
+  return labelled(
+    <select {...control}>
+      {choices.map(({ value, label }) => (
+        <option key={value} value={value}>
+          {label}
+        </option>
+      ))}
+    </select>,
+  )
+}
+
+export function Checkbox({ label, hidesLabel, value, onChange, ...rest }: Omit<FieldProps<boolean>, 'hint'>) {
+  return (
+    <label class="checkbox">
+      <input type="checkbox" checked={value} onChange={event => onChange(event.currentTarget.checked)} {...rest} />
+      <span class={hidesLabel ? 'visually-hidden' : undefined}>{label}</span>
+    </label>
+  )
+}
+
+export interface FormProps {
+  submitLabel: string
+  /** The form is busy until the promise settles, and shows its error. */
+  onSubmit(): unknown
+  canSubmit?: boolean
+  isDestructive?: boolean
+  /** More buttons. */
+  actions?: ComponentChildren
+  children?: ComponentChildren
+}
+
+export function Form({ submitLabel, onSubmit, canSubmit = true, isDestructive, actions, children }: FormProps) {
+  const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: unknown }>({})
+  const submit = async (event: Event) => {
+    event.preventDefault()
+    event.stopPropagation()
+    if (isBusy || !canSubmit) return
+    setState({ isBusy: true })
+    try {
+      await onSubmit()
+      setState({})
+    } catch (thrown) {
+      setState({ error: thrown })
+    }
+  }
+  return (
+    <form class="stack" method="post" onSubmit={submit}>
+      {children}
+      {error !== undefined && <ErrorNotice error={error} />}
+      <div class="row form-actions">
+        {actions}
+        <Button type="submit" kind={isDestructive ? 'danger' : 'primary'} disabled={!canSubmit} aria-disabled={isBusy}>
+          {submitLabel}
+        </Button>
+      </div>
+    </form>
+  )
+}

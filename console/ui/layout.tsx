@@ -1,0 +1,124 @@
+import type { ComponentChildren } from 'preact'
+import { useLayoutEffect } from 'preact/hooks'
+import { focusHeading } from './focus.js'
+import { Icon } from './icon.js'
+
+export type Tone = 'neutral' | 'info' | 'good' | 'warning' | 'bad'
+
+interface Parent {
+  children?: ComponentChildren
+}
+
+interface PageProps extends Parent {
+  title: string
+  description?: ComponentChildren
+  /** The list to which this page belongs. */
+  back?: { readonly label: string; readonly href: string }
+  actions?: ComponentChildren
+}
+
+let isFirstPage = true
+
+/** The root of a view. A new title counts as a new page: it scrolls to the top and takes the focus. */
+export function Page({ title, description, back, actions, children }: PageProps) {
+  useLayoutEffect(() => {
+    document.title = `${title} · Ottla`
+    if (!isFirstPage && !document.activeElement?.matches('input, select, textarea')) {
+      scrollTo(0, 0)
+      focusHeading()
+    }
+    isFirstPage = false
+  }, [title])
+  return (
+    <div class="page">
+      <div class="page-head">
+        <div>
+          {back && (
+            <a class="back" href={back.href}>
+              <Icon name="left" />
+              {back.label}
+            </a>
+          )}
+          <h1 tabIndex={-1}>{title}</h1>
+          {description && <div class="muted">{description}</div>}
+        </div>
+        {actions && <div class="row">{actions}</div>}
+      </div>
+      {children}
+    </div>
+  )
+}
+
+/** A box with an h2. A Table in it reaches to its edges. */
+export function Card({
+  title,
+  actions,
+  children,
+}: Parent & { title?: ComponentChildren; actions?: ComponentChildren }) {
+  return (
+    <section class="card">
+      {(title || actions) && (
+        <div class="card-head">
+          {title && <h2>{title}</h2>}
+          {actions && <div class="row">{actions}</div>}
+        </div>
+      )}
+      {children}
+    </section>
+  )
+}
+
+/** A row of Stat. */
+export function Stats({ children }: Parent) {
+  return <dl class="stats">{children}</dl>
+}
+
+export function Stat(props: { label: string; value: ComponentChildren; hint?: ComponentChildren; tone?: Tone }) {
+  return (
+    <div class="stat">
+      <dt>{props.label}</dt>
+      <dd class={`stat-value ${props.tone ?? ''}`}>{props.value}</dd>
+      {props.hint && <dd class="hint">{props.hint}</dd>}
+    </div>
+  )
+}
+
+/** Labels with their values. Undefined values are left out. */
+export function Facts({ of }: { of: Readonly<Record<string, ComponentChildren>> }) {
+  const facts = Object.entries(of).filter(([, value]) => value !== undefined)
+  return (
+    <dl class="facts">
+      {facts.map(([label, value]) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  )
+}
+
+export function Badge({ tone = 'neutral', children }: Parent & { tone?: Tone }) {
+  return <span class={`badge ${tone}`}>{children}</span>
+}
+
+export function Progress({ label, value, max = 1 }: { label: string; value: number; max?: number }) {
+  return <progress aria-label={label} value={value} max={max} />
+}
+
+export function Empty({ title, children }: Parent & { title: string }) {
+  return (
+    <div class="empty">
+      <strong>{title}</strong>
+      {children && <div>{children}</div>}
+    </div>
+  )
+}
+
+export function Loading({ label = 'Loading…' }: { label?: string }) {
+  return (
+    <p class="loading" role="status">
+      {label}
+    </p>
+  )
+}

@@ -1,0 +1,66 @@
+import type { ComponentChildren } from 'preact'
+import { ApiError, messageOf } from './api.js'
+import { Icon } from './icon.js'
+import type { Tone } from './layout.js'
+import { Store, useStore } from './store.js'
+
+const TOAST_MS = 6000
+const TOASTS_MAX = 3
+const ERROR_TITLES: Readonly<Record<number, string>> = { 0: 'No connection', 403: 'Not allowed', 404: 'Not found' }
+
+type NoticeTone = Exclude<Tone, 'neutral'>
+
+interface NoticeProps {
+  tone?: NoticeTone
+  title?: string
+  action?: ComponentChildren
+  children?: ComponentChildren
+}
+
+export function Notice({ tone = 'info', title, action, children }: NoticeProps) {
+  return (
+    <div class={`notice ${tone}`} role={tone === 'bad' ? 'alert' : 'status'}>
+      <Icon name={tone} />
+      <div class="notice-text">
+        {title && <strong>{title}</strong>}
+        {children && <div>{children}</div>}
+      </div>
+      {action}
+    </div>
+  )
+}
+
+export function ErrorNotice({ error, onRetry }: { error: unknown; onRetry?: () => void }) {
+  const retry = onRetry && (
+    <button type="button" class="button small" onClick={onRetry}>
+      Try again
+    </button>
+  )
+  return (
+    <Notice tone="bad" title={error instanceof ApiError ? ERROR_TITLES[error.status] : undefined} action={retry}>
+      {messageOf(error)}
+    </Notice>
+  )
+}
+
+const toasts = new Store<readonly { readonly text: string; readonly tone: NoticeTone }[]>([])
+
+/** Shows the result of an action for a few seconds. */
+export function notify(text: string, tone: NoticeTone = 'good'): void {
+  const toast = { text, tone }
+  toasts.set([...toasts.value, toast].slice(-TOASTS_MAX))
+  setTimeout(() => toasts.set(toasts.value.filter(other => other !== toast)), TOAST_MS)
+}
+
+export function Toasts() {
+  return (
+    <div class="toasts" aria-live="polite">
+      {useStore(toasts).map(toast => (
+        <div key={toast} class={`notice ${toast.tone}`}>
+          <Icon name={toast.tone} />
+          <div class="notice-text">{toast.text}</div>
+        </div>
+      ))}
+    </div>
+  )
+}

@@ -1,0 +1,76 @@
+/** The part of a chart that needs uPlot. It is a script of its own. */
+import uPlot from 'uplot'
+import type { Series } from './chart.js'
+import { formatTime } from './format.js'
+
+const SPAN_MS_MIN = 30_000
+
+export interface Plot {
+  show(times: readonly number[], series: readonly Series[]): void
+}
+
+interface PlotOptions {
+  readonly lines: number
+  /** Removes the plot. */
+  readonly signal: AbortSignal
+  format(value: number): string
+  onPoint(index: number | null): void
+}
+
+export function createPlot(box: HTMLElement, { lines, signal, format, onPoint }: PlotOptions): Plot {
+  // A canvas knows no CSS variables, so let the browser resolve them.
+  const color = (name: string) => {
+    box.style.color = `var(--${name})`
+    return getComputedStyle(box).color
+  }
+  const size = () => ({ width: box.clientWidth, height: box.clientHeight })
+  const axis = { stroke: color('muted'), font: `11px ${getComputedStyle(box).fontFamily}`, ticks: { show: false } }
+  const strokes = Array.from({ length: lines }, (_, index) => color(`line-${index}`))
+  const options: uPlot.Options = {
+    ...size(),
+    ms: 1,
+    legend: { show: false },
+    cursor: { y: false, drag: { x: false, y: false } },
+    scales: {
+      x: { range: ({ data: [times] }) => spanOf(times) },
+      y: { range: (_plot, _min, max) => [0, Math.max(4, max * 1.15)] },
+    },
+    axes: [
+      {
+        ...axis,
+        size: 24,
+        space: 90,
+        grid: { show: false },
+        values: (_, times) => times.map(time => formatTime(time).slice(-8)),
+      },
+      {
+        ...axis,
+        grid: { stroke: color('border'), width: 1 },
+        size: (_, labels) => 14 + 6.5 * Math.max(2, ...(labels ?? []).map(label => label.length)),
+        values: (_, values) => values.map(value => format(value)),
+      },
+    ],
+    series: [
+      {},
+      ...strokes.map(stroke => ({ stroke, width: 2, fill: stroke.replace(')', ', 0.08)'), points: { show: false } })),
+    ],
+    hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
+  }
+  const plot = new uPlot(options, [[], ...strokes.map(() => [])], box)
+  const observer = new ResizeObserver(() => plot.setSize(size()))
+  observer.observe(box)
+  signal.addEventListener('abort', () => {
+    observer.disconnect()
+    plot.destroy()
+  })
+  return {
+    show(times, series) {
+      if (!signal.aborted) plot.setData([[...times], ...series.map(({ values }) => [...values])])
+    },
+  }
+}
+
+function spanOf(times: ArrayLike<number>): [number, number] {
+  const last = times[times.length - 1] ?? Date.now()
+  return [Math.min(times[0] ?? last, last - SPAN_MS_MIN), last]
+}

@@ -1,0 +1,70 @@
+import { ApiError, get } from './api.js'
+
+const RETRY_MS_MIN = 500
+const RETRY_MS_MAX = 5000
+/** Longer than the server waits for a broker. */
+const TIMEOUT_MS = 60_000
+/** After a slow response, pause this many times as long as it took, so that an open page cannot keep a node busy. */
+const PAUSE_FACTOR = 3
+const PAUSE_MS_MAX = 15_000
+
+export interface PollerOptions<T> {
+  readonly path: string
+  /** Undefined: request once. */
+  readonly pollMs: number | undefined
+  onData(data: T): void
+  onError(error: ApiError): void
+}
+
+/** Whether the same request may succeed later. */
+export function isTemporary({ status }: ApiError): boolean {
+  return status === 0 || status === 408 || status === 429 || (status >= 500 && status !== 501)
+}
+
+/** Repeats a GET request, one at a time, while the page is visible. */
+export class Poller<T> {
+  readonly #options: PollerOptions<T>
+  #round = new AbortController()
+  #timer: ReturnType<typeof setTimeout> | undefined
+  #failures = 0
+
+  constructor(options: PollerOptions<T>) {
+    this.#options = options
+  }
+
+  /** Replaces a request in progress, whose response may be older than a change that the user just made. */
+  async request(): Promise<void> {
+    this.stop()
+    this.#round = new AbortController()
+    const { signal } = this.#round
+    const { path, pollMs, onData, onError } = this.#options
+    const startMs = performance.now()
+    try {
+      const data = await get<T>(path, AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]))
+      if (signal.aborted) return
+      this.#failures = 0
+      onData(data)
+      const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (performance.now() - startMs))
+      if (pollMs !== undefined) this.#requestAfter(Math.max(pollMs, pauseMs))
+    } catch (thrown) {
+      if (signal.aborted) return
+      const error = thrown instanceof ApiError ? thrown : new ApiError(0, 'The server of the console does not respond.')
+      onError(error)
+      if (pollMs === undefined && !isTemporary(error)) return
+      this.#requestAfter(Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures++))
+    }
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer)
+    this.#round.abort()
+  }
+
+  #requestAfter(delayMs: number): void {
+    const request = () => void this.request()
+    this.#timer = setTimeout(() => {
+      if (document.hidden) document.addEventListener('visibilitychange', request, { signal: this.#round.signal })
+      else request()
+    }, delayMs)
+  }
+}

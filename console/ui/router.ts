@@ -1,0 +1,59 @@
+/**
+ * The path names the area, and the query holds everything else. Names are never part of the path: a group or a subject
+ * may be called "..", which browsers remove from paths.
+ */
+import { Store, useStore } from './store.js'
+
+/** Null, undefined and false leave a parameter out. */
+export type Params = Readonly<Record<string, string | number | boolean | null | undefined>>
+
+const current = new Store(new URL(location.href))
+
+/** For links and for the API: url('/api/topic', { topic }). */
+export function url(path: string, params: Params = {}): string {
+  const given = Object.entries(params).filter(([, value]) => value !== null && value !== undefined && value !== false)
+  const query = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString()
+  return query === '' ? path : `${path}?${query}`
+}
+
+/** The current URL with some parameters changed. */
+export function urlWith(changes: Params): string {
+  return url(current.value.pathname, { ...Object.fromEntries(current.value.searchParams), ...changes })
+}
+
+export function navigate(to: string, { replace = false } = {}): void {
+  const target = new URL(to, location.href)
+  if (replace || target.href === location.href) history.replaceState(null, '', target)
+  else history.pushState(null, '', target)
+  current.set(target)
+}
+
+/** Adds no entry to the history, unless `push` is set. */
+export function setParams(changes: Params, { push = false } = {}): void {
+  navigate(urlWith(changes), { replace: !push })
+}
+
+export function usePath(): string {
+  return useStore(current).pathname
+}
+
+export function useParams(): URLSearchParams {
+  return useStore(current).searchParams
+}
+
+/** Like useState, but in the URL. The default value is left out of the URL. */
+export function useParam(name: string, byDefault = ''): [string, (value: string) => void] {
+  return [useParams().get(name) ?? byDefault, value => setParams({ [name]: value === byDefault ? null : value })]
+}
+
+/** From now on, ordinary links within the console do not reload the page. */
+export function startRouter(): void {
+  addEventListener('popstate', () => current.set(new URL(location.href)))
+  addEventListener('click', event => {
+    if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return
+    const link = (event.target as Element).closest<HTMLAnchorElement>('a[href^="/"]:not([download], [target])')
+    if (link === null) return
+    event.preventDefault()
+    navigate(link.href)
+  })
+}

@@ -1,0 +1,35 @@
+import { createContext } from 'preact'
+import { useContext } from 'preact/hooks'
+import { recall, remember, Store } from './store.js'
+
+export interface Session {
+  readonly login: 'none' | 'password' | 'token'
+  readonly isLoggedIn: boolean
+  readonly user: string | null
+  readonly hasRegistry: boolean
+  /** Null under `ottla console`. */
+  readonly nodeId: number | null
+  readonly isReadOnly: boolean
+}
+
+/** The key is not a cookie, because browsers send cookies to every port of a host. */
+export const credentials = new Store({ key: recall('key'), hasExpired: false })
+
+export const SessionContext = createContext<Session | null>(null)
+
+export function useSession(): Session {
+  return useContext(SessionContext)!
+}
+
+export function setKey(key: string | null, { hasExpired = false } = {}): void {
+  remember('key', key)
+  credentials.set({ key, hasExpired })
+}
+
+/** A login or logout in one tab applies to all tabs. */
+export function watchOtherTabs(): void {
+  addEventListener('storage', () => {
+    const key = recall('key')
+    if (key !== credentials.value.key) credentials.set({ key, hasExpired: false })
+  })
+}

@@ -1,0 +1,28 @@
+import { recall, remember, Store } from './store.js'
+
+type Theme = 'light' | 'dark'
+
+export const theme = new Store<Theme>('light')
+const prefersDark = matchMedia('(prefers-color-scheme: dark)')
+
+function systemTheme(): Theme {
+  return prefersDark.matches ? 'dark' : 'light'
+}
+
+function apply(chosen: string | null): void {
+  const value = chosen === 'light' || chosen === 'dark' ? chosen : systemTheme()
+  document.documentElement.dataset.theme = value
+  theme.set(value)
+}
+
+export function startTheme(): void {
+  apply(recall('theme'))
+  prefersDark.addEventListener('change', () => apply(recall('theme')))
+}
+
+/** After a switch back to the theme of the system, the page follows the system again. */
+export function switchTheme(): void {
+  const other = theme.value === 'dark' ? 'light' : 'dark'
+  remember('theme', other === systemTheme() ? null : other)
+  apply(other)
+}

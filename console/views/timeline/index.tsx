@@ -1,0 +1,5 @@
+import { Page } from '../../ui/index.js'
+
+export function View() {
+  return <Page title="Timeline" />
+}
