@@ -19,6 +19,8 @@ export interface ParseOptions {
   readonly references?: readonly ResolvedReference[]
   /** Adds the checks that Confluent makes only for a new schema with `normalize`, such as that of Avro defaults. */
   readonly strict?: boolean
+  /** For stored and imported schemas: a JSON schema only has to be JSON until it is compared or encodes a value. */
+  readonly lenient?: boolean
 }
 
 export interface DecodedPayload {
@@ -54,6 +56,8 @@ export interface ParsedSchema {
   readonly fieldNames: readonly string[]
   /** The text that Confluent stores with `normalize=true`. */
   normalized(): string
+  /** Avro: a text that is equal for schemas that differ only in the order of properties or in the use of references. */
+  identity?(): string
   /** The text for the `format` parameter (`resolved`, `serialized`, `ignore_extensions`). Others give `text`. */
   formatted(format: string): string
   /** The text with changed inline tags. */
@@ -73,7 +77,9 @@ export interface Format {
 /** The only incompatibility between schemas of two formats. */
 export const DIFFERENT_TYPE = 'Incompatible because of different schema type'
 
-const LOADERS: Partial<Record<SchemaType, () => Promise<Format>>> = {}
+const LOADERS: Partial<Record<SchemaType, () => Promise<Format>>> = {
+  AVRO: async () => (await import('./avro/avro-format.js')).avroFormat,
+}
 
 export function isSchemaType(name: string): name is SchemaType {
   return (SCHEMA_TYPES as readonly string[]).includes(name)

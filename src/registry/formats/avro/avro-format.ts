@@ -1,0 +1,54 @@
+import { Budget } from '../budget.js'
+import { DIFFERENT_TYPE, type Format, type ParsedSchema, type ParseOptions, type TagChange } from '../format.js'
+import { changeTags } from '../inline-tags.js'
+import { avroIncompatibilities } from './compatibility.js'
+import { decodeAvro } from './decode.js'
+import { encodeAvro } from './encode.js'
+import { type AvroSchema, parseAvro } from './parse.js'
+import { printAvro } from './print.js'
+import type { AvroType, RecordType } from './types.js'
+
+interface ParsedAvro extends ParsedSchema {
+  readonly root: AvroType
+}
+
+export const avroFormat: Format = { parse }
+
+function parse(source: string, options: ParseOptions = {}): ParsedAvro {
+  const { root, referenced } = parseAvro(source, options)
+  const text = printAvro(root, referenced, 'stored')
+  return {
+    type: 'AVRO',
+    root,
+    text,
+    recordName: root.kind === 'record' ? root.fullName : undefined,
+    messages: [],
+    fieldNames: root.kind === 'record' ? [...root.fields.keys()] : [],
+    normalized: () => printAvro(root, referenced, 'normalized'),
+    identity: () => printAvro(root, [], 'sorted'),
+    formatted: format => (format === 'resolved' ? printAvro(root, [], 'stored') : text),
+    withTags: changes => tagged(parseAvro(source, options), changes),
+    incompatibilities: (writer, roles) =>
+      writer.type === 'AVRO' ? avroIncompatibilities(root, (writer as ParsedAvro).root, roles) : [DIFFERENT_TYPE],
+    decode: payload => ({ json: decodeAvro(root, payload) }),
+    encode: json => encodeAvro(root, json),
+  }
+}
+
+/** Changes the schema. A path is `[NAMESPACE.]RECORD` or `[NAMESPACE.]RECORD.FIELD`. */
+function tagged({ root, referenced, defined }: AvroSchema, changes: readonly TagChange[]): string {
+  const budget = new Budget('The change of tags')
+  const records = new Map<string, RecordType>()
+  for (const type of defined.toReversed())
+    if (type.kind === 'record') records.set(type.name, type).set(type.fullName, type)
+  for (const change of changes) {
+    const path = change.entityPath
+    const dot = Math.max(path.lastIndexOf('.'), 0)
+    const target =
+      change.entityType === 'sr_record'
+        ? records.get(path)
+        : records.get(path.slice(0, dot))?.fields.get(path.slice(dot + 1))
+    changeTags(target?.properties, change, budget)
+  }
+  return printAvro(root, referenced, 'stored')
+}

@@ -1,0 +1,175 @@
+/** Avro's rules of schema resolution, with the error types, paths and texts of Confluent's registry. */
+import { Budget, REASONS_MAX } from '../budget.js'
+import type { Roles } from '../format.js'
+import { PairMap } from '../pair-map.js'
+import {
+  type AvroType,
+  branchName,
+  ELEMENT_KEYS,
+  type EnumType,
+  type Field,
+  isNamed,
+  type NamedType,
+  type RecordType,
+  type UnionType,
+} from './types.js'
+
+interface Reason {
+  readonly type: keyof typeof DESCRIPTIONS
+  readonly path: string
+  readonly detail: string
+}
+
+type Words = Roles & { readonly path: string; readonly detail: string }
+
+const DESCRIPTIONS = {
+  NAME_MISMATCH: ({ path }: Words) => `The name of the schema has changed (path '${path}')`,
+  TYPE_MISMATCH: ({ path, reader, writer }: Words) =>
+    `The type (path '${path}') of a field in the ${reader} schema does not match with the ${writer} schema`,
+  FIXED_SIZE_MISMATCH: ({ path, reader, writer }: Words) =>
+    `The size of FIXED type field at path '${path}' in the ${reader} schema does not match with the ${writer} schema`,
+  MISSING_ENUM_SYMBOLS: ({ path, detail, reader, writer }: Words) =>
+    `The ${reader} schema is missing enum symbols '${detail}' at path '${path}' in the ${writer} schema`,
+  MISSING_UNION_BRANCH: ({ path, reader, writer }: Words) =>
+    `The ${reader} schema is missing a type inside a union field at path '${path}' in the ${writer} schema`,
+  READER_FIELD_MISSING_DEFAULT_VALUE: ({ path, detail, reader, writer }: Words) =>
+    `The field '${detail}' at path '${path}' in the ${reader} schema has no default value and is missing in the ${writer} schema`,
+  /** Confluent has no error type for this case; its check fails with an exception. */
+  AMBIGUOUS_FIELD: ({ path, detail, reader, writer }: Words) =>
+    `The field '${detail}' at path '${path}' in the ${reader} schema matches multiple fields in the ${writer} schema`,
+}
+
+/** The other types that can read a writer's type. */
+const PROMOTIONS: Partial<Record<AvroType['kind'], readonly string[]>> = {
+  int: ['long', 'float', 'double'],
+  long: ['float', 'double'],
+  float: ['double'],
+  string: ['bytes'],
+  bytes: ['string'],
+}
+
+export function avroIncompatibilities(reader: AvroType, writer: AvroType, roles: Roles): string[] {
+  const budget = new Budget('The comparison of the schemas')
+  return new Resolution(budget).reasons(reader, writer, '').map(({ type, path, detail }) => {
+    const description = DESCRIPTIONS[type]({ ...roles, path: path || '/', detail })
+    return budget.text(`{errorType:'${type}', description:'${description}', additionalInfo:'${detail}'}`)
+  })
+}
+
+class Resolution {
+  readonly #budget: Budget
+  readonly #results = new PairMap<AvroType, readonly Reason[]>()
+  readonly #branches = new Map<UnionType, Map<string, AvroType[]>>()
+
+  constructor(budget: Budget) {
+    this.#budget = budget
+  }
+
+  reasons(reader: AvroType, writer: AvroType, path: string): readonly Reason[] {
+    this.#budget.spend()
+    if (writer.kind === 'union') {
+      return this.#gather(writer.branches, (branch, index) => this.reasons(reader, branch, `${path}/${index}`))
+    }
+    if (reader.kind === 'union') {
+      if (this.#candidates(reader, writer).some(branch => this.reasons(branch, writer, '').length === 0)) return []
+      return [
+        {
+          type: 'MISSING_UNION_BRANCH',
+          path,
+          detail: `reader union lacking writer type: ${writer.kind.toUpperCase()}`,
+        },
+      ]
+    }
+    if (reader.kind !== writer.kind) {
+      if (PROMOTIONS[writer.kind]?.includes(reader.kind)) return []
+      const detail = `reader type: ${reader.kind.toUpperCase()} not compatible with writer type: ${writer.kind.toUpperCase()}`
+      return [{ type: 'TYPE_MISMATCH', path, detail }]
+    }
+    if ('element' in reader && 'element' in writer) {
+      return this.#budget.nested(() =>
+        this.reasons(reader.element, writer.element, `${path}/${ELEMENT_KEYS[reader.kind]}`),
+      )
+    }
+    return isNamed(reader) && isNamed(writer)
+      ? (this.#results.get(reader, writer) ?? this.#named(reader, writer, path))
+      : []
+  }
+
+  /** The branches whose name or kind suits the writer. An index keeps unions of many records linear. */
+  #candidates(union: UnionType, writer: AvroType): AvroType[] {
+    const index = this.#branches.get(union) ?? indexOf(union, this.#budget)
+    this.#branches.set(union, index)
+    const others = isNamed(writer) ? [writer.name] : (PROMOTIONS[writer.kind] ?? [])
+    const found = [branchName(writer), ...others].flatMap(name => index.get(name) ?? [])
+    this.#budget.spend(found.length / 4)
+    return found
+  }
+
+  #named(reader: NamedType, writer: NamedType, path: string): readonly Reason[] {
+    // A recursive use of the pair adds no reasons of its own.
+    this.#results.set(reader, writer, [])
+    const reasons: Reason[] = []
+    if (reader.name !== writer.name && !reader.aliases.has(writer.fullName)) {
+      reasons.push({ type: 'NAME_MISMATCH', path: `${path}/name`, detail: `expected: ${writer.fullName}` })
+    }
+    if (reader.kind === 'fixed' && writer.kind === 'fixed' && reader.size !== writer.size) {
+      reasons.push({
+        type: 'FIXED_SIZE_MISMATCH',
+        path: `${path}/size`,
+        detail: `expected: ${writer.size}, found: ${reader.size}`,
+      })
+    } else if (reader.kind === 'enum' && writer.kind === 'enum') {
+      reasons.push(...this.#symbols(reader, writer, `${path}/symbols`))
+    } else if (reader.kind === 'record' && writer.kind === 'record') {
+      reasons.push(
+        ...this.#gather(reader.fields.values(), (field, index) =>
+          this.#field(field, writer, `${path}/fields/${index}`),
+        ),
+      )
+    }
+    reasons.splice(REASONS_MAX)
+    this.#results.set(reader, writer, reasons)
+    return reasons
+  }
+
+  #symbols(reader: EnumType, writer: EnumType, path: string): Reason[] {
+    if (reader.default !== undefined) return []
+    this.#budget.spend(writer.symbols.length)
+    const missing = writer.symbols.filter(symbol => !reader.indexes.has(symbol)).sort()
+    if (missing.length === 0) return []
+    return [{ type: 'MISSING_ENUM_SYMBOLS', path, detail: this.#budget.text(`[${missing.join(', ')}]`) }]
+  }
+
+  #field(field: Field, writer: RecordType, path: string): readonly Reason[] {
+    this.#budget.spend(1 + field.aliases.length)
+    const [written, second] = [field.name, ...field.aliases].flatMap(name => writer.fields.get(name) ?? [])
+    if (second !== undefined) return [{ type: 'AMBIGUOUS_FIELD', path, detail: field.name }]
+    if (written !== undefined) return this.reasons(field.type, written.type, `${path}/type`)
+    if (field.default !== undefined) return []
+    // The default of an enum does not replace that of the field. Java reports this as a mismatch with the record.
+    if (field.type.kind === 'enum' && field.type.default !== undefined)
+      return this.reasons(field.type, writer, `${path}/type`)
+    return [{ type: 'READER_FIELD_MISSING_DEFAULT_VALUE', path, detail: field.name }]
+  }
+
+  #gather<T>(items: Iterable<T>, check: (item: T, index: number) => readonly Reason[]): Reason[] {
+    return this.#budget.nested(() => {
+      const reasons: Reason[] = []
+      let index = 0
+      for (const item of items) if (reasons.push(...check(item, index++)) >= REASONS_MAX) break
+      return reasons.slice(0, REASONS_MAX)
+    })
+  }
+}
+
+function indexOf(union: UnionType, budget: Budget): Map<string, AvroType[]> {
+  const index = new Map<string, AvroType[]>()
+  for (const branch of union.branches) {
+    for (const name of isNamed(branch) ? [branch.fullName, branch.name, ...branch.aliases.keys()] : [branch.kind]) {
+      budget.spend()
+      if (!index.has(name)) index.set(name, [])
+      index.get(name)!.push(branch)
+    }
+  }
+  return index
+}

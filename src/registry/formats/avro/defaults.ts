@@ -1,0 +1,85 @@
+/** The defaults of fields. Confluent checks and rewrites them only when it normalizes a schema. */
+import { Budget } from '../budget.js'
+import { FormatError } from '../format.js'
+import { doubleText, shortestFloat } from '../java-numbers.js'
+import { excerpt, type Json, JsonNumber, sortedKeys } from '../json-text.js'
+import { type AvroType, branchName, type NamedType } from './types.js'
+
+export function checkDefaults(types: Iterable<NamedType>): void {
+  const budget = new Budget('A default value')
+  for (const record of types) {
+    if (record.kind !== 'record') continue
+    for (const { name, type, default: value } of record.fields.values()) {
+      if (value === undefined || suits(value, type, budget)) continue
+      const expected = type.kind === 'union' ? type.branches.map(branchName) : branchName(type)
+      throw new FormatError(`Invalid default for field ${name}: ${excerpt(value)} not a ${excerpt(expected)}`)
+    }
+  }
+}
+
+/** As in Java, any string suits an enum or a fixed type, and a union takes a value of any branch. */
+function suits(value: Json | undefined, type: AvroType, budget: Budget): boolean {
+  budget.spend()
+  switch (type.kind) {
+    case 'null':
+      return value === null
+    case 'boolean':
+      return typeof value === 'boolean'
+    case 'int':
+    case 'long':
+      return value instanceof JsonNumber && value.fits(type.kind === 'int' ? 32 : 64)
+    case 'float':
+    case 'double':
+      return value instanceof JsonNumber
+    case 'union':
+      return type.branches.some(branch => suits(value, branch, budget))
+    case 'array':
+      return Array.isArray(value) && all(value, item => suits(item, type.element, budget), budget)
+    case 'map':
+      return value instanceof Map && all(value.values(), item => suits(item, type.element, budget), budget)
+    case 'record':
+      return (
+        value instanceof Map &&
+        all(
+          type.fields.values(),
+          field => suits(value.has(field.name) ? value.get(field.name) : field.default, field.type, budget),
+          budget,
+        )
+      )
+    default:
+      return typeof value === 'string'
+  }
+}
+
+function all<T>(items: Iterable<T>, holds: (item: T) => boolean, budget: Budget): boolean {
+  return budget.nested(() => {
+    for (const item of items) if (!holds(item)) return false
+    return true
+  })
+}
+
+/** Sorts keys and writes numbers as their type. Confluent drops a number or string that does not suit the first branch. */
+export function normalizedDefault(value: Json | undefined, declared: AvroType | undefined): Json | undefined {
+  if (value === undefined || value === null || typeof value === 'boolean') return value
+  const type = declared?.kind === 'union' ? declared.branches[0] : declared
+  if (type === undefined) return sortedKeys(value)
+  if (typeof value === 'string') {
+    if (type.kind === 'bytes' || type.kind === 'fixed') return value.replace(/[\u{100}-\u{10ffff}]/gu, '?')
+    return type.kind === 'string' || type.kind === 'enum' ? value : undefined
+  }
+  if (value instanceof JsonNumber) {
+    if (value.isInteger && !value.fits(64)) return undefined
+    const number = value.text === '-0' ? 0 : value.value
+    if (type.kind === 'double') return new JsonNumber(doubleText(number))
+    if (type.kind === 'float') return new JsonNumber(doubleText(shortestFloat(number)))
+    return value.isInteger && (type.kind === 'int' || type.kind === 'long') ? value : undefined
+  }
+  const element = 'element' in type ? type.element : undefined
+  if (Array.isArray(value)) return value.map(item => normalizedDefault(item, element) ?? item)
+  return new Map(
+    [...value.keys()].sort().map(key => {
+      const item = value.get(key) as Json
+      return [key, normalizedDefault(item, type.kind === 'record' ? type.fields.get(key)?.type : element) ?? item]
+    }),
+  )
+}

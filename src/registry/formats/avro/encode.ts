@@ -1,0 +1,183 @@
+/** JSON as an Avro payload. Accepts the output of decode.ts, Avro's JSON encoding, and unions without wrappers. */
+import { Budget } from '../budget.js'
+import { FormatError } from '../format.js'
+import { decimalOf } from '../java-numbers.js'
+import { type Json, JsonNumber, type JsonObject, parseJson } from '../json-text.js'
+import { DECIMAL_DIGITS_MAX, numericDecimal, SCALAR_BYTES_MAX, SCALARS } from './scalars.js'
+import { type AvroType, branchName, isNamed, isOptional, type RecordType, type UnionType } from './types.js'
+
+/** Why a value does not suit a type. It is returned, not thrown, because a union tries its branches in turn. */
+interface Mismatch {
+  readonly path: string
+  readonly problem: string
+}
+
+const NON_FINITE: readonly Json[] = ['NaN', 'Infinity', '-Infinity']
+
+export function encodeAvro(type: AvroType, json: string): Uint8Array {
+  return new Encoder().payload(type, parseJson(json))
+}
+
+class Encoder {
+  readonly #budget = new Budget('The value')
+  #bytes = Buffer.alloc(256)
+  #at = 0
+
+  payload(type: AvroType, value: Json): Uint8Array {
+    // Confluent's serializers write a value of the schema "bytes" without its length.
+    const mismatch = type.kind === 'bytes' ? this.#binary(type, value, false) : this.#value(type, value)
+    if (mismatch === undefined) return this.#bytes.subarray(0, this.#at)
+    throw new FormatError(`The value does not match the schema at ${mismatch.path || '/'}: ${mismatch.problem}`)
+  }
+
+  #value(type: AvroType, value: Json): Mismatch | undefined {
+    this.#budget.spend()
+    switch (type.kind) {
+      case 'null':
+        return value === null ? undefined : expected('null')
+      case 'boolean':
+        return typeof value === 'boolean' ? this.#append(Uint8Array.of(Number(value)), false) : expected('a boolean')
+      case 'int':
+        return value instanceof JsonNumber && value.fits(32) ? this.#scalar('int', value.value) : expected('an int')
+      case 'long':
+        return value instanceof JsonNumber && value.fits(64)
+          ? this.#scalar('long', BigInt(value.text))
+          : expected('a long')
+      case 'float':
+      case 'double':
+        if (value instanceof JsonNumber) return this.#scalar(type.kind, value.value)
+        return NON_FINITE.includes(value) ? this.#scalar(type.kind, Number(value)) : expected('a number')
+      case 'string':
+        return typeof value === 'string' ? this.#string(value) : expected('a string')
+      case 'bytes':
+      case 'fixed':
+        return this.#binary(type, value, type.kind === 'bytes')
+      case 'enum': {
+        const index = typeof value === 'string' ? type.indexes.get(value) : undefined
+        return index === undefined ? expected(`a symbol of ${type.fullName}`) : this.#scalar('int', index)
+      }
+      case 'union':
+        return this.#union(type, value)
+      case 'record':
+        return value instanceof Map ? this.#budget.nested(() => this.#record(type, value)) : expected('an object')
+      case 'array':
+        return Array.isArray(value) ? this.#budget.nested(() => this.#block(type.element, value)) : expected('an array')
+      case 'map':
+        return value instanceof Map
+          ? this.#budget.nested(() => this.#block(type.element, value))
+          : expected('an object')
+    }
+  }
+
+  #record(type: RecordType, value: JsonObject): Mismatch | undefined {
+    for (const name of value.keys()) {
+      this.#budget.spend()
+      if (!type.fields.has(name)) return { path: `/${name}`, problem: `${type.fullName} has no such field` }
+    }
+    for (const field of type.fields.values()) {
+      const member = value.has(field.name) ? value.get(field.name) : field.default
+      const mismatch =
+        member === undefined ? expected('a value, because the field has no default') : this.#value(field.type, member)
+      if (mismatch !== undefined) return inside(field.name, mismatch)
+    }
+    return undefined
+  }
+
+  #block(element: AvroType, items: Json[] | JsonObject): Mismatch | undefined {
+    const count = Array.isArray(items) ? items.length : items.size
+    if (count > 0) this.#scalar('int', count)
+    for (const [key, item] of items.entries()) {
+      if (typeof key === 'string') this.#string(key)
+      const mismatch = this.#value(element, item)
+      if (mismatch !== undefined) return inside(key, mismatch)
+    }
+    return this.#scalar('int', 0)
+  }
+
+  #union(type: UnionType, value: Json): Mismatch | undefined {
+    this.#budget.spend(type.branches.length / 4)
+    const start = this.#at
+    let deepest: Mismatch | undefined
+    for (const { index, content, wrapper } of readingsOf(type, value)) {
+      this.#at = start
+      this.#scalar('int', index)
+      const found = this.#value(type.branches[index]!, content)
+      if (found === undefined) return undefined
+      const mismatch = wrapper === undefined ? found : inside(wrapper, found)
+      if (mismatch.path.length > (deepest?.path.length ?? 0)) deepest = mismatch
+    }
+    return deepest ?? expected(this.#budget.text(`one of [${type.branches.map(branchName).join(', ')}]`))
+  }
+
+  #binary(type: AvroType, value: Json, withLength: boolean): Mismatch | undefined {
+    const size = type.kind === 'fixed' ? type.size : undefined
+    const decimal = numericDecimal(type)
+    if (decimal !== undefined && value instanceof JsonNumber) {
+      this.#budget.spend(value.text.length + decimal.scale / 8 + (size ?? 0) / 8)
+      const unscaled = rescale(value, decimal.scale)
+      if (unscaled === undefined || String(unscaled).replace('-', '').length > decimal.precision) {
+        return expected(`a decimal with precision ${decimal.precision} and scale ${decimal.scale}`)
+      }
+      return this.#append(twosComplement(unscaled, size), withLength)
+    }
+    if (typeof value !== 'string' || /[\u0100-\uffff]/.test(this.#budget.text(value))) {
+      return expected('a string with one character from \\u0000 to \\u00ff for each byte')
+    }
+    if (size !== undefined && value.length !== size) return expected(`${size} bytes`)
+    return this.#append(Buffer.from(value, 'latin1'), withLength)
+  }
+
+  #string(text: string): undefined {
+    this.#append(Buffer.from(this.#budget.text(text)), true)
+  }
+
+  #scalar(kind: keyof typeof SCALARS, value: number | bigint): undefined {
+    this.#reserve(SCALAR_BYTES_MAX[kind])
+    this.#at = SCALARS[kind].encode(value, this.#bytes, this.#at)
+  }
+
+  #append(bytes: Uint8Array, withLength: boolean): undefined {
+    if (withLength) this.#scalar('int', bytes.length)
+    this.#reserve(bytes.length)
+    this.#bytes.set(bytes, this.#at)
+    this.#at += bytes.length
+  }
+
+  #reserve(size: number): void {
+    if (this.#at + size > this.#bytes.length) this.#bytes = Buffer.concat([this.#bytes], 2 * this.#at + size)
+  }
+}
+
+/** The ways to read a value as a branch. The form that decode.ts writes comes first, so that it keeps its branch. */
+function readingsOf(type: UnionType, value: Json): { index: number; content: Json; wrapper?: string }[] {
+  const plain = type.branches.map((_, index) => ({ index, content: value }))
+  if (!(value instanceof Map) || value.size !== 1) return plain
+  const [wrapper, content] = [...value][0]!
+  let index = type.branches.findIndex(branch => branchName(branch) === wrapper)
+  if (index < 0) index = type.branches.findIndex(branch => isNamed(branch) && branch.name === wrapper)
+  if (index < 0) return plain
+  return isOptional(type) ? [...plain, { index, content, wrapper }] : [{ index, content, wrapper }, ...plain]
+}
+
+function expected(what: string): Mismatch {
+  return { path: '', problem: `expected ${what}` }
+}
+
+function inside(key: string | number, { path, problem }: Mismatch): Mismatch {
+  return { path: `/${key}${path}`, problem }
+}
+
+/** The digits of a number at a scale, unless that would round it. */
+function rescale(number: JsonNumber, wanted: number): bigint | undefined {
+  const { unscaled, scale } = decimalOf(number)
+  const shift = Math.abs(wanted - scale)
+  if (shift > DECIMAL_DIGITS_MAX) return undefined
+  const factor = 10n ** BigInt(shift)
+  if (wanted >= scale) return unscaled * factor
+  return unscaled % factor === 0n ? unscaled / factor : undefined
+}
+
+function twosComplement(value: bigint, size = ((value < 0n ? ~value : value).toString(2).length >> 3) + 1): Buffer {
+  const hex = BigInt.asUintN(size * 8, value).toString(16)
+  return Buffer.from(hex.padStart(size * 2, '0'), 'hex')
+}

@@ -1,0 +1,245 @@
+/**
+ * Reads Avro schemas by the rules of Apache Avro 1.12 for Java, which Confluent uses. The parser of avsc cannot do this:
+ * it refuses letters outside ASCII, names used before their definition and wrong defaults, and it drops properties.
+ */
+import { Budget } from '../budget.js'
+import { FormatError, type ParseOptions } from '../format.js'
+import { doubleText } from '../java-numbers.js'
+import {
+  excerpt,
+  type Json,
+  JsonNumber,
+  type JsonObject,
+  memberOf,
+  parseJson,
+  printJson,
+  sortedKeys,
+  textOf,
+} from '../json-text.js'
+import { checkDefaults } from './defaults.js'
+import {
+  type AvroType,
+  branchName,
+  ELEMENT_KEYS,
+  type EnumType,
+  type Field,
+  type FixedType,
+  isNamed,
+  type Name,
+  type NamedType,
+  PRIMITIVES,
+  type RecordType,
+} from './types.js'
+
+export interface AvroSchema {
+  readonly root: AvroType
+  /** The top-level types of the references. The stored text only names them. */
+  readonly referenced: readonly AvroType[]
+  /** The named types that the text itself defines. */
+  readonly defined: readonly NamedType[]
+}
+
+const TYPE_KEYS = ['type', 'name', 'namespace', 'doc', 'aliases', 'fields', 'symbols', 'size', 'items', 'values']
+const FIELD_KEYS = ['name', 'type', 'doc', 'default', 'order', 'aliases']
+const ORDERS = ['ascending', 'descending', 'ignore']
+const NAME_LENGTH_MAX = 4096
+
+export function parseAvro(text: string, { references = [], strict = false }: ParseOptions): AvroSchema {
+  const parser = new Parser()
+  const referenced = references.map(reference => parser.document(reference.text))
+  const foreignCount = parser.named.size
+  const root = parser.document(text)
+  if (strict) checkDefaults(parser.named.values())
+  return { root, referenced, defined: [...parser.named.values()].slice(foreignCount) }
+}
+
+class Parser {
+  readonly named = new Map<string, NamedType>()
+  /** Names that were used before their definition. The definition fills the object in. */
+  readonly #awaited = new Map<string, NamedType>()
+  readonly #budget = new Budget('The schema')
+
+  document(text: string): AvroType {
+    const root = this.#type(parseJson(text, { comments: true }, this.#budget), '')
+    for (const name of this.#awaited.keys())
+      fail(`${isNamed(root) && root.fullName === name ? 'Unknown' : 'Undefined'} schema: ${name}`)
+    return root
+  }
+
+  #type(json: Json, namespace: string): AvroType {
+    this.#budget.spend()
+    if (Array.isArray(json)) return unionOf(json.map(branch => this.#type(branch, namespace)))
+    if (typeof json === 'string') return primitiveOf(json, json) ?? this.#use(json, namespace)
+    if (!(json instanceof Map)) fail('Schema not yet supported', json)
+    const kind = textOf(json, 'type') ?? fail('No type', json)
+    switch (kind) {
+      case 'record':
+      case 'error':
+        return this.#record(json, namespace)
+      case 'enum':
+        return this.#define({ ...this.#header(json, namespace, [...TYPE_KEYS, 'default']), kind, ...symbolsOf(json) })
+      case 'fixed':
+        return this.#define({ ...this.#header(json, namespace), kind, size: sizeOf(json) })
+      case 'array':
+      case 'map': {
+        const element =
+          json.get(ELEMENT_KEYS[kind]) ??
+          fail(kind === 'map' ? 'Map has no values type' : 'Array has no items type', json)
+        return { kind, element: this.#type(element, namespace), properties: propertiesOf(json, TYPE_KEYS) }
+      }
+      default:
+        return primitiveOf(kind, json) ?? this.#use(kind, namespace)
+    }
+  }
+
+  #use(name: string, namespace: string): NamedType {
+    const fullName = this.#budget.text(namespace === '' || name.includes('.') ? name : `${namespace}.${name}`)
+    const known = this.named.get(fullName) ?? this.named.get(name) ?? this.#awaited.get(fullName)
+    if (known !== undefined) return known
+    const awaited = { fullName } as NamedType
+    this.#awaited.set(fullName, awaited)
+    return awaited
+  }
+
+  #define(type: NamedType): NamedType {
+    const { fullName } = type
+    const earlier = this.named.get(fullName)
+    if (earlier !== undefined) {
+      const isRepeated = earlier.kind !== 'record' && type.kind !== 'record' && contentOf(earlier) === contentOf(type)
+      return isRepeated ? earlier : fail(`Can't redefine: ${fullName}`)
+    }
+    const defined = Object.assign(this.#awaited.get(fullName) ?? type, type)
+    this.#awaited.delete(fullName)
+    this.named.set(fullName, defined)
+    return defined
+  }
+
+  #header(json: JsonObject, outer: string, reserved = TYPE_KEYS) {
+    const name = this.#name(textOf(json, 'name') ?? fail('No name in schema', json), textOf(json, 'namespace') ?? outer)
+    if (PRIMITIVES.some(kind => kind === name.fullName))
+      fail(`Schemas may not be named after primitives: ${name.fullName}`)
+    if (name.namespace !== '' && name.namespace !== outer) {
+      for (const part of name.namespace.split('.')) checkName(part, `Namespace part "${part}" is invalid: `)
+    }
+    const aliases = aliasesOf(json).map(alias => this.#name(alias, name.namespace))
+    return {
+      ...name,
+      doc: textOf(json, 'doc'),
+      aliases: new Map(aliases.map(alias => [alias.fullName, alias])),
+      properties: propertiesOf(json, reserved),
+    }
+  }
+
+  #name(text: string, outer: string): Name {
+    const dot = text.lastIndexOf('.')
+    const name = checkName(text.slice(dot + 1))
+    const namespace = dot < 0 ? outer : text.slice(0, dot)
+    if (namespace.length > NAME_LENGTH_MAX) fail(`A namespace has more than ${NAME_LENGTH_MAX} characters`)
+    return { name, namespace, fullName: this.#budget.text(namespace === '' ? name : `${namespace}.${name}`) }
+  }
+
+  #record(json: JsonObject, outer: string): NamedType {
+    const fields: RecordType['fields'] = new Map()
+    const record = this.#define({
+      ...this.#header(json, outer),
+      kind: 'record',
+      isError: json.get('type') === 'error',
+      fields,
+    })
+    const declared = json.get('fields')
+    if (!Array.isArray(declared)) fail('Record has no fields', json)
+    for (const declaration of declared) {
+      const field = this.#field(declaration, record.namespace)
+      if (fields.has(field.name)) fail(`Duplicate field ${field.name} in record ${record.fullName}`)
+      fields.set(field.name, field)
+    }
+    return record
+  }
+
+  #field(json: Json, namespace: string): Field {
+    const name = checkName(textOf(json, 'name') ?? fail('No field name', json))
+    const type = this.#type(memberOf(json, 'type') ?? fail('No field type', json), namespace)
+    const order = memberOf(json, 'order') === undefined ? 'ascending' : textOf(json, 'order')?.toLowerCase()
+    if (order === undefined || !ORDERS.includes(order)) fail('Invalid field order', json)
+    return {
+      name,
+      type,
+      order,
+      doc: textOf(json, 'doc'),
+      default: defaultOf(json, type),
+      aliases: aliasesOf(json),
+      properties: propertiesOf(json, FIELD_KEYS),
+    }
+  }
+}
+
+function fail(message: string, json?: Json): never {
+  throw new FormatError(json === undefined ? message : `${message}: ${excerpt(json)}`)
+}
+
+function checkName(name: Json, prefix = ''): string {
+  if (typeof name !== 'string') fail('Null name')
+  if (name === '') fail(`${prefix}Empty name`)
+  if (name.length > NAME_LENGTH_MAX) fail(`A name has more than ${NAME_LENGTH_MAX} characters`)
+  if (!/^[\p{L}_]/u.test(name)) fail(`${prefix}Illegal initial character: ${name}`)
+  if (/[^\p{L}\p{Nd}_]|[\u{10000}-\u{10ffff}]/u.test(name)) fail(`${prefix}Illegal character in: ${name}`)
+  return name
+}
+
+function primitiveOf(name: string, json: Json): AvroType | undefined {
+  const kind = PRIMITIVES.find(primitive => primitive === name)
+  return kind && { kind, properties: propertiesOf(json, TYPE_KEYS) }
+}
+
+function unionOf(branches: readonly AvroType[]): AvroType {
+  const names = new Set<string>()
+  for (const branch of branches) {
+    if (branch.kind === 'union') fail('Nested union', branch.branches.map(branchName))
+    if (names.has(branchName(branch))) fail(`Duplicate in union:${branchName(branch)}`)
+    names.add(branchName(branch))
+  }
+  return { kind: 'union', branches }
+}
+
+function propertiesOf(json: Json, reserved: readonly string[]): JsonObject {
+  return new Map(json instanceof Map ? [...json].filter(([key]) => !reserved.includes(key)) : [])
+}
+
+function aliasesOf(json: Json): string[] {
+  const aliases = memberOf(json, 'aliases')
+  if (aliases === undefined) return []
+  if (!Array.isArray(aliases)) fail('aliases not an array', json)
+  return [...new Set(aliases)].map(alias => (typeof alias === 'string' ? alias : fail('alias not a string', alias)))
+}
+
+function symbolsOf(json: JsonObject): Pick<EnumType, 'symbols' | 'indexes' | 'default'> {
+  const declared = json.get('symbols')
+  if (!Array.isArray(declared)) fail('Enum has no symbols', json)
+  const symbols = declared.map(symbol => checkName(symbol))
+  const indexes = new Map(symbols.map((symbol, index) => [symbol, index]))
+  const repeated = symbols.find((symbol, index) => indexes.get(symbol) !== index)
+  if (repeated !== undefined) fail(`Duplicate enum symbol: ${repeated}`)
+  const fallback = textOf(json, 'default')
+  if (fallback !== undefined && !indexes.has(fallback)) {
+    fail(`The Enum Default: ${fallback} is not in the enum symbol set: [${symbols.join(', ')}]`)
+  }
+  return { symbols, indexes, default: fallback }
+}
+
+function sizeOf(json: JsonObject): number {
+  const size = json.get('size')
+  return size instanceof JsonNumber && size.fits(32) && size.value >= 0 ? size.value : fail('Invalid or no size', json)
+}
+
+/** An enum or a fixed type may be defined again if this text is the same. */
+function contentOf(type: EnumType | FixedType): string {
+  return `${type.kind === 'enum' ? type.symbols.join() : type.size} ${printJson(sortedKeys(type.properties))}`
+}
+
+/** The default of a floating-point field may be a string, because JSON has no NaN. */
+function defaultOf(field: Json, type: AvroType): Json | undefined {
+  const value = memberOf(field, 'default')
+  if (typeof value !== 'string' || (type.kind !== 'float' && type.kind !== 'double')) return value
+  const isNumber = /^[+-]?(NaN|Infinity|(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?[dDfF]?)$/.test(value.trim())
+  return isNumber ? new JsonNumber(doubleText(Number.parseFloat(value))) : fail('For input string', value)
+}

@@ -1,0 +1,132 @@
+/** The text of an Avro schema, byte for byte as Confluent stores it. A named type is defined where it is first used. */
+import { Budget } from '../budget.js'
+import { spellAsDouble } from '../java-numbers.js'
+import { type Json, JsonNumber, type JsonObject, printJson, sortedKeys, textOf } from '../json-text.js'
+import { normalizedDefault } from './defaults.js'
+import {
+  type AvroType,
+  decimalType,
+  ELEMENT_KEYS,
+  type Field,
+  isNamed,
+  type Name,
+  type NamedType,
+  PRIMITIVES,
+  type UnionType,
+} from './types.js'
+
+/** `sorted` only sorts properties and aliases. `normalized` also rewrites defaults and drops empty docs of types. */
+export type Style = 'stored' | 'sorted' | 'normalized'
+
+const KINDS = new Set<string>([...PRIMITIVES, 'record', 'enum', 'fixed', 'array', 'map', 'union'])
+
+/** The logical types without parameters that Java knows, by the type that they annotate. */
+const LOGICAL_TYPES: Partial<Record<AvroType['kind'], RegExp>> = {
+  int: /^(date|time-millis)$/,
+  long: /^(time-micros|(local-)?timestamp-(millis|micros|nanos))$/,
+  string: /^uuid$/,
+  bytes: /^big-decimal$/,
+}
+
+/** The text names the types in `known` without defining them. */
+export function printAvro(root: AvroType, known: readonly AvroType[], style: Style): string {
+  return printJson(new Printer(known, style).type(root, ''), spellAsDouble)
+}
+
+class Printer {
+  readonly #known: Set<AvroType>
+  readonly #style: Style
+  readonly #budget = new Budget('The schema')
+
+  constructor(known: readonly AvroType[], style: Style) {
+    this.#known = new Set(known)
+    this.#style = style
+  }
+
+  /** The budget counts each level of the JSON text, so that the parser can read what this prints. */
+  type(type: AvroType, namespace: string): Json {
+    if (isNamed(type) && this.#known.has(type)) return relativeName(type, namespace)
+    if (isNamed(type)) return this.#budget.nested(() => this.#definition(type, namespace))
+    if (type.kind === 'union') return this.#budget.nested(() => type.branches.map(one => this.type(one, namespace)))
+    if ('element' in type) {
+      const element = this.#budget.nested(() => this.type(type.element, namespace))
+      return objectOf({ type: type.kind, [ELEMENT_KEYS[type.kind]]: element }, this.#properties(type))
+    }
+    return type.properties.size === 0 ? type.kind : objectOf({ type: type.kind }, this.#properties(type))
+  }
+
+  #definition(type: NamedType, outer: string): Json {
+    this.#known.add(type)
+    const normalizes = this.#style === 'normalized'
+    const attributes = {
+      type: type.kind === 'record' && type.isError && !normalizes ? 'error' : type.kind,
+      name: type.name,
+      namespace: type.namespace === outer ? undefined : type.namespace,
+      doc: normalizes && type.doc === '' ? undefined : type.doc,
+      ...this.#content(type),
+    }
+    const definition = objectOf(attributes, this.#properties(type))
+    const aliases = this.#ordered(type.aliases.keys()).map(alias =>
+      relativeName(type.aliases.get(alias)!, type.namespace),
+    )
+    return aliases.length === 0 ? definition : definition.set('aliases', aliases)
+  }
+
+  #content(type: NamedType): Record<string, Json | undefined> {
+    if (type.kind === 'fixed') return { size: new JsonNumber(String(type.size)) }
+    if (type.kind === 'enum') return { symbols: [...type.symbols], default: type.default }
+    return {
+      fields: this.#budget.nested(() => [...type.fields.values()].map(field => this.#field(field, type.namespace))),
+    }
+  }
+
+  #field(field: Field, namespace: string): Json {
+    const attributes = {
+      name: field.name,
+      type: this.#budget.nested(() => this.type(field.type, namespace)),
+      doc: field.doc,
+      default:
+        this.#style === 'normalized'
+          ? normalizedDefault(field.default, field.type)
+          : field.default && this.#sorted(field.default),
+      order: field.order === 'ascending' ? undefined : field.order,
+      aliases: field.aliases.length === 0 ? undefined : this.#ordered(field.aliases),
+    }
+    return objectOf(attributes, this.#sorted(field.properties))
+  }
+
+  #properties(type: Exclude<AvroType, UnionType>): JsonObject {
+    const properties = this.#sorted(type.properties)
+    if (this.#style !== 'normalized') return properties
+    return new Map([...logicalKeys(type).map(key => [key, properties.get(key)!] as const), ...properties])
+  }
+
+  #sorted<T extends Json>(value: T): T {
+    return this.#style === 'stored' ? value : sortedKeys(value)
+  }
+
+  #ordered(names: Iterable<string>): string[] {
+    return this.#style === 'stored' ? [...names] : [...names].sort()
+  }
+}
+
+/** The properties of a valid logical type come first in a normalized schema. */
+function logicalKeys(type: Exclude<AvroType, UnionType>): string[] {
+  const decimal = decimalType(type)
+  if (decimal !== undefined) return ['logicalType', 'precision', ...(decimal.scale === 0 ? [] : ['scale'])]
+  const name = textOf(type.properties, 'logicalType') ?? ''
+  const isValid = type.kind === 'fixed' ? name === 'uuid' && type.size === 16 : LOGICAL_TYPES[type.kind]?.test(name)
+  return isValid ? ['logicalType'] : []
+}
+
+function relativeName({ name, namespace, fullName }: Name, outer: string): string {
+  return namespace === outer && !KINDS.has(name) ? name : fullName
+}
+
+function objectOf(attributes: Record<string, Json | undefined>, properties: JsonObject): JsonObject {
+  const object: JsonObject = new Map()
+  for (const [key, value] of [...Object.entries(attributes), ...properties]) {
+    if (value !== undefined) object.set(key, value)
+  }
+  return object
+}

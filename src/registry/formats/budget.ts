@@ -1,0 +1,45 @@
+/** Limits the work on one input. Types can be shared and recursive, so the size of a text does not bound it. */
+import { FormatError } from './format.js'
+
+export const DEPTH_MAX = 500
+export const STEPS_MAX = 1_000_000
+/** A comparison reports at most this many reasons. */
+export const REASONS_MAX = 100
+const CHARACTERS_PER_STEP = 32
+
+export class Budget {
+  readonly #subject: string
+  #steps = 0
+  #depth = 0
+
+  /** `subject` starts the error messages, for example "The schema". */
+  constructor(subject: string) {
+    this.#subject = subject
+  }
+
+  spend(steps = 1): void {
+    this.expect(steps)
+    this.#steps += steps
+  }
+
+  /** Fails at once if fewer steps are left. */
+  expect(steps: number): void {
+    if (this.#steps + steps > STEPS_MAX) {
+      throw new FormatError(`${this.#subject} is too large: it takes more than ${STEPS_MAX} steps`)
+    }
+  }
+
+  /** Counts a text that the work creates or scans, and returns it. */
+  text(text: string): string {
+    this.spend(text.length / CHARACTERS_PER_STEP)
+    return text
+  }
+
+  /** Runs `work` one level deeper. */
+  nested<T>(work: () => T): T {
+    if (++this.#depth > DEPTH_MAX) throw new FormatError(`${this.#subject} is nested deeper than ${DEPTH_MAX} levels`)
+    const result = work()
+    this.#depth--
+    return result
+  }
+}

@@ -1,0 +1,17 @@
+/** Avro and JSON Schema keep the tags of a record or field in one of its properties. */
+import type { Budget } from './budget.js'
+import { FormatError, type TagChange } from './format.js'
+import type { Json } from './json-text.js'
+
+const TAGS = 'confluent:tags'
+
+/** Changes `properties`, which is what the path of the change led to. */
+export function changeTags(properties: Json | undefined, change: TagChange, budget: Budget): void {
+  if (!(properties instanceof Map)) throw new FormatError(`No matching path '${change.entityPath}' found in the schema`)
+  const before = properties.get(TAGS)
+  const tags = new Set([...(Array.isArray(before) ? before : []), ...change.add])
+  budget.spend(tags.size)
+  for (const tag of change.remove) tags.delete(tag)
+  if (tags.size === 0) properties.delete(TAGS)
+  else properties.set(TAGS, [...tags])
+}

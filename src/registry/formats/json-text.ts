@@ -1,0 +1,204 @@
+/** JSON that keeps what `JSON.parse` loses: the digits of numbers and the order of keys that look like numbers. */
+import { Budget } from './budget.js'
+import { FormatError } from './format.js'
+
+export class JsonNumber {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+
+  get value(): number {
+    return Number(this.text)
+  }
+
+  /** Whether it is written without a fraction and an exponent. */
+  get isInteger(): boolean {
+    return /^-?\d+$/.test(this.text)
+  }
+
+  /** Whether it is a signed integer of this width. */
+  fits(bits: 32 | 64): boolean {
+    if (this.text.length > 20 || !this.isInteger) return false
+    return this.text.length < 10 || BigInt.asIntN(bits, BigInt(this.text)) === BigInt(this.text)
+  }
+}
+
+export type JsonObject = Map<string, Json>
+export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject
+
+/** Extensions that Confluent's parsers accept in schemas. */
+export interface JsonSyntax {
+  readonly comments?: boolean
+  /** `NaN`, `Infinity` and `-Infinity`. */
+  readonly nonFinite?: boolean
+  /** Ignores the text after the first value. */
+  readonly trailingText?: boolean
+}
+
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,9})?/y
+const NON_FINITE = /NaN|-?Infinity/y
+const LINE_COMMENT = /\/\/[^\r\n]*/y
+const NUMBER_LENGTH_MAX = 1000
+const EXCERPT_LENGTH_MAX = 500
+
+/** Of duplicate keys, the last value counts, at the position of the first. Texts can share a `budget`. */
+export function parseJson(text: string, syntax: JsonSyntax = {}, budget = new Budget('The JSON text')): Json {
+  return new Parser(text, syntax, budget).document()
+}
+
+class Parser {
+  readonly #text: string
+  readonly #syntax: JsonSyntax
+  readonly #budget: Budget
+  #at: number
+
+  constructor(text: string, syntax: JsonSyntax, budget: Budget) {
+    this.#text = budget.text(text)
+    this.#syntax = syntax
+    this.#budget = budget
+    this.#at = text.startsWith('\ufeff') ? 1 : 0
+  }
+
+  document(): Json {
+    const value = this.#value()
+    if (!this.#syntax.trailingText && this.#peek() !== undefined) this.#fail('the end of the text')
+    return value
+  }
+
+  #value(): Json {
+    this.#budget.spend()
+    const first = this.#peek()
+    if (first === '"') return this.#string()
+    if (first === '{') return this.#budget.nested(() => this.#object())
+    if (first === '[') return this.#budget.nested(() => this.#array())
+    if (first === 't' && this.#take('true')) return true
+    if (first === 'f' && this.#take('false')) return false
+    if (first === 'n' && this.#take('null')) return null
+    const number = this.#match(NUMBER) ?? (this.#syntax.nonFinite ? this.#match(NON_FINITE) : undefined)
+    if (number === undefined) this.#fail('a value')
+    if (number.length > NUMBER_LENGTH_MAX) this.#fail(`a number of at most ${NUMBER_LENGTH_MAX} characters`)
+    return new JsonNumber(number)
+  }
+
+  #object(): JsonObject {
+    const object: JsonObject = new Map()
+    this.#at++
+    if (this.#take('}')) return object
+    do {
+      if (this.#peek() !== '"') this.#fail('a key in double quotes')
+      const key = this.#string()
+      if (!this.#take(':')) this.#fail('a colon')
+      object.set(key, this.#value())
+    } while (this.#take(','))
+    return this.#take('}') ? object : this.#fail('a comma or }')
+  }
+
+  #array(): Json[] {
+    const array: Json[] = []
+    this.#at++
+    if (this.#take(']')) return array
+    do array.push(this.#value())
+    while (this.#take(','))
+    return this.#take(']') ? array : this.#fail('a comma or ]')
+  }
+
+  #string(): string {
+    const text = this.#text
+    let end = this.#at + 1
+    while (end < text.length && text[end] !== '"') end += text[end] === '\\' ? 2 : 1
+    try {
+      const value: string = JSON.parse(text.slice(this.#at, end + 1))
+      this.#at = end + 1
+      return value
+    } catch {
+      return this.#fail('a closed string with valid escapes and no control characters')
+    }
+  }
+
+  /** Skips white space and comments, and returns the next character. */
+  #peek(): string | undefined {
+    for (;;) {
+      const next = this.#text[this.#at]
+      if (next === ' ' || next === '\n' || next === '\r' || next === '\t') this.#at++
+      else if (next !== '/' || !this.#syntax.comments) return next
+      else if (this.#match(LINE_COMMENT) === undefined) {
+        const end = this.#text.indexOf('*/', this.#at + 2)
+        if (this.#text[this.#at + 1] !== '*' || end < 0) this.#fail('a closed comment')
+        this.#at = end + 2
+      }
+    }
+  }
+
+  #take(token: string): boolean {
+    this.#peek()
+    if (!this.#text.startsWith(token, this.#at)) return false
+    this.#at += token.length
+    return true
+  }
+
+  #match(pattern: RegExp): string | undefined {
+    pattern.lastIndex = this.#at
+    const found = pattern.exec(this.#text)?.[0]
+    this.#at += found?.length ?? 0
+    return found
+  }
+
+  #fail(expected: string): never {
+    let line = 1
+    let lineStart = 0
+    for (let at = 0; at < this.#at; at++) {
+      if (this.#text[at] !== '\n') continue
+      line++
+      lineStart = at + 1
+    }
+    throw new FormatError(`Invalid JSON at line ${line}, column ${this.#at - lineStart + 1}: expected ${expected}`)
+  }
+}
+
+/** Compact text with the escapes of Jackson, Confluent's JSON library. `spell` gives the text of a number. */
+export function printJson(root: Json, spell = (number: JsonNumber) => number.text): string {
+  const print = (value: Json): string => {
+    if (typeof value === 'string') return quote(value)
+    if (value instanceof JsonNumber) return spell(value)
+    if (value === null || typeof value === 'boolean') return String(value)
+    // Unlike join, concatenation does not copy the text again at each level.
+    let members = ''
+    for (const [key, member] of value.entries()) {
+      members += `${members === '' ? '' : ','}${typeof key === 'string' ? `${quote(key)}:` : ''}${print(member)}`
+    }
+    return Array.isArray(value) ? `[${members}]` : `{${members}}`
+  }
+  return print(root)
+}
+
+function quote(text: string): string {
+  const quoted = JSON.stringify(text)
+  if (!quoted.includes('\\u')) return quoted
+  return quoted.replace(/\\\\|\\u(\w{4})/g, (all, hex?: string) => (hex ? `\\u${hex.toUpperCase()}` : all))
+}
+
+/** A copy in which all objects have sorted keys. */
+export function sortedKeys<T extends Json>(value: T): T {
+  if (Array.isArray(value)) return value.map(sortedKeys) as T
+  if (!(value instanceof Map)) return value
+  return new Map([...value.keys()].sort().map(key => [key, sortedKeys(value.get(key) as Json)])) as T
+}
+
+/** The member of an object, if `value` is one. */
+export function memberOf(value: Json | undefined, key: string): Json | undefined {
+  return value instanceof Map ? value.get(key) : undefined
+}
+
+/** The member of an object, if it is a string. */
+export function textOf(value: Json | undefined, key: string): string | undefined {
+  const member = memberOf(value, key)
+  return typeof member === 'string' ? member : undefined
+}
+
+/** The start of a value, for error messages. */
+export function excerpt(value: Json): string {
+  const text = printJson(value)
+  return text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}...` : text
+}
