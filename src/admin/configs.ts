@@ -30,6 +30,19 @@ export interface ConfigResource {
   change(changes: readonly ConfigChange[], validateOnly: boolean): Promise<unknown>
 }
 
+export type ConfigType = keyof typeof RESOURCE_TYPES
+
+export interface DocumentedEntry extends ConfigEntry {
+  readonly isReadOnly: boolean
+  readonly description: string | null
+  /** The values that apply if this one is removed, the strongest first. Their options may have other names. */
+  readonly overridden: readonly Omit<ConfigEntry, 'sensitive'>[]
+}
+
+export interface DocumentedResource extends ConfigResource {
+  readDocumented(): Promise<DocumentedEntry[]>
+}
+
 const RESOURCE_TYPES = { topic: 2, broker: 4, cluster: 4, group: 32 } as const
 const SOURCES: Readonly<Record<number, string>> = {
   1: 'topic',
@@ -43,23 +56,26 @@ const Operation = { SET: 0, DELETE: 1 } as const
 const TOPICS_PER_REQUEST = 500
 export const SECRET_NAME = /password|secret|jaas|\.key$/i
 
-export function configResource(
-  client: Client,
-  source: keyof typeof RESOURCE_TYPES,
-  resourceName: string,
-): ConfigResource {
+export function configResource(client: Client, source: ConfigType, resourceName: string): DocumentedResource {
   const subject = source === 'cluster' ? 'the cluster' : `${source} ${resourceName}`
   const resource = { resourceType: RESOURCE_TYPES[source], resourceName }
   // Only a broker itself knows its file, and can check its new options.
   const send: Client['toAny'] = (api, request) =>
     source === 'broker' ? client.toBroker(Number(resourceName), api, request) : client.toAny(api, request)
+  const describe = async (inFull: boolean) => {
+    const resources = [{ ...resource, configurationKeys: null }]
+    const { results } = await send(DescribeConfigs, {
+      resources,
+      includeSynonyms: inFull,
+      includeDocumentation: inFull,
+    })
+    return checked(results[0]!, subject)
+  }
   return {
     subject,
     source,
-    read: async () => {
-      const { results } = await send(DescribeConfigs, { resources: [{ ...resource, configurationKeys: null }] })
-      return entriesOf(checked(results[0]!, subject))
-    },
+    read: async () => entriesOf(await describe(false)),
+    readDocumented: async () => sortedBy((await describe(true)).configs.map(documented), ({ name }) => name),
     change: (changes, validateOnly) => {
       const configs = changes.map(one => ({
         ...one,
@@ -71,7 +87,25 @@ export function configResource(
   }
 }
 
-function entriesOf({ configs }: ResponseOutputOf<typeof DescribeConfigs>['results'][number]): ConfigEntry[] {
+type Described = ResponseOutputOf<typeof DescribeConfigs>['results'][number]
+
+function documented(config: Described['configs'][number]): DocumentedEntry {
+  const { isSensitive: sensitive, synonyms } = config
+  const settingOf = ({ name, value, source }: (typeof synonyms)[number]) => ({
+    name,
+    value: sensitive ? null : value,
+    source: SOURCES[source] ?? 'unknown',
+  })
+  return {
+    ...settingOf({ ...config, source: config.configSource }),
+    sensitive,
+    isReadOnly: config.readOnly,
+    description: config.documentation || null,
+    overridden: synonyms.slice(1).map(settingOf),
+  }
+}
+
+function entriesOf({ configs }: Described): ConfigEntry[] {
   return sortedBy(configs, ({ name }) => name).map(({ name, value, configSource, isSensitive }) => ({
     name,
     value,

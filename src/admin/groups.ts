@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { describeAnyGroup } from '../control/data/described-group.js'
 import { counted } from '../runtime/counted.js'
@@ -50,4 +51,8 @@ export async function findGroup(client: Client, group: string): Promise<Group | 
 export function expectNoMembers(found: Group | null): void {
   if (found === null || found.members.length === 0) return
   throw new Failure(`group '${found.group}' has ${counted(found.members.length, 'member')}; stop its consumers first`)
+}
+
+export async function deleteGroup(client: Client, group: string): Promise<void> {
+  await client.toCoordinator(group, DeleteGroups, { groupsNames: [group] }, ({ results }) => results)
 }

@@ -1,4 +1,4 @@
-import { AlterClientQuotas } from '#protocol/messages/alter-client-quotas.js'
+import { AlterClientQuotas, type AlterClientQuotasRequest } from '#protocol/messages/alter-client-quotas.js'
 import { DescribeClientQuotas } from '#protocol/messages/describe-client-quotas.js'
 import type { Client } from './client.js'
 import type { ConfigChange, ConfigResource } from './configs.js'
@@ -13,7 +13,7 @@ export interface QuotaOwner {
 /** Stands for each user or client without its own quota. */
 const DEFAULT_NAME = '<default>'
 const Match = { EXACT: 0, DEFAULT: 1 } as const
-const QUOTAS = ['producer_byte_rate', 'consumer_byte_rate', 'request_percentage', 'controller_mutation_rate']
+export const QUOTAS = ['producer_byte_rate', 'consumer_byte_rate', 'request_percentage', 'controller_mutation_rate']
 
 /** Quotas have their own requests. `ottla configs` shows them as options, like kafka-configs. */
 export function quotaResource(client: Client, owner: QuotaOwner): ConfigResource {
@@ -34,11 +34,27 @@ export function quotaResource(client: Client, owner: QuotaOwner): ConfigResource
       const values = sortedBy(entries?.[0]?.values ?? [], ({ key }) => key)
       return values.map(({ key, value }) => ({ name: key, value: String(value), source, sensitive: false }))
     },
-    change: (changes, validateOnly) => {
-      const request = { entries: [{ entity, ops: changes.map(operationOf) }], validateOnly }
-      return client.toController(subject, AlterClientQuotas, request, ({ entries }) => entries)
-    },
+    change: (changes, validateOnly) =>
+      alterQuotas(client, subject, { entity, ops: changes.map(operationOf) }, validateOnly),
   }
+}
+
+/** The name of a default entity is null. */
+export async function allQuotas(client: Client) {
+  const { entries } = checked(await client.toAny(DescribeClientQuotas, { components: [], strict: false }), 'quotas')
+  return (entries ?? []).map(({ entity, values }) => ({
+    entity: Object.fromEntries(entity.map(({ entityType, entityName }) => [entityType, entityName])),
+    values: Object.fromEntries(values.map(({ key, value }) => [key, value])),
+  }))
+}
+
+export async function alterQuotas(
+  client: Client,
+  subject: string,
+  entry: AlterClientQuotasRequest['entries'][number],
+  validateOnly: boolean,
+): Promise<void> {
+  await client.toController(subject, AlterClientQuotas, { entries: [entry], validateOnly }, ({ entries }) => entries)
 }
 
 function operationOf({ name, value }: ConfigChange) {

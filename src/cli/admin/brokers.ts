@@ -1,21 +1,20 @@
 /** The subcommands of `ottla cluster`. */
+
 import { setTimeout as pause } from 'node:timers/promises'
-import { ErrorCode, errorName } from '#protocol/errors.js'
+import { errorName } from '#protocol/errors.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
-import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
-import { ListPartitionReassignments } from '#protocol/messages/list-partition-reassignments.js'
-import { addressText } from '../../admin/address-text.js'
-import type { Client } from '../../admin/client.js'
+import { brokersOf, logDirOf } from '../../admin/brokers.js'
 import { topicConfigs } from '../../admin/configs.js'
+import { electPreferred, lacksPreferredLeader } from '../../admin/elections.js'
 import { checked } from '../../admin/failure.js'
-import { groupBy, sortedBy, sum, unique } from '../../admin/lists.js'
+import { groupBy, sortedBy } from '../../admin/lists.js'
 import { HEALTHS, healthOf, worstHealth } from '../../admin/partition-health.js'
-import { byTopic, findTopics, getTopics, inOrder, nameOf } from '../../admin/partitions.js'
+import { findTopics, getTopics, nameOf } from '../../admin/partitions.js'
+import { describeQuorum } from '../../admin/quorum.js'
+import { moving } from '../../admin/reassignments.js'
 import type { Session } from './session.js'
 import { counted, sizeText, table } from './table.js'
 
-const PREFERRED_ELECTION = 0
 const POLL_MS = 500
 
 export async function describe(session: Session): Promise<void> {
@@ -25,21 +24,7 @@ export async function describe(session: Session): Promise<void> {
   const configs = await topicConfigs(client, topics, ['min.insync.replicas'])
   const all = topics.flatMap(topic => topic.partitions)
   const healths = groupBy(all, partition => healthOf(partition, configs))
-  const leaders = groupBy(all, ({ leader }) => leader)
-  const replicaIds = all.flatMap(partition => partition.replicas)
-  const replicas = groupBy(replicaIds, id => id)
-  const running = new Map(metadata.brokers.map(broker => [broker.nodeId, broker]))
-  const brokers = sortedBy(unique([...running.keys(), ...replicas.keys()]), id => id).map(id => {
-    const broker = running.get(id)
-    return {
-      broker: id,
-      state: broker ? 'up' : 'down',
-      leaders: leaders.get(id)?.length ?? 0,
-      replicas: replicas.get(id)?.length ?? 0,
-      rack: broker?.rack ?? null,
-      address: broker ? addressText(broker) : null,
-    }
-  })
+  const brokers = brokersOf(metadata, all)
   const health = worstHealth([...healths.keys()])
   const partitions = Object.fromEntries(HEALTHS.map(one => [one, healths.get(one)?.length ?? 0]))
   const problems = HEALTHS.filter(one => one !== 'ok' && healths.has(one)).map(one => `${partitions[one]} ${one}`)
@@ -58,21 +43,12 @@ export async function describe(session: Session): Promise<void> {
 }
 
 export async function quorum(session: Session): Promise<void> {
-  const { client } = session
-  const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-  const { leaderId, currentVoters, observers } = await client.retrying(async () => {
-    const response = checked(await client.toAny(DescribeQuorum, { topics }), 'the quorum')
-    return checked(response.topics[0]!.partitions[0]!, 'the quorum')
-  })
-  const leaderEnd = currentVoters.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? 0
-  const rows = Object.entries({ follower: currentVoters, observer: observers }).flatMap(([role, nodes]) =>
-    sortedBy(nodes, ({ replicaId }) => replicaId).map(({ replicaId, logEndOffset }) => ({
-      node: replicaId,
-      role: replicaId === leaderId ? 'leader' : role,
-      lag: logEndOffset < 0 ? null : leaderEnd - logEndOffset,
-      end: logEndOffset < 0 ? null : logEndOffset,
-    })),
-  )
+  const rows = (await describeQuorum(session.client)).nodes.map(({ node, role, lag, end }) => ({
+    node,
+    role,
+    lag,
+    end,
+  }))
   await session.showTable(rows, {
     NODE: row => row.node,
     ROLE: row => row.role,
@@ -92,12 +68,8 @@ export async function logDirs(session: Session, _options: unknown, names: readon
   for (const { nodeId } of sortedBy((await client.metadata([])).brokers, broker => broker.nodeId)) {
     terminal.progress(`Asking broker ${nodeId}`)
     const response = await client.retrying(() => client.toBroker(nodeId, DescribeLogDirs, request))
-    for (const { errorCode, logDir, topics, usableBytes } of checked(response, `broker ${nodeId}`).results) {
-      const sizes = topics.flatMap(({ partitions }) => partitions.map(({ partitionSize }) => partitionSize))
-      const state = errorCode === ErrorCode.NONE ? 'online' : 'offline'
-      const freeBytes = usableBytes < 0 ? null : usableBytes
-      rows.push({ broker: nodeId, state, replicas: sizes.length, bytes: sum(sizes), freeBytes, directory: logDir })
-    }
+    for (const result of checked(response, `broker ${nodeId}`).results)
+      rows.push({ broker: nodeId, ...logDirOf(result) })
   }
   await session.showTable(rows, {
     BROKER: row => row.broker,
@@ -112,21 +84,9 @@ export async function logDirs(session: Session, _options: unknown, names: readon
 export async function electLeaders(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
   const { client } = session
   const topics = await (names.length > 0 ? getTopics(client, names) : findTopics(client, null))
-  const moved = topics.flatMap(({ partitions }) => partitions).filter(({ leader, replicas }) => leader !== replicas[0])
+  const moved = topics.flatMap(({ partitions }) => partitions).filter(lacksPreferredLeader)
   if (moved.length === 0) return session.show([], ['All partitions have their preferred leader.'])
-  const topicPartitions = byTopic(moved, one => one.partition).map(({ name, partitions }) => ({
-    topic: name,
-    partitions,
-  }))
-  const request = { electionType: PREFERRED_ELECTION, topicPartitions, timeoutMs: client.brokerTimeoutMs }
-  const response = await client.toController('the election', ElectLeaders, request, whole => [whole])
-  const failures = new Map(
-    response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
-      partitionResult
-        .filter(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.ELECTION_NOT_NEEDED)
-        .map(result => [nameOf({ topic, partition: result.partitionId }), result] as const),
-    ),
-  )
+  const failures = await electPreferred(client, moved)
   const rows = moved.map(({ topic, partition, leader, replicas }) => {
     const failure = failures.get(nameOf({ topic, partition }))
     const error = failure ? errorName(failure.errorCode) : null
@@ -157,22 +117,4 @@ export async function reassignments(session: Session, options: { readonly wait?:
     REMOVING: row => row.removing,
   })
   await session.show(rows, rows.length > 0 ? lines : ['No partition is moving.'])
-}
-
-async function moving(client: Client) {
-  const { topics } = await client.retrying(async () => {
-    const { controllerId } = await client.metadata([])
-    return checked(await client.toBroker(controllerId, ListPartitionReassignments, {}), 'reassignments')
-  })
-  return inOrder(
-    topics.flatMap(({ name, partitions }) =>
-      partitions.map(one => ({
-        topic: name,
-        partition: one.partitionIndex,
-        replicas: one.replicas,
-        adding: one.addingReplicas,
-        removing: one.removingReplicas,
-      })),
-    ),
-  )
 }

@@ -1,12 +1,12 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import type { Client } from '../../admin/client.js'
 import { Failure, hasCode, missing, usage } from '../../admin/failure.js'
 import { consumedPartitions, withLag } from '../../admin/group-lag.js'
 import { groupOffsets } from '../../admin/group-offsets.js'
-import { expectNoMembers, findGroup, type Group, groupNames } from '../../admin/groups.js'
+import { deleteGroup, expectNoMembers, findGroup, type Group, groupNames } from '../../admin/groups.js'
 import { allFinished, unique } from '../../admin/lists.js'
-import { LATEST, listOffsets, offsetsAt, rangesOf, within } from '../../admin/offsets.js'
+import { planReset } from '../../admin/offset-reset.js'
+import { LATEST, listOffsets } from '../../admin/offsets.js'
 import { getPartitions, getTopics, nameOf } from '../../admin/partitions.js'
 import type { Position } from '../../admin/values.js'
 import type { Session } from './session.js'
@@ -115,20 +115,9 @@ export async function resetOffsets(session: Session, options: ResetOptions, grou
   const committed = await stored.read()
   const topics = options.topic ?? committed.map(({ topic }) => topic)
   if (topics.length === 0) throw new Failure(`group '${group}' has no offsets; add --topic`)
-  const offsets = new Map(committed.map(one => [nameOf(one), one.offset]))
-  const all = await rangesOf(client, await getPartitions(client, topics, options.partition))
-  const ranges = all.filter(range => to !== undefined || offsets.has(nameOf(range)))
-  if (ranges.length === 0) throw new Failure(`group '${group}' has no offsets to shift in these partitions; use --to`)
-  const targets = to
-    ? await offsetsAt(client, ranges, to)
-    : ranges.map(one => within(one, offsets.get(nameOf(one))! + shiftBy!))
-  const rows = ranges.map((range, at) => ({
-    topic: range.topic,
-    partition: range.partition,
-    previous: offsets.get(nameOf(range)) ?? null,
-    offset: targets[at]!,
-    lag: range.end - targets[at]!,
-  }))
+  const partitions = await getPartitions(client, topics, options.partition)
+  const rows = await planReset(client, committed, partitions, to ?? { shiftBy: shiftBy! })
+  if (rows.length === 0) throw new Failure(`group '${group}' has no offsets to shift in these partitions; use --to`)
   const lines = table(rows, {
     TOPIC: row => row.topic,
     PARTITION: row => row.partition,
@@ -164,7 +153,7 @@ export async function remove(session: Session, _options: unknown, names: readonl
   const action = `delete ${counted(rows.length, 'group')} with all offsets`
   if (!(await session.confirm(action, rows, table(rows, { GROUP: row => row.group })))) return
   const deleteOne = async ({ group }: { readonly group: string }) => {
-    await client.toCoordinator(group, DeleteGroups, { groupsNames: [group] }, ({ results }) => results)
+    await deleteGroup(client, group)
     return { group }
   }
   await session.changeEach(rows, deleteOne, ({ group }) => `Deleted group ${group}.`)

@@ -1,24 +1,13 @@
-import { pbkdf2Sync, randomBytes } from 'node:crypto'
-import { AlterUserScramCredentials } from '#protocol/messages/alter-user-scram-credentials.js'
-import { DescribeUserScramCredentials } from '#protocol/messages/describe-user-scram-credentials.js'
-import type { Client } from '../../admin/client.js'
-import { checked, missing, usage } from '../../admin/failure.js'
-import { sortedBy } from '../../admin/lists.js'
+import { missing, usage } from '../../admin/failure.js'
+import { type Credential, credentials, deleteCredential, setPassword } from '../../admin/users.js'
 import { decodeText } from '../../config/text-file.js'
-import { SCRAM_MECHANISMS, textSalt } from '../../metadata/scram-keys.js'
+import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { readAll } from './records/input.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
 import type { Terminal } from './terminal.js'
 
-interface Credential {
-  readonly user: string
-  readonly mechanism: string
-  readonly iterations: number
-}
-
 const PASSWORD_BYTES_MAX = 65536
-const SALT_BYTES = 32
 
 export async function list(session: Session): Promise<void> {
   const rows = await credentials(session.client)
@@ -33,16 +22,9 @@ export async function set(
   const { iterations } = options
   const password = await readPassword(session.terminal)
   const mechanisms = SCRAM_MECHANISMS.filter(({ name }) => name === (options.mechanism ?? name))
-  // A request may name a user only once.
   await session.changeEach(
     mechanisms,
-    async ({ name, type, hash, bytes }) => {
-      const salt = textSalt(randomBytes(SALT_BYTES))
-      const saltedPassword = pbkdf2Sync(password, salt, iterations, bytes, hash)
-      const request = { deletions: [], upsertions: [{ name: user, mechanism: type, iterations, salt, saltedPassword }] }
-      await session.client.toController(`user '${user}'`, AlterUserScramCredentials, request, ({ results }) => results)
-      return { user, mechanism: name, iterations }
-    },
+    mechanism => setPassword(session.client, user, password, mechanism, iterations),
     ({ mechanism }) => `Set the ${mechanism} password of ${user}.`,
   )
 }
@@ -56,14 +38,7 @@ export async function remove(session: Session, options: { readonly mechanism?: s
   const rows = all.filter(({ user }) => names.includes(user))
   if (!(await session.confirm(`delete ${counted(rows.length, 'password')}`, rows, linesOf(rows)))) return
   const deleteOne = async (row: Credential) => {
-    const mechanism = SCRAM_MECHANISMS.find(({ name }) => name === row.mechanism)?.type ?? Number(row.mechanism)
-    const request = { deletions: [{ name: row.user, mechanism }], upsertions: [] }
-    await session.client.toController(
-      `user '${row.user}'`,
-      AlterUserScramCredentials,
-      request,
-      ({ results }) => results,
-    )
+    await deleteCredential(session.client, row)
     return row
   }
   await session.changeEach(rows, deleteOne, ({ user, mechanism }) => `Deleted the ${mechanism} password of ${user}.`)
@@ -78,17 +53,6 @@ async function readPassword(terminal: Terminal): Promise<string> {
   if (!/^[^\r\n]+$/.test(password)) throw usage('standard input must have the password, in one line')
   if (stdin.isTTY && (await terminal.ask('Password again:', true)) !== password) throw usage('the passwords differ')
   return password
-}
-
-async function credentials(client: Client): Promise<Credential[]> {
-  const { results } = checked(await client.toAny(DescribeUserScramCredentials, { users: null }), 'users')
-  return sortedBy(results, ({ user }) => user).flatMap(({ user, credentialInfos }) =>
-    sortedBy(credentialInfos, ({ mechanism }) => mechanism).map(({ mechanism, iterations }) => ({
-      user,
-      mechanism: SCRAM_MECHANISMS.find(({ type }) => type === mechanism)?.name ?? String(mechanism),
-      iterations,
-    })),
-  )
 }
 
 function linesOf(rows: readonly Credential[]): string[] {

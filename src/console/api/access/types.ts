@@ -1,0 +1,26 @@
+export interface ScramUser {
+  readonly user: string
+  readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[]
+}
+
+/** Codes are words, as in `ottla acls list`: 'transactional-id', 'prefixed', 'allow', 'describe-configs'. */
+export interface AclRow {
+  readonly principal: string
+  readonly resourceType: string
+  readonly name: string
+  readonly pattern: string
+  readonly permission: string
+  readonly operation: string
+  readonly host: string
+}
+
+export interface AclListing {
+  readonly hasAuthorizer: boolean
+  readonly acls: readonly AclRow[]
+}
+
+export interface Quota {
+  /** Names by 'user', 'client-id' or 'ip'. Null stands for each one without a quota of its own. */
+  readonly entity: Readonly<Record<string, string | null>>
+  readonly values: Readonly<Record<string, number>>
+}

@@ -1,0 +1,62 @@
+import { configResource, mayDeleteRecords, SECRET_NAME, withOptionHint } from '../../../admin/configs.js'
+import { Failure } from '../../../admin/failure.js'
+import { listGroups } from '../../../admin/group-list.js'
+import { sortedBy } from '../../../admin/lists.js'
+import { topicNames } from '../../../admin/partitions.js'
+import { Survey } from '../../../admin/survey.js'
+import type { HttpRequest } from '../../../http/route.js'
+import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { bodyOf, flag, nonEmpty, nullable, oneOf, optional, queryOf, text } from '../fields.js'
+import { untilVisible } from '../waiting.js'
+import { readOptions } from './options.js'
+import type { ConfigOutcome } from './types.js'
+
+const RESOURCE = { type: oneOf(['topic', 'broker', 'cluster', 'group']), name: optional(text) }
+/** A null value resets the option. */
+const CHANGE = { ...RESOURCE, option: nonEmpty, value: nullable(text), mayDeleteRecords: flag }
+
+export function configRoutes(): ConsoleRoute[] {
+  return [
+    {
+      method: 'GET',
+      path: '/api/configs',
+      handle: async (request, { client }) => {
+        const { type, name = '' } = queryOf(request, RESOURCE)
+        return readOptions(client, type, name)
+      },
+    },
+    { method: 'GET', path: '/api/configs/names', handle: resourceNames },
+    { method: 'POST', path: '/api/configs', handle: change },
+  ]
+}
+
+async function resourceNames(request: HttpRequest, { client }: ConsoleContext): Promise<string[]> {
+  const { type } = queryOf(request, { type: oneOf(['topic', 'broker', 'group']) })
+  if (type === 'topic') return topicNames(client)
+  if (type === 'group') return (await listGroups(new Survey(client))).map(({ group }) => group)
+  return sortedBy((await client.metadata([])).brokers, ({ nodeId }) => nodeId).map(({ nodeId }) => String(nodeId))
+}
+
+async function change(request: HttpRequest, { client }: ConsoleContext): Promise<ConfigOutcome> {
+  const { type, name = '', option, value, mayDeleteRecords: isConfirmed } = await bodyOf(request, CHANGE)
+  const before = (await readOptions(client, type, name)).options.find(one => one.name === option)
+  const previous = before?.value ?? null
+  const mustAsk = !isConfirmed && mayDeleteRecords({ name: option, previous, value })
+  const resource = configResource(client, type, name)
+  const changes = [{ name: option, value }]
+  await resource.change(changes, mustAsk).catch(error => {
+    // Brokers quote a value that they refuse.
+    if (error instanceof Failure && value && (before?.sensitive ?? SECRET_NAME.test(option))) {
+      throw new Failure(error.message.replaceAll(value, '(hidden)'), error.status, error.code)
+    }
+    throw type === 'topic' ? withOptionHint(error, changes) : error
+  })
+  if (mustAsk) return { isChanged: false }
+  await untilVisible(async () => {
+    const own = (await resource.read()).find(one => one.name === option && one.source === type)
+    if (value === null) return own === undefined
+    // The broker may write the value in another way.
+    return own !== undefined && (own.sensitive || own.value === value || own.value !== previous)
+  })
+  return { isChanged: true }
+}

@@ -1,0 +1,60 @@
+import type { Client } from '../../../admin/client.js'
+import { consumedPartitions } from '../../../admin/group-lag.js'
+import { groupOffsets } from '../../../admin/group-offsets.js'
+import { expectNoMembers } from '../../../admin/groups.js'
+import { planReset, type ResetTarget } from '../../../admin/offset-reset.js'
+import { rangesOf, within } from '../../../admin/offsets.js'
+import { getPartitions, nameOf } from '../../../admin/partitions.js'
+import { HttpError } from '../../../http/route.js'
+import { getGroup } from './describe.js'
+import type { ResetKind, ResetPlan } from './types.js'
+
+interface ResetQuestion {
+  readonly group: string
+  /** Without it, all topics of the group. */
+  readonly topic: string | undefined
+  readonly partitions: readonly number[] | undefined
+  readonly to: ResetKind
+  /** The time in ms, the offset or the shift. */
+  readonly value: number | undefined
+}
+
+export async function previewReset(client: Client, question: ResetQuestion): Promise<ResetPlan> {
+  const { group, topic, partitions } = question
+  const target = targetOf(question)
+  const found = await getGroup(client, group)
+  const committed = await groupOffsets(client, group, found.type).read()
+  const topics = topic === undefined ? consumedPartitions(found, committed).map(one => one.topic) : [topic]
+  if (topics.length === 0) throw new HttpError(409, 'The group has no offsets. Name a topic.')
+  const offsets = await planReset(client, committed, await getPartitions(client, topics, partitions), target)
+  if (offsets.length === 0) throw new HttpError(409, 'The group has no offsets to shift in these partitions.')
+  return { group, offsets }
+}
+
+function targetOf({ to, value }: ResetQuestion): ResetTarget {
+  if (to === 'earliest') return { offset: 0 }
+  if (to === 'latest') return { beforeEnd: 0 }
+  if (value === undefined) throw new HttpError(400, `value: expected the ${to}`)
+  if (to === 'shift') return { shiftBy: value }
+  if (value < 0) throw new HttpError(400, `value: the ${to} must not be negative`)
+  return to === 'time' ? { timeMs: value } : { offset: value }
+}
+
+/** Writes the offsets of a preview as they are, unless the preview is out of date. */
+export async function applyReset(client: Client, { group, offsets }: ResetPlan): Promise<void> {
+  const found = await getGroup(client, group)
+  expectNoMembers(found)
+  const ranges = new Map((await rangesOf(client, offsets, { skipsOffline: true })).map(one => [nameOf(one), one]))
+  const stored = groupOffsets(client, group, found.type)
+  const committed = new Map((await stored.read()).map(one => [nameOf(one), one.offset]))
+  const outdated = (reason: string) => new HttpError(409, `${reason} Nothing was reset. Preview again.`)
+  for (const row of offsets) {
+    const name = nameOf(row)
+    const range = ranges.get(name)
+    if (range === undefined) throw outdated(`${name} is offline or deleted.`)
+    if ((committed.get(name) ?? null) !== row.previous) throw outdated(`The offset of ${name} has changed.`)
+    // A consumer would follow auto.offset.reset, and might skip all records.
+    if (within(range, row.offset) !== row.offset) throw outdated(`${name} no longer has offset ${row.offset}.`)
+  }
+  await stored.write(offsets)
+}

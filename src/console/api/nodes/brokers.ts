@@ -1,0 +1,61 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
+import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
+import { addressText } from '../../../admin/address-text.js'
+import { brokersOf, logDirOf } from '../../../admin/brokers.js'
+import type { Client } from '../../../admin/client.js'
+import { lacksPreferredLeader } from '../../../admin/elections.js'
+import { hasCode } from '../../../admin/failure.js'
+import { allFinished, groupBy } from '../../../admin/lists.js'
+import { findTopics, type Partition } from '../../../admin/partitions.js'
+import { Survey } from '../../../admin/survey.js'
+import type { BrokerListing, BrokerRow } from './types.js'
+
+export async function brokerListing(client: Client): Promise<BrokerListing> {
+  const survey = new Survey(client)
+  const partitions = await partitionsOf(client, null)
+  const registered = await registeredBrokers(client)
+  const lagging = partitions.flatMap(({ replicas, isr }) => replicas.filter(id => !isr.includes(id)))
+  const outOfSync = groupBy(lagging, id => id)
+  const rows = brokersOf(await client.metadata([]), partitions, [...registered.keys()])
+  const brokers = await allFinished(
+    rows.map(async (row): Promise<BrokerRow> => {
+      const known = { ...row, outOfSync: outOfSync.get(row.broker)?.length ?? 0, disks: null }
+      if (row.state === 'down') {
+        const fenced = registered.get(row.broker)
+        if (fenced === undefined) return { ...known, state: 'down' }
+        return { ...known, state: 'fenced', address: addressText(fenced), rack: fenced.rack }
+      }
+      const logDirs = await logDirsOf(survey, row.broker, null)
+      const disks = logDirs?.map(one => ({ ...logDirOf(one), totalBytes: one.totalBytes < 0 ? null : one.totalBytes }))
+      return { ...known, state: survey.isSilent(row.broker) ? 'unreachable' : 'up', disks: disks ?? null }
+    }),
+  )
+  return { brokers, electable: partitions.filter(isElectable).length, gaps: survey.gaps }
+}
+
+export function isElectable(partition: Partition): boolean {
+  return lacksPreferredLeader(partition) && partition.isr.includes(partition.replicas[0]!)
+}
+
+/** `topics`: null for all. */
+export async function partitionsOf(client: Client, topics: readonly string[] | null): Promise<Partition[]> {
+  return (await findTopics(client, topics)).flatMap(({ partitions }) => partitions)
+}
+
+/** By id. Kafka before 4.0 leaves out the fenced ones. */
+async function registeredBrokers(client: Client) {
+  const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
+  const response = await client.toAny(DescribeCluster, request).catch(error => {
+    if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) throw error
+    return null
+  })
+  return new Map(response?.brokers.map(broker => [broker.brokerId, broker]))
+}
+
+export async function logDirsOf(survey: Survey, broker: number, topics: DescribeLogDirsRequest['topics']) {
+  const response = await survey.ask(broker, DescribeLogDirs, { topics })
+  if (response?.errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return response?.results ?? null
+  survey.addGap('To see disks, you need the permission Describe on the cluster.')
+  return null
+}

@@ -1,0 +1,98 @@
+import type { Client } from '../../../admin/client.js'
+import { allFinished, groupBy, sum } from '../../../admin/lists.js'
+import { byTopic, getPartitions, nameOf, type Partition, type TopicPartition } from '../../../admin/partitions.js'
+import { moving } from '../../../admin/reassignments.js'
+import { spreadReplicas } from '../../../admin/replica-plan.js'
+import { Survey } from '../../../admin/survey.js'
+import { HttpError } from '../../../http/route.js'
+import { promptly } from '../waiting.js'
+import { logDirsOf, partitionsOf } from './brokers.js'
+import type { MoveListing, MovePlan } from './types.js'
+
+/** A controller changes no more in one request. */
+export const MOVES_MAX = 10_000
+export const NO_CONTROLLER = 'No active controller responds. More than half of the voters must run.'
+
+interface MoveQuestion {
+  readonly topic: string
+  readonly partitions: readonly number[] | undefined
+  readonly brokers: readonly number[]
+  /** Without it, the highest one of the partitions. */
+  readonly replicationFactor: number | undefined
+}
+
+export async function moveListing(client: Client): Promise<MoveListing> {
+  const survey = new Survey(client)
+  const rows = await promptly(client, moving(client), NO_CONTROLLER)
+  // The list also has topics that the user may not describe. Asking for them by name would fail.
+  const partitions = byName(rows.length === 0 ? [] : await partitionsOf(client, null))
+  const holders = rows.flatMap(row =>
+    [partitions.get(nameOf(row))?.leader ?? [], row.adding].flat().map(broker => ({ ...row, broker })),
+  )
+  const sizes = await replicaSizes(survey, holders)
+  const moves = rows.map(row => {
+    const { leader = null, isr = row.replicas.filter(id => !row.adding.includes(id)) } =
+      partitions.get(nameOf(row)) ?? {}
+    const sizeAt = (broker: number | null) => sizes.get(`${broker} ${nameOf(row)}`)
+    const waitingFor = row.replicas.filter(id => !isr.includes(id) && !row.removing.includes(id))
+    const size = sizeAt(leader)
+    if (size === undefined) return { ...row, waitingFor, copiedBytes: null, totalBytes: null }
+    const copied = row.adding.map(id => (isr.includes(id) ? size : Math.min(sizeAt(id) ?? 0, size)))
+    return { ...row, waitingFor, copiedBytes: sum(copied), totalBytes: size * row.adding.length }
+  })
+  return { moves, gaps: survey.gaps }
+}
+
+/** By broker and partition: '1 orders-0'. */
+async function replicaSizes(survey: Survey, replicas: readonly (TopicPartition & { readonly broker: number })[]) {
+  const sizes = new Map<string, number>()
+  await allFinished(
+    [...groupBy(replicas, ({ broker }) => broker)].map(async ([broker, held]) => {
+      const topics = byTopic(held, ({ partition }) => partition).map(one => ({ ...one, topic: one.name }))
+      const logDirs = (await logDirsOf(survey, broker, topics)) ?? []
+      for (const { name: topic, partitions } of logDirs.flatMap(logDir => logDir.topics)) {
+        for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions) {
+          if (!isFutureKey) sizes.set(`${broker} ${nameOf({ topic, partition })}`, partitionSize)
+        }
+      }
+    }),
+  )
+  return sizes
+}
+
+export async function previewMoves(client: Client, question: MoveQuestion): Promise<MovePlan> {
+  const { topic, brokers } = question
+  const partitions = await getPartitions(client, [topic], question.partitions)
+  if (partitions.length > MOVES_MAX) throw new HttpError(400, `Choose at most ${MOVES_MAX} partitions.`)
+  // Such a partition lists its old and new replicas, which would look like a higher replication factor.
+  const inProgress = new Set((await moving(client)).map(nameOf))
+  const busy = partitions.map(nameOf).find(name => inProgress.has(name))
+  if (busy !== undefined) throw new HttpError(409, `${busy} is moving already. Wait for it, or cancel it.`)
+  const running = new Map((await client.metadata([])).brokers.map(({ nodeId, rack }) => [nodeId, rack]))
+  const absent = brokers.find(id => !running.has(id))
+  if (absent !== undefined) throw new HttpError(409, `Broker ${absent} is not running.`)
+  const current = partitions.map(({ replicas }) => replicas)
+  const factor = question.replicationFactor ?? Math.max(...current.map(({ length }) => length))
+  if (factor > brokers.length) throw new HttpError(400, `A replication factor of ${factor} needs ${factor} brokers.`)
+  const plan = spreadReplicas(current, new Map(brokers.map(id => [id, running.get(id) ?? null])), factor)
+  return {
+    partitions: partitions.map(({ partition, replicas }, at) => ({
+      topic,
+      partition,
+      previous: replicas,
+      replicas: plan[at]!,
+    })),
+  }
+}
+
+export async function expectUpToDate(client: Client, { partitions }: MovePlan): Promise<void> {
+  const topics = partitions.map(({ topic }) => topic)
+  const current = byName(await partitionsOf(client, topics))
+  const changed = partitions.find(one => current.get(nameOf(one))?.replicas.join() !== one.previous.join())
+  if (changed === undefined) return
+  throw new HttpError(409, `The replicas of ${nameOf(changed)} have changed. Nothing was started. Preview again.`)
+}
+
+function byName(partitions: readonly Partition[]): Map<string, Partition> {
+  return new Map(partitions.map(partition => [nameOf(partition), partition]))
+}
