@@ -3,7 +3,7 @@ import type { BrokerConfig } from './broker-config.js'
 import type { ConfigMap } from './layers.js'
 import { longText, type OptionValue } from './option.js'
 import { brokerOptionOf, type TopicValues } from './options.js'
-import { topicOptions } from './topic-options.js'
+import { type SubjectNameStrategy, strategyOf, topicOptions } from './topic-options.js'
 import { parseValue } from './values.js'
 
 /** The options of a topic. Times are in ms, sizes in bytes, and Infinity means no limit. */
@@ -23,7 +23,12 @@ export interface TopicConfig extends LogConfig {
   /** -2: the same as retentionBytes. */
   readonly localRetentionBytes: number
   readonly errorsDeadletterqueueGroupEnable: boolean
+  /** Null if the topic validates neither keys nor values. */
+  readonly schemaValidation: SchemaValidation | null
 }
+
+/** Null for a part of the records that is not validated. */
+export type SchemaValidation = Readonly<Record<'key' | 'value', SubjectNameStrategy | null>>
 
 /** A value and its text in DescribeConfigs. */
 export interface TopicDefault {
@@ -148,5 +153,13 @@ function configOf(values: TopicValues): TopicConfig {
     localRetentionMs: values['local.retention.ms'],
     localRetentionBytes: values['local.retention.bytes'],
     errorsDeadletterqueueGroupEnable: values['errors.deadletterqueue.group.enable'],
+    schemaValidation: schemaValidationOf(values),
   })
+}
+
+function schemaValidationOf(values: TopicValues): SchemaValidation | null {
+  const of = (part: keyof SchemaValidation) =>
+    values[`confluent.${part}.schema.validation`] ? strategyOf(values[`confluent.${part}.subject.name.strategy`]) : null
+  const [key, value] = [of('key'), of('value')]
+  return key === null && value === null ? null : { key, value }
 }

@@ -1,5 +1,25 @@
 import { atLeast, between, boolean, double, int, list, listOf, long, oneOf, string } from './option.js'
 
+const STRATEGY_PACKAGE = 'io.confluent.kafka.serializers.subject.'
+const STRATEGIES = ['TopicNameStrategy', 'RecordNameStrategy', 'TopicRecordNameStrategy'] as const
+export type SubjectNameStrategy = (typeof STRATEGIES)[number]
+
+export function strategyOf(className: string): SubjectNameStrategy {
+  return className.slice(STRATEGY_PACKAGE.length) as SubjectNameStrategy
+}
+
+const OF_CONFLUENT = { importance: 'LOW', internal: true, acts: true } as const
+
+function schemaValidation(part: string) {
+  return boolean(false, `Rejects records whose ${part} has no registered schema id. Not in Kafka.`, OF_CONFLUENT)
+}
+
+function subjectNameStrategy(part: string) {
+  const names = STRATEGIES.map(name => STRATEGY_PACKAGE + name)
+  const doc = `Names the subject that must have the schema id of a ${part}. Not in Kafka.`
+  return string(names[0]!, doc, { ...OF_CONFLUENT, rule: oneOf(names) })
+}
+
 /** Every option of a topic. */
 export const topicOptions = {
   'segment.bytes': int(1_073_741_824, 'Size at which a segment is rolled.', {
@@ -219,6 +239,10 @@ export const topicOptions = {
     importance: 'MEDIUM',
     acts: false,
   }),
+  'confluent.key.schema.validation': schemaValidation('key'),
+  'confluent.key.subject.name.strategy': subjectNameStrategy('key'),
+  'confluent.value.schema.validation': schemaValidation('value'),
+  'confluent.value.subject.name.strategy': subjectNameStrategy('value'),
   'internal.segment.bytes': int(null, 'Size at which a segment is rolled, without the lower bound; for tests.', {
     importance: 'MEDIUM',
     internal: true,

@@ -1,11 +1,13 @@
 import { inflatedAtOnceBytesMax } from '#protocol/records/compression.js'
 import type { AppendPolicy } from '#protocol/records/validate.js'
 import type { LogConfig } from '#storage/log-config.js'
+import type { SchemaValidation } from '../config/topic-config.js'
 import type { ThrottledReplicas } from './replication-quota.js'
 
 /** The options of a topic that replication uses. */
 export interface PartitionConfig extends LogConfig {
   readonly minInsyncReplicas: number
+  readonly schemaValidation?: SchemaValidation | null
   /** `leader.replication.throttled.replicas` and `follower.…`; null or missing if there are none. */
   readonly leaderThrottledReplicas?: ThrottledReplicas | null
   readonly followerThrottledReplicas?: ThrottledReplicas | null

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { producerId as producerIdAt } from '#protocol/records/batch.js'
 import {
   type AppendContext,
   type AppendPolicy,
@@ -22,6 +23,7 @@ import type { IsrOutcome, IsrProposal, IsrResponse } from './isr.js'
 import { LeaderState } from './leader.js'
 import { type OffsetWaiter, OffsetWaiters } from './offset-waiters.js'
 import { appendPolicyOf, type PartitionConfig } from './partition-config.js'
+import { ConditionalAppends, isConditional } from './produce/conditional-append.js'
 import { guard } from './replica-placement.js'
 import { apiError } from './replication-error.js'
 import { SyncProgress } from './sync-progress.js'
@@ -123,6 +125,7 @@ export class Partition {
   readonly #fetches = new WaitingFetches()
   /** Whether the log's epoch history contains the epoch in which this broker leads. */
   #isEpochAssigned = true
+  #conditional: ConditionalAppends | null = null
 
   constructor(
     host: PartitionHost,
@@ -400,6 +403,7 @@ export class Partition {
     const context = this.#context
     context.nowMs = nowMs
     validateBatch(buffer, start, this.policy, context as AppendContext, validated, checked)
+    if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
     const options = this.#options
     options.leaderEpoch = this.leaderEpoch
     options.nowMs = nowMs
@@ -420,6 +424,13 @@ export class Partition {
       if (!this.isGathered) this.#host.markGathered(this)
     }
     return info
+  }
+
+  #admit(buffer: Buffer, start: number): void {
+    // The log end offset does not include gathered batches.
+    this.log.writeGathered()
+    this.#conditional ??= new ConditionalAppends()
+    this.#conditional.admit(buffer, start, this.log.logEndOffset, this.leaderEpoch)
   }
 
   /** Checks the records of a batch that inflates to more than is held in memory at once. Yields now and then. */

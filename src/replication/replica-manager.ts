@@ -29,6 +29,7 @@ import type { PartitionConfig } from './partition-config.js'
 import { fetchChecksOf, produceChecksOf } from './permission-checks.js'
 import { GatheredAppends } from './produce/gathered-appends.js'
 import { ProduceHandler } from './produce/produce-handler.js'
+import { type SchemaCheck, withoutRegistry } from './produce/schema-check.js'
 import { NO_TRANSACTIONS } from './produce/transaction-verification.js'
 import { addChores } from './replica-chores.js'
 import { ReplicaPlacement } from './replica-placement.js'
@@ -86,6 +87,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly housekeeping: Housekeeping
   readonly cleaner: BackgroundCleaner
   readonly futures: FutureReplicas
+  /** Set by the schema registry when it opens. */
+  schemaCheck: SchemaCheck | null = null
   readonly #options: ReplicaManagerOptions
   #image: MetadataImage | null = null
   readonly #brokers = brokerViewOf(() => this.#image)
@@ -153,6 +156,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       leaderHint: (topic, partition, listenerName) => this.leaderHint(topic, partition, listenerName),
       verifier,
       retry: config,
+      schemaCheck: () => this.schemaCheck ?? withoutRegistry(config.hasRegistry === true),
       checks: produceChecksOf(this.#options.authorizer ?? null),
     })
   }

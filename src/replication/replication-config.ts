@@ -2,6 +2,8 @@ import type { Millis } from '../runtime/ports.js'
 
 /** Broker options that replication uses. Dynamic options change, so read them each time. */
 export interface ReplicationConfig {
+  /** Whether `registry.listener` is set. */
+  readonly hasRegistry?: boolean
   /** `consumer.fetch.max.wait.ms`; negative or missing for no limit. */
   readonly consumerFetchWaitMsMax?: number
   /** `fetch.max.bytes`. */

@@ -36,7 +36,7 @@ export const registryOptions = {
     { ...OWN, rule: oneOfIgnoringCase(COMPATIBILITY_LEVELS) },
   ),
   'registry.max.bytes': long(
-    512 * 1024 * 1024,
+    256 * 1024 * 1024,
     'Memory for stored schemas and their settings. Above it, the registry refuses additions. Not in Kafka.',
     { ...OWN, rule: atLeast(1) },
   ),

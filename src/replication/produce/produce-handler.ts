@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
-import { type CheckedRecords, checkProduceRecords } from '#protocol/records/validate.js'
+import { type CheckedRecords, checkProduceRecords, validateHeader } from '#protocol/records/validate.js'
 import type { VerificationGuard } from '#storage/verification-guards.js'
 import type { PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
@@ -20,6 +20,7 @@ import type { GatheredAppends } from './gathered-appends.js'
 import { KeptRequest } from './kept-request.js'
 import { ProduceRequestReader } from './produce-request.js'
 import { type ErrorDetails, ProduceResults, responseBytesMax, writeResponse } from './produce-response.js'
+import type { SchemaCheck, SchemaCheckedBatch } from './schema-check.js'
 import { type TransactionalBatch, TransactionVerification, type VerificationRetry } from './transaction-verification.js'
 
 const TOPIC_IDS_FROM = 13
@@ -47,6 +48,7 @@ export interface ProduceHandlerOptions {
   readonly verifier: PartitionVerifier
   readonly retry: VerificationRetry
   readonly checks: ProduceChecks | null
+  readonly schemaCheck: () => SchemaCheck
 }
 
 /**
@@ -65,8 +67,10 @@ export class ProduceHandler {
   #denied: Set<number> | null = null
   #hasErrors = false
   #mustWait = false
-  /** The batch that was appended last is too large to be checked at once: it was not appended yet. */
-  #isLarge = false
+  /** The batch that was appended last cannot be checked at once: it was not appended yet. */
+  #isSlow = false
+  /** The position of the last batch whose schema ids were checked over several turns. */
+  #schemasCheckedAt = -1
   /** Null for requests without transactional batches. */
   #verification: TransactionVerification | null = null
   #time = 0
@@ -94,7 +98,7 @@ export class ProduceHandler {
       const allowInternal = isAdminClient(raw)
       for (let i = 0; i < request.partitionCount; i++) {
         this.#append(raw, i, nowMs, allowInternal, null)
-        if (this.#isLarge) return this.#continueLater(raw, i)
+        if (this.#isSlow) return this.#continueLater(raw, i)
       }
     }
     if (acks === ACKS_NONE) this.#respondNothing(raw)
@@ -118,7 +122,7 @@ export class ProduceHandler {
     rest.#denied = this.#denied
     rest.#mustWait = this.#mustWait
     rest.#verification = this.#verification
-    this.#isLarge = false
+    this.#isSlow = false
     rest.#finish(kept, response, i).catch(error => {
       this.#options.logger.error({ err: error }, 'a Produce request that took several turns failed')
       kept.channel.refuse('a Produce request that took several turns failed')
@@ -126,22 +130,22 @@ export class ProduceHandler {
     })
   }
 
-  async #finish(raw: RawRequest, response: Response, large: number): Promise<void> {
+  async #finish(raw: RawRequest, response: Response, slow: number): Promise<void> {
     const { turn } = this.#options
     const request = this.#request
     request.read(raw.buffer, raw.start, raw.end, raw.apiVersion)
     const allowInternal = isAdminClient(raw)
-    let i = Math.max(0, large)
-    this.#isLarge = large >= 0
-    if (!this.#isLarge) await this.#verification!.complete(this.#options)
+    let i = Math.max(0, slow)
+    this.#isSlow = slow >= 0
+    if (!this.#isSlow) await this.#verification!.complete(this.#options)
     for (let isDone = false; !isDone; ) {
-      const checked = this.#isLarge ? await this.#check(raw, i) : null
+      const checked = this.#isSlow ? await this.#check(raw, i) : null
       turn.enter()
       try {
         const nowMs = this.#wallTime()
-        if (this.#isLarge) this.#appendChecked(raw, i++, nowMs, allowInternal, checked)
-        for (; i < request.partitionCount && !this.#isLarge; i++) this.#append(raw, i, nowMs, allowInternal, null)
-        isDone = !this.#isLarge
+        if (this.#isSlow) this.#appendChecked(raw, i++, nowMs, allowInternal, checked)
+        for (; i < request.partitionCount && !this.#isSlow; i++) this.#append(raw, i, nowMs, allowInternal, null)
+        isDone = !this.#isSlow
         if (isDone) this.#respondDeferred(raw, response)
         else i--
       } finally {
@@ -150,33 +154,52 @@ export class ProduceHandler {
     }
   }
 
-  /** Appends a large batch after its check. */
+  /** Appends a batch after its check. */
   #appendChecked(
     raw: RawRequest,
     i: number,
     nowMs: number,
     allowInternal: boolean,
-    checked: CheckedRecords | InvalidRecordError | null,
+    checked: CheckedRecords | Error | null,
   ): void {
-    this.#isLarge = false
+    this.#isSlow = false
     const partition = this.#partitionOf(raw, i)
     if (!(checked instanceof Error)) this.#append(raw, i, nowMs, allowInternal, checked)
     else if (partition === undefined) this.#append(raw, i, nowMs, allowInternal, null)
-    else this.#failAppend(i, partition, checked)
+    else {
+      this.#failAppend(i, partition, checked)
+      if (this.#schemasCheckedAt === i) this.#results.details[i] ??= { recordErrors: [], message: checked.message }
+    }
   }
 
-  /** Checks the records of a large batch. Returns the error for a bad one; null if the partition has gone meanwhile. */
-  async #check(raw: RawRequest, i: number): Promise<CheckedRecords | InvalidRecordError | null> {
+  /** Checks schema ids, or the records of a large batch. Returns the error for a bad batch. */
+  async #check(raw: RawRequest, i: number): Promise<CheckedRecords | Error | null> {
     const { clock } = this.#options
     const partition = this.#partitionOf(raw, i)
     if (partition === undefined) return null
-    const check = partition.checkLargeBatch(raw.buffer, this.#request.recordsAt[i]!, clock.wallTime())
     try {
+      if (this.#needsSchemaCheck(i, partition)) {
+        this.#schemasCheckedAt = i
+        await this.#options.schemaCheck().check(this.#schemaCheckedBatch(raw, i, partition))
+        return null
+      }
+      const check = partition.checkLargeBatch(raw.buffer, this.#request.recordsAt[i]!, clock.wallTime())
       return (await inSlices(check, { clock, sliceMs: CHECK_SLICE_MS, isOver: () => false })) ?? null
     } catch (error) {
-      if (error instanceof InvalidRecordError) return error
+      if (isExpectedError(error)) return error as Error
       throw error
     }
+  }
+
+  #needsSchemaCheck(i: number, partition: Partition): boolean {
+    return partition.config.schemaValidation != null && this.#schemasCheckedAt !== i
+  }
+
+  /** Throws InvalidRecordError for a damaged batch. */
+  #schemaCheckedBatch({ buffer }: RawRequest, i: number, partition: Partition): SchemaCheckedBatch {
+    const position = this.#request.recordsAt[i]!
+    validateHeader(buffer, position, partition.policy, { topicPartition: partition.name, nowMs: 0, isFromClient: true })
+    return { topic: partition.topic.name, validation: partition.config.schemaValidation!, buffer, position }
   }
 
   #partitionOf(raw: RawRequest, i: number): Partition | undefined {
@@ -355,6 +378,10 @@ export class ProduceHandler {
   ): void {
     const { acks, recordsAt } = this.#request
     try {
+      if (this.#needsSchemaCheck(i, partition)) {
+        this.#isSlow = !this.#options.schemaCheck().acceptsAtOnce(this.#schemaCheckedBatch(raw, i, partition))
+        if (this.#isSlow) return
+      }
       const info = partition.appendFromClient(raw.buffer, recordsAt[i]!, nowMs, acks === ACKS_ALL, checked, guard)
       const end = info.lastOffset + 1
       partition.topic.traffic.produces++
@@ -364,7 +391,7 @@ export class ProduceHandler {
       if (acks === ACKS_ALL) this.#mustWait ||= !partition.commitsAtOnce && end > partition.highWatermark
       else this.#mustWait ||= !partition.isSynced(end)
     } catch (error) {
-      if (error instanceof LargeBatchError) this.#isLarge = true
+      if (error instanceof LargeBatchError) this.#isSlow = true
       else this.#failAppend(i, partition, error)
     }
   }

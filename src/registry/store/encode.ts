@@ -1,0 +1,113 @@
+/** Writes records as Confluent's registry does. Compaction compares the bytes of keys, so those must be the same. */
+import type { ConfigValue, Metadata, RegistryRecord, Rule, RuleSet, SchemaRecord } from './records.js'
+
+/** USED_ID is stored as a NOOP record whose subject has this prefix. Other registries skip it. */
+export const USED_ID_PREFIX = 'ottla.used.id:'
+const TENANT = 'default'
+
+export interface EncodedRecord {
+  readonly key: Buffer
+  readonly value: Buffer | null
+}
+
+export function encodeRecord(record: RegistryRecord): EncodedRecord {
+  const value = storedValueOf(record)
+  return { key: Buffer.from(keyTextOf(record)), value: value === null ? null : Buffer.from(textOf(value)) }
+}
+
+export function keyTextOf(record: RegistryRecord): string {
+  const keytype = record.type
+  switch (keytype) {
+    case 'SCHEMA':
+      return textOf({ keytype, subject: record.subject || undefined, version: record.version, magic: 1 })
+    case 'CONTEXT':
+      return textOf({ keytype, tenant: TENANT, context: record.context, magic: 0 })
+    case 'USED_ID':
+      return textOf({ keytype: 'NOOP', subject: USED_ID_PREFIX + record.subject, magic: 0 })
+    default:
+      return textOf({ keytype, subject: record.subject || undefined, magic: 0 })
+  }
+}
+
+/** Jackson escapes surrogates, and writes escapes with capital digits. */
+function textOf(value: object): string {
+  return JSON.stringify(value).replace(/\\\\|\\u[0-9a-f]{4}|[\ud800-\udfff]/g, found => {
+    if (found.length === 2) return found
+    return `\\u${(found.length === 1 ? found.charCodeAt(0).toString(16) : found.slice(2)).toUpperCase()}`
+  })
+}
+
+function storedValueOf(record: RegistryRecord): object | null {
+  switch (record.type) {
+    case 'SCHEMA':
+      return schemaOf(record)
+    case 'CONFIG':
+      return record.value && configOf(record.subject, record.value)
+    case 'MODE':
+      return record.value && filled({ subject: record.subject, mode: record.value.mode })
+    case 'DELETE_SUBJECT':
+      return filled({ subject: record.subject, version: record.version })
+    case 'CLEAR_SUBJECT':
+      return filled({ subject: record.subject })
+    case 'CONTEXT':
+      return record.exists ? { tenant: TENANT, context: record.context } : null
+    case 'USED_ID':
+      return { id: record.id }
+  }
+}
+
+function schemaOf({ subject, version, value }: SchemaRecord): object | null {
+  if (value === null) return null
+  return filled({
+    subject,
+    version,
+    id: value.id,
+    md5: value.md5,
+    schemaType: value.schemaType,
+    references: value.references.map(each => filled({ name: each.name, subject: each.subject, version: each.version })),
+    metadata: metadataOf(value.metadata),
+    ruleSet: ruleSetOf(value.ruleSet),
+    schema: value.schema,
+    deleted: value.deleted,
+  })
+}
+
+function configOf(subject: string | null, value: ConfigValue): object {
+  return filled({
+    subject,
+    alias: value.alias,
+    normalize: value.normalize,
+    validateFields: value.validateFields,
+    validateRules: value.validateRules,
+    compatibilityLevel: value.compatibilityLevel,
+    compatibilityGroup: value.compatibilityGroup,
+    defaultMetadata: metadataOf(value.defaultMetadata),
+    overrideMetadata: metadataOf(value.overrideMetadata),
+    defaultRuleSet: ruleSetOf(value.defaultRuleSet),
+    overrideRuleSet: ruleSetOf(value.overrideRuleSet),
+  })
+}
+
+function metadataOf(value: Metadata | undefined): object | undefined {
+  return value && filled({ tags: mapOf(value.tags), properties: mapOf(value.properties), sensitive: value.sensitive })
+}
+
+function ruleSetOf(value: RuleSet | undefined): object | undefined {
+  return (
+    value && filled({ migrationRules: value.migrationRules?.map(ruleOf), domainRules: value.domainRules?.map(ruleOf) })
+  )
+}
+
+function ruleOf(rule: Rule): object {
+  const { name, doc, kind, mode, type, tags, params, expr, onSuccess, onFailure, disabled = false } = rule
+  return filled({ name, doc, kind, mode, type, tags, params: mapOf(params), expr, onSuccess, onFailure, disabled })
+}
+
+function mapOf(map: object | undefined): object | undefined {
+  return Object.keys(map ?? {}).length === 0 ? undefined : map
+}
+
+/** Leaves out nulls, empty texts and empty lists. */
+function filled(fields: object): object {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value != null && value.length !== 0))
+}

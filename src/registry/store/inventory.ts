@@ -1,0 +1,108 @@
+import { contextOf, qualify } from '../state/subject-name.js'
+import type { Unreadable } from './decode.js'
+import { type EncodedRecord, encodeRecord, keyTextOf } from './encode.js'
+import type { RegistryRecord } from './records.js'
+
+/** The memory of a record beyond its text: objects and entries of indexes. */
+const RECORD_OVERHEAD_BYTES = 500
+/** Ids that one write saves beyond those of its own deletions. */
+const SAVED_IDS_MAX = 100
+
+/** Knows what the topic holds after compaction: its size, the spellings of its keys, and the highest ids. */
+export class Inventory {
+  /** An estimate of the memory of the live records. */
+  bytes = 0
+  readonly #sizes = new Map<string, number>()
+  /** Keys that other registries wrote with another order of fields or another magic, by our text of the key. */
+  readonly #spellings = new Map<string, Set<string>>()
+  readonly #highestIds = new Map<string, number>()
+  /** Contexts whose highest id may be in no record that survives compaction. */
+  readonly #unsaved = new Set<string>()
+
+  /** Notes a record of the log. */
+  add(record: RegistryRecord, key: string, valueBytes: number): void {
+    if (record.type === 'USED_ID') {
+      const context = prefixOf(record.subject)
+      if (this.#raise(context, record.id) === record.id) this.#unsaved.delete(context)
+    } else if (record.type === 'SCHEMA') {
+      const context = prefixOf(record.subject)
+      if (record.value !== null) this.#raise(context, record.value.id)
+      else if (this.#highestIds.has(context)) this.#unsaved.add(context)
+    }
+    if (!takesMemory(record)) return
+    const size = sizeOf(record, key.length + valueBytes)
+    this.bytes += size - (this.#sizes.get(key) ?? 0)
+    if (size === 0) this.#sizes.delete(key)
+    else this.#sizes.set(key, size)
+    const ownKey = keyTextOf(record)
+    if (key === ownKey) return
+    const spellings = this.#spellings.get(ownKey) ?? new Set()
+    if (size === 0) spellings.delete(key)
+    else spellings.add(key)
+    if (spellings.size === 0) this.#spellings.delete(ownKey)
+    else this.#spellings.set(ownKey, spellings)
+  }
+
+  /** Notes the id of a lost schema. Registries count ids up, so an unknown id is the next one. */
+  reserve({ subject, id }: Pick<Unreadable, 'subject' | 'id'>): RegistryRecord | null {
+    if (id === 'none') return null
+    const context = prefixOf(subject)
+    this.#raise(context, id === 'unknown' ? (this.#highestIds.get(context) ?? 0) + 1 : id)
+    this.#unsaved.add(context)
+    return this.#usedId(context)
+  }
+
+  get usedIds(): { readonly subject: string; readonly id: number }[] {
+    return [...this.#highestIds].map(([subject, id]) => ({ subject, id }))
+  }
+
+  /** Encodes the records of a write, and adds those that keep its result the same after compaction. */
+  prepare(records: readonly RegistryRecord[]): { readonly encoded: EncodedRecord[]; readonly addedBytes: number } {
+    const encoded: EncodedRecord[] = []
+    const contexts = new Set([...this.#unsaved].slice(0, SAVED_IDS_MAX))
+    let addedBytes = 0
+    for (const record of records) {
+      const { key, value } = encodeRecord(record)
+      const keyText = key.toString()
+      encoded.push({ key, value })
+      // A record under another spelling would come back when the tombstone expires.
+      const spellings = value === null ? this.#spellings.get(keyText) : undefined
+      for (const spelling of spellings ?? []) encoded.push({ key: Buffer.from(spelling), value })
+      if (!takesMemory(record) || (record.type === 'SCHEMA' && record.value?.deleted && this.#has(keyText))) continue
+      if (record.type === 'SCHEMA' && this.#has(keyText)) contexts.add(prefixOf(record.subject))
+      addedBytes += sizeOf(record, keyText.length + (value?.length ?? 0)) - (this.#sizes.get(keyText) ?? 0)
+    }
+    for (const context of contexts) encoded.push(encodeRecord(this.#usedId(context)))
+    return { encoded, addedBytes }
+  }
+
+  #has(key: string): boolean {
+    return this.#sizes.has(key) || this.#spellings.has(key)
+  }
+
+  #usedId(context: string): RegistryRecord {
+    return { type: 'USED_ID', subject: context, id: this.#highestIds.get(context)! }
+  }
+
+  #raise(context: string, id: number): number {
+    const before = this.#highestIds.get(context)
+    if (before === undefined) this.bytes += RECORD_OVERHEAD_BYTES + context.length
+    const highest = Math.max(before ?? 0, id)
+    this.#highestIds.set(context, highest)
+    return highest
+  }
+}
+
+function takesMemory({ type }: RegistryRecord): boolean {
+  return type === 'SCHEMA' || type === 'CONFIG' || type === 'MODE' || type === 'CONTEXT'
+}
+
+function sizeOf(record: RegistryRecord, textBytes: number): number {
+  const isTombstone = record.type === 'CONTEXT' ? !record.exists : 'value' in record && record.value === null
+  return isTombstone ? 0 : textBytes + RECORD_OVERHEAD_BYTES
+}
+
+/** `:.name:`, or nothing for the default context. */
+function prefixOf(subject: string): string {
+  return qualify('', contextOf(subject))
+}

@@ -1,0 +1,191 @@
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { Fetch } from '#protocol/messages/fetch.js'
+import { ListOffsets } from '#protocol/messages/list-offsets.js'
+import { Produce } from '#protocol/messages/produce.js'
+import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { NodeParts } from '../../broker/node-parts.js'
+import type { Broker } from '../../broker.js'
+import { type TopicConfig, topicConfigOf } from '../../config/topic-config.js'
+import { NO_LEADER, ResourceType } from '../../metadata/image.js'
+import type { Millis } from '../../runtime/ports.js'
+import { StoreError } from './log.js'
+import { LATE, sharedRuns, within } from './waits.js'
+
+const FETCH_BYTES_MAX = 1024 * 1024
+const LATEST = -1
+const EARLIEST = -2
+/** Reads queue behind an append on the connection, so it waits only briefly. The writer reads the outcome anyway. */
+const APPEND_WAIT_MS: Millis = 250
+const LEADER_CHECK_MS: Millis = 100
+/** For this long, confirmed metadata counts as current. Controllers take longer to replace a silent leader. */
+const METADATA_LEASE_MS: Millis = 1000
+
+/** A lost record would give its id to another schema, so every write is synced. */
+const TOPIC_OPTIONS = { 'cleanup.policy': 'compact', 'unclean.leader.election.enable': 'false', 'flush.messages': '1' }
+
+export type RegistryBroker = Pick<Broker, 'parts' | 'call' | 'callController' | 'catchUp'>
+
+export interface Leader {
+  readonly topicId: string
+  readonly nodeId: number
+  readonly epoch: number
+}
+
+export interface Fetched {
+  readonly records: Uint8Array | null
+  readonly highWatermark: number
+}
+
+/** Requests for the one partition of the schemas topic. Each method tries once, and rejects with the reason. */
+export class SchemasTopic {
+  readonly name: string
+  readonly #broker: RegistryBroker
+  readonly #parts: NodeParts
+  #confirmedAt: Millis = -Infinity
+  #confirmingSince: Millis = Infinity
+
+  constructor(broker: RegistryBroker) {
+    this.#broker = broker
+    this.#parts = broker.parts!
+    this.name = this.#parts.config().get('registry.topic')
+  }
+
+  /** Null if the topic does not exist. */
+  get leader(): Leader | null {
+    const topic = this.#image
+    const partition = topic?.partitions[0]
+    return partition === undefined
+      ? null
+      : { topicId: topic!.id, nodeId: partition.leader, epoch: partition.leaderEpoch }
+  }
+
+  get #image() {
+    return this.#parts.image().topics.byName(this.name)
+  }
+
+  get config(): TopicConfig {
+    return topicConfigOf(this.#parts.config(), this.#parts.image().configs.of(ResourceType.TOPIC, this.name))
+  }
+
+  /** Throws StoreError if the records of the topic have no single order. */
+  expectOnePartition(): void {
+    const count = this.#image?.partitions.length ?? 1
+    if (count <= 1) return
+    const remedy = 'Set registry.topic to a topic with one partition.'
+    throw new StoreError('unavailable', `The topic ${this.name} has ${count} partitions. ${remedy}`)
+  }
+
+  /** Throws StoreError if retention would delete schemas. */
+  expectNoRetention(): void {
+    if (this.leader === null || !this.config.cleanupPolicy.delete) return
+    throw new StoreError('unavailable', `The topic ${this.name} would lose schemas. Set its cleanup.policy to compact.`)
+  }
+
+  async create(): Promise<void> {
+    const config = this.#parts.config()
+    const replicationFactor =
+      config.get('registry.topic.replication.factor') ?? config.get('offsets.topic.replication.factor')
+    const brokers = this.#parts.image().cluster.brokers.size
+    if (brokers < replicationFactor) {
+      throw new Error(
+        `it needs ${replicationFactor} brokers (registry.topic.replication.factor), but the cluster has ${brokers}`,
+      )
+    }
+    const configs = Object.entries(TOPIC_OPTIONS).map(([name, value]) => ({ name, value }))
+    const { topics } = await this.#broker.callController(CreateTopics, {
+      topics: [{ name: this.name, numPartitions: 1, replicationFactor, assignments: [], configs }],
+    })
+    const { errorCode, errorMessage } = topics[0]!
+    if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) {
+      throw new Error(`it cannot be created: ${errorMessage ?? errorName(errorCode)}`)
+    }
+    await this.#broker.catchUp()
+  }
+
+  /**
+   * Whether `leader` is current. A node that was frozen or cut off may not know of a new topic, or may still take
+   * itself for the leader.
+   */
+  async confirmLeader(): Promise<boolean> {
+    const { clock } = this.#parts.ports
+    const now = clock.now()
+    if (this.leader !== null && now - this.#confirmedAt < METADATA_LEASE_MS) return true
+    if (now - this.#confirmingSince >= METADATA_LEASE_MS) return false
+    return (await within(clock, METADATA_LEASE_MS, this.#confirm())) !== LATE
+  }
+
+  readonly #confirm = sharedRuns(async () => {
+    this.#confirmingSince = this.#parts.ports.clock.now()
+    await this.#broker.catchUp()
+    this.#confirmedAt = this.#confirmingSince
+    this.#confirmingSince = Infinity
+  })
+
+  /** A new leader refuses `end` until its high watermark covers all that earlier leaders have committed. */
+  async offset(leader: Leader, which: 'start' | 'end'): Promise<number> {
+    const timestamp = which === 'end' ? LATEST : EARLIEST
+    const { topics } = await this.#call(leader, ListOffsets, {
+      replicaId: -1,
+      topics: [{ name: this.name, partitions: [{ partitionIndex: 0, currentLeaderEpoch: leader.epoch, timestamp }] }],
+    })
+    return successful(topics[0]!.partitions[0]!).offset
+  }
+
+  /** Does not wait for records. Null if the leader's log does not continue what was read before. */
+  async fetch(leader: Leader, fetchOffset: number, lastFetchedEpoch: number): Promise<Fetched | null> {
+    const { topicId, epoch: currentLeaderEpoch } = leader
+    const partition = {
+      partition: 0,
+      currentLeaderEpoch,
+      fetchOffset,
+      lastFetchedEpoch,
+      partitionMaxBytes: FETCH_BYTES_MAX,
+    }
+    const topics = [{ topic: this.name, topicId, partitions: [partition] }]
+    const response = successful(await this.#call(leader, Fetch, { maxWaitMs: 0, minBytes: 0, topics }))
+    const result = response.responses[0]!.partitions[0]!
+    if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || result.divergingEpoch.endOffset >= 0) return null
+    return successful(result)
+  }
+
+  /** The high watermark if this node is the leader, else -1. */
+  localEnd({ topicId, epoch }: Leader): number {
+    const partition = this.#parts.broker?.replicas.topics.byId(topicId)?.hosted[0]
+    return partition?.isLeader && !partition.isOffline && partition.leaderEpoch === epoch ? partition.highWatermark : -1
+  }
+
+  /** Returns the error code. */
+  async append(leader: Leader, records: Buffer): Promise<number> {
+    const { responses } = await this.#call(leader, Produce, {
+      acks: -1,
+      timeoutMs: APPEND_WAIT_MS,
+      topicData: [{ name: this.name, topicId: leader.topicId, partitionData: [{ index: 0, records }] }],
+    })
+    return responses[0]!.partitionResponses[0]!.errorCode
+  }
+
+  /** Gives up when the leader changes, because a frozen leader keeps its connections open. */
+  async #call<Q extends Fields, R extends Fields>(
+    leader: Leader,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+  ): Promise<Decoded<R>> {
+    if (leader.nodeId === NO_LEADER) throw new Error('it has no leader')
+    const called = this.#broker.call(leader.nodeId, api, request)
+    for (;;) {
+      const response = await within(this.#parts.ports.clock, LEADER_CHECK_MS, called)
+      if (response !== LATE) return response
+      if (!isSameLeader(leader, this.leader)) throw new Error('its leader has changed')
+    }
+  }
+}
+
+export function isSameLeader(one: Leader, other: Leader | null): boolean {
+  return one.topicId === other?.topicId && one.epoch === other.epoch
+}
+
+function successful<T extends { readonly errorCode: number }>(result: T): T {
+  if (result.errorCode !== ErrorCode.NONE) throw new Error(`its leader responds with ${errorName(result.errorCode)}`)
+  return result
+}

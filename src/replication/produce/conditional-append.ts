@@ -1,0 +1,66 @@
+/*
+ * A conditional batch is appended at one given offset or not at all. The nodes of a schema registry use it to write
+ * without electing a writer. The condition is in ordinary fields of the batch:
+ *
+ *   producer id    FIRST_PRODUCER_ID + the offset at which the current run of conditional batches began
+ *   sequence       the expected offset, counted from there
+ *   leader epoch   the epoch in which the writer has read the log
+ *
+ * So all writers that expect the same offset send the same producer id and sequence, and a leader of Apache Kafka
+ * appends only one of their batches, too. This leader compares the offset and the epoch themselves. That also holds
+ * after the producer state has expired, after a truncation, and if another producer writes in between.
+ */
+import * as batch from '#protocol/records/batch.js'
+import { inflatedAtOnceBytesMax } from '#protocol/records/compression.js'
+import { readRecords } from '#protocol/records/reader.js'
+import type { Millis } from '../../runtime/ports.js'
+import { apiError } from '../replication-error.js'
+
+/** Controllers count producer ids from 0, and never get here. */
+const FIRST_PRODUCER_ID = 7_000_000_000_000_000
+const PRODUCER_IDS = 2 ** 40
+const SEQUENCE_MAX = 2 ** 30
+
+/** A header of the first record: for how long the writer has tried, in ms as text. */
+export const WAITED_HEADER = 'ottla.waited.ms'
+const PRECEDENCE_MS_MIN: Millis = 20
+const PRECEDENCE_MS_MAX: Millis = 2000
+
+export function isConditional(producerId: number): boolean {
+  return producerId >= FIRST_PRODUCER_ID && producerId < FIRST_PRODUCER_ID + PRODUCER_IDS
+}
+
+/** The producer fields of a batch for `offset`. `lastProducerId` is that of the batch which ends there. */
+export function conditionOf(offset: number, lastProducerId: number) {
+  const sequence = FIRST_PRODUCER_ID + offset - lastProducerId
+  const baseSequence = isConditional(lastProducerId) && sequence > 0 && sequence < SEQUENCE_MAX ? sequence : 0
+  return { producerId: FIRST_PRODUCER_ID + offset - baseSequence, producerEpoch: 0, baseSequence }
+}
+
+/** Checks the conditional batches of one partition. */
+export class ConditionalAppends {
+  /**
+   * The longest wait of a writer that has lost since the last append. Other writers must wait as long, or a fast one
+   * would always win.
+   */
+  #precedenceMs: Millis = 0
+
+  /** Throws ApiError unless the validated batch may be appended at `endOffset`. */
+  admit(buffer: Buffer, at: number, endOffset: number, leaderEpoch: number): void {
+    if (batch.partitionLeaderEpoch(buffer, at) !== leaderEpoch) throw apiError('NOT_LEADER_OR_FOLLOWER')
+    const expected = batch.producerId(buffer, at) - FIRST_PRODUCER_ID + batch.baseSequence(buffer, at)
+    const waitedMs = waitedMsOf(buffer, at)
+    if (expected === endOffset && waitedMs >= this.#precedenceMs) {
+      this.#precedenceMs = 0
+      return
+    }
+    if (waitedMs >= PRECEDENCE_MS_MIN) this.#precedenceMs = Math.max(this.#precedenceMs, waitedMs)
+    throw apiError('OUT_OF_ORDER_SEQUENCE_NUMBER')
+  }
+}
+
+function waitedMsOf(buffer: Buffer, at: number): Millis {
+  const [first] = readRecords(buffer, at, inflatedAtOnceBytesMax)
+  const value = first?.headers.find(({ key }) => key === WAITED_HEADER)?.value
+  return Math.min(Number(Buffer.from(value ?? []).toString()) || 0, PRECEDENCE_MS_MAX)
+}

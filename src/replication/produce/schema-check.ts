@@ -1,0 +1,38 @@
+import type { SchemaValidation } from '../../config/topic-config.js'
+import { apiError } from '../replication-error.js'
+
+/** A batch with a valid header, for a topic that validates schema ids. */
+export interface SchemaCheckedBatch {
+  readonly topic: string
+  readonly validation: SchemaValidation
+  readonly buffer: Buffer
+  readonly position: number
+}
+
+/** What Produce needs from the schema registry. */
+export interface SchemaCheck {
+  /** True if the batch is known to be valid. Otherwise `check` decides. May throw InvalidRecordError. */
+  acceptsAtOnce(batch: SchemaCheckedBatch): boolean
+  /** Rejects with InvalidRecordError, or with the error of `cannotValidate`. */
+  check(batch: SchemaCheckedBatch): Promise<void>
+}
+
+/** Producers of every version send the batch again after this error. */
+export function cannotValidate(reason: string): Error {
+  return apiError('NOT_ENOUGH_REPLICAS', `Schema ids cannot be validated now. ${reason}`)
+}
+
+/** The check of a node whose registry is not open: it accepts nothing. */
+export function withoutRegistry(isConfigured: boolean): SchemaCheck {
+  return {
+    acceptsAtOnce: () => false,
+    check: async ({ topic }) => {
+      if (isConfigured) throw cannotValidate('The schema registry is not running.')
+      const remedy = 'Set registry.listener on every broker, or turn the validation off.'
+      throw apiError(
+        'INVALID_RECORD',
+        `Topic ${topic} validates schema ids, but this broker has no registry. ${remedy}`,
+      )
+    },
+  }
+}
