@@ -63,7 +63,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
   let clusterId = ''
   let phase: 'starting' | 'running' | 'stopping' = 'starting'
   const logger = new NodeLogger(ports.logger, () => phase === 'running')
-  return {
+  const broker: Broker = {
     failed,
     nodeId: config.node.nodeId,
     logDirs: config.node.logDirs,
@@ -87,6 +87,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
       clusterId = running.clusterId
       await Promise.race([running.start(), Promise.race([failed, ended]).then(error => Promise.reject(error))])
       if (phase === 'starting') phase = 'running'
+      ports.onRun?.(broker)
     },
     callController: (api, request) => running!.callController(api, request),
     call: (nodeId, api, request) => running!.call(nodeId, api, request),
@@ -99,12 +100,15 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
       phase = 'stopping'
       endStart(new Error('the node was stopped before it was ready'))
       stopping ??= running?.stop() ?? Promise.resolve()
+      void stopping.then(() => ports.onRun?.(broker))
       return stopping
     },
     abandon: () => {
       phase = 'stopping'
       endStart(new Error('the node was abandoned before it was ready'))
       running?.abandon()
+      ports.onRun?.(broker)
     },
   }
+  return broker
 }

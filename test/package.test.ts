@@ -11,7 +11,8 @@ test('the package has the program, the types of the library, options and docs, a
     stdio: ['ignore', 'pipe', 'ignore'],
   })
   const [{ files }] = JSON.parse(output) as [{ readonly files: readonly { readonly path: string }[] }]
-  const paths = files.map(({ path }) => path).filter(path => !/^dist\/bundle\/[\w.-]+\.(js|cjs|cache)$/.test(path))
+  const built = /^dist\/bundle\/([\w.-]+\.(js|cjs|cache)|console\/[\w.-]+\.(gz|br))$/
+  const paths = files.map(({ path }) => path).filter(path => !built.test(path))
   assert.deepEqual(paths.sort(), [
     'LICENSE',
     'README.md',
@@ -22,6 +23,7 @@ test('the package has the program, the types of the library, options and docs, a
     'config/grafana-dashboard.json',
     'config/prometheus-alerts.yml',
     'config/server.properties',
+    'dist/bundle/console/licenses.txt',
     'dist/bundle/index.d.cts',
     'dist/bundle/index.d.ts',
     'dist/bundle/jest.d.cts',
@@ -31,12 +33,14 @@ test('the package has the program, the types of the library, options and docs, a
     'dist/bundle/vitest.d.ts',
     'docs/acls.md',
     'docs/cli.md',
+    'docs/console.md',
     'docs/docker.md',
     'docs/doctor.md',
     'docs/faults.md',
     'docs/http-controls.md',
     'docs/monitoring.md',
     'docs/quotas.md',
+    'docs/registry.md',
     'docs/replication.md',
     'docs/sasl.md',
     'docs/scaling.md',
@@ -91,7 +95,7 @@ test('import and require give the same functions, and the broker that they start
   execFileSync(process.execPath, [join(folder, 'program.cjs')], { encoding: 'utf8', stdio: 'pipe', timeout: 60_000 })
 })
 
-test('a node without options for them loads neither the admin commands, nor test controls, nor metrics', () => {
+test('a node without options for them loads no admin commands, test controls, metrics, registry or console', () => {
   const program = `
     import { CompiledScripts } from './dist/src/cli/compiled-scripts.js'
     const scripts = new CompiledScripts(process.cwd() + '/dist/bundle', '', ({ cachePath }) => console.log(cachePath))
@@ -105,9 +109,20 @@ test('a node without options for them loads neither the admin commands, nor test
   })
   const textOf = (paths: readonly string[]) => paths.map(path => readFileSync(path, 'latin1')).join()
   const loaded = textOf([...output.matchAll(/^(.*)\.\w+\.cache$/gm)].map(match => `${match[1]}.cjs`))
-  const all = textOf(readdirSync('dist/bundle').map(name => join('dist/bundle', name)))
+  const all = textOf(
+    readdirSync('dist/bundle')
+      .filter(name => name !== 'console')
+      .map(name => join('dist/bundle', name)),
+  )
   assert.ok(loaded.includes('function createBroker('))
-  for (const text of ['function addAdminCommands(', 'loseResponse', 'function applySeed(', '# TYPE ']) {
+  for (const text of [
+    'function addAdminCommands(',
+    'loseResponse',
+    'function applySeed(',
+    '# TYPE ',
+    'function openRegistry(',
+    'function startConsole(',
+  ]) {
     assert.deepEqual([all.includes(text), loaded.includes(text)], [true, false], text)
   }
 })

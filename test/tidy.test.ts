@@ -15,7 +15,7 @@ const WORLD = [
   /^src\/admin\//,
   /^src\/cli\//,
   /^src\/console\//,
-  /^src\/http\/server\.ts$/,
+  /^src\/http\/(secure-)?server\.ts$/,
   /^src\/metrics\/process-metrics\.ts$/,
   /^src\/testing\//,
   /^src\/main\.ts$/,

@@ -126,7 +126,7 @@ export class Client {
     return this.retrying(async () => {
       const { controllerId } = await this.metadata([])
       const address = this.#brokers.get(controllerId) ?? this.#known!
-      await this.#connections.open(address)
+      await this.#connections.open(address, api.name)
       try {
         const response = await this.#connections.send(address, api, request)
         for (const outcome of outcomesOf(response)) checked(outcome, subject)

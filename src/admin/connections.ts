@@ -17,19 +17,23 @@ const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
   ListOffsets: [2, 7],
   Metadata: [4, 12],
   OffsetCommit: [2, 8],
-  OffsetFetch: [2, 7],
+  OffsetFetch: [2, 9],
   FindCoordinator: [0, 3],
   InitProducerId: [0, 4],
   DescribeGroups: [0, 5],
   UpdateFeatures: [1, 2],
 }
 
+/** Responses come in order. Requests that may wait for another node get their own connection, and delay no others. */
+const CHANGES = /^(Create|Delete|Alter|Incremental|Elect|Update|Unregister|Produce|InitProducerId|OffsetCommit)/
+const FORWARDED_READS = ['DescribeQuorum', 'ListPartitionReassignments', 'DescribeShareGroupOffsets']
+
 interface Link {
   readonly peer: Peer
   readonly apiKeys: ResponseOutputOf<typeof ApiVersions>['apiKeys']
 }
 
-/** One connection for each address, opened when a request needs it. */
+/** The connections to each address, opened when a request needs them. */
 export class Connections {
   readonly #settings: ClientSettings
   readonly #clock = createNodeClock()
@@ -48,7 +52,7 @@ export class Connections {
     api: Api<Q, R>,
     request: Encodable<Q>,
   ): Promise<Decoded<R>> {
-    const { peer, apiKeys } = await this.open(to)
+    const { peer, apiKeys } = await this.open(to, api.name)
     const [from, until] = VERSIONS[api.name] ?? [api.versions.from, api.versions.to]
     const served = apiKeys.find(({ apiKey }) => apiKey === api.key)
     if (served === undefined || served.maxVersion < from || served.minVersion > until) {
@@ -59,8 +63,8 @@ export class Connections {
     return peer.send(api, Math.min(served.maxVersion, until), request).catch(unreachable)
   }
 
-  async open(address: Address): Promise<Link> {
-    const key = addressText(address)
+  async open(address: Address, apiName: string): Promise<Link> {
+    const key = `${addressText(address)} ${CHANGES.test(apiName)} ${FORWARDED_READS.includes(apiName)}`
     for (let known = this.#links.get(key); known !== undefined; known = this.#links.get(key)) {
       const link = await known
       if (!link.peer.isClosed) return link

@@ -73,7 +73,7 @@ async function ownLogin(config: BrokerConfig, listenerName: string): Promise<Cli
   return openClientMechanism(new SaslSettings(source, ports), ports, new AbortController().signal)
 }
 
-async function tlsSettingsOf(options: ConfigMap): Promise<TlsSettings> {
+export async function tlsSettingsOf(options: ConfigMap): Promise<TlsSettings> {
   const { clientTlsSettings } = await import('../security/tls/client-settings.js')
   return clientTlsSettings(options, path => readFileSync(path))
 }

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { DialSecurity } from '../client/dialer.js'
+import type { ConfigMap } from '../config/layers.js'
 import { parseProperties } from '../config/properties.js'
 import { decodeText } from '../config/text-file.js'
 import type { Network } from '../runtime/ports.js'
@@ -29,11 +30,12 @@ export interface ClientSettings {
 
 const PORT_MAX = 65535
 
-export async function settingsOf(options: ConnectionOptions): Promise<ClientSettings> {
+/** `properties`: those of --command-config. */
+export async function settingsOf(options: ConnectionOptions): Promise<ClientSettings & { properties: ConfigMap }> {
   const { security, properties } = await readCommandConfig(options.commandConfig)
   const servers = options.bootstrapServer ?? properties.get('bootstrap.servers') ?? 'localhost:9092'
   const clientId = properties.get('client.id')?.trim() ?? 'ottla'
-  return { bootstrap: servers.split(',').map(addressOf), security, clientId, timeoutMs: options.timeout }
+  return { bootstrap: servers.split(',').map(addressOf), security, clientId, timeoutMs: options.timeout, properties }
 }
 
 async function readCommandConfig(path: string | undefined) {

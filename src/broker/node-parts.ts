@@ -6,12 +6,14 @@ import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Network } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
+import type { Authorizer } from '../security/acl/authorizer.js'
 import type { Dispatcher } from '../server/dispatcher.js'
 import type { Server } from '../server/server.js'
 import type { BrokerRole } from './broker-role.js'
 import type { ControllerRole } from './controller-role.js'
 import type { NodeDirectories } from './directories.js'
 import type { BrokerPorts } from './ports.js'
+import type { NodeSecurity } from './security.js'
 import type { NodeServices } from './serving.js'
 
 /** The parts of a node, for metrics and test controls. Change their state through requests. */
@@ -23,6 +25,8 @@ export interface NodeParts {
   readonly ports: BrokerPorts
   /** Connects to other brokers, with TLS and SASL. */
   readonly toBrokers: Network
+  readonly security: Pick<NodeSecurity, 'ofListener' | 'tls'>
+  readonly authorizer: Authorizer | null
   readonly publisher: MetadataPublisher
   readonly directories: NodeDirectories
   readonly quorum: RaftDriver

@@ -435,6 +435,8 @@ export class Node {
       image: this.#image,
       config: this.#options,
       toBrokers: this.#security.toBrokers,
+      security: this.#security,
+      authorizer: this.#authorizer,
       ports: this.#ports,
       publisher: this.#publisher,
       directories: this.#directories,

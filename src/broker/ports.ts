@@ -1,4 +1,5 @@
 import type { Disk } from '#storage/disk.js'
+import type { Broker } from '../broker.js'
 import type { RebalanceListener } from '../coordinator/group/group-turn.js'
 import type { BrokerLoggers } from '../handlers/broker-loggers.js'
 import type { Clock, Logger, Network, Random } from '../runtime/ports.js'
@@ -18,6 +19,8 @@ export interface BrokerPorts {
   readonly tap?: RequestTap
   /** For the traces of test controls. */
   readonly onRebalance?: RebalanceListener
+  /** Called when the node has started, and when it has stopped or was abandoned: see `isServing`. */
+  readonly onRun?: (broker: Broker) => void
   /** Requests to an OAuth provider. Only nodes with SASL need it. */
   readonly web?: Web
   /** The -D flags of `KAFKA_OPTS`. */

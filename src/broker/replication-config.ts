@@ -15,6 +15,10 @@ export class LiveReplicationConfig implements ReplicationConfig {
     return this.#config().get('consumer.fetch.max.wait.ms')
   }
 
+  get hasRegistry() {
+    return Boolean(this.#config().get('registry.listener'))
+  }
+
   get fetchMaxBytes() {
     return this.#config().get('fetch.max.bytes')
   }

@@ -52,6 +52,11 @@ export class NodeSecurity {
     if (this.#isClosed) throw new Error('the node was stopped before it was ready')
   }
 
+  /** Null before `open`, and without TLS. */
+  get tls(): NodeTls | null {
+    return this.#tls
+  }
+
   /** Null for PLAINTEXT. */
   ofListener({ name, securityProtocol: protocol }: Endpoint): ListenerSecurity | null {
     if (protocol === 'PLAINTEXT') return null

@@ -1,4 +1,5 @@
 /** Prepares the processes of `ottla cluster --nodes`. */
+
 import { rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
@@ -10,6 +11,7 @@ import { availableMemory } from '../runtime/node/memory.js'
 import { createNodeRandom } from '../runtime/node/random.js'
 import { expectSafeStart, folderOf, readNodesFile, writeNodesFile } from './cluster-directory.js'
 import { type Layout, layoutOf, type NodesFlags, nodeOptionsOf, type Shape } from './cluster-layout.js'
+import { serviceArguments } from './cluster-services.js'
 import { clusterIdOfVoters, formatNewNode } from './first-format.js'
 import { configOf } from './load-config.js'
 
@@ -53,7 +55,11 @@ export function prepareNodes(flags: NodesFlags): PreparedNodes {
     const { http } = layout
     const nodes = written.map(({ folder }, index) => ({
       name: basename(folder),
-      args: [`${folder}.properties`, ...(http === null ? [] : ['--http', `${http.prefix}${http.port + index}`])],
+      args: [
+        `${folder}.properties`,
+        ...(http === null ? [] : ['--http', `${http.prefix}${http.port + index}`]),
+        ...serviceArguments(flags, index),
+      ],
       env,
     }))
     const { config } = written[0]!

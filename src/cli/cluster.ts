@@ -7,6 +7,7 @@ import { printable } from '../runtime/printable.js'
 import type { NodesFlags } from './cluster-layout.js'
 import { type NodeProcess, type PreparedNodes, prepareNodes } from './cluster-nodes.js'
 import { type ClusterEffect, type ClusterEvent, ClusterPlan } from './cluster-plan.js'
+import { serviceArguments } from './cluster-services.js'
 import type { LogLevelName } from './logger.js'
 import { PrefixedLines } from './prefixed-lines.js'
 import { onSignals } from './signals.js'
@@ -57,7 +58,11 @@ export async function cluster(given: readonly string[], options: ClusterOptions,
   const files = given.length > 0 ? given : defaultFiles(configFolder)
   const missing = files.filter(file => !existsSync(file))
   if (missing.length > 0) return complain(missing.map(file => `${file} does not exist; allowed are properties files`))
-  const nodes = files.map(file => ({ name: basename(file, '.properties'), args: [file], env: {} }))
+  const nodes = files.map((file, index) => ({
+    name: basename(file, '.properties'),
+    args: [file, ...serviceArguments(options, index)],
+    env: {},
+  }))
   return supervise(nodes, { ...options, stopTimeoutMs: STOP_TIMEOUT_MS })
 }
 

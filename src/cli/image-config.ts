@@ -21,7 +21,7 @@ export function loadImageConfig(
   const options = readImageOptions(environment, assignments, { read: readIfThere })
   if (!options.ok) return options
   // As in the apache/kafka image, any option of Kafka replaces all defaults of the image.
-  const profile = options.sources.every(isOnlyMonitoring) ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
+  const profile = options.sources.every(isOnlyForServers) ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
   const loaded = configOf(options.sources, options.dev ? { ...profile, ...devProfile } : profile)
   return loaded.ok ? { ok: true, config: { options, loaded } } : loaded
 }
@@ -39,8 +39,10 @@ export function loadRunningConfig(environment: Environment): ReturnType<typeof l
   return loadImageConfig(environment, [`KAFKA_ADVERTISED_LISTENERS=${reachable}`])
 }
 
-function isOnlyMonitoring({ properties }: ConfigSource): boolean {
-  return properties.size > 0 && [...properties.keys()].every(name => /^(http|metrics\.otlp)\./.test(name))
+function isOnlyForServers({ properties }: ConfigSource): boolean {
+  return (
+    properties.size > 0 && [...properties.keys()].every(name => /^(http|registry|console|metrics\.otlp)\./.test(name))
+  )
 }
 
 function readIfThere(path: string): string | null {

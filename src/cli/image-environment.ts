@@ -200,7 +200,7 @@ const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Options with secrets or certificates. Their values may have several lines, and never appear in messages. */
-const SECRET_OPTION = /(password|secret|^http\.token|\.key|jaas\.config|certificate\.chain|\.certificates)$/
+const SECRET_OPTION = /(password|secret|^(http|console)\.token|\.key|jaas\.config|certificate\.chain|\.certificates)$/
 
 /**
  * Sets the options for key stores from variables that name files in the folder for secrets. The apache/kafka image

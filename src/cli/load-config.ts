@@ -26,6 +26,8 @@ export interface ConfigChoices {
   readonly data?: string
   readonly dev?: boolean
   readonly http?: string
+  readonly registry?: string
+  readonly console?: string
   readonly controls?: boolean
 }
 
@@ -63,7 +65,10 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
   }
   const overrides = optionSource(new Map(Object.entries(choices.override)), '--override')
   if (choices.data !== undefined) sources.push(optionSource(new Map([['log.dirs', choices.data]]), '--data'))
-  if (choices.http !== undefined) sources.push(optionSource(new Map([['http.listener', choices.http]]), '--http'))
+  for (const flag of ['http', 'registry', 'console'] as const) {
+    const address = choices[flag]
+    if (address !== undefined) sources.push(optionSource(new Map([[`${flag}.listener`, address]]), `--${flag}`))
+  }
   if (choices.controls === true) sources.push(optionSource(new Map([['http.controls.enable', 'true']]), '--controls'))
   const dev = choices.dev === true ? devProfile : {}
   if (file === undefined) {

@@ -5,7 +5,7 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import type { ClockOptions } from '../control/lifecycle/lifecycle-types.js'
 import type { Seed } from '../control/seed/seed.js'
 import type { SingleNode } from '../control/single-node.js'
-import { monitorIfConfigured } from '../testing/optional-monitoring.js'
+import { NodeServers } from '../testing/node-servers.js'
 
 export interface NodeChoices {
   /** The path of a seed file. */
@@ -16,7 +16,7 @@ export interface NodeChoices {
   readonly isImage?: boolean
 }
 
-/** The node of this process, with its seed, HTTP server and test controls. */
+/** The node of this process, with its seed, HTTP servers and test controls. */
 export interface ProcessNode {
   /** A reset replaces it. */
   readonly broker: Broker
@@ -29,34 +29,37 @@ export interface ProcessNode {
 }
 
 /** Loads only the parts that are asked for, and changes no file. Rejects with a message for the user. */
-export async function openNode(config: BrokerConfig, ports: BrokerPorts, choices: NodeChoices): Promise<ProcessNode> {
+export async function openNode(config: BrokerConfig, given: BrokerPorts, choices: NodeChoices): Promise<ProcessNode> {
+  const servers = new NodeServers()
+  const ports = { ...given, onRun: servers.onRun }
   const seed = choices.seed === undefined ? null : await readSeed(choices.seed)
   const controlled = await controlledNode(config, ports, choices)
   const node = controlled ?? createBroker(config, ports)
   const broker = (): Broker => ('broker' in node ? node.broker : node)
   const options = { config, logger: ports.logger, broker, isImage: choices.isImage ?? false }
-  const monitoring = await monitorIfConfigured(options, controlled?.controls.forClusters ?? null)
-  const url = monitoring?.url ?? null
+  await servers.start(options, controlled?.controls.forClusters ?? null)
+  const { httpUrl, registryUrl, consoleUrl } = servers.urls
+  const urls = Object.entries({ HTTP: httpUrl, 'schema registry': registryUrl, console: consoleUrl })
   return {
     get broker() {
       return broker()
     },
     failed: node.failed,
-    notes: url === null ? [] : [`HTTP on ${url}`],
+    notes: urls.flatMap(([name, url]) => (url === null ? [] : `${name} on ${url}`)),
     start: async () => {
       await node.start()
       if (seed !== null) await (await import('../control/seed/apply-seed.js')).applySeed(seed, () => [broker()])
       controlled?.controls.lifecycle.saveInitial()
-      monitoring?.ready()
+      servers.ready()
     },
     stop: async () => {
       await node.stop()
-      await monitoring?.close()
+      await servers.close()
     },
     abandon: async () => {
       if (controlled === null) broker().abandon()
       else await controlled.controls.close().then(() => controlled.kill())
-      await monitoring?.close()
+      await servers.close()
     },
   }
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { Command, Option } from 'commander'
 import type { CertificatesOptions } from './certificates.js'
 import type { ClusterOptions } from './cluster.js'
+import type { ConsoleFlags } from './console.js'
 import type { DoctorOptions } from './doctor/doctor.js'
 import type { FormatOptions } from './format.js'
 import { say } from './say.js'
@@ -60,6 +61,9 @@ function fail(message: string): never {
 const logLevel = () =>
   new Option('--log-level <level>', 'lowest log level that is printed').choices(LOG_LEVELS).default('info')
 
+const service = (flag: string, description: string, port: number) =>
+  new Option(`--${flag} [address]`, description).preset(String(port))
+
 /** Runs a command line, and sets the exit status of the process. */
 export async function run(args: readonly string[], around: Surroundings): Promise<void> {
   const program = new Command('ottla')
@@ -69,6 +73,7 @@ export async function run(args: readonly string[], around: Surroundings): Promis
   addStart(program, around)
   const cluster = addCluster(program, around)
   addContainer(program)
+  addConsole(program)
   addTools(program)
   // Nodes and health checks start without the script of the other commands.
   if (!program.commands.some(command => command !== cluster && command.name() === args[0])) {
@@ -96,6 +101,8 @@ function addStart(program: Command, around: Surroundings): void {
     .option('--dev', 'for development: consumers do not wait for rebalances and expired sessions')
     .option('--seed <file>', 'create the topics, users, ACLs and records of a YAML or JSON file (docs/seed.md)')
     .option('--http <[host:]port>', 'serve /livez, /readyz and /metrics; on loopback unless a host is given')
+    .addOption(service('registry', 'serve a schema registry at [host:]port (docs/registry.md)', 8081))
+    .addOption(service('console', 'serve the web console at [host:]port (docs/console.md)', 8080))
     .option('--controls', 'serve the test controls over HTTP; needs --http')
     .addOption(
       new Option('--clock <kind>', 'virtual: the test controls can advance the time').choices(['real', 'virtual']),
@@ -124,6 +131,8 @@ function addCluster(program: Command, around: Surroundings): Command {
     .option('--host <address>', 'with --nodes: address to listen on and to advertise; default: localhost')
     .option('--port <number>', "with --nodes: the first node's port for clients; default: 9092")
     .option('--http <[host:]port>', "with --nodes: the first node's port for /livez, /readyz and /metrics")
+    .addOption(service('registry', "the first node's schema registry; each further node adds 10 to the port", 8081))
+    .addOption(service('console', "the first node's web console; each further node adds 10 to the port", 8080))
     .option('--machines <hosts>', 'with --nodes: the --host of each machine of the cluster, separated by commas')
     .addOption(logLevel())
     .action(async (files: string[], options: ClusterOptions) => {
@@ -151,6 +160,21 @@ function addContainer(program: Command): void {
     .action(async (address: string | undefined, options: { commandConfig?: string }) => {
       const { health } = await import('./health.js')
       process.exitCode = await health(address, options.commandConfig)
+    })
+}
+
+function addConsole(program: Command): void {
+  program
+    .command('console')
+    .description('serve the web console for any Kafka cluster (docs/console.md)')
+    .argument('[address]', 'host:port, or several separated by commas; default: localhost:9092')
+    .option('--listen <[host:]port>', 'address of the console; on loopback unless a host is given', '8080')
+    .option('--registry <url>', 'a schema registry, or several of its nodes separated by commas')
+    .option('--command-config <file>', "TLS and SASL settings, as for Kafka's tools")
+    .option('--read-only', 'refuse all changes')
+    .action(async (address: string | undefined, flags: ConsoleFlags) => {
+      const { runConsole } = await import('./console.js')
+      process.exitCode = await runConsole(address, flags)
     })
 }
 

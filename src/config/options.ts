@@ -1,3 +1,4 @@
+import { consoleOptions } from './broker-options/console.js'
 import { groupsOptions } from './broker-options/groups.js'
 import { httpOptions } from './broker-options/http.js'
 import { kraftOptions } from './broker-options/kraft.js'
@@ -49,6 +50,7 @@ export const brokerOptions = {
   ...saslOptions,
   ...oauthOptions,
   ...throttleOptions,
+  ...consoleOptions,
   ...httpOptions,
   ...registryOptions,
   ...noWaitingOptions,

@@ -12,27 +12,37 @@ export interface AccessRules {
   readonly token?: string | null
 }
 
+/** Throws HttpError unless the request may use a route that is not public. */
+export function checkAccess(request: Pick<HttpRequest, 'header'>, rules: AccessRules): void {
+  if (rules.token) {
+    const given = /^Bearer +(\S+)$/i.exec(request.header('authorization') ?? '')?.[1] ?? ''
+    if (isSameToken(given, rules.token)) return
+    const message = 'send the value of http.token in the header "Authorization: Bearer TOKEN"'
+    throw new HttpError(401, message, { 'www-authenticate': 'Bearer' })
+  }
+  checkOrigin(request, rules.host, 'set http.token')
+}
+
 /**
- * Throws HttpError unless the request may use a route that is not public.
+ * Throws HttpError if the request may come from the page of another site. `remedy` allows other names for loopback.
  *
  * Without a token, a web page in the user's browser could reach the server: directly, or by pointing its own host name
  * at this machine. Browsers name the page in the headers Origin and Host.
  */
-export function checkAccess(request: Pick<HttpRequest, 'header'>, rules: AccessRules): void {
-  if (rules.token) {
-    const given = /^Bearer +(\S+)$/i.exec(request.header('authorization') ?? '')?.[1] ?? ''
-    if (timingSafeEqual(hashOf(given), hashOf(rules.token))) return
-    const message = 'send the value of http.token in the header "Authorization: Bearer TOKEN"'
-    throw new HttpError(401, message, { 'www-authenticate': 'Bearer' })
-  }
+export function checkOrigin(request: Pick<HttpRequest, 'header'>, boundHost: string, remedy: string): void {
   const host = request.header('host') ?? 'localhost'
   const origin = request.header('origin')
-  if (origin !== undefined && (origin !== `http://${host}` || !FIXED_HOST.test(host))) {
+  if (origin !== undefined && (![`http://${host}`, `https://${host}`].includes(origin) || !FIXED_HOST.test(host))) {
     throw new HttpError(403, 'requests from web pages of other sites are not allowed')
   }
-  if (isLoopback(rules.host) && !FIXED_HOST.test(host)) {
-    throw new HttpError(403, 'this server listens on loopback: call it as localhost or 127.0.0.1, or set http.token')
+  if (isLoopback(boundHost) && !FIXED_HOST.test(host)) {
+    throw new HttpError(403, `this server listens on loopback: call it as localhost or 127.0.0.1, or ${remedy}`)
   }
+}
+
+/** Takes the same time wherever the texts differ. */
+export function isSameToken(given: string, expected: string): boolean {
+  return timingSafeEqual(hashOf(given), hashOf(expected))
 }
 
 function hashOf(text: string): Buffer {

@@ -18,8 +18,13 @@ export function isLoopback(host: string): boolean {
   return /^(localhost|127(\.\d+){3}|::1)$/i.test(host)
 }
 
+/** The host at which programs on the same machine reach a server that listens on `host`. */
+export function reachableHost(host: string): string {
+  return host === '' || host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host
+}
+
 /** The URL at which programs on the same machine reach a server. */
-export function urlOf({ host, port }: HttpAddress): string {
-  const reachable = host === '' || host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host
-  return `http://${reachable.includes(':') ? `[${reachable}]` : reachable}:${port}`
+export function urlOf({ host, port }: HttpAddress, scheme = 'http'): string {
+  const reachable = reachableHost(host)
+  return `${scheme}://${reachable.includes(':') ? `[${reachable}]` : reachable}:${port}`
 }

@@ -15,6 +15,12 @@ export interface Route {
 }
 
 export interface HttpRequest {
+  /** Without the query, and not decoded. */
+  readonly path: string
+  /** Without a port, as in ACLs. */
+  readonly clientAddress: string
+  /** The certificate of the client, if the trust store accepts it. */
+  certificate(): Buffer | null
   /** The parameters of the path, decoded. */
   readonly params: Readonly<Record<string, string | undefined>>
   readonly query: URLSearchParams

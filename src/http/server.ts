@@ -1,12 +1,15 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { MemoryBudget } from '../runtime/memory-budget.js'
+import { plainAddress } from '../runtime/node/network.js'
 import type { Logger, Millis } from '../runtime/ports.js'
 import { type AccessRules, checkAccess } from './access.js'
 import { type HttpAddress, urlOf } from './address.js'
 import { RequestBody } from './body.js'
 import { HttpError, type HttpRequest, type HttpResponse, json, type Route } from './route.js'
 import { Router } from './router.js'
+import type { ServerTls } from './secure-server.js'
 
 const CONNECTIONS_MAX = 1000
 /** Requests of one connection that wait for an earlier response. */
@@ -19,8 +22,13 @@ const UNSENT_BYTES_MAX = 64 * 1048576
 const IDLE_MS: Millis = 75_000
 
 export interface HttpServerOptions extends HttpAddress, AccessRules {
-  readonly routes: readonly Route[]
+  readonly routes: readonly Route[] | Pick<Router, 'find'>
   readonly logger: Logger
+  readonly tls?: ServerTls | null
+  /** Replaces `checkAccess` for routes that are not public. */
+  guard?(request: HttpRequest): void
+  /** By default `{ "error": message }`. */
+  errorOf?(error: HttpError): HttpResponse
 }
 
 export interface HttpServer {
@@ -32,17 +40,23 @@ export interface HttpServer {
 
 /** Rejects with the error of the operating system if it cannot listen. The server does not keep the process alive. */
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
-  const { host, logger } = options
+  const { host, logger, tls } = options
   const exchanges = new Exchanges(options)
-  const server = createServer({ keepAliveTimeout: IDLE_MS }, (incoming, outgoing) => {
+  const serve = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
     exchanges.serve(incoming, outgoing).catch((error: unknown) => {
       logger.error({ err: error }, 'cannot send an HTTP response')
       outgoing.destroy()
     })
-  })
+  }
+  const times = { keepAliveTimeout: IDLE_MS }
+  const server = tls
+    ? (await import('./secure-server.js')).createSecureServer(tls, times, serve)
+    : createServer(times, serve)
   server.maxConnections = CONNECTIONS_MAX
   server.timeout = IDLE_MS
-  server.on('connection', socket => socket.unref())
+  // The server itself does not know the connections that are in their TLS handshake.
+  const sockets = new Set<Socket>()
+  server.on('connection', socket => sockets.add(socket.unref().once('close', () => sockets.delete(socket))))
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject)
     server.listen({ port: options.port, exclusive: true, ...(host === '' ? {} : { host }) }, resolve)
@@ -53,15 +67,15 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const close = (): Promise<void> =>
     new Promise(resolve => {
       server.close(() => resolve())
-      server.closeAllConnections()
+      for (const socket of sockets) socket.destroy()
     })
-  return { port, url: urlOf({ host, port }), close }
+  return { port, url: urlOf({ host, port }, tls ? 'https' : 'http'), close }
 }
 
 /** Passes requests to their routes and sends the responses. */
 class Exchanges {
   readonly #options: HttpServerOptions
-  readonly #router: Router
+  readonly #router: Pick<Router, 'find'>
   readonly #bodies = new MemoryBudget(BODY_BYTES_MAX)
   /** The size of each response that is being sent, oldest first. */
   readonly #unsent = new Map<ServerResponse, number>()
@@ -70,7 +84,7 @@ class Exchanges {
 
   constructor(options: HttpServerOptions) {
     this.#options = options
-    this.#router = new Router(options.routes)
+    this.#router = 'length' in options.routes ? new Router(options.routes) : options.routes
   }
 
   async serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
@@ -101,25 +115,30 @@ class Exchanges {
   async #respond(incoming: IncomingMessage, body: RequestBody, signal: AbortSignal): Promise<HttpResponse> {
     const { method = 'GET', url = '/', headers } = incoming
     const [path = ''] = url.split('?', 1)
+    const socket: Partial<TLSSocket> = incoming.socket as TLSSocket
+    const { guard = request => checkAccess(request, this.#options), errorOf = plainError } = this.#options
     try {
       const { route, params } = this.#router.find(method, path)
       const request: HttpRequest = {
+        path,
         params,
+        clientAddress: plainAddress(socket.remoteAddress ?? ''),
+        certificate: () => (socket.authorized ? (socket.getPeerCertificate?.()?.raw ?? null) : null),
         query: new URLSearchParams(url.slice(path.length)),
         signal,
         header: name => headers[name]?.toString(),
         bytes: () => body.bytes(),
         json: () => body.json(),
       }
-      if (route.isPublic !== true) checkAccess(request, this.#options)
+      if (route.isPublic !== true) guard(request)
       return await route.handle(request)
     } catch (error) {
       if (error instanceof HttpError) {
-        const response = json({ error: error.message }, error.status)
+        const response = errorOf(error)
         return { ...response, headers: { ...response.headers, ...error.headers } }
       }
       if (!signal.aborted) this.#options.logger.error({ err: error, method }, 'unexpected error in an HTTP request')
-      return json({ error: 'unexpected error: see the log of the node' }, 500)
+      return errorOf(new HttpError(500, 'unexpected error: see the log of the node'))
     }
   }
 
@@ -145,4 +164,8 @@ class Exchanges {
     this.#unsentBytes -= this.#unsent.get(outgoing) ?? 0
     this.#unsent.delete(outgoing)
   }
+}
+
+function plainError({ status, message }: HttpError): HttpResponse {
+  return json({ error: message }, status)
 }

@@ -25,12 +25,7 @@ export function httpSettingsOf(config: BrokerConfig, isImage: boolean): HttpSett
   if (text === '' && hasControls)
     throw new Error(`the test controls need HTTP: add --http ${IMAGE_PORT}, or set http.listener`)
   if (text === '') return null
-  const address = parseAddress(text, isImage ? widestHostOf(config) : '127.0.0.1')
-  if (address === null) {
-    throw new Error(
-      `http.listener=${printable(text)}: expected a port up to 65535, host:port, or :port for every interface`,
-    )
-  }
+  const address = addressOfOption('http.listener', text, config, isImage)
   const isOptional = given === null && !hasControls
   const rival = config.node.listeners.find(({ port }) => port !== 0 && port === address.port)
   if (rival !== undefined && isOptional) return null
@@ -45,6 +40,12 @@ export function httpSettingsOf(config: BrokerConfig, isImage: boolean): HttpSett
     )
   }
   return { ...address, token, isOptional, showsNames: !needsToken }
+}
+
+export function addressOfOption(option: string, text: string, config: BrokerConfig, isImage: boolean): HttpAddress {
+  const address = parseAddress(text, isImage ? widestHostOf(config) : '127.0.0.1')
+  if (address !== null) return address
+  throw new Error(`${option}=${printable(text)}: expected a port up to 65535, host:port, or :port for every interface`)
 }
 
 /** A container in the network of its host may keep Kafka's listeners off some interfaces. HTTP does the same. */

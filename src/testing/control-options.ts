@@ -1,13 +1,26 @@
 import type { SeedOptions } from '../control/data/data-types.js'
 import type { ClockOptions } from '../control/lifecycle/lifecycle-types.js'
 
-/** The arguments of the test controls. */
+/** The arguments of the test controls and the HTTP servers. */
 export interface ControlOptions extends SeedOptions, ClockOptions {
   /**
    * Serves health, metrics and the test controls over HTTP on 127.0.0.1: true for any free port, or a port. In a
    * cluster, each node has a server, and the port is that of node 1.
    */
   readonly http?: boolean | number
+  /** Serves a schema registry with Confluent's API. The values are those of `http`. */
+  readonly registry?: boolean | number
+  /** Serves the web console. The values are those of `http`. */
+  readonly console?: boolean | number
+}
+
+/** Each is 'http://127.0.0.1:port' with its argument; otherwise null. */
+export interface ServerUrls {
+  readonly httpUrl: string | null
+  /** Begins with https if clients use TLS. */
+  readonly registryUrl: string | null
+  /** Begins with https if clients use TLS. */
+  readonly consoleUrl: string | null
 }
 
 export const CONTROL_ARGUMENTS: Readonly<Record<keyof ControlOptions, true>> = {
@@ -15,16 +28,24 @@ export const CONTROL_ARGUMENTS: Readonly<Record<keyof ControlOptions, true>> = {
   records: true,
   clock: true,
   http: true,
+  registry: true,
+  console: true,
 }
 
 const PORT_MAX = 65535
 
-/** The options that the argument `http` stands for. Throws TypeError if it is invalid. */
-export function httpProfile(http: ControlOptions['http'] = false, nodeId = 1): Readonly<Record<string, string>> {
-  if (http === false) return {}
-  const port = http === true ? 0 : http
-  if (!Number.isInteger(port) || port < 0 || port > PORT_MAX) {
-    throw new TypeError(`http: allowed are true, false and a port from 0 to ${PORT_MAX}`)
+/** The options that the arguments for servers stand for. Throws TypeError if one is invalid. */
+export function httpProfile(options: ControlOptions, nodeId = 1): Readonly<Record<string, string>> {
+  const profile: Record<string, string> = {}
+  for (const name of ['http', 'registry', 'console'] as const) {
+    const { [name]: given = false } = options
+    if (given === false) continue
+    const port = given === true ? 0 : given
+    if (!Number.isInteger(port) || port < 0 || port > PORT_MAX) {
+      throw new TypeError(`${name}: allowed are true, false and a port from 0 to ${PORT_MAX}`)
+    }
+    profile[`${name}.listener`] = `127.0.0.1:${nodeId === 1 ? port : 0}`
+    if (name === 'http') profile['http.controls.enable'] = 'true'
   }
-  return { 'http.listener': `127.0.0.1:${nodeId === 1 ? port : 0}`, 'http.controls.enable': 'true' }
+  return profile
 }

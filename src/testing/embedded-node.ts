@@ -5,11 +5,10 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import type { Controls } from '../control/controls.js'
 import { directoriesOf } from '../control/lifecycle/node-set.js'
 import { RunDisk } from '../control/lifecycle/run-disk.js'
-import type { Monitoring } from '../http/monitoring.js'
 import { now } from '../runtime/node/real-time.js'
 import { whileAlive } from '../runtime/node/while-alive.js'
+import { NodeServers } from './node-servers.js'
 import { NodeStart } from './node-start.js'
-import { monitorIfConfigured } from './optional-monitoring.js'
 import type { Roles } from './roles.js'
 import type { ClusterNode } from './start-cluster.js'
 
@@ -35,6 +34,8 @@ export class EmbeddedNode implements ClusterNode {
   directory = ''
   logDirectories: readonly string[] = []
   httpUrl: string | null = null
+  registryUrl: string | null = null
+  consoleUrl: string | null = null
   #brokerPort = 0
   /** Set from the start of the node until it is told to stop. */
   #broker: Broker | null = null
@@ -44,7 +45,7 @@ export class EmbeddedNode implements ClusterNode {
   /** Resolves when the previous broker has closed its files and ports. */
   #stopped: Promise<void> = Promise.resolve()
   #setup: NodeSetup | null = null
-  #monitoring: Promise<Monitoring | null> | null = null
+  #servers: Promise<NodeServers> | null = null
 
   constructor(nodeId: number, roles: Roles, controllerPort: number, directoryId: string) {
     this.nodeId = nodeId
@@ -90,11 +91,11 @@ export class EmbeddedNode implements ClusterNode {
       const { configOf, ports, controls, fail } = this.#expectSetup()
       const config = configOf(this.#brokerPort)
       this.logDirectories = directoriesOf(config)
-      this.#monitoring ??= this.#monitor(config)
-      await this.#monitoring
+      this.#servers ??= this.#startServers(config)
+      const { onRun } = await this.#servers
       own.expectNotEnded()
       this.#disk = new RunDisk(ports.disk)
-      const broker = controls.createBroker(config, { ...ports, disk: this.#disk.disk })
+      const broker = controls.createBroker(config, { ...ports, disk: this.#disk.disk, onRun })
       void broker.failed.then(fail)
       this.#broker = broker
       const startedAt = now()
@@ -108,21 +109,22 @@ export class EmbeddedNode implements ClusterNode {
     }
   }
 
-  /** The HTTP server runs while the node belongs to the cluster, also when the node is stopped. */
-  async #monitor(config: BrokerConfig): Promise<Monitoring | null> {
+  /** The HTTP servers run while the node belongs to the cluster, also when the node is stopped. */
+  async #startServers(config: BrokerConfig): Promise<NodeServers> {
     const { ports, controls, seeded } = this.#expectSetup()
     const options = { config, logger: ports.logger, broker: () => this.#broker }
-    const monitoring = await monitorIfConfigured(options, controls.forClusters)
-    this.httpUrl = monitoring?.url ?? null
-    void seeded.then(() => monitoring?.ready())
-    return monitoring
+    const servers = new NodeServers()
+    await servers.start(options, controls.forClusters)
+    Object.assign(this, servers.urls)
+    void seeded.then(() => servers.ready())
+    return servers
   }
 
-  async closeMonitoring(): Promise<void> {
+  async closeServers(): Promise<void> {
     // `start` has reported the error.
-    const monitoring = this.#monitoring?.catch(() => null)
-    this.#monitoring = null
-    await (await monitoring)?.close()
+    const servers = this.#servers?.catch(() => null)
+    this.#servers = null
+    await (await servers)?.close()
   }
 
   /** Prevents further starts. */

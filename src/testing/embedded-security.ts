@@ -66,6 +66,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
     const options: Record<string, string> = {
       'listener.security.protocol.map': `${client}:${client},${NODE_LISTENER}:${own},CONTROLLER:${own}`,
       'inter.broker.listener.name': NODE_LISTENER,
+      'http.login.listener.name': client,
       'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512',
       'sasl.mechanism.inter.broker.protocol': 'PLAIN',
       'sasl.mechanism.controller.protocol': 'PLAIN',

@@ -7,18 +7,17 @@ import type { TestControls } from '../control/control-types.js'
 import { applySeed } from '../control/seed/apply-seed.js'
 import { seedOfArguments } from '../control/seed/seed.js'
 import { SingleNode } from '../control/single-node.js'
-import type { Monitoring } from '../http/monitoring.js'
 import type { Logger } from '../runtime/logger.js'
 import { nodeProviderSources } from '../runtime/node/provider-sources.js'
 import { now } from '../runtime/node/real-time.js'
 import { makeTemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import { whileAlive } from '../runtime/node/while-alive.js'
-import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile } from './control-options.js'
+import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile, type ServerUrls } from './control-options.js'
 import { EmbeddedSecurity } from './embedded-security.js'
 import { type ConsoleLogger, loggerOf } from './logger-of.js'
 import { embeddedPorts } from './node-ports.js'
+import { NodeServers } from './node-servers.js'
 import type { BrokerOptions } from './option-texts.js'
-import { monitorIfConfigured } from './optional-monitoring.js'
 import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './security-options.js'
 import { warn, warnOfUnknownArguments } from './warnings.js'
 
@@ -49,14 +48,12 @@ const ARGUMENTS: Readonly<Record<keyof StartBrokerOptions, true>> = {
 }
 
 /** A broker in this process. */
-export interface EmbeddedBroker extends AsyncDisposable, EmbeddedTls, TestControls {
+export interface EmbeddedBroker extends AsyncDisposable, EmbeddedTls, ServerUrls, TestControls {
   /** 'host:port' of each listener for clients, separated by commas: the `bootstrap.servers` of clients. */
   readonly bootstrapServers: string
   /** 'host:port' of each listener for clients, for `new Kafka({ brokers })` of kafkajs. */
   readonly brokers: string[]
   readonly port: number
-  /** 'http://127.0.0.1:port' with the argument `http`; otherwise null. */
-  readonly httpUrl: string | null
   readonly clusterId: string
   /** Resolves with the error if the broker fails. */
   readonly failed: Promise<Error>
@@ -83,26 +80,26 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
   await security.prepare()
   const temporary = options.dataDirectory === undefined ? makeTemporaryDirectory() : null
   let node: SingleNode | null = null
-  let monitoring: Monitoring | null = null
+  const servers = new NodeServers()
   const stop = async (): Promise<void> => {
     await node?.stop()
-    await monitoring?.close()
+    await servers.close()
     await temporary?.remove()
   }
   try {
     const logger = loggerOf(options.logger)
     const config = configOf(options, options.dataDirectory ?? temporary!.path, security)
-    const ports = { ...embeddedPorts(options.keepAlive), logger }
+    const ports = { ...embeddedPorts(options.keepAlive), logger, onRun: servers.onRun }
     const own = new SingleNode(config, ports, { clock: options.clock, temporary: temporary?.path })
     node = own
-    monitoring = await monitorIfConfigured({ config, logger, broker: () => own.broker }, own.controls.forTests)
+    await servers.start({ config, logger, broker: () => own.broker }, own.controls.forTests)
     await own.start()
     await security.store([own.broker])
     await applySeed(seed, () => own.running())
     own.controls.lifecycle.saveInitial()
-    monitoring?.ready()
+    servers.ready()
     logger.info({}, readyLine(own.broker, now() - startedAt))
-    return embedded(own, security, monitoring?.url ?? null, stop)
+    return embedded(own, security, servers.urls, stop)
   } catch (error) {
     await stop()
     throw error
@@ -110,13 +107,13 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
 }
 
 function configOf(
-  { port = 0, options, http }: StartBrokerOptions,
+  { port = 0, options, ...servers }: StartBrokerOptions,
   directory: string,
   security: EmbeddedSecurity,
 ): BrokerConfig {
   const profile = {
     ...embeddedProfile,
-    ...httpProfile(http),
+    ...httpProfile(servers),
     listeners: `${security.brokerListeners('127.0.0.1', port)},CONTROLLER://127.0.0.1:0`,
     'log.dirs': directory,
   }
@@ -132,7 +129,7 @@ function configOf(
 function embedded(
   { broker, controls, failed }: SingleNode,
   security: EmbeddedSecurity,
-  httpUrl: string | null,
+  urls: ServerUrls,
   stop: () => Promise<void>,
 ): EmbeddedBroker {
   const listeners = broker.listeners.filter(({ kind, name }) => kind === 'broker' && security.isForClients(name))
@@ -144,7 +141,7 @@ function embedded(
   }
   return {
     ...controls.forTests,
-    httpUrl,
+    ...urls,
     bootstrapServers: brokers.join(','),
     brokers,
     port: listeners[0]!.port,

@@ -19,7 +19,7 @@ import { nodeProviderSources } from '../runtime/node/provider-sources.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import { whileAlive } from '../runtime/node/while-alive.js'
 import { type ClusterFile, REPLICAS_MAX, readClusterFile, writeClusterFile } from './cluster-file.js'
-import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile } from './control-options.js'
+import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile, type ServerUrls } from './control-options.js'
 import { EmbeddedNode, HOST } from './embedded-node.js'
 import { EmbeddedSecurity } from './embedded-security.js'
 import { HeldListeners } from './held-listeners.js'
@@ -83,14 +83,12 @@ const CLUSTER_ARGUMENTS: Readonly<Record<keyof StartClusterOptions, true>> = {
 const NODE_ARGUMENTS: Readonly<Record<keyof AddNodeOptions, true>> = { roles: true, options: true }
 
 /** A node of a cluster in this process. */
-export interface ClusterNode {
+export interface ClusterNode extends ServerUrls {
   readonly nodeId: number
   /** 'host:port' of the listener for clients, also after a restart; '' for a node that is only a controller. */
   readonly bootstrapServers: string
   /** 'host:port' of the controller listener; '' for a node that is only a broker. */
   readonly bootstrapControllers: string
-  /** 'http://127.0.0.1:port' with the argument `http`; otherwise null. */
-  readonly httpUrl: string | null
   readonly directory: string
   readonly isRunning: boolean
   /** Stops the node with a controlled shutdown, which moves leadership to other nodes. */
@@ -113,6 +111,10 @@ export interface EmbeddedCluster extends AsyncDisposable, EmbeddedTls, TestContr
   readonly bootstrapControllers: string
   /** The `httpUrl` of the first node. Its test controls work on the whole cluster. */
   readonly httpUrl: string | null
+  /** The `registryUrl` of the first broker. All brokers serve the same schemas. */
+  readonly registryUrl: string | null
+  /** The `consoleUrl` of the first broker. */
+  readonly consoleUrl: string | null
   readonly clusterId: string
   readonly nodes: readonly ClusterNode[]
   /** The id of the active controller; -1 if the running nodes know none. */
@@ -207,9 +209,17 @@ class Cluster {
       return async () => {
         const removed = this.nodes.splice(0, this.nodes.length, ...saved).filter(node => !saved.includes(node))
         this.#keep()
-        await Promise.all([...removed.map(node => node.closeMonitoring()), ...saved.map(node => node.start())])
+        await Promise.all([...removed.map(node => node.closeServers()), ...saved.map(node => node.start())])
       }
     },
+  }
+
+  get registryUrl(): string | null {
+    return this.nodes.find(node => node.registryUrl !== null)?.registryUrl ?? null
+  }
+
+  get consoleUrl(): string | null {
+    return this.nodes.find(node => node.consoleUrl !== null)?.consoleUrl ?? null
   }
 
   get httpUrl(): string | null {
@@ -326,7 +336,7 @@ class Cluster {
   async #takeBack(node: EmbeddedNode): Promise<void> {
     node.retire()
     await node.stop()
-    await node.closeMonitoring()
+    await node.closeServers()
     await this.#network.release(node.controllerPort)
     // A reset may have removed the node and its data.
     if (!this.nodes.includes(node)) return
@@ -391,7 +401,7 @@ class Cluster {
     const left = await Promise.allSettled(this.nodes.map(node => node.leave()))
     // An error of one node must not keep the others from stopping.
     const stopped = await Promise.allSettled(this.nodes.map(node => node.stop()))
-    await Promise.all(this.nodes.map(node => node.closeMonitoring()))
+    await Promise.all(this.nodes.map(node => node.closeServers()))
     await this.#network.release()
     await this.#temporary?.remove()
     for (const outcome of [...left, ...stopped]) if (outcome.status === 'rejected') throw outcome.reason
@@ -411,7 +421,7 @@ class Cluster {
     const configOf = (brokerPort: number): BrokerConfig => {
       this.#expectMember(node)
       const profile = {
-        ...httpProfile(this.#options.http, node.nodeId),
+        ...httpProfile(this.#options, node.nodeId),
         ...clusterProfile(this.#replicasMax),
         ...placeOf(node, this.#security.brokerListeners(HOST, brokerPort)),
         [quorumOption[0]]: quorumOption[1],

@@ -16,6 +16,12 @@ export const httpOptions = {
     'Serves the test controls over HTTP. They can read and delete all data. Not in Kafka.',
     OWN,
   ),
+  'http.login.listener.name': string(
+    null,
+    'The Kafka listener whose TLS and logins the schema registry and the console use; by default the most ' +
+      'protected one. Not in Kafka.',
+    OWN,
+  ),
   'metrics.otlp.endpoint': string(
     null,
     'URL of an OpenTelemetry collector that receives the metrics by OTLP/HTTP. Not in Kafka.',

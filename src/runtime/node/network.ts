@@ -199,7 +199,7 @@ function reason(error: unknown): string {
 const MAPPED_IPV4 = '::ffff:'
 
 /** Converts an IPv4-mapped IPv6 address to IPv4. */
-function plainAddress(address: string): string {
+export function plainAddress(address: string): string {
   return address.startsWith(MAPPED_IPV4) && net.isIPv4(address.slice(MAPPED_IPV4.length))
     ? address.slice(MAPPED_IPV4.length)
     : address

@@ -26,7 +26,7 @@ async function request(asked: WebRequest): Promise<WebResponse> {
   const tls = asked.tls === null ? { rejectUnauthorized: true } : (await import('./tls.js')).tlsOptionsOf(asked.tls)
   let cancelTimer = (): void => {}
   return new Promise<WebResponse>((resolve, reject) => {
-    const method = body === null ? 'GET' : 'POST'
+    const { method = body === null ? 'GET' : 'POST' } = asked
     const sent = client.request(url, { ...tls, method, headers, signal, agent: false })
     const fail = (error: Error): void => {
       reject(error)

@@ -4,7 +4,8 @@ import type { Clock, Logger, Millis, Random, TlsSettings } from '../../runtime/p
 export interface WebRequest {
   readonly url: URL
   readonly headers: Readonly<Record<string, string>>
-  /** The body of a POST; null for a GET. */
+  /** By default POST with a body, and GET without. */
+  readonly method?: string
   readonly body: string | null
   /** Null for the defaults of Node.js. */
   readonly tls: TlsSettings | null

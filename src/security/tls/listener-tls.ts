@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { SecurityProtocol } from '../../config/listeners.js'
-import type { Clock, Logger, Millis, TlsContext, TlsEngine } from '../../runtime/ports.js'
+import type { Clock, Logger, Millis, TlsContext, TlsEngine, TlsSettings } from '../../runtime/ports.js'
 import { type PrincipalRules, parsePrincipalRules } from './principal-rules.js'
 import { openSslName, settingsOf } from './settings.js'
 import { listenerPrefix, listenerSslValues, type SslValues } from './ssl-values.js'
@@ -36,6 +36,7 @@ interface Loaded {
   readonly rules: PrincipalRules
   readonly server: TlsContext
   client: TlsContext | null
+  readonly settings: { server?: TlsSettings; client?: TlsSettings }
 }
 
 /** The stores of one listener name. A reload affects only new connections, and a failed reload changes nothing. */
@@ -69,6 +70,13 @@ export class ListenerTls {
   get client(): TlsContext {
     this.#loaded.client ??= this.#contextOf(this.#loaded.values, this.#loaded.stores, 'client')
     return this.#loaded.client
+  }
+
+  /** The same object until the next reload. */
+  settings(side: 'server' | 'client'): TlsSettings {
+    const { settings, values, stores } = this.#loaded
+    settings[side] ??= settingsOf(values, stores, side, this.#ports.engine.cipherSuites)
+    return settings[side]
   }
 
   get rules(): PrincipalRules {
@@ -135,7 +143,7 @@ export class ListenerTls {
     // Throws now, and not in a later poll, if a date cannot be read.
     expiryWarnings(stores, this.#ports.clock.wallTime())
     const rules = parsePrincipalRules(values['ssl.principal.mapping.rules'])
-    return { values, version: files.version, stores, rules, server, client: null }
+    return { values, version: files.version, stores, rules, server, client: null, settings: {} }
   }
 
   #contextOf(values: SslValues, stores: Stores, side: 'server' | 'client'): TlsContext {

@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { readMap, securityProtocolOf } from '../../config/listeners.js'
-import type { Clock, Logger, Millis, Network, Timer, TlsContext } from '../../runtime/ports.js'
+import type { Clock, Logger, Millis, Network, Timer, TlsContext, TlsSettings } from '../../runtime/ports.js'
 import { ANONYMOUS, type Principal, userPrincipal } from '../principal.js'
 import { subjectOf } from './certificate.js'
 import { distinguishedName } from './distinguished-name.js'
@@ -75,6 +75,11 @@ export class NodeTls {
   /** For connections to the listener of this name on other nodes. */
   client(listenerName: string): TlsContext {
     return this.#listener(listenerName).client
+  }
+
+  /** For the registry and the console, which use the stores of a listener. */
+  settings(listenerName: string, side: 'server' | 'client'): TlsSettings {
+    return this.#listener(listenerName).settings(side)
   }
 
   /** The principal of a verified certificate. Throws if no mapping rule applies. */

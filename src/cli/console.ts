@@ -1,0 +1,103 @@
+/** `ottla console`: the web console for any Kafka cluster. */
+import { randomBytes } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
+import { tlsSettingsOf } from '../admin/dial-security.js'
+import { Failure, Status, usage } from '../admin/failure.js'
+import { settingsOf } from '../admin/settings.js'
+import type { ConfigMap } from '../config/layers.js'
+import { type RemoteRegistry, remoteRegistry } from '../console/remote-registry.js'
+import { CLIENT, startConsole } from '../console/server.js'
+import { type Identity, User } from '../console/user.js'
+import { isLoopback, parseAddress } from '../http/address.js'
+import type { Credentials } from '../http/credentials.js'
+import { whileAlive } from '../runtime/node/while-alive.js'
+import { printable } from '../runtime/printable.js'
+import { createLogger } from './logger.js'
+import { say } from './say.js'
+import { onSignals } from './signals.js'
+
+export interface ConsoleFlags {
+  readonly listen: string
+  readonly registry?: string
+  readonly commandConfig?: string
+  readonly readOnly?: boolean
+}
+
+/** Runs until a signal stops it. Resolves with the exit status. */
+export async function runConsole(servers: string | undefined, flags: ConsoleFlags): Promise<number> {
+  const end = new AbortController()
+  setMaxListeners(0, end.signal)
+  try {
+    await whileAlive(() => serve(servers, flags, end.signal))
+    return Status.OK
+  } catch (error) {
+    const { code, message } = error as Error & { readonly code?: unknown }
+    const problem = code === 'EADDRINUSE' ? `--listen ${flags.listen}: the port is in use; choose another one` : message
+    process.stderr.write(`ottla: ${printable(problem)}\n`)
+    return error instanceof Failure ? error.status : Status.FAILED
+  } finally {
+    end.abort()
+  }
+}
+
+async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, signal: AbortSignal): Promise<void> {
+  const { commandConfig, listen, readOnly: isReadOnly = false } = flags
+  const address = parseAddress(listen, '127.0.0.1')
+  if (address === null) throw usage(`--listen '${listen}': allowed is a port, host:port, or :port for every interface`)
+  const { properties, ...given } = await settingsOf({ bootstrapServer, commandConfig, timeout: CLIENT.timeoutMs })
+  const settings = properties.has('client.id') ? given : { ...given, ...CLIENT }
+  const remote = await registryOf(flags.registry, properties)
+  const access = { settings, registry: remote && remoteRegistry(remote, signal) }
+  const identity: Identity = { name: null, isValid: async () => true, node: () => null, connect: async () => access }
+  await expectCluster(identity)
+  // Other users of this machine reach loopback, too, and must not get the credentials of the file.
+  const needsToken = !isLoopback(address.host) || commandConfig !== undefined
+  const chosen = process.env.OTTLA_CONSOLE_TOKEN?.trim() || null
+  const token = chosen ?? (needsToken ? randomBytes(18).toString('base64url') : null)
+  const { logger } = await createLogger('warn', undefined)
+  const options = { login: { identity, token }, tls: null, hasRegistry: remote !== null, nodeId: null, isReadOnly }
+  const server = await startConsole({ ...address, ...options, logger })
+  const stopped = new Promise(resolve => onSignals(['SIGINT', 'SIGTERM', 'SIGHUP'], resolve))
+  say(`console on ${server.url}${token === chosen ? '' : `\nlog in with the token ${token}`}`)
+  await stopped
+  await server.close()
+}
+
+/** A wrong address or login ends the command, instead of showing in every view. */
+async function expectCluster(identity: Identity): Promise<void> {
+  const user = new User(identity)
+  const { client } = await user.context()
+  await client.metadata([]).finally(() => user.close())
+}
+
+/** Reads the properties that Confluent's serializers use. */
+async function registryOf(flag: string | undefined, properties: ConfigMap): Promise<RemoteRegistry | null> {
+  const prefix = 'schema.registry.'
+  const prefixed = [...properties].filter(([name]) => name.startsWith(prefix))
+  const own = new Map(prefixed.map(([name, value]) => [name.slice(prefix.length), value]))
+  const text = flag ?? own.get('url')
+  if (text === undefined) return null
+  const hasTls = [...own.keys()].some(name => name.startsWith('ssl.'))
+  return {
+    urls: text.split(',').map(url => baseUrlOf(url.trim())),
+    credentials: credentialsIn(new Map([...properties, ...own])),
+    tls: hasTls ? await tlsSettingsOf(own) : null,
+  }
+}
+
+function baseUrlOf(text: string): string {
+  const full = text.includes('://') ? text : `http://${text}`
+  if (!/^https?:/i.test(full) || !URL.canParse(full))
+    throw usage('--registry: allowed is a URL such as http://localhost:8081')
+  const { origin, pathname, username, password } = new URL(full)
+  if (username + password !== '')
+    throw usage('--registry: put credentials into basic.auth.user.info of --command-config')
+  return origin + pathname.replace(/\/$/, '')
+}
+
+function credentialsIn(properties: ConfigMap): Credentials | null {
+  const token = properties.get('bearer.auth.token')?.trim()
+  if (token) return { token }
+  const [username, ...password] = properties.get('basic.auth.user.info')?.trim().split(':') ?? []
+  return username ? { username, password: password.join(':') } : null
+}

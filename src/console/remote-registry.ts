@@ -1,0 +1,44 @@
+import { type Credentials, headerOf } from '../http/credentials.js'
+import { HttpError } from '../http/route.js'
+import { createNodeWeb } from '../runtime/node/web.js'
+import type { TlsSettings } from '../runtime/ports.js'
+import type { RegistryAccess } from './route.js'
+
+const LIMITS = { connectTimeoutMs: 3000, readTimeoutMs: 30_000, bytesMax: 64 * 1048576 }
+const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
+
+export interface RemoteRegistry {
+  /** The nodes of one registry, without a slash at the end. */
+  readonly urls: readonly string[]
+  readonly credentials: Credentials | null
+  /** Null for the public authorities. */
+  readonly tls: TlsSettings | null
+}
+
+/** Any registry with Confluent's API. After a failure it uses the next URL; only reads are repeated. */
+export function remoteRegistry({ urls, credentials, tls }: RemoteRegistry, signal: AbortSignal): RegistryAccess {
+  const web = createNodeWeb()
+  const headers = { 'content-type': CONTENT_TYPE, ...(credentials && { authorization: headerOf(credentials) }) }
+  let current = 0
+  const request: RegistryAccess['request'] = async (method, path, value) => {
+    // A URL drops such a segment, and would name another resource.
+    if (/^[^?]*\/(\.|%2e){1,2}([/?]|$)/i.test(path)) throw new HttpError(400, 'A URL cannot have the name "." or "..".')
+    const body = value === undefined ? null : JSON.stringify(value)
+    for (let attempts = method === 'GET' ? urls.length : 1; ; ) {
+      const index = current
+      try {
+        const url = new URL(urls[index] + path)
+        const response = await web.request({ ...LIMITS, url, method, headers, body, tls, signal })
+        // Status 401 would make the page ask for the login of the console.
+        if (response.status === 401) throw new Error('it refuses the credentials; set basic.auth.user.info')
+        return { status: response.status, body: JSON.parse(response.body.toString() || 'null') }
+      } catch (error) {
+        current = (index + 1) % urls.length
+        const { code, message } = error as Error & { readonly code?: string }
+        const reason = error instanceof SyntaxError ? 'its response is not JSON' : message || code
+        if (--attempts === 0) throw new HttpError(502, `Cannot use the schema registry at ${urls[index]}: ${reason}.`)
+      }
+    }
+  }
+  return { request }
+}
