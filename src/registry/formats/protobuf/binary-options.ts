@@ -1,0 +1,214 @@
+/**
+ * Converts options between the syntax tree and their bytes in a descriptor. The schema and its references declare the
+ * custom options. An option without a declaration has no number or no name, so it is left out.
+ */
+import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { shortestFloat } from '../java-numbers.js'
+import { budget, checkNesting, TOKENS_MAX } from './limits.js'
+import { bytesOf, floatOf, floatText, integerOf } from './literals.js'
+import type { Extension, NamedType, Scope, Symbols } from './symbols.js'
+import {
+  type Aggregate,
+  allFields,
+  type Enum,
+  entryMessage,
+  type Field,
+  groupBy,
+  isLiteral,
+  type Literal,
+  listOf,
+  type Option,
+  SCALARS,
+  type Value,
+  wholeValue,
+} from './syntax-tree.js'
+import { type WireField, wireFields, wireTypeOf } from './wire.js'
+
+/** A field or an extension of a message that options consist of. */
+interface Member {
+  /** Its key in an aggregate. */
+  readonly key: string
+  readonly field: Field
+  /** Undefined for scalars. */
+  readonly type: NamedType | undefined
+  /** Its place in the text. */
+  readonly rank: number
+}
+
+/** The reader and the writer have a method for each scalar type, with the name of that type. */
+type NumberType = 'int32' | 'uint32' | 'sint32' | 'fixed32' | 'sfixed32' | 'float' | 'double'
+type BigIntType = 'int64' | 'uint64' | 'sint64' | 'fixed64' | 'sfixed64'
+
+export class BinaryOptions {
+  readonly #symbols: Symbols
+  readonly #members = new Map<NamedType, Map<string | number, Member>>()
+  readonly #constants = new Map<Enum, Map<string | number, Enum['values'][number]>>()
+  readonly #spend = budget(TOKENS_MAX, 'The schema', 'option values')
+  #extensions: Map<NamedType | undefined, Extension[]> | undefined
+
+  constructor(symbols: Symbols) {
+    this.#symbols = symbols
+  }
+
+  /** `typeName` is a message such as `google.protobuf.FieldOptions`. */
+  decode(typeName: string, bytes: Uint8Array): Option[] {
+    const values = this.#readMessage(this.#symbols.type(typeName, this.#symbols.root), bytes, 0)
+    return [...values].flatMap(([key, items]) => {
+      const custom = key.startsWith('[')
+      return listOf(items)
+        .filter(value => !(key.startsWith('[confluent.') && value instanceof Map && value.size === 0))
+        .map(value => ({ name: custom ? key.slice(1, -1) : key, custom, path: [], value }))
+    })
+  }
+
+  encode(typeName: string, options: readonly Option[], scope: Scope): Uint8Array {
+    const entries = options.map(
+      option => [option.custom ? `[${option.name}]` : option.name, wholeValue(option)] as const,
+    )
+    const writer = new BinaryWriter()
+    this.#writeMessage(writer, this.#symbols.type(typeName, this.#symbols.root), entries, scope)
+    return writer.finish()
+  }
+
+  /** By key and by number. The text has fields first, then Confluent's extensions, then the others by number. */
+  #membersOf(owner: NamedType): Map<string | number, Member> {
+    const known = this.#members.get(owner)
+    if (known !== undefined) return known
+    const symbols = this.#symbols
+    const members = new Map<string | number, Member>()
+    const add = (key: string, field: Field, scope: Scope) => {
+      let type = SCALARS.has(field.type) ? undefined : symbols.findType(field.type, scope)
+      if (type === undefined && !SCALARS.has(field.type)) return
+      if (field.mapKey !== undefined) type = { scope, file: owner.file, message: entryMessage(field) }
+      const member = { key, field, type, rank: members.size }
+      members.set(key, member)
+      if (!members.has(field.number)) members.set(field.number, member)
+    }
+    for (const field of owner.message === undefined ? [] : allFields(owner.message)) {
+      add(field.group?.name ?? field.name, field, owner.scope)
+    }
+    this.#extensions ??= groupBy(symbols.extensions(), ({ target, scope }) => symbols.findType(target, scope))
+    const order = ({ name, field }: Extension) => (name.startsWith('confluent.') ? 0 : field.number)
+    const extensions = this.#extensions.get(owner)?.sort((left, right) => order(left) - order(right)) ?? []
+    for (const { name, field, scope } of extensions) add(`[${name}]`, field, scope)
+    this.#members.set(owner, members)
+    return members
+  }
+
+  #constant(node: Enum, nameOrNumber: string | number): Enum['values'][number] | undefined {
+    if (!this.#constants.has(node)) {
+      const entries = node.values.flatMap(value => [value.name, value.number].map(key => [key, value] as const))
+      this.#constants.set(node, new Map(entries.reverse()))
+    }
+    return this.#constants.get(node)!.get(nameOrNumber)
+  }
+
+  #readMessage(type: NamedType, bytes: Uint8Array, depth: number): Aggregate {
+    checkNesting(depth)
+    const members = this.#membersOf(type)
+    const found = groupBy(wireFields(bytes), ({ number }) => {
+      this.#spend(1)
+      return members.get(number)
+    })
+    const present = [...found.keys()].filter(member => member !== undefined)
+    const result: Aggregate = new Map()
+    for (const member of present.sort((left, right) => left.rank - right.rank)) {
+      const values = this.#readValues(member, found.get(member)!, depth)
+      if (values.length > 0) result.set(member.key, isRepeated(member) ? values : values.at(-1)!)
+    }
+    if (type.scope.fullName === '.confluent.Meta' && result.has('params')) {
+      result.set('params', listOf(result.get('params')).map(inStoredOrder))
+    }
+    return result
+  }
+
+  #readValues(member: Member, parts: readonly WireField[], depth: number): Value[] {
+    const { type } = member
+    const chunks = parts.map(({ data }) => data)
+    if (type?.message !== undefined) {
+      return (isRepeated(member) ? chunks : [Buffer.concat(chunks)]).map(data =>
+        this.#readMessage(type, data, depth + 1),
+      )
+    }
+    if (member.field.type === 'string' || member.field.type === 'bytes') {
+      const encoding = member.field.type === 'string' ? 'utf8' : 'latin1'
+      return chunks.map(data => ({ text: Buffer.from(data).toString(encoding), quoted: true }))
+    }
+    const values: Literal[] = []
+    for (const reader = new BinaryReader(Buffer.concat(chunks)); reader.pos < reader.len; ) {
+      this.#spend(1)
+      values.push({ text: this.#readWord(reader, member), quoted: false })
+    }
+    return values
+  }
+
+  #readWord(reader: BinaryReader, { type, field }: Member): string {
+    if (field.type === 'float') return floatText(shortestFloat(reader.float()))
+    if (field.type === 'double') return floatText(reader.double())
+    if (type?.enum === undefined) return String(reader[field.type as NumberType | BigIntType | 'bool']())
+    const number = reader.int32()
+    return this.#constant(type.enum, number)?.name ?? String(number)
+  }
+
+  #writeMessage(
+    writer: BinaryWriter,
+    type: NamedType,
+    entries: Iterable<readonly [string, Value]>,
+    scope: Scope,
+  ): void {
+    const members = this.#membersOf(type)
+    const found = groupBy(entries, ([key]) =>
+      members.get(key.startsWith('[') ? `[${this.#symbols.findExtension(key.slice(1, -1), scope)?.name}]` : key),
+    )
+    const present = [...found.keys()].filter(member => member !== undefined)
+    for (const member of present.sort((left, right) => left.field.number - right.field.number)) {
+      const values = found.get(member)!.flatMap(([, value]) => listOf(value))
+      if (member.type?.message === undefined) {
+        for (const { text } of values.filter(isLiteral)) this.#writeScalar(writer, member, text)
+        continue
+      }
+      const { number, group } = member.field
+      const aggregates = values.filter(value => value instanceof Map).map(value => [...value])
+      for (const inner of isRepeated(member) ? aggregates : [aggregates.flat()]) {
+        if (group === undefined) writer.tag(number, WireType.LengthDelimited).fork()
+        else writer.tag(number, WireType.StartGroup)
+        this.#writeMessage(writer, member.type, inner, scope)
+        if (group === undefined) writer.join()
+        else writer.tag(number, WireType.EndGroup)
+      }
+    }
+  }
+
+  /** Registration does not check the values of options. One that does not fit its type must not stop consumers. */
+  #writeScalar(writer: BinaryWriter, { type, field }: Member, text: string): void {
+    const name = type === undefined ? field.type : 'int32'
+    const tagged = () => writer.tag(field.number, wireTypeOf(SCALARS.get(name)!))
+    if (name === 'string') tagged().string(text)
+    else if (name === 'bytes') tagged().bytes(bytesOf(text))
+    else if (name === 'bool') tagged().bool(/^(true|t|1)$/i.test(text))
+    else if (name === 'float' || name === 'double') {
+      const value = floatOf(text)
+      if (value !== undefined) tagged()[name](name === 'float' ? Math.fround(value) : value)
+    } else {
+      const constant = type?.enum === undefined ? undefined : this.#constant(type.enum, text)
+      const value = constant === undefined ? integerOf(text) : BigInt(constant.number)
+      const bits = Number(name.slice(-2))
+      const truncate = /^(uint|fixed)/.test(name) ? BigInt.asUintN : BigInt.asIntN
+      if (value === undefined || truncate(bits, value) !== value) return
+      if (bits === 64) tagged()[name as BigIntType](value)
+      else tagged()[name as NumberType](Number(value))
+    }
+  }
+}
+
+function isRepeated({ field }: Member): boolean {
+  return field.label === 'repeated' || field.mapKey !== undefined
+}
+
+/** Confluent stores the two parameters of a decimal with the value before the key. */
+function inStoredOrder(parameter: Value): Value {
+  if (!(parameter instanceof Map)) return parameter
+  const key = parameter.get('key')
+  const isOfDecimal = key !== undefined && isLiteral(key) && ['precision', 'scale'].includes(key.text)
+  return isOfDecimal ? new Map([...parameter].reverse()) : parameter
+}

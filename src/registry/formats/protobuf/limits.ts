@@ -1,0 +1,39 @@
+/** Limits that keep one schema or payload from blocking the node. */
+import { FormatError } from '../format.js'
+
+/** Of a schema together with its references. A field has about five tokens. */
+export const TOKENS_MAX = 300_000
+/** Of messages in a file, and of values in an option. protoc has the same limit. */
+export const NESTING_MAX = 32
+/** Of a name with its package and its enclosing messages. */
+export const NAME_LENGTH_MAX = 512
+export const TEXT_LENGTH_MAX = 16 * 1024 * 1024
+/** Of messages in a payload, as in Google's libraries. */
+export const PAYLOAD_NESTING_MAX = 100
+/** Fields that a message leaves out count, too: they take memory, and JSON shows their defaults. */
+export const PAYLOAD_VALUES_MAX = 500_000
+
+/** Counts work, and throws when it exceeds the limit. */
+export type Spend = (amount: number) => void
+
+export function budget(limit: number, subject: string, unit: string): Spend {
+  let left = limit
+  return amount => {
+    left -= amount
+    if (left < 0) throw new FormatError(`${subject} has more than ${limit} ${unit}`)
+  }
+}
+
+export function checkNesting(depth: number, limit = NESTING_MAX): void {
+  if (depth > limit) throw new FormatError(`Nested more than ${limit} levels deep`)
+}
+
+/** The Protobuf library reports bad input with errors of several classes. */
+export function withFormatErrors<T>(context: string, action: () => T): T {
+  try {
+    return action()
+  } catch (cause) {
+    if (cause instanceof FormatError) throw cause
+    throw new FormatError(`${context}: ${(cause as Error).message.slice(0, 1000)}`, { cause })
+  }
+}

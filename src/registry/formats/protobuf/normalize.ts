@@ -1,0 +1,201 @@
+/**
+ * The form for `normalize=true`: full type names, map syntax, and sorted imports, fields and options. Messages keep
+ * their order, because payloads select them by index.
+ */
+import { budget, TOKENS_MAX } from './limits.js'
+import { floatOf, floatText, integerOf } from './literals.js'
+import { printValue } from './print.js'
+import { enter, type Scope, type Symbols } from './symbols.js'
+import {
+  type Aggregate,
+  type Container,
+  type Enum,
+  type Field,
+  groupBy,
+  isLiteral,
+  listOf,
+  type Message,
+  type Method,
+  type Option,
+  type ProtoFile,
+  type Range,
+  type Reserved,
+  SCALARS,
+  type Service,
+  type Value,
+  wholeValue,
+} from './syntax-tree.js'
+
+/** Throws if the file names a type that does not exist. */
+export function normalize(symbols: Symbols): ProtoFile {
+  return new Normalizer(symbols).file()
+}
+
+class Normalizer {
+  readonly #symbols: Symbols
+  /** Each range of an `extensions` statement gets a copy of its options. */
+  readonly #spend = budget(TOKENS_MAX, 'The normalized schema', 'option values')
+
+  constructor(symbols: Symbols) {
+    this.#symbols = symbols
+  }
+
+  file(): ProtoFile {
+    const { file } = this.#symbols
+    const scope = this.#symbols.scopeOf(file)
+    const imports = new Map(file.imports.map(entry => [`${entry.kind} ${entry.path}`, entry]))
+    return {
+      syntax: file.syntax === 'proto3' ? 'proto3' : undefined,
+      package: file.package,
+      imports: sortedBy(imports.values(), entry => entry.path),
+      ...this.#container(file, scope),
+      services: file.services.map(service => this.#service(service, scope)),
+    }
+  }
+
+  #container(container: Container, scope: Scope): Container {
+    const blocks = container.extends.filter(({ fields }) => fields.length > 0)
+    return {
+      options: this.#options(container.options, scope),
+      messages: container.messages
+        .filter(({ name }) => enter(scope, name).type?.entry === undefined)
+        .map(message => this.#message(message, enter(scope, message.name))),
+      enums: container.enums.map(node => this.#enum(node, enter(scope, node.name))),
+      extends: [...groupBy(blocks, ({ target }) => this.#fullName(target, scope))].map(([target, same]) => {
+        const fields = same.flatMap(block => block.fields)
+        return { target, fields: this.#fields(fields, scope) }
+      }),
+    }
+  }
+
+  #message(message: Message, scope: Scope): Message {
+    const oneofs = message.oneofs
+      .filter(({ fields }) => fields.length > 0)
+      .map(({ name, fields, options }) => ({
+        name,
+        fields: this.#fields(fields, scope),
+        options: this.#options(options, scope),
+      }))
+    const extensionRanges = message.extensionRanges.flatMap(({ ranges, options }) =>
+      ranges.map(range => ({ ranges: [shortRange(range)], options: this.#options(options, scope) })),
+    )
+    return {
+      name: message.name,
+      fields: this.#fields(message.fields, scope),
+      oneofs: sortedBy(oneofs, ({ fields }) => fields[0]!.number),
+      reserved: splitReserved(message.reserved),
+      extensionRanges: sortedBy(extensionRanges, ({ ranges }) => ranges[0]!.start),
+      ...this.#container(message, scope),
+    }
+  }
+
+  #fields(fields: readonly Field[], scope: Scope): Field[] {
+    return sortedBy(fields, field => field.number).map(field => {
+      if (field.group !== undefined) return { ...field, group: this.#message(field.group, enter(scope, field.type)) }
+      const options = this.#options(field.options, scope)
+      if (SCALARS.has(field.type)) return { ...field, options }
+      if (field.mapKey !== undefined) return { ...field, options, type: this.#mapValue(field.type, scope) }
+      const { entry, scope: typeScope } = this.#symbols.type(field.type, scope)
+      if (entry === undefined) return { ...field, options, type: typeScope.fullName }
+      return { ...field, options, label: undefined, mapKey: entry.key, type: this.#mapValue(entry.value, typeScope) }
+    })
+  }
+
+  /** Confluent accepts a map whose values have an unknown type. */
+  #mapValue(type: string, scope: Scope): string {
+    return SCALARS.has(type) ? type : (this.#symbols.findType(type, scope)?.scope.fullName ?? type)
+  }
+
+  #fullName(type: string, scope: Scope): string {
+    return this.#symbols.type(type, scope).scope.fullName
+  }
+
+  #enum(node: Enum, scope: Scope): Enum {
+    const byName = sortedBy(node.values, value => value.name)
+    return {
+      name: node.name,
+      values: sortedBy(byName, value => value.number).map(value => ({
+        ...value,
+        options: this.#options(value.options, scope),
+      })),
+      reserved: splitReserved(node.reserved),
+      options: this.#options(node.options, scope),
+    }
+  }
+
+  #service(service: Service, scope: Scope): Service {
+    const parameter = ({ type, stream }: Method['input']) => ({ type: this.#fullName(type, scope), stream })
+    const methods = service.methods.map(({ name, input, output, options }) => ({
+      name,
+      input: parameter(input),
+      output: parameter(output),
+      options: this.#options(options, scope),
+    }))
+    return { name: service.name, methods, options: this.#options(service.options, scope) }
+  }
+
+  #options(options: readonly Option[], scope: Scope): Option[] {
+    if (options.length === 0) return []
+    this.#spend(options.length)
+    const resolved = options.map(option => {
+      const extension = option.custom ? this.#symbols.findExtension(option.name, scope) : undefined
+      if (extension === undefined) return { option, single: undefined }
+      const whole = { ...option, name: extension.name, path: [], value: wholeValue(option) }
+      return { option: whole, single: extension.field.label === 'repeated' ? undefined : extension }
+    })
+    // All statements for an extension that is not repeated set parts of one value.
+    const merged = [...groupBy(resolved, entry => entry.single ?? entry).values()].map(same => {
+      const value = mergeValues(same.map(({ option }) => option.value))
+      const normal = Array.isArray(value) ? value.map(item => this.#value(item, scope)) : this.#value(value, scope)
+      return { ...same[0]!.option, value: normal }
+    })
+    return sortedBy(merged, option => option.name)
+  }
+
+  #value(value: Value, scope: Scope): Value {
+    this.#spend(isLiteral(value) ? 1 + value.text.length / 64 : 1)
+    if (isLiteral(value)) return value.quoted ? value : { text: decimal(value.text), quoted: false }
+    if (Array.isArray(value)) {
+      const items = value.map(item => this.#value(item, scope))
+      return items.length === 1 ? items[0]! : items
+    }
+    const entries = [...value].map(([key, item]): [string, Value] => {
+      const extension = key.startsWith('[') ? this.#symbols.findExtension(key.slice(1, -1), scope) : undefined
+      return [extension === undefined ? key : `[${extension.name}]`, this.#value(item, scope)]
+    })
+    return new Map(sortedBy(entries, ([key]) => key).filter(([, item]) => listOf(item).length > 0))
+  }
+}
+
+/** Joins aggregates: a key that several of them have gets a list of its distinct values. Otherwise the last wins. */
+export function mergeValues(values: readonly Value[]): Value {
+  if (values.length === 1 || !values.every(value => value instanceof Map)) return values.at(-1)!
+  const merged: Aggregate = new Map()
+  const entries = values.flatMap(value => [...value])
+  for (const [key, same] of groupBy(entries, ([name]) => name)) {
+    const items = same.flatMap(([, value]) => listOf(value))
+    merged.set(key, same.length === 1 ? same[0]![1] : [...groupBy(items, printValue).values()].map(equal => equal[0]!))
+  }
+  return merged
+}
+
+/** Confluent also rounds to three decimal places. That would change a default such as 0.0001, so all digits stay. */
+function decimal(text: string): string {
+  const value = /^(\d|-[\d.])/.test(text) ? (integerOf(text) ?? floatOf(text)) : undefined
+  return typeof value === 'number' ? floatText(value) : String(value ?? text)
+}
+
+function shortRange(range: Range): Range {
+  return range.end === range.start ? { start: range.start } : range
+}
+
+function splitReserved(statements: readonly Reserved[]): Reserved[] {
+  const items = statements.flat()
+  const ranges = items.filter(item => typeof item !== 'string').map(shortRange)
+  const names = items.filter(item => typeof item === 'string')
+  return [...sortedBy(ranges, range => range.start), ...names.sort()].map(item => [item])
+}
+
+function sortedBy<T>(items: Iterable<T>, keyOf: (item: T) => string | number): T[] {
+  return [...items].sort((left, right) => Number(keyOf(left) > keyOf(right)) - Number(keyOf(left) < keyOf(right)))
+}

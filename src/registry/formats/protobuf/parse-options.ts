@@ -1,0 +1,75 @@
+/** Parses options and their values. */
+import { checkNesting } from './limits.js'
+import type { Scanner } from './scanner.js'
+import { type Aggregate, listOf, type Option, type Value } from './syntax-tree.js'
+
+/** Takes an `option` statement if one comes next. */
+export function acceptOption(scanner: Scanner, options: Option[]): boolean {
+  if (!scanner.accept('option')) return false
+  options.push(option(scanner))
+  scanner.expect(';')
+  return true
+}
+
+/** The options in square brackets, if there are any, and the semicolon that ends the statement. */
+export function trailingOptions(scanner: Scanner): Option[] {
+  const options: Option[] = []
+  if (scanner.accept('[')) {
+    do options.push(option(scanner))
+    while (scanner.accept(','))
+    scanner.expect(']')
+  }
+  scanner.expect(';')
+  return options
+}
+
+function option(scanner: Scanner): Option {
+  const custom = scanner.accept('(')
+  const name = custom ? wordBefore(scanner, ')') : scanner.word()
+  const path: string[] = []
+  while (custom && scanner.token.startsWith('.')) {
+    const parts = scanner.word().split('.').slice(1)
+    if (parts.at(-1) === '' && scanner.accept('(')) parts[parts.length - 1] = `(${wordBefore(scanner, ')')})`
+    if (parts.includes('')) throw scanner.expected('the name of a field')
+    checkNesting(path.push(...parts))
+  }
+  scanner.expect('=')
+  return { name, custom, path, value: value(scanner, path.length) }
+}
+
+function wordBefore(scanner: Scanner, close: string): string {
+  const word = scanner.word()
+  scanner.expect(close)
+  return word
+}
+
+function value(scanner: Scanner, depth: number): Value {
+  checkNesting(depth)
+  if (scanner.atString) return { text: scanner.string(), quoted: true }
+  if (scanner.accept('{')) return aggregate(scanner, '}', depth + 1)
+  if (scanner.accept('<')) return aggregate(scanner, '>', depth + 1)
+  if (!scanner.accept('[')) return { text: scanner.word(), quoted: false }
+  const items: Value[] = []
+  while (!scanner.accept(']')) {
+    items.push(value(scanner, depth + 1))
+    if (scanner.token !== ']') scanner.expect(',')
+  }
+  return items
+}
+
+/** The values of a key that occurs several times become one list. */
+function aggregate(scanner: Scanner, close: string, depth: number): Aggregate {
+  const entries: Aggregate = new Map()
+  while (!scanner.accept(close)) {
+    const key = scanner.accept('[') ? `[${wordBefore(scanner, ']')}]` : scanner.word()
+    if (scanner.token !== '{' && scanner.token !== '<') scanner.expect(':')
+    const next = value(scanner, depth)
+    if (entries.has(key)) {
+      const items = listOf(entries.get(key))
+      for (const item of listOf(next)) items.push(item)
+      entries.set(key, items)
+    } else entries.set(key, next)
+    if (!scanner.accept(',')) scanner.accept(';')
+  }
+  return entries
+}

@@ -1,0 +1,170 @@
+/** Writes a file in the layout that Confluent stores. Equal text means an equal schema, so each blank line counts. */
+import { budget, TEXT_LENGTH_MAX } from './limits.js'
+import { escapeBytes, escapeText } from './literals.js'
+import {
+  type Container,
+  type Enum,
+  type Extend,
+  FIELD_NUMBER_MAX,
+  type Field,
+  IMPORT_KINDS,
+  isLiteral,
+  type Message,
+  type Method,
+  type Option,
+  type ProtoFile,
+  type Reserved,
+  type Value,
+} from './syntax-tree.js'
+
+/** A line, or lines that are indented by one more level. */
+type Line = string | Line[]
+
+export function printProto(file: ProtoFile): string {
+  const imports = IMPORT_KINDS.flatMap(kind => file.imports.filter(entry => entry.kind === kind))
+  const sections = [
+    imports.map(({ kind, path }) => `import ${kind === 'plain' ? '' : `${kind} `}"${escapeText(path)}";`),
+    optionStatements(file.options),
+    types(file),
+    file.extends.flatMap(extend),
+    file.services.flatMap(({ name, options, methods }) =>
+      block(`service ${name}`, optionStatements(options), methods.flatMap(method)),
+    ),
+  ]
+  return render([
+    ...(file.syntax === undefined ? [] : [`syntax = "${file.syntax}";`]),
+    ...(file.package === '' ? [] : [`package ${file.package};`]),
+    ...sections.flatMap(section => (section.length === 0 ? [] : ['', ...section])),
+  ])
+}
+
+export function printValue(item: Value): string {
+  return render(value('', item, ''))
+}
+
+function render(root: Line[]): string {
+  const spend = budget(TEXT_LENGTH_MAX, 'The schema', 'characters')
+  const parts: string[] = []
+  const add = (lines: Line[], indent: string) => {
+    for (const line of lines) {
+      if (typeof line === 'string') {
+        spend(indent.length + line.length)
+        parts.push(`${indent}${line}\n`)
+      } else add(line, `${indent}  `)
+    }
+  }
+  add(root, '')
+  return parts.join('')
+}
+
+/** The blank line between two sections has the indentation of the braces. */
+function block(head: string, ...sections: Line[][]): Line[] {
+  const body = sections.flatMap((section): Line[] => (section.length === 0 ? [] : ['', section])).slice(1)
+  return body.length === 0 ? [`${head} {}`] : [`${head} {`, ...body, '}']
+}
+
+function types({ messages, enums }: Container): Line[] {
+  return [...messages.flatMap(message), ...enums.flatMap(enumeration)]
+}
+
+function message(node: Message): Line[] {
+  return block(
+    `message ${node.name}`,
+    node.reserved.map(reserved),
+    optionStatements(node.options),
+    fields(node.fields),
+    node.oneofs.flatMap(oneof =>
+      block(`oneof ${oneof.name}`, optionStatements(oneof.options), fields(oneof.fields), groups(oneof.fields)),
+    ),
+    groups(node.fields),
+    node.extensionRanges.flatMap(({ ranges, options }) => statement(`extensions ${rangeList(ranges)}`, options)),
+    node.extends.flatMap(extend),
+    types(node),
+  )
+}
+
+function enumeration(node: Enum): Line[] {
+  return block(`enum ${node.name}`, [
+    ...node.reserved.map(reserved),
+    ...optionStatements(node.options),
+    ...node.values.flatMap(({ name, number, options }) => statement(`${name} = ${number}`, options)),
+  ])
+}
+
+function extend(node: Extend): Line[] {
+  return block(`extend ${node.target}`, fields(node.fields))
+}
+
+function method({ name, input, output, options }: Method): Line[] {
+  const parameter = ({ stream, type }: Method['input']) => `(${stream ? 'stream ' : ''}${type})`
+  const head = `rpc ${name} ${parameter(input)} returns ${parameter(output)}`
+  return options.length === 0 ? [`${head};`] : [`${head} {`, optionStatements(options), '};']
+}
+
+function declaration({ label, number }: Field, typeAndName: string): string {
+  return `${label === undefined ? '' : `${label} `}${typeAndName} = ${number}`
+}
+
+function fields(all: readonly Field[]): Line[] {
+  return all.flatMap(field => {
+    if (field.group !== undefined) return []
+    const type = field.mapKey === undefined ? field.type : `map<${field.mapKey}, ${field.type}>`
+    const options = type === 'bytes' ? field.options.map(withEscapedDefault) : field.options
+    return statement(declaration(field, `${type} ${field.name}`), options)
+  })
+}
+
+function withEscapedDefault(option: Option): Option {
+  if (option.custom || option.name !== 'default' || !isLiteral(option.value)) return option
+  return { ...option, value: { text: `"${escapeBytes(option.value.text)}"`, quoted: false } }
+}
+
+function groups(all: readonly Field[]): Line[] {
+  return all.flatMap(field =>
+    field.group === undefined ? [] : block(declaration(field, `group ${field.group.name}`), fields(field.group.fields)),
+  )
+}
+
+function reserved(items: Reserved): string {
+  return `reserved ${rangeList(items)};`
+}
+
+function rangeList(items: Reserved): string {
+  const texts = items.map(item => {
+    if (typeof item === 'string') return `"${escapeText(item)}"`
+    return item.end === undefined ? item.start : `${item.start} to ${item.end < FIELD_NUMBER_MAX ? item.end : 'max'}`
+  })
+  return texts.join(', ')
+}
+
+function optionStatements(options: readonly Option[]): Line[] {
+  return options.flatMap(entry => option('option ', entry, ';'))
+}
+
+function statement(head: string, options: readonly Option[]): Line[] {
+  return options.length === 0 ? [`${head};`] : brackets(`${head} `, options, ';', option)
+}
+
+/** Writes an item with text before its first line and after its last line. */
+type Layout<T> = (before: string, item: T, after: string) => Line[]
+
+function withCommas<T>(items: readonly T[], layout: Layout<T>): Line[] {
+  return items.flatMap((item, index) => layout('', item, index < items.length - 1 ? ',' : ''))
+}
+
+/** A single item stays on the line of the brackets. */
+function brackets<T>(before: string, items: readonly T[], after: string, layout: Layout<T>): Line[] {
+  if (items.length === 1) return layout(`${before}[`, items[0]!, `]${after}`)
+  return [`${before}[`, withCommas(items, layout), `]${after}`]
+}
+
+function option(before: string, entry: Option, after: string): Line[] {
+  const head = `${before}${[entry.custom ? `(${entry.name})` : entry.name, ...entry.path].join('.')} = `
+  return Array.isArray(entry.value) ? brackets(head, entry.value, after, value) : value(head, entry.value, after)
+}
+
+function value(before: string, item: Value, after: string): Line[] {
+  if (isLiteral(item)) return [`${before}${item.quoted ? `"${escapeText(item.text)}"` : item.text}${after}`]
+  if (Array.isArray(item)) return [`${before}[`, withCommas(item, value), `]${after}`]
+  return [`${before}{`, withCommas([...item], (_, [key, inner], comma) => value(`${key}: `, inner, comma)), `}${after}`]
+}

@@ -1,0 +1,127 @@
+/** Cuts .proto text into words, strings and punctuation, with one token of lookahead. */
+import { FormatError } from '../format.js'
+import { NAME_LENGTH_MAX, type Spend } from './limits.js'
+import { unescapeText } from './literals.js'
+
+const SPACE = /[ \t\r\n\f\v\ufeff]*/y
+/** A name with its dots, or a number. */
+const WORD = /[\w.-]+(?:(?<=[\d.][eE])\+\d+)?/y
+
+export class Scanner {
+  readonly #text: string
+  readonly #spend: Spend
+  #start = 0
+  #end = 0
+  #isWord = false
+  /** The next token as it is written. Empty at the end of the text. */
+  token = ''
+
+  constructor(text: string, spend: Spend) {
+    this.#text = text
+    this.#spend = spend
+    this.#advance()
+  }
+
+  get atString(): boolean {
+    return this.token[0] === '"' || this.token[0] === "'"
+  }
+
+  accept(token: string): boolean {
+    if (this.token !== token) return false
+    this.#advance()
+    return true
+  }
+
+  expect(token: string): void {
+    if (!this.accept(token)) throw this.expected(`'${token}'`)
+  }
+
+  word(): string {
+    if (!this.#isWord) throw this.expected('a word')
+    if (this.token.length > NAME_LENGTH_MAX) throw this.error(`a word has more than ${NAME_LENGTH_MAX} characters`)
+    // Confluent's Java client cannot parse a plus sign in an exponent.
+    const word = this.token.replace('+', '')
+    this.#advance()
+    return word
+  }
+
+  /** The name in a declaration. */
+  name(): string {
+    if (/^\d/.test(this.token)) throw this.error('field and constant names cannot start with a digit')
+    return this.word()
+  }
+
+  integer(): number {
+    const match = /^(-?)(\d+|0x[\da-f]+)$/i.exec(this.token)
+    const value = Number(match?.[2]) * (match?.[1] === '-' ? -1 : 1)
+    if (value !== (value | 0)) throw this.expected('an integer')
+    this.#advance()
+    return value | 0
+  }
+
+  /** Joins adjacent strings. */
+  string(): string {
+    if (!this.atString) throw this.expected('a string')
+    let text = ''
+    do {
+      text += unescapeText(this.token.slice(1, -1))
+      this.#advance()
+    } while (this.atString)
+    return text
+  }
+
+  expected(what: string): FormatError {
+    return this.error(this.token === '' ? 'unexpected end of file' : `expected ${what} but was '${this.token}'`)
+  }
+
+  error(problem: string): FormatError {
+    let line = 1
+    let lineStart = 0
+    for (let index = 0; index < this.#start; index++) {
+      if (this.#text[index] !== '\n') continue
+      line++
+      lineStart = index + 1
+    }
+    const place = `${line}:${this.#start - lineStart + 1}`
+    return new FormatError(`Could not parse Protobuf - Syntax error in :${place}: ${problem.slice(0, 200)}`)
+  }
+
+  #advance(): void {
+    this.#spend(1)
+    this.#skipSpaceAndComments()
+    const first = this.#text[this.#start]
+    WORD.lastIndex = this.#start
+    this.#isWord = WORD.test(this.#text)
+    if (this.#isWord) this.#end = WORD.lastIndex
+    else if (first === '"' || first === "'") this.#end = this.#endOfString(first)
+    else this.#end = Math.min(this.#start + 1, this.#text.length)
+    this.token = this.#text.slice(this.#start, this.#end)
+  }
+
+  #skipSpaceAndComments(): void {
+    const text = this.#text
+    for (let position = this.#end; ; ) {
+      SPACE.lastIndex = position
+      SPACE.test(text)
+      this.#start = SPACE.lastIndex
+      if (text.startsWith('//', this.#start)) {
+        position = text.indexOf('\n', this.#start) + 1 || text.length
+      } else if (text.startsWith('/*', this.#start)) {
+        const close = text.indexOf('*/', this.#start + 2)
+        if (close < 0) throw this.error('unterminated comment')
+        position = close + 2
+      } else return
+    }
+  }
+
+  #endOfString(quote: string): number {
+    for (let index = this.#start + 1; index < this.#text.length; index++) {
+      const character = this.#text[index]!
+      if (character === quote) return index + 1
+      // A character that is or may become an escape costs as much as a token.
+      if (character < ' ' || character > '~' || '\\\'"'.includes(character)) this.#spend(1)
+      if (character === '\\') index++
+    }
+    throw this.error('unterminated string')
+  }
+}

@@ -1,0 +1,160 @@
+/** The names that a schema can use: its own, those of its references, and those of the built-in files. */
+import { FormatError } from '../format.js'
+import { checkNesting, NAME_LENGTH_MAX, NESTING_MAX } from './limits.js'
+import {
+  allFields,
+  type Container,
+  type Enum,
+  type Field,
+  isMapKey,
+  type Message,
+  optionText,
+  type ProtoFile,
+} from './syntax-tree.js'
+
+/** A node in the tree of names: a package, a type or an extension. */
+export interface Scope {
+  /** With a leading dot. Empty for the root. */
+  readonly fullName: string
+  readonly parent: Scope | undefined
+  readonly depth: number
+  children?: Map<string, Scope>
+  type?: NamedType
+  extension?: Extension
+}
+
+export interface NamedType {
+  readonly scope: Scope
+  readonly file: ProtoFile
+  readonly message?: Message
+  readonly enum?: Enum
+  /** Descriptors have no map fields. They repeat a message with the option `map_entry`. */
+  readonly entry?: { readonly key: string; readonly value: string } | undefined
+}
+
+export interface Extension {
+  /** Without a leading dot. */
+  readonly name: string
+  readonly target: string
+  readonly field: Field
+  /** Where it is declared. */
+  readonly scope: Scope
+}
+
+export type Files = ReadonlyMap<string, ProtoFile>
+
+/** The scope with that name inside of `parent`. */
+export function enter(parent: Scope, name: string): Scope {
+  let scope = parent
+  for (const part of name === '' ? [] : name.split('.')) {
+    scope.children ??= new Map()
+    let child = scope.children.get(part)
+    if (child === undefined) {
+      child = { fullName: `${scope.fullName}.${part}`, parent: scope, depth: scope.depth + 1 }
+      checkNesting(child.depth, 2 * NESTING_MAX)
+      if (child.fullName.length > NAME_LENGTH_MAX) {
+        throw new FormatError(`The full name of ${part} has more than ${NAME_LENGTH_MAX} characters`)
+      }
+      scope.children.set(part, child)
+    }
+    scope = child
+  }
+  return scope
+}
+
+export class Symbols {
+  readonly root: Scope = { fullName: '', parent: undefined, depth: 0 }
+  readonly file: ProtoFile
+  readonly references: Files
+  readonly #builtIns: () => Files
+  readonly #extensions: Extension[] = []
+  #hasBuiltIns = false
+
+  constructor(file: ProtoFile, references: Files, builtIns: () => Files) {
+    this.file = file
+    this.references = references
+    this.#builtIns = builtIns
+    for (const each of [file, ...references.values()]) this.#add(each, each, this.scopeOf(each))
+  }
+
+  scopeOf(file: ProtoFile): Scope {
+    return enter(this.root, file.package)
+  }
+
+  importedFile(path: string): ProtoFile | undefined {
+    return this.references.get(path) ?? this.#builtIns().get(path)
+  }
+
+  /** As in Confluent's registry, a type needs no `import` to be found. */
+  type(name: string, from: Scope): NamedType {
+    const type = this.findType(name, from)
+    if (type === undefined) throw new FormatError(`Could not resolve type: ${name}`)
+    return type
+  }
+
+  findType(name: string, from: Scope): NamedType | undefined {
+    return this.#find('type', name, from)
+  }
+
+  findExtension(name: string, from: Scope): Extension | undefined {
+    return this.#find('extension', name, from)
+  }
+
+  extensions(): readonly Extension[] {
+    this.#addBuiltIns()
+    return this.#extensions
+  }
+
+  #find<Kind extends 'type' | 'extension'>(kind: Kind, name: string, from: Scope): Scope[Kind] | undefined {
+    const isAbsolute = name.startsWith('.')
+    const parts = name.slice(isAbsolute ? 1 : 0).split('.')
+    for (let outer: Scope | undefined = isAbsolute ? this.root : from; outer !== undefined; outer = outer.parent) {
+      let scope: Scope | undefined = outer
+      for (let index = 0; scope !== undefined && index < parts.length; index++)
+        scope = scope.children?.get(parts[index]!)
+      if (scope?.[kind] !== undefined) return scope[kind]
+    }
+    if (this.#hasBuiltIns) return undefined
+    this.#addBuiltIns()
+    return this.#find(kind, name, from)
+  }
+
+  #addBuiltIns(): void {
+    if (this.#hasBuiltIns) return
+    this.#hasBuiltIns = true
+    for (const file of this.#builtIns().values()) this.#add(file, file, this.scopeOf(file))
+  }
+
+  /** The first declaration of a name wins. */
+  #add(file: ProtoFile, container: Container, outer: Scope): void {
+    for (const message of container.messages) this.#addMessage(file, message, outer)
+    for (const node of container.enums) {
+      const scope = enter(outer, node.name)
+      scope.type ??= { scope, file, enum: node }
+    }
+    for (const { target, fields } of container.extends) {
+      for (const field of fields) {
+        const scope = enter(outer, field.name)
+        if (scope.extension !== undefined) continue
+        scope.extension = { name: scope.fullName.slice(1), target, field, scope: outer }
+        this.#extensions.push(scope.extension)
+      }
+    }
+  }
+
+  #addMessage(file: ProtoFile, message: Message, outer: Scope): void {
+    const scope = enter(outer, message.name)
+    scope.type ??= { scope, file, message, entry: entryOf(message) }
+    this.#add(file, message, scope)
+    for (const { group } of allFields(message)) if (group !== undefined) this.#addMessage(file, group, scope)
+  }
+}
+
+function entryOf(message: Message): NamedType['entry'] {
+  if (optionText(message.options, 'map_entry') !== 'true') return undefined
+  const [key, value] = ['key', 'value'].map(name => message.fields.find(field => field.name === name)?.type)
+  if (key === undefined || value === undefined || !isMapKey(key)) {
+    throw new FormatError(`The map entry ${message.name} needs a value and a key that is an integer, bool or string`)
+  }
+  return { key, value }
+}

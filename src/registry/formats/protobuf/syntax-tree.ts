@@ -1,0 +1,173 @@
+/** A .proto file without its comments. It keeps order and spelling, because both are part of the stored text. */
+import { ScalarType } from '@bufbuild/protobuf'
+
+export const FIELD_NUMBER_MAX = 536_870_911
+
+export interface ProtoFile extends Container {
+  syntax: 'proto2' | 'proto3' | undefined
+  package: string
+  imports: Import[]
+  services: Service[]
+}
+
+export const IMPORT_KINDS = ['plain', 'public', 'weak'] as const
+
+export interface Import {
+  kind: (typeof IMPORT_KINDS)[number]
+  path: string
+}
+
+/** What both a file and a message can declare. */
+export interface Container {
+  options: Option[]
+  messages: Message[]
+  enums: Enum[]
+  extends: Extend[]
+}
+
+export interface Message extends Container {
+  name: string
+  /** Without those of oneofs. */
+  fields: Field[]
+  oneofs: Oneof[]
+  reserved: Reserved[]
+  extensionRanges: { ranges: Range[]; options: Option[] }[]
+}
+
+export interface Field {
+  label: 'optional' | 'required' | 'repeated' | undefined
+  /** For a map, the type of its values. */
+  type: string
+  name: string
+  number: number
+  /** Includes `default` and `json_name`. */
+  options: Option[]
+  mapKey?: string
+  group?: Message
+}
+
+export interface Oneof {
+  name: string
+  fields: Field[]
+  options: Option[]
+}
+
+export interface Extend {
+  target: string
+  fields: Field[]
+}
+
+/** The end is inclusive. A single number has none. */
+export interface Range {
+  start: number
+  end?: number
+}
+
+/** The numbers and names of one `reserved` statement. */
+export type Reserved = (Range | string)[]
+
+export interface Enum {
+  name: string
+  values: { name: string; number: number; options: Option[] }[]
+  reserved: Reserved[]
+  options: Option[]
+}
+
+export interface Service {
+  name: string
+  methods: Method[]
+  options: Option[]
+}
+
+export interface Method {
+  name: string
+  input: { type: string; stream: boolean }
+  output: { type: string; stream: boolean }
+  options: Option[]
+}
+
+/** `(a.b).c.(d) = 1` is custom, and has the name `a.b` and the path `c`, `(d)`. */
+export interface Option {
+  name: string
+  custom: boolean
+  path: readonly string[]
+  value: Value
+}
+
+export type Value = Literal | Value[] | Aggregate
+/** The key of an extension is in square brackets. */
+export type Aggregate = Map<string, Value>
+
+/** A string, or else a number or an identifier as it was written. */
+export interface Literal {
+  text: string
+  quoted: boolean
+}
+
+export const SCALARS: ReadonlyMap<string, ScalarType> = new Map(
+  Object.entries(ScalarType).flatMap(([name, type]) => (typeof type === 'number' ? [[name.toLowerCase(), type]] : [])),
+)
+
+export function isMapKey(type: string): boolean {
+  return SCALARS.has(type) && !['bytes', 'float', 'double'].includes(type)
+}
+
+export function emptyContainer(): Container {
+  return { options: [], messages: [], enums: [], extends: [] }
+}
+
+export function emptyMessage(name: string): Message {
+  return { name, fields: [], oneofs: [], reserved: [], extensionRanges: [], ...emptyContainer() }
+}
+
+export function allFields(message: Message): Field[] {
+  return [...message.fields, ...message.oneofs.flatMap(oneof => oneof.fields)]
+}
+
+export function isLiteral(value: Value): value is Literal {
+  return 'text' in value
+}
+
+export function listOf(value: Value | undefined): Value[] {
+  if (value === undefined) return []
+  return Array.isArray(value) ? value : [value]
+}
+
+export function standardOption(name: string, text: string, quoted = false): Option {
+  return { name, custom: false, path: [], value: { text, quoted } }
+}
+
+export function optionText(options: readonly Option[], name: string): string | undefined {
+  const value = options.findLast(option => !option.custom && option.name === name)?.value
+  return value !== undefined && isLiteral(value) ? value.text : undefined
+}
+
+/** Turns `(a).b.c = 1` into the value of `(a) = { b: { c: 1 } }`. */
+export function wholeValue(option: Option): Value {
+  return option.path.reduceRight<Value>(
+    (value, part) => new Map([[part.startsWith('(') ? `[${part.slice(1, -1)}]` : part, value]]),
+    option.value,
+  )
+}
+
+/** The message that stands for one entry of a map field, named as protoc names it. */
+export function entryMessage({ name, type, mapKey }: Field): Message {
+  return {
+    ...emptyMessage(`${name.replace(/(?:_+|^)(.?)/g, (_, first: string) => first.toUpperCase())}Entry`),
+    options: [standardOption('map_entry', 'true')],
+    fields: [
+      { label: undefined, type: mapKey!, name: 'key', number: 1, options: [] },
+      { label: undefined, type, name: 'value', number: 2, options: [] },
+    ],
+  }
+}
+
+export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, T[]> {
+  const groups = new Map<Key, T[]>()
+  for (const item of items) {
+    const key = keyOf(item)
+    if (!groups.has(key)) groups.set(key, [])
+    groups.get(key)!.push(item)
+  }
+  return groups
+}

@@ -1,0 +1,85 @@
+/** Inline tags: `tags` in the options `confluent.message_meta` and `confluent.field_meta`. */
+import { FormatError, type TagChange } from '../format.js'
+import { budget, type Spend, TOKENS_MAX } from './limits.js'
+import { mergeValues } from './normalize.js'
+import {
+  type Aggregate,
+  allFields,
+  type Field,
+  groupBy,
+  isLiteral,
+  listOf,
+  type Message,
+  type Option,
+  type ProtoFile,
+  wholeValue,
+} from './syntax-tree.js'
+
+export function withTags(original: ProtoFile, changes: readonly TagChange[]): ProtoFile {
+  const file = structuredClone(original)
+  const spend = budget(10 * TOKENS_MAX, 'The change of tags', 'steps')
+  for (const [node, same] of groupBy(changes, change => find(file, change, spend))) {
+    const { name, meta, tags, others } = metaOf(node)
+    for (const tag of same.flatMap(change => change.add)) tags.add(tag)
+    for (const tag of same.flatMap(change => change.remove)) tags.delete(tag)
+    if (tags.size === 0) meta.delete('tags')
+    else
+      meta.set(
+        'tags',
+        [...tags].map(text => ({ text, quoted: true })),
+      )
+    node.options = others
+    if (meta.size > 0) node.options.push({ name, custom: true, path: [], value: meta })
+  }
+  return file
+}
+
+export function inlineTags(messages: readonly Message[], prefix = ''): TagChange[] {
+  const tagged = (node: Message | Field, entityType: TagChange['entityType'], entityPath: string) => {
+    const add = [...metaOf(node).tags]
+    return add.length === 0 ? [] : [{ entityType, entityPath, add, remove: [] }]
+  }
+  return messages.flatMap(message => {
+    const path = prefix + message.name
+    const fields = [...message.oneofs.flatMap(oneof => oneof.fields), ...message.fields]
+    return [
+      ...tagged(message, 'sr_record', path),
+      ...fields.flatMap(field => tagged(field, 'sr_field', `${path}.${field.name}`)),
+      ...inlineTags(message.messages, `${path}.`),
+    ]
+  })
+}
+
+function metaOf(node: Message | Field) {
+  const name = 'number' in node ? 'confluent.field_meta' : 'confluent.message_meta'
+  const isMeta = (option: Option) => option.custom && option.name.replace(/^\./, '') === name
+  const value = mergeValues(node.options.filter(isMeta).map(wholeValue))
+  const meta: Aggregate = value instanceof Map ? value : new Map()
+  const tags = new Set(listOf(meta.get('tags')).flatMap(tag => (isLiteral(tag) ? [tag.text] : [])))
+  return { name, meta, tags, others: node.options.filter(option => !isMeta(option)) }
+}
+
+/** A path has no package. That of a field may name its oneof. */
+function find(file: ProtoFile, { entityPath, entityType }: TagChange, spend: Spend): Message | Field {
+  const named = <T extends { name: string }>(nodes: readonly T[], name: string) => {
+    spend(nodes.length)
+    return nodes.find(node => node.name === name)
+  }
+  const missing = (kind: string, name: string) =>
+    new FormatError(`No matching ${kind} with name '${name}' found in the schema`)
+  const path = entityPath.replace(/^\./, '').split('.')
+  const fieldName = entityType === 'sr_field' ? path.pop() : undefined
+  let message: Message | undefined
+  let fields: Field[] = []
+  for (const [index, name] of path.entries()) {
+    const inner = named((message ?? file).messages, name)
+    if (inner === undefined && (fieldName === undefined || index < path.length - 1)) throw missing('Message', name)
+    fields = inner === undefined ? (named(message?.oneofs ?? [], name)?.fields ?? []) : allFields(inner)
+    spend(fields.length)
+    message = inner
+  }
+  if (fieldName === undefined) return message!
+  const field = named(fields, fieldName)
+  if (field === undefined || field.group !== undefined) throw missing('Field', fieldName)
+  return field
+}

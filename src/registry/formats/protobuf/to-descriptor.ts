@@ -1,0 +1,208 @@
+/**
+ * Turns a syntax tree into a FileDescriptorProto. The layout is Confluent's, but types have their full names and map
+ * entries have protoc's names, because some Protobuf libraries accept nothing else.
+ */
+import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf'
+import * as wkt from '@bufbuild/protobuf/wkt'
+import { FormatError } from '../format.js'
+import { BinaryOptions } from './binary-options.js'
+import { escapeBytes, integerOf } from './literals.js'
+import { enter, type NamedType, type Scope, type Symbols } from './symbols.js'
+import {
+  allFields,
+  type Container,
+  type Enum,
+  entryMessage,
+  FIELD_NUMBER_MAX,
+  type Field,
+  type Message,
+  type Option,
+  optionText,
+  type ProtoFile,
+  type Reserved,
+  SCALARS,
+  type Service,
+} from './syntax-tree.js'
+
+const LABELS = {
+  optional: wkt.FieldDescriptorProto_Label.OPTIONAL,
+  required: wkt.FieldDescriptorProto_Label.REQUIRED,
+  repeated: wkt.FieldDescriptorProto_Label.REPEATED,
+}
+
+export class DescriptorBuilder {
+  readonly #symbols: Symbols
+  readonly #binaryOptions: BinaryOptions
+  #isProto3 = false
+  #used = new Set<ProtoFile>()
+
+  constructor(symbols: Symbols) {
+    this.#symbols = symbols
+    this.#binaryOptions = new BinaryOptions(symbols)
+  }
+
+  /** `used` has the files that declare the types of the descriptor, whether it imports them or not. */
+  build(file: ProtoFile, name: string): { descriptor: wkt.FileDescriptorProto; used: ReadonlySet<ProtoFile> } {
+    this.#isProto3 = file.syntax === 'proto3'
+    this.#used = new Set()
+    const scope = this.#symbols.scopeOf(file)
+    // A client could not load an import that is neither a reference nor built in.
+    const known = file.imports.filter(({ path }) => this.#symbols.importedFile(path) !== undefined)
+    const imports = new Map(known.map(({ path, kind }) => [path, kind]))
+    const indexes = (wanted: string) => [...imports.values()].flatMap((kind, index) => (kind === wanted ? [index] : []))
+    const descriptor = create(wkt.FileDescriptorProtoSchema, {
+      name,
+      ...(file.package !== '' && { package: file.package }),
+      ...(file.syntax !== undefined && { syntax: file.syntax }),
+      dependency: [...imports.keys()],
+      publicDependency: indexes('public'),
+      weakDependency: indexes('weak'),
+      messageType: file.messages.map(message => this.#message(message, scope)),
+      enumType: file.enums.map(node => this.#enum(node, scope)),
+      extension: this.#extensions(file, scope),
+      service: file.services.map(service => this.#service(service, scope)),
+      ...this.#options(wkt.FileOptionsSchema, file.options, scope),
+    })
+    return { descriptor, used: this.#used }
+  }
+
+  #options<Type extends DescMessage>(type: Type, options: Option[], scope: Scope): { options?: MessageShape<Type> } {
+    if (options.length === 0) return {}
+    const bytes = this.#binaryOptions.encode(type.typeName, options, scope)
+    return bytes.length === 0 ? {} : { options: fromBinary(type, bytes) }
+  }
+
+  #use(name: string, scope: Scope): NamedType {
+    const type = this.#symbols.type(name, scope)
+    this.#used.add(type.file)
+    return type
+  }
+
+  #message(message: Message, outer: Scope): wkt.DescriptorProto {
+    const scope = enter(outer, message.name)
+    const fields = allFields(message)
+    checkFields(fields, scope)
+    const implied = fields.flatMap(field => (field.mapKey === undefined ? (field.group ?? []) : entryMessage(field)))
+    const oneofs = message.oneofs.filter(oneof => oneof.fields.length > 0)
+    const oneofDecl = oneofs.map(({ name, options }) => ({
+      name,
+      ...this.#options(wkt.OneofOptionsSchema, options, scope),
+    }))
+    const inOneofs = oneofs.flatMap((oneof, oneofIndex) =>
+      oneof.fields.map(field => Object.assign(this.#field(field, scope), { oneofIndex, label: LABELS.optional })),
+    )
+    const names = new Set([...fields, ...oneofs].map(({ name }) => name))
+    const others = message.fields.map(field => {
+      const result = this.#field(field, scope)
+      if (!this.#isProto3 || field.label !== 'optional') return result
+      // Such a field is the only member of a oneof of its own.
+      let name = `_${field.name}`
+      while (names.has(name)) name = `X${name}`
+      return Object.assign(result, { proto3Optional: true, oneofIndex: oneofDecl.push({ name }) - 1 })
+    })
+    return create(wkt.DescriptorProtoSchema, {
+      name: message.name,
+      field: [...inOneofs, ...others],
+      oneofDecl,
+      nestedType: [...message.messages, ...implied].map(inner => this.#message(inner, scope)),
+      enumType: message.enums.map(node => this.#enum(node, scope)),
+      extension: this.#extensions(message, scope),
+      extensionRange: message.extensionRanges.flatMap(({ ranges, options }) =>
+        ranges.map(({ start, end = start }) => ({
+          start,
+          end: end + 1,
+          ...this.#options(wkt.ExtensionRangeOptionsSchema, options, scope),
+        })),
+      ),
+      ...reserved(message.reserved, 1),
+      ...this.#options(wkt.MessageOptionsSchema, message.options, scope),
+    })
+  }
+
+  #field(field: Field, scope: Scope): wkt.FieldDescriptorProto {
+    const { MESSAGE, ENUM, GROUP } = wkt.FieldDescriptorProto_Type
+    const { name, number, options } = field
+    const result = create(wkt.FieldDescriptorProtoSchema, {
+      name,
+      number,
+      ...this.#options(wkt.FieldOptionsSchema, options, scope),
+    })
+    if (field.label !== undefined) result.label = LABELS[field.label]
+    if (field.mapKey !== undefined) {
+      result.label = LABELS.repeated
+      result.type = MESSAGE
+      result.typeName = `${scope.fullName}.${entryMessage(field).name}`
+    } else if (SCALARS.has(field.type)) {
+      result.type = SCALARS.get(field.type) as number
+    } else {
+      const type = this.#use(field.type, scope)
+      result.type = type.enum !== undefined ? ENUM : field.group === undefined ? MESSAGE : GROUP
+      result.typeName = type.scope.fullName
+    }
+    const jsonName = optionText(options, 'json_name')
+    if (jsonName !== undefined) result.jsonName = jsonName
+    const text = optionText(options, 'default')
+    if (text !== undefined) result.defaultValue = defaultValue(field.type, text)
+    return result
+  }
+
+  #extensions(container: Container, scope: Scope): wkt.FieldDescriptorProto[] {
+    return container.extends.flatMap(({ target, fields }) =>
+      fields.map(field =>
+        Object.assign(this.#field(field, scope), { extendee: this.#use(target, scope).scope.fullName }),
+      ),
+    )
+  }
+
+  #enum(node: Enum, scope: Scope): MessageInitShape<typeof wkt.EnumDescriptorProtoSchema> {
+    if (node.values.length === 0) throw new FormatError(`The enum ${node.name} has no values`)
+    return {
+      name: node.name,
+      value: node.values.map(({ name, number, options }) => ({
+        name,
+        number,
+        ...this.#options(wkt.EnumValueOptionsSchema, options, scope),
+      })),
+      ...reserved(node.reserved, 0),
+      ...this.#options(wkt.EnumOptionsSchema, node.options, scope),
+    }
+  }
+
+  #service(service: Service, scope: Scope): MessageInitShape<typeof wkt.ServiceDescriptorProtoSchema> {
+    const method = service.methods.map(({ name, input, output, options }) => ({
+      name,
+      inputType: this.#use(input.type, scope).scope.fullName,
+      outputType: this.#use(output.type, scope).scope.fullName,
+      clientStreaming: input.stream,
+      serverStreaming: output.stream,
+      ...this.#options(wkt.MethodOptionsSchema, options, scope),
+    }))
+    return { name: service.name, method, ...this.#options(wkt.ServiceOptionsSchema, service.options, scope) }
+  }
+}
+
+function defaultValue(type: string, text: string): string {
+  if (type === 'string') return text
+  return type === 'bytes' ? escapeBytes(text) : String(integerOf(text) ?? text)
+}
+
+/** A descriptor's ranges have an exclusive end in messages (`excess` is 1), and an inclusive one in enums. */
+function reserved(statements: readonly Reserved[], excess: number) {
+  const items = statements.flat()
+  const ranges = items.filter(item => typeof item !== 'string')
+  return {
+    reservedName: items.filter(item => typeof item === 'string'),
+    reservedRange: ranges.map(({ start, end = start }) => ({ start, end: end + excess })),
+  }
+}
+
+/** Confluent registers schemas with these mistakes, but no library can use their descriptors. */
+function checkFields(fields: readonly Field[], scope: Scope): void {
+  const taken = new Set<string | number>()
+  for (const { name, number } of fields) {
+    const invalid = (problem: string) => new FormatError(`The field ${scope.fullName.slice(1)}.${name} ${problem}`)
+    if (number < 1 || number > FIELD_NUMBER_MAX) throw invalid(`needs a number from 1 to ${FIELD_NUMBER_MAX}`)
+    if (taken.has(name) || taken.has(number)) throw invalid('has the name or number of another field')
+    taken.add(name).add(number)
+  }
+}
