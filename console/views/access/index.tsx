@@ -1,5 +1,22 @@
-import { Page } from '../../ui/index.js'
+import { Page, Tabs, useTab } from '../../ui/index.js'
+import { Acls } from './acls.js'
+import { Quotas } from './quotas.js'
+import { Users } from './users.js'
+
+const TABS = [
+  { id: 'users', label: 'Users' },
+  { id: 'acls', label: 'ACLs' },
+  { id: 'quotas', label: 'Quotas' },
+] as const
 
 export function View() {
-  return <Page title="Access" />
+  const tab = useTab(TABS)
+  return (
+    <Page title="Access" description="Who may log in, what they may do, and how fast.">
+      <Tabs label="Access" tabs={TABS} current={tab} />
+      {tab === 'users' && <Users />}
+      {tab === 'acls' && <Acls />}
+      {tab === 'quotas' && <Quotas />}
+    </Page>
+  )
 }

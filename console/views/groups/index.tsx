@@ -1,5 +1,19 @@
-import { Page } from '../../ui/index.js'
+import { Page, useParams } from '../../ui/index.js'
+import { GroupList } from './group-list.js'
+import { GroupPage } from './group-page.js'
 
 export function View() {
-  return <Page title="Groups" />
+  const params = useParams()
+  const group = params.get('group')
+  const topic = params.get('topic') || undefined
+  if (group !== null) return <GroupPage key={group} name={group} />
+  return (
+    <Page
+      title={topic ? `Groups of ${topic}` : 'Groups'}
+      description="Who reads what, and how far behind they are."
+      back={topic ? { label: 'All groups', href: '/groups' } : undefined}
+    >
+      <GroupList topic={topic} />
+    </Page>
+  )
 }

@@ -1,0 +1,99 @@
+import { useState } from 'preact/hooks'
+import type { ConfigOption, ConfigOutcome, ConfigType } from '#src/console/api/configs/types.js'
+import { api, Badge, Checkbox, Dialog, Facts, Notice, notify, TextField } from '../../ui/index.js'
+import { inUnits, sourceText, Value } from './setting.js'
+
+interface Props<Option> {
+  resource: { readonly type: ConfigType; readonly name: string }
+  option: Option
+  onClose(): void
+}
+
+export function OptionFacts({ option }: { option: ConfigOption }) {
+  const [current, ...overridden] = [option, ...option.overridden].map(setting => (
+    <div key={`${setting.source} ${setting.name}`}>
+      {setting.name !== option.name && <code>{setting.name}=</code>}
+      <Value of={setting} isSecret={option.sensitive} /> <Badge>{sourceText(setting.source)}</Badge>
+    </div>
+  ))
+  return (
+    <>
+      {option.description && <p class="muted">{option.description}</p>}
+      <Facts of={{ Current: current, Overrides: overridden.length > 0 ? overridden : undefined }} />
+    </>
+  )
+}
+
+/** The server holds back a change that may delete records. The user's consent then applies only to that change. */
+function useChange(resource: Props<unknown>['resource'], option: string, value: string | null) {
+  const change = JSON.stringify([option, value])
+  const [heldBack, setHeldBack] = useState('')
+  const [agreed, setAgreed] = useState('')
+  const isDestructive = heldBack === change
+  const mayDeleteRecords = agreed === change
+  const onSubmit = async () => {
+    const { isChanged } = await api<ConfigOutcome>('POST', '/api/configs', {
+      ...resource,
+      option,
+      value,
+      mayDeleteRecords,
+    })
+    if (isChanged) notify(`${value === null ? 'Reset' : 'Changed'} ${option}.`)
+    else setHeldBack(change)
+    return isChanged
+  }
+  const question = isDestructive && (
+    <Notice tone="warning" title="This change may delete messages, which cannot be undone.">
+      <Checkbox
+        label="Change it anyway"
+        required
+        value={mayDeleteRecords}
+        onChange={isOn => setAgreed(isOn ? change : '')}
+      />
+    </Notice>
+  )
+  return [{ onSubmit, isDestructive }, question] as const
+}
+
+export function EditDialog({ resource, option, onClose }: Props<ConfigOption | null>) {
+  const [name, setName] = useState(option?.name ?? '')
+  const [value, setValue] = useState(option?.value ?? '')
+  const [form, question] = useChange(resource, name.trim(), value)
+  const isSecret = option?.sensitive ?? /password|secret|jaas|\.key$/i.test(name)
+  const field = { label: 'Value', value, onChange: setValue }
+  return (
+    <Dialog title={option?.name ?? 'Add option'} {...form} onClose={onClose}>
+      {option ? (
+        <OptionFacts option={option} />
+      ) : (
+        <TextField
+          label="Name"
+          required
+          hint="Brokers accept any name, so check its spelling."
+          value={name}
+          onChange={setName}
+        />
+      )}
+      {isSecret ? (
+        <TextField {...field} required type="password" autocomplete="new-password" hint="It is never shown again." />
+      ) : (
+        <TextField {...field} hint={inUnits(name, value)} />
+      )}
+      {question}
+    </Dialog>
+  )
+}
+
+export function ResetDialog({ resource, option, onClose }: Props<ConfigOption>) {
+  const [form, question] = useChange(resource, option.name, null)
+  return (
+    <Dialog title={`Reset ${option.name}`} submitLabel="Reset" {...form} onClose={onClose}>
+      <OptionFacts option={option} />
+      <p>
+        This removes the current value. Then the{' '}
+        {option.overridden.length > 0 ? 'first value that it overrides' : 'built-in value'} applies.
+      </p>
+      {question}
+    </Dialog>
+  )
+}

@@ -1,0 +1,37 @@
+import type { Setting } from '#src/console/api/configs/types.js'
+import { formatBytes, formatDuration } from '../../ui/index.js'
+
+const SOURCES: Readonly<Record<string, string>> = {
+  cluster: 'cluster default',
+  file: 'broker file',
+  default: 'built-in',
+}
+
+export function sourceText(source: string): string {
+  return SOURCES[source] ?? source
+}
+
+/** "7 d" for retention.ms=604800000. Null if that would not help. */
+export function inUnits(name: string, value: string): string | null {
+  const number = Number(value)
+  if (!Number.isSafeInteger(number) || number < 1000) return null
+  if (name.endsWith('.ms')) return formatDuration(number)
+  return name.endsWith('.bytes') ? formatBytes(number) : null
+}
+
+export function Value({ of: { name, value, source }, isSecret }: { of: Setting; isSecret: boolean }) {
+  if (isSecret && source !== 'default') return <span class="muted">hidden</span>
+  if (!value) return <span class="muted">{value === null ? 'not set' : 'empty'}</span>
+  const units = inUnits(name, value)
+  return (
+    <>
+      <code>{value}</code>
+      {units && (
+        <>
+          {' '}
+          <span class="hint nowrap">({units})</span>
+        </>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,61 @@
+import type { GroupListing, GroupRow } from '#src/console/api/groups/types.js'
+import {
+  Badge,
+  type Column,
+  Empty,
+  Loaded,
+  links,
+  Select,
+  Table,
+  type Tone,
+  url,
+  useData,
+  useParam,
+} from '../../ui/index.js'
+import { Gaps } from '../shared/gaps.js'
+import { shortList } from '../shared/lists.js'
+
+/** Old clients may commit offsets with an empty group id. */
+export const NO_NAME = '(no name)'
+
+/** All other states mean that a rebalance is in progress or cannot start. */
+const TONES: Readonly<Record<string, Tone>> = { Stable: 'good', Empty: 'neutral', Dead: 'neutral' }
+const TYPES = [{ value: '', label: 'All types' }, 'classic', 'consumer', 'share', 'streams']
+
+const COLUMNS: readonly Column<GroupRow>[] = [
+  { title: 'Group', value: row => row.group, cell: row => <a href={links.group(row.group)}>{row.group || NO_NAME}</a> },
+  { title: 'State', value: row => row.state, cell: row => <GroupState state={row.state} /> },
+  { title: 'Type', value: row => row.type, isOptional: true },
+  { title: 'Topics', value: row => shortList(row.topics, row.topics.length, row.topicCount), isOptional: true },
+  { title: 'Members', value: row => row.members, isNumeric: true, isOptional: true },
+  { title: 'Lag', value: row => row.lag, isNumeric: true },
+]
+
+export function GroupState({ state }: { state: string }) {
+  return <Badge tone={TONES[state] ?? 'warning'}>{state || 'Unknown'}</Badge>
+}
+
+/** With `topic`: the groups that have offsets in it, and their lag there. */
+export function GroupList({ topic }: { topic?: string }) {
+  const listing = useData<GroupListing>(url('/api/groups', { topic }), { pollMs: 3000 })
+  const [type, setType] = useParam('type')
+  return (
+    <Loaded of={listing}>
+      {({ groups, gaps }) => (
+        <>
+          <Gaps of={gaps} />
+          <Table
+            label="Groups"
+            filterLabel="Filter groups"
+            rows={groups.filter(row => type === '' || row.type === type)}
+            rowKey={row => row.group}
+            columns={COLUMNS}
+            sort="group"
+            toolbar={<Select label="Type" hidesLabel options={TYPES} value={type} onChange={setType} />}
+            empty={<Empty title="No groups">A group appears when a consumer joins it, if you may describe it.</Empty>}
+          />
+        </>
+      )}
+    </Loaded>
+  )
+}

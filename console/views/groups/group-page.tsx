@@ -1,0 +1,171 @@
+import { useMemo, useState } from 'preact/hooks'
+import type { GroupDetail, GroupMember, GroupPartition } from '#src/console/api/groups/types.js'
+import {
+  api,
+  Button,
+  type Column,
+  Dialog,
+  Empty,
+  formatNumber,
+  Loaded,
+  links,
+  NONE,
+  navigate,
+  notify,
+  Page,
+  Progress,
+  Stat,
+  Stats,
+  Table,
+  Tabs,
+  url,
+  useData,
+  useTab,
+} from '../../ui/index.js'
+import { ConfigTable } from '../configs/config-table.js'
+import { Gaps } from '../shared/gaps.js'
+import { partitionName, shortList } from '../shared/lists.js'
+import { GroupState, NO_NAME } from './group-list.js'
+import { MembersNotice, ResetDialog } from './reset-dialog.js'
+
+const TABS = [
+  { id: 'partitions', label: 'Partitions' },
+  { id: 'members', label: 'Members' },
+  { id: 'configs', label: 'Configs' },
+] as const
+
+const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
+  {
+    title: 'Client',
+    value: row => row.clientId,
+    cell: ({ clientId }) => (clientId ? <a href={links.timeline(clientId)}>{clientId}</a> : NONE),
+  },
+  { title: 'Host', value: row => row.host },
+  { title: 'Member', value: row => row.id, cell: row => <code>{row.id}</code>, isOptional: true },
+  { title: 'Partitions', value: row => shortList(row.partitions.map(partitionName), 12) },
+]
+
+export function GroupPage({ name }: { name: string }) {
+  const detail = useData<GroupDetail>(url('/api/groups/detail', { group: name }), { pollMs: 2000 })
+  const tab = useTab(TABS)
+  const [dialog, setDialog] = useState<'reset' | 'delete' | null>(null)
+  const close = () => setDialog(null)
+  const actions = detail.data && (
+    <>
+      <Button writes onClick={() => setDialog('reset')}>
+        Reset offsets
+      </Button>
+      <Button writes kind="danger" onClick={() => setDialog('delete')}>
+        Delete group
+      </Button>
+    </>
+  )
+  const description = detail.data && (
+    <span class="row">
+      <GroupState state={detail.data.state} />
+      {detail.data.type} group
+    </span>
+  )
+  return (
+    <Page
+      title={name || NO_NAME}
+      description={description}
+      back={{ label: 'Groups', href: '/groups' }}
+      actions={actions}
+    >
+      <Loaded of={detail}>
+        {group => (
+          <>
+            <Gaps of={group.gaps} />
+            <Stats>
+              <Stat label="Lag" value={formatNumber(group.lag)} />
+              <Stat label="Members" value={formatNumber(group.members.length)} />
+              <Stat label="Topics" value={formatNumber(new Set(group.partitions.map(({ topic }) => topic)).size)} />
+              <Stat label="Partitions" value={formatNumber(group.partitions.length)} />
+            </Stats>
+            <Tabs label="Group" tabs={TABS} current={tab} />
+            {tab === 'partitions' && <Partitions group={group} />}
+            {tab === 'members' && (
+              <Table
+                label="Members"
+                filterLabel="Filter members"
+                rows={group.members}
+                rowKey={row => row.id}
+                columns={MEMBER_COLUMNS}
+                sort="client"
+                empty={<Empty title="No members">No consumer of this group is running.</Empty>}
+              />
+            )}
+            {tab === 'configs' && <ConfigTable type="group" name={name} />}
+            {dialog === 'reset' && <ResetDialog group={group} onClose={close} />}
+            {dialog === 'delete' && <DeleteDialog group={group} onClose={close} />}
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}
+
+function Partitions({ group }: { group: GroupDetail }) {
+  const clients = useMemo(() => clientsByPartition(group.members), [group])
+  const lagMax = group.partitions.reduce((max, { lag }) => Math.max(max, lag ?? 0), 1)
+  const columns: Column<GroupPartition>[] = [
+    { title: 'Topic', value: row => row.topic, cell: row => <a href={links.topic(row.topic)}>{row.topic}</a> },
+    { title: 'Partition', value: row => row.partition, isNumeric: true },
+    { title: 'Client', value: row => shortList(clients.get(partitionName(row)) ?? [], 3), isOptional: true },
+    { title: group.type === 'share' ? 'Start offset' : 'Offset', value: row => row.offset, isNumeric: true },
+    { title: 'End', value: row => row.end, isNumeric: true, isOptional: true },
+    { title: 'Lag', value: row => row.lag, isNumeric: true },
+    {
+      title: 'Relative lag',
+      cell: row => row.lag !== null && <Progress label={`Lag of ${partitionName(row)}`} value={row.lag} max={lagMax} />,
+      isOptional: true,
+    },
+  ]
+  return (
+    <Table
+      label="Partitions"
+      filterLabel="Filter by topic or client"
+      rows={group.partitions}
+      rowKey={partitionName}
+      columns={columns}
+      empty={<Empty title="No partitions">The group has no offsets and no assigned partitions.</Empty>}
+    />
+  )
+}
+
+/** In a share group, several members read the same partition. */
+function clientsByPartition(members: readonly GroupMember[]): Map<string, string[]> {
+  const clients = new Map<string, string[]>()
+  for (const { id, clientId, partitions } of members) {
+    for (const name of partitions.map(partitionName)) {
+      if (!clients.has(name)) clients.set(name, [])
+      clients.get(name)!.push(clientId || id)
+    }
+  }
+  return clients
+}
+
+function DeleteDialog({ group, onClose }: { group: GroupDetail; onClose(): void }) {
+  const remove = async () => {
+    await api('POST', '/api/groups/delete', { group: group.group })
+    notify(`Deleted group ${group.group}.`)
+    navigate('/groups', { replace: true })
+  }
+  return (
+    <Dialog
+      title="Delete group"
+      submitLabel="Delete"
+      isDestructive
+      canSubmit={group.members.length === 0}
+      onSubmit={remove}
+      onClose={onClose}
+    >
+      <MembersNotice group={group} />
+      <p>
+        This deletes <strong>{group.group}</strong> with all its offsets. Consumers that join it later may skip or
+        repeat messages.
+      </p>
+    </Dialog>
+  )
+}

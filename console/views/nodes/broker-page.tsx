@@ -1,0 +1,98 @@
+import type { BrokerRow, Disk } from '#src/console/api/nodes/types.js'
+import {
+  Badge,
+  Card,
+  type Column,
+  Empty,
+  formatBytes,
+  formatNumber,
+  Loaded,
+  links,
+  NONE,
+  Notice,
+  Page,
+  Progress,
+  Stat,
+  Stats,
+  Table,
+} from '../../ui/index.js'
+import { Gaps } from '../shared/gaps.js'
+import { BrokerState, sizeOf, useBrokers } from './brokers.js'
+
+const PROBLEMS = {
+  unreachable: 'The console cannot reach this broker. If it has failed, the controller fences it within seconds.',
+  fenced: 'This broker is stopped, still starting, or cut off from the controller. It serves no clients.',
+  down: 'This broker is not running, but partitions have replicas on it. Start it, or reassign them.',
+}
+
+const COLUMNS: readonly Column<Disk>[] = [
+  { title: 'Directory', value: row => row.directory, cell: row => <code>{row.directory}</code> },
+  { title: 'State', cell: ({ state }) => <Badge tone={state === 'online' ? 'good' : 'bad'}>{state}</Badge> },
+  { title: 'Replicas', value: row => row.replicas, isNumeric: true, isOptional: true },
+  { title: 'Size', value: row => row.bytes, cell: row => formatBytes(row.bytes), isNumeric: true, isOptional: true },
+  { title: 'Disk', cell: usageOf },
+]
+
+function usageOf({ directory, freeBytes, totalBytes }: Disk) {
+  if (freeBytes === null || totalBytes === null) return NONE
+  return (
+    <>
+      <Progress label={`Used space of ${directory}`} value={totalBytes - freeBytes} max={totalBytes} />
+      <div class="hint">
+        {formatBytes(freeBytes)} of {formatBytes(totalBytes)} free
+      </div>
+    </>
+  )
+}
+
+export function BrokerPage({ id }: { id: string }) {
+  const listing = useBrokers()
+  const row = listing.data?.brokers.find(({ broker }) => String(broker) === id)
+  const description = row && (
+    <span class="row">
+      <BrokerState of={row} />
+      {row.address}
+      {row.rack && `, rack ${row.rack}`}
+    </span>
+  )
+  const actions = row?.state === 'up' && (
+    <a class="button" href={links.configs('broker', id)}>
+      Show configs
+    </a>
+  )
+  return (
+    <Page title={`Broker ${id}`} description={description} back={{ label: 'Nodes', href: '/nodes' }} actions={actions}>
+      <Loaded of={listing}>
+        {({ gaps }) =>
+          row ? (
+            <Details row={row} gaps={gaps} />
+          ) : (
+            <Empty title="There is no such broker">
+              Controllers are listed in the <a href="/nodes?tab=quorum">quorum</a>.
+            </Empty>
+          )
+        }
+      </Loaded>
+    </Page>
+  )
+}
+
+function Details({ row, gaps }: { row: BrokerRow; gaps: readonly string[] }) {
+  return (
+    <>
+      {row.state !== 'up' && <Notice tone="warning">{PROBLEMS[row.state]}</Notice>}
+      {row.state === 'up' && row.disks === null && <Gaps of={gaps} />}
+      <Stats>
+        <Stat label="Leaders" value={formatNumber(row.leaders)} />
+        <Stat label="Replicas" value={formatNumber(row.replicas)} />
+        <Stat label="Out of sync" value={formatNumber(row.outOfSync)} tone={row.outOfSync > 0 ? 'bad' : undefined} />
+        <Stat label="Size" value={formatBytes(sizeOf(row))} />
+      </Stats>
+      {row.disks && (
+        <Card title="Disks">
+          <Table label="Disks" rows={row.disks} rowKey={disk => disk.directory} columns={COLUMNS} />
+        </Card>
+      )}
+    </>
+  )
+}

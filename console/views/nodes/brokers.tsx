@@ -1,0 +1,108 @@
+import { useState } from 'preact/hooks'
+import type { BrokerListing, BrokerRow } from '#src/console/api/nodes/types.js'
+import {
+  api,
+  Badge,
+  Button,
+  Card,
+  type Column,
+  Dialog,
+  formatBytes,
+  formatCount,
+  formatNumber,
+  Loaded,
+  links,
+  notify,
+  Table,
+  useData,
+} from '../../ui/index.js'
+import { Gaps } from '../shared/gaps.js'
+
+export const useBrokers = () => useData<BrokerListing>('/api/nodes/brokers', { pollMs: 3000 })
+
+export const sizeOf = ({ disks }: BrokerRow) => disks?.reduce((sum, { bytes }) => sum + bytes, 0)
+
+/** Of the fullest disk. A sum would count a disk twice if it has two log directories. */
+function freeOf({ disks }: BrokerRow): number | null {
+  const known = disks?.flatMap(({ freeBytes }) => freeBytes ?? []) ?? []
+  return known.length > 0 ? Math.min(...known) : null
+}
+
+export function BrokerState({ of: { state, disks } }: { of: BrokerRow }) {
+  if (disks?.some(disk => disk.state !== 'online')) return <Badge tone="warning">disk offline</Badge>
+  return <Badge tone={state === 'up' ? 'good' : 'bad'}>{state}</Badge>
+}
+
+const COLUMNS: readonly Column<BrokerRow>[] = [
+  {
+    title: 'Broker',
+    value: row => row.broker,
+    cell: row => (
+      <a class="nowrap" href={links.node(row.broker)}>
+        Broker {row.broker}
+      </a>
+    ),
+  },
+  { title: 'State', value: row => row.state, cell: row => <BrokerState of={row} /> },
+  { title: 'Address', value: row => row.address, isOptional: true },
+  { title: 'Rack', value: row => row.rack, isOptional: true },
+  { title: 'Leaders', value: row => row.leaders, isNumeric: true },
+  { title: 'Replicas', value: row => row.replicas, isNumeric: true },
+  {
+    title: 'Out of sync',
+    value: row => row.outOfSync,
+    cell: row => <span class={row.outOfSync > 0 ? 'bad' : ''}>{formatNumber(row.outOfSync)}</span>,
+    isNumeric: true,
+    isOptional: true,
+  },
+  { title: 'Size', value: sizeOf, cell: row => formatBytes(sizeOf(row)), isNumeric: true, isOptional: true },
+  { title: 'Free', value: freeOf, cell: row => formatBytes(freeOf(row)), isNumeric: true, isOptional: true },
+]
+
+export function Brokers() {
+  return (
+    <Loaded of={useBrokers()}>
+      {({ brokers, electable, gaps }) => (
+        <>
+          <Gaps of={gaps} />
+          <Table label="Brokers" rows={brokers} rowKey={row => row.broker} columns={COLUMNS} />
+          <Election count={electable} />
+        </>
+      )}
+    </Loaded>
+  )
+}
+
+function Election({ count }: { count: number }) {
+  const [isOpen, setOpen] = useState(false)
+  const elect = async () => {
+    const { elected } = await api<{ elected: number }>('POST', '/api/nodes/elect-leaders', {})
+    notify(`Elected ${formatCount(elected, 'leader')}.`)
+  }
+  const partitions = formatCount(count, 'partition')
+  return (
+    <Card
+      title="Preferred leaders"
+      actions={
+        count > 0 && (
+          <Button writes onClick={() => setOpen(true)}>
+            Elect preferred leaders
+          </Button>
+        )
+      }
+    >
+      <p class="muted">
+        {count > 0
+          ? `In ${partitions}, the first replica is in sync but does not lead. This is usual after a restart.`
+          : 'The first replica of each partition leads it, wherever that replica is in sync.'}
+      </p>
+      {isOpen && (
+        <Dialog title="Elect preferred leaders" submitLabel="Elect" onSubmit={elect} onClose={() => setOpen(false)}>
+          <p>
+            This changes the leader of {partitions}. No data is copied. Clients pause briefly to find the new leaders.
+          </p>
+        </Dialog>
+      )}
+    </Card>
+  )
+}

@@ -1,0 +1,106 @@
+import { useState } from 'preact/hooks'
+import type { Move, MoveListing } from '#src/console/api/nodes/types.js'
+import {
+  api,
+  Button,
+  type Column,
+  Dialog,
+  Empty,
+  formatBytes,
+  formatCount,
+  Loaded,
+  links,
+  NONE,
+  notify,
+  Progress,
+  Table,
+  useData,
+} from '../../ui/index.js'
+import { Gaps } from '../shared/gaps.js'
+import { partitionName, shortList } from '../shared/lists.js'
+import { ReassignDialog } from './reassign-dialog.js'
+
+const without = (ids: readonly number[], others: readonly number[]) => ids.filter(id => !others.includes(id)).join(', ')
+
+const COLUMNS: readonly Column<Move>[] = [
+  { title: 'Partition', value: partitionName, cell: row => <a href={links.topic(row.topic)}>{partitionName(row)}</a> },
+  { title: 'From', value: row => without(row.replicas, row.adding), isOptional: true },
+  { title: 'To', value: row => without(row.replicas, row.removing) },
+  { title: 'Waits for', value: row => row.waitingFor.join(', ') || null, isOptional: true },
+  { title: 'Progress', cell: progressOf },
+]
+
+function progressOf(row: Move) {
+  if (row.copiedBytes === null || row.totalBytes === null) return NONE
+  return (
+    <>
+      <Progress label={`Progress of ${partitionName(row)}`} value={row.copiedBytes} max={row.totalBytes || 1} />
+      <div class="hint">
+        {formatBytes(row.copiedBytes)} of {formatBytes(row.totalBytes)}
+      </div>
+    </>
+  )
+}
+
+export function Reassignments() {
+  const listing = useData<MoveListing>('/api/nodes/reassignments', { pollMs: 1000 })
+  const [isStarting, setStarting] = useState(false)
+  const [cancelled, setCancelled] = useState<readonly Move[] | null>(null)
+  const cancelCell = (row: Move) => (
+    <Button writes isSmall aria-label={`Cancel ${partitionName(row)}`} onClick={() => setCancelled([row])}>
+      Cancel
+    </Button>
+  )
+  return (
+    <Loaded of={listing}>
+      {({ moves, gaps }) => (
+        <>
+          <Gaps of={gaps} />
+          <Table
+            label="Reassignments"
+            filterLabel="Filter partitions"
+            rows={moves}
+            rowKey={partitionName}
+            columns={[...COLUMNS, { title: 'Actions', cell: cancelCell, isActions: true }]}
+            toolbar={
+              <>
+                <Button writes kind="primary" onClick={() => setStarting(true)}>
+                  Reassign partitions
+                </Button>
+                {moves.length > 1 && (
+                  <Button writes kind="danger" onClick={() => setCancelled(moves)}>
+                    Cancel all
+                  </Button>
+                )}
+              </>
+            }
+            empty={
+              <Empty title="No partition is moving">
+                Reassign partitions to fill a new broker, empty an old one, or change a replication factor.
+              </Empty>
+            }
+          />
+          {isStarting && <ReassignDialog onClose={() => setStarting(false)} />}
+          {cancelled && <CancelDialog moves={cancelled} onClose={() => setCancelled(null)} />}
+        </>
+      )}
+    </Loaded>
+  )
+}
+
+function CancelDialog({ moves, onClose }: { moves: readonly Move[]; onClose(): void }) {
+  const count = formatCount(moves.length, 'reassignment')
+  const cancel = async () => {
+    const partitions = moves.map(({ topic, partition }) => ({ topic, partition }))
+    await api('POST', '/api/nodes/reassignments/cancel', { partitions })
+    notify(`Cancelled ${count}.`)
+  }
+  return (
+    <Dialog title={`Cancel ${count}`} submitLabel="Stop moving" isDestructive onSubmit={cancel} onClose={onClose}>
+      <p>
+        <strong>{shortList(moves.map(partitionName), 10)}</strong>
+      </p>
+      <p>The old replicas stay. The new replicas are deleted with what they have copied.</p>
+    </Dialog>
+  )
+}
