@@ -60,6 +60,8 @@ export interface ParsedSchema {
   identity?(): string
   /** The text for the `format` parameter (`resolved`, `serialized`, `ignore_extensions`). Others give `text`. */
   formatted(format: string): string
+  /** The tags in the text, as the changes that would add them. */
+  inlineTags(): TagChange[]
   /** The text with changed inline tags. */
   withTags(changes: readonly TagChange[]): string
   /** Confluent's messages on why this schema cannot read data of `writer`; empty if it can. */
@@ -79,6 +81,7 @@ export const DIFFERENT_TYPE = 'Incompatible because of different schema type'
 
 const LOADERS: Partial<Record<SchemaType, () => Promise<Format>>> = {
   AVRO: async () => (await import('./avro/avro-format.js')).avroFormat,
+  JSON: async () => (await import('./json/json-format.js')).jsonFormat,
 }
 
 export function isSchemaType(name: string): name is SchemaType {

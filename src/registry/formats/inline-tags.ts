@@ -1,7 +1,7 @@
 /** Avro and JSON Schema keep the tags of a record or field in one of its properties. */
 import type { Budget } from './budget.js'
 import { FormatError, type TagChange } from './format.js'
-import type { Json } from './json-text.js'
+import { type Json, memberOf } from './json-text.js'
 
 const TAGS = 'confluent:tags'
 
@@ -14,4 +14,16 @@ export function changeTags(properties: Json | undefined, change: TagChange, budg
   for (const tag of change.remove) tags.delete(tag)
   if (tags.size === 0) properties.delete(TAGS)
   else properties.set(TAGS, [...tags])
+}
+
+/** The change that would add the tags in `properties`, or none if there are no tags. */
+export function tagsAt(
+  entityType: TagChange['entityType'],
+  entityPath: string,
+  properties: Json,
+  budget: Budget,
+): TagChange[] {
+  const tags = memberOf(properties, TAGS)
+  const add = Array.isArray(tags) ? [...new Set(tags)].filter(tag => typeof tag === 'string') : []
+  return add.length === 0 ? [] : [{ entityType, entityPath: budget.text(entityPath), add, remove: [] }]
 }

@@ -1,6 +1,6 @@
 import { Budget } from '../budget.js'
 import { DIFFERENT_TYPE, type Format, type ParsedSchema, type ParseOptions, type TagChange } from '../format.js'
-import { changeTags } from '../inline-tags.js'
+import { changeTags, tagsAt } from '../inline-tags.js'
 import { avroIncompatibilities } from './compatibility.js'
 import { decodeAvro } from './decode.js'
 import { encodeAvro } from './encode.js'
@@ -15,7 +15,7 @@ interface ParsedAvro extends ParsedSchema {
 export const avroFormat: Format = { parse }
 
 function parse(source: string, options: ParseOptions = {}): ParsedAvro {
-  const { root, referenced } = parseAvro(source, options)
+  const { root, referenced, defined } = parseAvro(source, options)
   const text = printAvro(root, referenced, 'stored')
   return {
     type: 'AVRO',
@@ -27,6 +27,7 @@ function parse(source: string, options: ParseOptions = {}): ParsedAvro {
     normalized: () => printAvro(root, referenced, 'normalized'),
     identity: () => printAvro(root, [], 'sorted'),
     formatted: format => (format === 'resolved' ? printAvro(root, [], 'stored') : text),
+    inlineTags: () => tagsOf(defined),
     withTags: changes => tagged(parseAvro(source, options), changes),
     incompatibilities: (writer, roles) =>
       writer.type === 'AVRO' ? avroIncompatibilities(root, (writer as ParsedAvro).root, roles) : [DIFFERENT_TYPE],
@@ -51,4 +52,17 @@ function tagged({ root, referenced, defined }: AvroSchema, changes: readonly Tag
     changeTags(target?.properties, change, budget)
   }
   return printAvro(root, referenced, 'stored')
+}
+
+/** Leaves out the types of references, whose tags this schema cannot change. */
+function tagsOf(defined: AvroSchema['defined']): TagChange[] {
+  const budget = new Budget('The list of tags')
+  return defined
+    .filter(type => type.kind === 'record')
+    .flatMap(({ fullName, properties, fields }) => [
+      ...tagsAt('sr_record', fullName, properties, budget),
+      ...[...fields.values()].flatMap(field =>
+        tagsAt('sr_field', `${fullName}.${field.name}`, field.properties, budget),
+      ),
+    ])
 }

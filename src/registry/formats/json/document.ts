@@ -1,0 +1,167 @@
+/** Checks a JSON schema and resolves each `$ref` within it and its references. No URL is ever fetched. */
+import { unescape as percentDecoded } from 'node:querystring'
+import { Budget } from '../budget.js'
+import { FormatError, type ResolvedReference } from '../format.js'
+import { excerpt, type Json, type JsonObject, memberOf, parseJson, textOf } from '../json-text.js'
+import { type Draft, draftOf, FORMS, KEYWORDS, mapSchemas } from './keywords.js'
+import { checkPattern } from './patterns.js'
+
+export const SCHEMA_SYNTAX = { nonFinite: true, trailingText: true }
+
+/** The base for relative names in a schema without `$id`. */
+const DEFAULT_BASE = 'schema://registry/'
+const META_SCHEMA = /^https?:\/\/json-schema\.org\//
+
+interface Scope {
+  readonly base: string
+  readonly draft: Draft
+}
+
+export class SchemaDocument {
+  readonly root: Json
+  readonly #budget = new Budget('The schema')
+  readonly #scopes = new Map<Json, Scope>()
+  /** By URL. The URL of an anchor has a fragment. */
+  readonly #resources = new Map<string, Json>()
+  readonly #targets = new Map<Json, Json>()
+  /** The schemas in use, with their paths. Up to draft 7, a definition that nothing uses may be invalid. */
+  readonly #used = new Map<Json, string>()
+  #hasPatternProperties = false
+
+  constructor(root: Json, references: readonly ResolvedReference[]) {
+    this.root = root
+    const draft = draftOf(root) ?? 7
+    this.#add(root, { base: DEFAULT_BASE, draft })
+    const base = this.#scopes.get(root)?.base ?? DEFAULT_BASE
+    for (const { name, text } of references) {
+      const json = parseJson(text, SCHEMA_SYNTAX, this.#budget)
+      this.#add(json, { base: this.#locate(name, base).url, draft: draftOf(json) ?? draft })
+      this.#register(name, json)
+    }
+    this.#used.set(root, '#')
+    // The loop also visits the entries that it adds.
+    for (const [schema, path] of this.#used) this.#check(schema, path)
+  }
+
+  get hasPatternProperties(): boolean {
+    return this.#hasPatternProperties
+  }
+
+  draftAt(schema: JsonObject): Draft {
+    return this.#scopes.get(schema)!.draft
+  }
+
+  /** The schema that the `$ref` of `schema` names. */
+  target(schema: Json): Json | undefined {
+    return this.#targets.get(schema)
+  }
+
+  /** The keywords of its draft that `schema` has. Up to draft 7, `$ref` disables those next to it. */
+  keywords(schema: JsonObject) {
+    const draft = this.draftAt(schema)
+    const onlyRefers = draft <= 7 && schema.has('$ref')
+    return [...schema].flatMap(([name, value]) => {
+      const keyword = KEYWORDS[draft].get(name)
+      if (keyword === undefined || (onlyRefers && keyword.group !== 'meta')) return []
+      // Confluent ignores an id that was put among the properties by mistake.
+      if (
+        name === 'properties' &&
+        draft <= 7 &&
+        value instanceof Map &&
+        textOf(value, idKeyword(draft)) !== undefined
+      ) {
+        value = new Map([...value].filter(([key]) => key !== idKeyword(draft)))
+      }
+      return [{ name, value, group: keyword.group, form: keyword.form }]
+    })
+  }
+
+  #add(json: Json, scope: Scope): void {
+    this.#register(scope.base, json)
+    this.#index(json, scope)
+  }
+
+  #register(url: string, json: Json): void {
+    if (!this.#resources.has(url)) this.#resources.set(url, json)
+  }
+
+  /** Finds ids and anchors. It visits all objects, because a pointer can make any of them a schema. */
+  #index(json: Json, scope: Scope): void {
+    this.#budget.spend()
+    if (json instanceof Map) {
+      const id = textOf(json, idKeyword(scope.draft))
+      if (id !== undefined) {
+        const { url, fragment } = this.#locate(id, scope.base)
+        scope = { base: url, draft: scope.draft }
+        this.#register(url, json)
+        if (fragment !== '') this.#register(`${url}#${fragment}`, json)
+      }
+      for (const anchor of [textOf(json, '$anchor'), textOf(json, '$dynamicAnchor')]) {
+        if (anchor !== undefined) this.#register(this.#budget.text(`${scope.base}#${anchor}`), json)
+      }
+      this.#scopes.set(json, scope)
+    }
+    if (json instanceof Map || Array.isArray(json)) for (const member of json.values()) this.#index(member, scope)
+  }
+
+  #check(schema: Json, path: string): void {
+    if (typeof schema === 'boolean') return
+    if (!(schema instanceof Map)) throw new FormatError(`${path}: expected a schema, found ${excerpt(schema)}`)
+    this.#budget.spend(2)
+    for (const { name, value, form } of this.keywords(schema)) {
+      const at = `${path}/${name}`
+      if (!FORMS[form](value)) throw new FormatError(`${at}: expected ${form}, found ${excerpt(value)}`)
+      if (name === '$ref' || (name === '$dynamicRef' && !schema.has('$ref'))) {
+        const target = this.#resolve(value as string, this.#scopes.get(schema)!.base)
+        if (target === undefined)
+          throw new FormatError(`${at}: ${excerpt(value)} is neither in the schema nor in its references`)
+        this.#targets.set(schema, this.#use(target, value as string))
+      }
+      if (name === 'pattern') this.#checkPattern(value as string, at)
+      if (name === 'patternProperties') {
+        this.#hasPatternProperties = true
+        for (const pattern of (value as JsonObject).keys()) this.#checkPattern(pattern, at)
+      }
+      mapSchemas(form, value, (inner, innerPath) => this.#use(inner, at + innerPath))
+    }
+  }
+
+  #checkPattern(pattern: string, path: string): void {
+    this.#budget.spend(10 + pattern.length / 4)
+    checkPattern(pattern, path)
+  }
+
+  #use(schema: Json, path: string): Json {
+    if (!this.#used.has(schema)) this.#used.set(schema, path)
+    return schema
+  }
+
+  #resolve(reference: string, base: string): Json | undefined {
+    const { name, url, fragment } = this.#locate(reference, base)
+    let found = this.#resources.get(url) ?? this.#resources.get(name)
+    if (found === undefined) return META_SCHEMA.test(url) ? true : undefined
+    if (fragment === '') return found
+    const anchored = this.#resources.get(this.#budget.text(`${this.#scopes.get(found)?.base}#${fragment}`))
+    if (!fragment.startsWith('/')) return anchored
+    this.#budget.spend(fragment.length / 8)
+    for (const token of fragment.slice(1).split('/')) {
+      const key = percentDecoded(token).replaceAll('~1', '/').replaceAll('~0', '~')
+      found = Array.isArray(found) ? found[Number.parseInt(key, 10)] : memberOf(found, key)
+      if (found === undefined) break
+    }
+    return found ?? anchored
+  }
+
+  #locate(reference: string, base: string): { name: string; url: string; fragment: string } {
+    const [name = ''] = reference.split('#', 1)
+    const fragment = reference.slice(name.length + 1)
+    this.#budget.spend((base.length + name.length) / 16)
+    if (name === '') return { name, url: base, fragment }
+    // A relative name stays as it is under a base without a path, such as a URN.
+    return { name, url: URL.canParse(name, base) ? new URL(name, base).href : name, fragment }
+  }
+}
+
+function idKeyword(draft: Draft): string {
+  return draft === 4 ? 'id' : '$id'
+}

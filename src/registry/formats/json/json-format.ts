@@ -1,0 +1,52 @@
+import { isUtf8 } from 'node:buffer'
+import { DIFFERENT_TYPE, type Format, FormatError, type ParsedSchema, type ParseOptions } from '../format.js'
+import { spellAsDecimal } from '../java-numbers.js'
+import { memberOf, parseJson, printJson, sortedKeys, textOf } from '../json-text.js'
+import { jsonIncompatibilities } from './compatibility.js'
+import { SCHEMA_SYNTAX, SchemaDocument } from './document.js'
+import { changeJsonTags, jsonTags } from './tags.js'
+import { validate } from './validate.js'
+
+interface ParsedJson extends ParsedSchema {
+  document(): SchemaDocument
+}
+
+export const jsonFormat: Format = { parse }
+
+function parse(source: string, { references = [], lenient = false }: ParseOptions = {}): ParsedJson {
+  const root = parseJson(source, SCHEMA_SYNTAX)
+  let checked = lenient ? undefined : new SchemaDocument(root, references)
+  const document = () => (checked ??= new SchemaDocument(root, references))
+  const text = printJson(root, spellAsDecimal)
+  const properties = memberOf(root, 'properties')
+  return {
+    type: 'JSON',
+    document,
+    text,
+    recordName: textOf(root, 'title'),
+    messages: [],
+    fieldNames: properties instanceof Map ? [...properties.keys()] : [],
+    normalized: () => printJson(sortedKeys(root), spellAsDecimal),
+    formatted: () => text,
+    inlineTags: () => jsonTags(document()),
+    withTags(changes) {
+      const copy = new SchemaDocument(parseJson(source, SCHEMA_SYNTAX), references)
+      changeJsonTags(copy, changes)
+      return printJson(copy.root, spellAsDecimal)
+    },
+    incompatibilities: (writer, roles) =>
+      writer.type === 'JSON'
+        ? jsonIncompatibilities(document(), (writer as ParsedJson).document(), roles)
+        : [DIFFERENT_TYPE],
+    // Serializers do not validate by default, so a payload that breaks its schema is still shown.
+    decode(payload) {
+      if (!isUtf8(payload)) throw new FormatError('Invalid JSON payload: it is not UTF-8')
+      return { json: printJson(parseJson(Buffer.from(payload.buffer, payload.byteOffset, payload.length).toString())) }
+    },
+    encode(json) {
+      const value = parseJson(json)
+      validate(document(), value)
+      return Buffer.from(printJson(value))
+    },
+  }
+}

@@ -1,0 +1,62 @@
+/** Regular expressions in schemas. They run in re2js, which does not backtrack. */
+import { RE2JS } from 're2js'
+import type { Budget } from '../budget.js'
+import { FormatError } from '../format.js'
+
+const PATTERN_LENGTH_MAX = 20_000
+
+/** Checks the syntax without running the pattern. Java's additions to the syntax are allowed, as in Confluent. */
+export function checkPattern(pattern: string, path: string): void {
+  if (pattern.length > PATTERN_LENGTH_MAX)
+    throw new FormatError(`${path}: the pattern has more than ${PATTERN_LENGTH_MAX} characters`)
+  if (isRegExp(pattern)) return
+  const withoutAdditions = pattern
+    .replace(/\\Q.*?(?:\\E|$)|\\[xpP]\{\w{1,40}\}|[\u{10000}-\u{10ffff}]/gsu, '\\w')
+    .replace(/\(\?(?:>|[a-zA-Z-]{1,16}:?)/g, '(')
+    .replace(/([*+?}])\+/g, '$1')
+  if (!isRegExp(withoutAdditions)) throw new FormatError(`${path}: invalid regular expression ${pattern}`)
+}
+
+function isRegExp(pattern: string): boolean {
+  try {
+    new RegExp(pattern)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** The compiled patterns of one task. */
+export class Patterns {
+  readonly #compiled = new Map<string, RE2JS | undefined>()
+  readonly #budget: Budget
+
+  constructor(budget: Budget) {
+    this.#budget = budget
+  }
+
+  /** False for a pattern that needs backtracking, such as one with a lookahead or a backreference. */
+  canRun(pattern: string): boolean {
+    if (!this.#compiled.has(pattern)) {
+      const compiled = compile(pattern)
+      this.#budget.spend(compiled?.programSize())
+      this.#compiled.set(pattern, compiled)
+    }
+    return this.#compiled.get(pattern) !== undefined
+  }
+
+  /** Whether the pattern matches a part of `text`. */
+  test(pattern: string, text: string): boolean {
+    if (!this.canRun(pattern))
+      throw new FormatError(`The pattern ${pattern} is outside the RE2 syntax and cannot be evaluated`)
+    return this.#compiled.get(pattern)!.test(text)
+  }
+}
+
+function compile(pattern: string): RE2JS | undefined {
+  try {
+    return RE2JS.compile(RE2JS.translateRegExp(pattern))
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Confluent's verdicts and tag paths treat each schema as being of one kind. A schema with keywords of several kinds is
+ * the `allOf` of its parts, and one with several types is their `anyOf`:
+ *
+ *   { type: ['string', 'null'], maxLength: 3, enum: […] }   →   allOf(enum, anyOf(string with maxLength, null))
+ */
+import type { Budget } from '../budget.js'
+import { type Json, type JsonObject, printJson, sortedKeys } from '../json-text.js'
+import type { SchemaDocument } from './document.js'
+
+export const COMBINERS = ['allOf', 'anyOf', 'oneOf'] as const
+export type Kind =
+  | (typeof COMBINERS)[number]
+  | 'empty'
+  | 'false'
+  | 'null'
+  | 'boolean'
+  | 'number'
+  | 'string'
+  | 'array'
+  | 'object'
+  | 'enum'
+  | 'const'
+  | 'not'
+  | 'conditional'
+  | 'reference'
+
+export class Shape {
+  readonly kind: Kind
+  /** The schema that this shape is, or is a part of. */
+  readonly source: Json
+  /** The keywords of the source that count in its draft. */
+  readonly keywords: JsonObject
+  readonly shapes: Shapes
+  /** The name in `type` that this shape stands for. */
+  readonly type: string | undefined
+  /** The parts of a combination that is implied and has no keyword. */
+  readonly parts: readonly Shape[] | undefined
+  #members: ReadonlyMap<string, Shape> | undefined
+
+  constructor(
+    kind: Kind,
+    origin: Pick<Shape, 'source' | 'keywords' | 'shapes'>,
+    type?: string,
+    parts?: readonly Shape[],
+  ) {
+    this.kind = kind
+    this.source = origin.source
+    this.keywords = origin.keywords
+    this.shapes = origin.shapes
+    this.type = type
+    this.parts = parts
+  }
+
+  get isCombined(): boolean {
+    return this.kind.endsWith('Of')
+  }
+
+  get isModern(): boolean {
+    return this.source instanceof Map && this.shapes.document.draftAt(this.source) === 2020
+  }
+
+  /** The distinct members of a combination, by a text that is equal for equal members. */
+  get members(): ReadonlyMap<string, Shape> {
+    if (this.#members === undefined) {
+      const { budget } = this.shapes
+      const textOf = (shape: Shape) => {
+        const text = this.parts ? '' : printJson(sortedKeys(shape.source))
+        budget.spend(1 + text.length / 16)
+        return `${shape.type ?? shape.kind} ${shape.parts?.length} ${text}`
+      }
+      this.#members = new Map(this.alternatives().map(shape => [textOf(shape), shape]))
+    }
+    return this.#members
+  }
+
+  /** All members of a combination. */
+  alternatives(): readonly Shape[] {
+    return this.parts ?? this.list(this.kind).map(schema => this.shapes.of(schema))
+  }
+
+  child(keyword: string): Shape | undefined {
+    const schema = this.keywords.get(keyword)
+    return schema === undefined || Array.isArray(schema) ? undefined : this.shapes.of(schema)
+  }
+
+  list(keyword: string): readonly Json[] {
+    const value = this.keywords.get(keyword)
+    if (!Array.isArray(value)) return []
+    this.shapes.budget.spend(value.length)
+    return value
+  }
+
+  entries(keyword: string): JsonObject {
+    const value = this.keywords.get(keyword)
+    if (!(value instanceof Map)) return new Map()
+    this.shapes.budget.spend(value.size)
+    return value
+  }
+
+  /** Follows `$ref`. References that only name each other restrict nothing. */
+  resolved(): Shape {
+    if (this.kind !== 'reference') return this
+    const seen = new Set<Shape>()
+    let shape: Shape = this
+    while (shape.kind === 'reference') {
+      this.shapes.budget.spend()
+      const target = seen.has(shape) ? undefined : this.shapes.document.target(shape.source)
+      seen.add(shape)
+      shape = this.shapes.of(target ?? true)
+    }
+    return shape
+  }
+}
+
+/** The shapes of one document for one task, each made on first use. */
+export class Shapes {
+  readonly document: SchemaDocument
+  readonly budget: Budget
+  readonly #made = new Map<Json, Shape>()
+
+  constructor(document: SchemaDocument, budget: Budget) {
+    this.document = document
+    this.budget = budget
+  }
+
+  get root(): Shape {
+    return this.of(this.document.root)
+  }
+
+  of(source: Json): Shape {
+    if (!this.#made.has(source)) this.#made.set(source, this.#make(source))
+    return this.#made.get(source)!
+  }
+
+  #make(source: Json): Shape {
+    const present = source instanceof Map ? this.document.keywords(source) : []
+    this.budget.spend(2 + present.length)
+    const origin = { source, shapes: this, keywords: new Map(present.map(({ name, value }) => [name, value])) }
+    const type = origin.keywords.get('type')
+    const names = [...new Set(Array.isArray(type) ? type : [type])].filter(name => typeof name === 'string')
+    const typed = names.map(name => new Shape(name === 'integer' ? 'number' : (name as Kind), origin, name))
+    const kinds = new Set<Kind>()
+    for (const { name, group } of present) {
+      if (name === '$ref') kinds.add('reference')
+      else if (name !== 'type' && group !== 'meta') kinds.add(group === 'any' ? (name as Kind) : group)
+    }
+    for (const shape of typed) kinds.delete(shape.kind)
+    const parts = [...kinds]
+      .map(kind => new Shape(kind, origin))
+      .concat(Array.isArray(type) ? new Shape('anyOf', origin, undefined, typed) : typed)
+    if (parts.length > 1) return new Shape('allOf', origin, undefined, parts)
+    return parts[0] ?? new Shape(source === false ? 'false' : 'empty', origin)
+  }
+}

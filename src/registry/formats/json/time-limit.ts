@@ -1,0 +1,21 @@
+/** Bounds the work of Ajv and re2js, whose steps a budget cannot count. */
+import { type Context, createContext, runInContext } from 'node:vm'
+import { FormatError } from '../format.js'
+
+const TIME_MS_MAX = 1000
+
+let context: Context | undefined
+
+/** V8 stops `work` at any point, so it must not change state that outlives it. */
+export function withinTimeLimit<T>(subject: string, work: () => T): T {
+  context ??= createContext()
+  context.work = work
+  try {
+    return runInContext('work()', context, { timeout: TIME_MS_MAX })
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error
+    throw new FormatError(`${subject} takes longer than ${TIME_MS_MAX} ms`)
+  } finally {
+    context.work = undefined
+  }
+}

@@ -1,0 +1,96 @@
+/** Finds the limits on values that the reader's schema makes stricter. These keywords contain no schemas. */
+import { decimalOf } from '../java-numbers.js'
+import { type Json, JsonNumber, printJson, sortedKeys } from '../json-text.js'
+import { type Reasons, reason } from './reasons.js'
+import type { Kind, Shape } from './shapes.js'
+
+type Rule = (reader: Shape, writer: Shape) => Reasons
+
+const RULES: Partial<Record<Kind, readonly Rule[]>> = {
+  string: [bound('maxLength'), bound('minLength'), pattern],
+  number: [...['maximum', 'minimum', 'exclusiveMaximum', 'exclusiveMinimum'].map(bound), multiple, integer],
+  array: [bound('maxItems'), bound('minItems'), unique],
+  object: [bound('maxProperties'), bound('minProperties')],
+  enum: [enumeration],
+  const: [constant],
+}
+
+/** Two multiples that are further apart than this count as unrelated. */
+const SCALE_DIFFERENCE_MAX = 1000
+
+/** Both shapes are of the same kind. */
+export function stricterValues(reader: Shape, writer: Shape): Reasons {
+  return RULES[reader.kind]?.flatMap(rule => rule(reader, writer)) ?? []
+}
+
+function bound(keyword: string): Rule {
+  const name = keyword.replace(/[A-Z]/, '_$&').toUpperCase()
+  return (reader, writer) => {
+    const read = reader.keywords.get(keyword)
+    const written = writer.keywords.get(keyword)
+    if (!(read instanceof JsonNumber)) return []
+    if (!(written instanceof JsonNumber)) return reason(`${name}_ADDED`, `/${keyword}`)
+    if (name.includes('MAX')) return read.value < written.value ? reason(`${name}_DECREASED`, `/${keyword}`) : []
+    return read.value > written.value ? reason(`${name}_INCREASED`, `/${keyword}`) : []
+  }
+}
+
+function pattern(reader: Shape, writer: Shape): Reasons {
+  if (!reader.keywords.has('pattern') || reader.keywords.get('pattern') === writer.keywords.get('pattern')) return []
+  return reason(writer.keywords.has('pattern') ? 'PATTERN_CHANGED' : 'PATTERN_ADDED', '/pattern')
+}
+
+function multiple(reader: Shape, writer: Shape): Reasons {
+  const read = reader.keywords.get('multipleOf')
+  const written = writer.keywords.get('multipleOf')
+  if (!(read instanceof JsonNumber)) return []
+  if (!(written instanceof JsonNumber)) return reason('MULTIPLE_OF_ADDED', '/multipleOf')
+  reader.shapes.budget.spend(read.text.length + written.text.length)
+  if (isMultiple(written, read)) return []
+  return reason(isMultiple(read, written) ? 'MULTIPLE_OF_EXPANDED' : 'MULTIPLE_OF_CHANGED', '/multipleOf')
+}
+
+/** Exact, unlike a division of doubles: 19.99 is a multiple of 0.01. */
+export function isMultiple(number: JsonNumber, factor: JsonNumber): boolean {
+  const dividend = decimalOf(number)
+  const divisor = decimalOf(factor)
+  const shift = divisor.scale - dividend.scale
+  if (Math.abs(shift) > SCALE_DIFFERENCE_MAX) return false
+  const power = 10n ** BigInt(Math.abs(shift))
+  return (
+    (shift > 0 ? (dividend.unscaled * power) % divisor.unscaled : dividend.unscaled % (divisor.unscaled * power)) === 0n
+  )
+}
+
+function integer(reader: Shape, writer: Shape): Reasons {
+  return reader.type === 'integer' && writer.type !== 'integer' ? reason('TYPE_NARROWED') : []
+}
+
+function unique(reader: Shape, writer: Shape): Reasons {
+  return reader.keywords.get('uniqueItems') && !writer.keywords.get('uniqueItems')
+    ? reason('UNIQUE_ITEMS_ADDED', '/uniqueItems')
+    : []
+}
+
+function enumeration(reader: Shape, writer: Shape): Reasons {
+  const read = reader.list('enum').map(value => keyOf(value, reader))
+  const written = writer.list('enum').map(value => keyOf(value, writer))
+  if (includesAll(read, written)) return []
+  return reason(includesAll(written, read) ? 'ENUM_ARRAY_NARROWED' : 'ENUM_ARRAY_CHANGED', '/enum')
+}
+
+function constant(reader: Shape, writer: Shape): Reasons {
+  const [read, written] = [reader, writer].map(shape => keyOf(shape.keywords.get('const') as Json, shape))
+  return read === written ? [] : reason('ENUM_ARRAY_CHANGED', '/const')
+}
+
+function keyOf(value: Json, owner: Shape): string {
+  const text = printJson(sortedKeys(value))
+  owner.shapes.budget.spend(text.length / 8)
+  return text
+}
+
+export function includesAll<T>(whole: readonly T[], part: readonly T[]): boolean {
+  const set = new Set(whole)
+  return part.every(item => set.has(item))
+}
