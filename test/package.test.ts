@@ -48,6 +48,7 @@ test('the package has the program, the types of the library, options and docs, a
     'docs/seed.md',
     'docs/testing.md',
     'docs/tls.md',
+    'docs/web-access.md',
     'package.json',
   ])
 })

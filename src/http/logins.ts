@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { NodeParts } from '../broker/node-parts.js'
 import type { Broker } from '../broker.js'
+import { SCRAM_MECHANISMS } from '../metadata/scram-keys.js'
 import { pause } from '../runtime/node/pause.js'
 import { wallTime } from '../runtime/node/real-time.js'
 import { OnceLog } from '../runtime/once-log.js'
@@ -33,10 +34,10 @@ export class Logins {
   readonly #listener: LoginListener
   readonly #broker: () => Broker | null
   readonly #log: OnceLog
-  /** Logins that are accepted or in progress, by the hash of their credentials. Null for a refusal. */
+  /** Logins that are accepted or in progress, by `keyOf`. Null for a refusal. */
   #known = new Map<string, Promise<Login | null>>()
   /** What the known logins were checked against. */
-  #sources: readonly object[] = []
+  #source: ListenerMechanisms | null = null
   readonly #checksByAddress = new Map<string, number>()
   #lastPasswordCheck: Promise<unknown> = Promise.resolve()
 
@@ -71,7 +72,7 @@ export class Logins {
   async logIn(credentials: Credentials, clientAddress: string): Promise<Login | null> {
     const parts = this.#parts()
     const known = this.#knownLogins(parts)
-    const key = createHash('sha256').update(JSON.stringify(credentials)).digest('base64')
+    const key = keyOf(credentials, parts)
     const earlier = known.get(key)
     if (earlier !== undefined) {
       const login = await earlier
@@ -93,9 +94,9 @@ export class Logins {
   }
 
   #knownLogins(parts: NodeParts): Map<string, Promise<Login | null>> {
-    const sources = [this.#mechanisms(parts), parts.image().scram]
-    if (sources.some((source, index) => source !== this.#sources[index])) this.#known = new Map()
-    this.#sources = sources
+    const source = this.#mechanisms(parts)
+    if (source !== this.#source) this.#known = new Map()
+    this.#source = source
     return this.#known
   }
 
@@ -134,6 +135,16 @@ export class Logins {
 export function servingNode(broker: Broker | null): Broker {
   if (broker?.isServing) return broker
   throw new HttpError(503, 'the node is starting or stopping: try again, or use another node')
+}
+
+/** Contains the stored keys of the user, so that a changed or deleted password matches no known login. */
+function keyOf(credentials: Credentials, { image }: NodeParts): string {
+  const hash = createHash('sha256').update(JSON.stringify(credentials))
+  if ('username' in credentials) {
+    for (const { type } of SCRAM_MECHANISMS)
+      hash.update(image().scram.credential(type, credentials.username)?.storedKey ?? '')
+  }
+  return hash.digest('base64')
 }
 
 /** HTTP does not name a mechanism, so each enabled one is tried. */

@@ -7,6 +7,7 @@ import { cacheDirectory } from './cache.js'
 import { cliMain } from './cli/main.js'
 import { clusterMain } from './cluster/main.js'
 import { connectMain } from './connect/main.js'
+import { consoleMain } from './console/main.js'
 import { controlsMain } from './controls/main.js'
 import { diskMain } from './disk/main.js'
 import { dockerMain } from './docker/main.js'
@@ -188,6 +189,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   cli: cliMain,
   cluster: clusterMain,
   connect: connectMain,
+  console: consoleMain,
   controls: controlsMain,
   disk: diskMain,
   readme: readmeMain,

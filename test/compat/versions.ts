@@ -2,6 +2,8 @@
 export const versions = {
   kafkajs: '2.2.4',
   kafkajsSnappy: '1.1.0',
+  kafkajsRegistry: '4.1.0',
+  confluentRegistry: '1.10.1',
   lz4Napi: '2.10.0',
   zstdWasm: '0.0.27',
   platformatic: '2.12.1',

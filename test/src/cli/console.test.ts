@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { startBroker } from '#src/index.js'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { bearer, webCall } from '../../support/web-call.js'
+
+const COMMAND = ['dist/bundle/main.cjs', 'console']
+
+test('a console with the credentials of a file asks for the token that it prints', { timeout: 60_000 }, async t => {
+  await using kafka = await startBroker({ registry: true, users: { alice: 'a' } })
+  const { path, remove } = makeTemporaryDirectory()
+  t.after(remove)
+  const lines = [
+    `bootstrap.servers=${kafka.bootstrapServers}`,
+    'security.protocol=SASL_PLAINTEXT',
+    'sasl.mechanism=PLAIN',
+    'sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="a";',
+    `schema.registry.url=${kafka.registryUrl}/`,
+    'basic.auth.user.info=alice:a',
+  ]
+  writeFileSync(`${path}/client.properties`, `\ufeff${lines.join('\r\n')}`)
+  const child = spawn(process.execPath, [...COMMAND, '--listen', '0', '--command-config', `${path}/client.properties`])
+  t.after(() => child.kill())
+  const [, url, token] = /console on (\S+)\s+log in with the token (\S+)/.exec(
+    String(await once(child.stdout, 'data')),
+  )!
+  assert.equal((await webCall(`${url}/api/groups`)).status, 401)
+  const session = bearer((await webCall(`${url}/api/session`, {}, { token })).body.key)
+  for (const area of ['groups', 'schemas']) assert.equal((await webCall(`${url}/api/${area}`, session)).status, 200)
+  child.kill()
+  assert.deepEqual(await once(child, 'exit'), [0, null])
+})
+
+test('mistakes end the command with a message', async () => {
+  const gone = await startBroker()
+  await gone.close()
+  const outcomeOf = (...args: string[]) => {
+    const { status, stderr } = spawnSync(process.execPath, [...COMMAND, gone.bootstrapServers, ...args], {
+      timeout: 60_000,
+    })
+    return `${status} ${stderr}`
+  }
+  assert.match(outcomeOf(), /^3 ottla: cannot connect/)
+  assert.match(outcomeOf('--listen', 'here'), /^2 ottla: --listen 'here': allowed is a port/)
+  assert.match(outcomeOf('--registry', 'ftp://localhost'), /^2 ottla: --registry: allowed is a URL/)
+  assert.match(outcomeOf('--registry', 'http://a:b@localhost'), /^2 ottla: --registry: put credentials into/)
+})
