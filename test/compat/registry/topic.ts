@@ -1,0 +1,111 @@
+/** Ottla and other registries take over each other's `_schemas` topic. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type EmbeddedBroker, type RecordToProduce, type StartBrokerOptions, startBroker } from '#src/index.js'
+import { freeBlock } from '../cluster/ports.js'
+import { Program } from '../program.js'
+import { check, eventually, type SuiteContext } from '../suite.js'
+import { demand, runScript } from './exchange.js'
+import { readRecorded, writeRecorded } from './recorded.js'
+import { BASIC, type Chapters, STORED } from './script/chapters.js'
+import { get, put } from './script/step.js'
+import { assertTakesOver, survey } from './survey.js'
+
+const TOPIC = '_schemas'
+
+/** The other registries, with the chapters whose features they have. */
+export const KINDS: Readonly<Record<string, Chapters>> = { confluent: STORED, karapace: BASIC }
+
+export async function withBroker<T>(
+  options: StartBrokerOptions,
+  body: (broker: EmbeddedBroker) => Promise<T>,
+): Promise<T> {
+  const broker = await startBroker(options)
+  try {
+    return await body(broker)
+  } finally {
+    await broker.close()
+  }
+}
+
+async function withDirectory(body: (dataDirectory: string) => Promise<void>): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'ottla-registry-'))
+  await body(directory).finally(() => rmSync(directory, { recursive: true, force: true }))
+}
+
+/** Runs a shell command that starts another registry on the broker. */
+async function withOther<T>(command: string, broker: EmbeddedBroker, body: (url: string) => Promise<T>): Promise<T> {
+  const port = await freeBlock(1)
+  const url = `http://127.0.0.1:${port}`
+  const program = new Program('other-registry', [
+    'env',
+    `PORT=${port}`,
+    `BOOTSTRAP=${broker.bootstrapServers}`,
+    'sh',
+    '-c',
+    command,
+  ])
+  try {
+    // It accepts writes only after it has read the topic and won its election.
+    await eventually(async () => {
+      program.assertRunning()
+      await demand(url, put('/config', { compatibility: (await demand(url, get('/config'))).compatibilityLevel }))
+    }, 120_000)
+    return await body(url)
+  } finally {
+    await program.ended(0)
+  }
+}
+
+/** Records what another registry writes to the topic, and what it serves then. */
+export async function recordTopic(kind: string, command: string): Promise<void> {
+  await withBroker({}, broker =>
+    withOther(command, broker, async url => {
+      await runScript(url, KINDS[kind]!)
+      writeRecorded(`${kind}-subjects`, await survey(url))
+      writeRecorded(`${kind}-topic`, await broker.records(TOPIC))
+    }),
+  )
+}
+
+/** Keeps the last record of each key, unless it is a tombstone. */
+function compacted(records: readonly RecordToProduce[]): RecordToProduce[] {
+  const last = new Map(records.map(record => [record.key, record]))
+  return records.filter(record => last.get(record.key) === record && record.value !== null)
+}
+
+export async function checkRecordedTopics(context: SuiteContext): Promise<void> {
+  for (const kind of Object.keys(KINDS)) {
+    const whole = readRecorded<RecordToProduce>(`${kind}-topic`)
+    for (const [name, records] of Object.entries({ whole, compacted: compacted(whole) })) {
+      await check(context, `topic: Ottla serves and continues the ${name} topic of ${kind}`, () =>
+        withDirectory(async dataDirectory => {
+          const topics = { [TOPIC]: { partitions: 1, config: { 'cleanup.policy': 'compact' } } }
+          await withBroker({ dataDirectory, topics }, broker => broker.produce(TOPIC, records))
+          await withBroker({ dataDirectory, registry: true }, broker =>
+            assertTakesOver(broker.registryUrl!, readRecorded(`${kind}-subjects`)),
+          )
+        }),
+      )
+    }
+  }
+}
+
+export async function checkHandover(context: SuiteContext, kind: string, command: string): Promise<void> {
+  await check(context, `topic: ${kind} serves and continues the topic of Ottla, and hands it back`, () =>
+    withDirectory(async dataDirectory => {
+      const written = await withBroker({ dataDirectory, registry: true }, async ({ registryUrl }) => {
+        await runScript(registryUrl!, KINDS[kind]!)
+        return survey(registryUrl!)
+      })
+      const continued = await withBroker({ dataDirectory }, broker =>
+        withOther(command, broker, async url => {
+          await assertTakesOver(url, written)
+          return survey(url)
+        }),
+      )
+      await withBroker({ dataDirectory, registry: true }, broker => assertTakesOver(broker.registryUrl!, continued))
+    }),
+  )
+}
