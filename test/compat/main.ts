@@ -20,6 +20,7 @@ import { monitoringMain } from './monitoring/main.js'
 import { endAllProcesses } from './process.js'
 import { processorsMain } from './processors/main.js'
 import { readmeMain } from './readme/main.js'
+import { registryMain } from './registry/main.js'
 import { securityMain } from './security/main.js'
 import { streamsMain } from './streams/main.js'
 import type { CheckResult, Suite } from './suite.js'
@@ -58,6 +59,8 @@ npm run compat -- install     installs the package into projects with test runne
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
+npm run compat -- registry    compares the schema registry with others, and tests it with serializers
+npm run compat -- console     tests the web console in Chromium
 npm run compat -- telemetry   lets a Java client and librdkafka push their metrics
 npm run compat -- monitoring  tests the dashboard and the alerts with Prometheus
 npm run compat -- processors  copies topics with Spark and Flink while they and a node fail
@@ -203,6 +206,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   telemetry: telemetryMain,
   monitoring: monitoringMain,
   processors: processorsMain,
+  registry: registryMain,
   security: securityMain,
   streams: streamsMain,
   tools: toolsMain,
