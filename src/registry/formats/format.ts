@@ -79,9 +79,10 @@ export interface Format {
 /** The only incompatibility between schemas of two formats. */
 export const DIFFERENT_TYPE = 'Incompatible because of different schema type'
 
-const LOADERS: Partial<Record<SchemaType, () => Promise<Format>>> = {
+const LOADERS: Record<SchemaType, () => Promise<Format>> = {
   AVRO: async () => (await import('./avro/avro-format.js')).avroFormat,
   JSON: async () => (await import('./json/json-format.js')).jsonFormat,
+  PROTOBUF: async () => (await import('./protobuf/format.js')).protobufFormat,
 }
 
 export function isSchemaType(name: string): name is SchemaType {
@@ -89,7 +90,6 @@ export function isSchemaType(name: string): name is SchemaType {
 }
 
 export async function loadFormat(type: SchemaType): Promise<Format> {
-  const load = LOADERS[type]
-  if (load === undefined) throw new FormatError(`Invalid schema type ${type}`)
-  return load()
+  if (!isSchemaType(type)) throw new FormatError(`Invalid schema type ${type}`)
+  return LOADERS[type]()
 }
