@@ -5,6 +5,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { incrementSequence } from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression.js'
+import type { RecordPosition } from '../control/data/data-types.js'
 import { partitionOfKey } from '../control/data/partitioner.js'
 import type { Client } from './client.js'
 import { checked, refusal } from './failure.js'
@@ -47,6 +48,7 @@ export class Producer {
   #queuedBytes = 0
   #keylessBytes: number
   #acknowledged = 0
+  #lastWritten: RecordPosition | null = null
   #sending: Promise<void> | null = null
 
   private constructor(client: Client, topic: Topic, settings: BatchSettings) {
@@ -69,6 +71,11 @@ export class Producer {
   /** The number of records that brokers have confirmed. */
   get acknowledged(): number {
     return this.#acknowledged
+  }
+
+  /** The record that was confirmed last. Its offset is -1 if the broker reported only a duplicate. */
+  get lastWritten(): RecordPosition | null {
+    return this.#lastWritten
   }
 
   /** Aborted when a batch has failed for good. */
@@ -129,10 +136,11 @@ export class Producer {
     if (leader === null) throw leaderless({ topic: name, partition: partitionData[0]!.index })
     const request = { acks: -1, timeoutMs: this.#client.brokerTimeoutMs, topicData: [{ name, partitionData }] }
     const results = (await this.#client.toBroker(leader, Produce, request)).responses[0]!.partitionResponses
-    for (const { index, errorCode } of results) {
+    for (const { index, errorCode, baseOffset } of results) {
       const batch = pending.get(index)!
       if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
         this.#acknowledge(batch)
+        this.#lastWritten = { partition: index, offset: baseOffset < 0 ? -1 : baseOffset + batch.count - 1 }
         pending.delete(index)
       } else if (errorCode === ErrorCode.MESSAGE_TOO_LARGE && batch.count > 1) {
         this.#batchBytes = Math.min(this.#batchBytes, batch.bytes / 2)

@@ -1,0 +1,56 @@
+import { baseTimestamp, currentMagic } from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { type BatchDescription, openRecords, readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { readRecord, recordCursor, recordHeaders, recordKey, recordValue } from '#protocol/records/record.js'
+import type { Message } from './types.js'
+
+const INFLATED_BYTES_MAX = 32 * 1024 * 1024
+export const HEADERS_MAX = 10_000
+
+export interface Batch {
+  /** The records of the whole response. */
+  readonly bytes: Uint8Array
+  readonly header: BatchDescription
+  readonly transaction: Message['transaction']
+}
+
+export interface BatchRecord extends Omit<StoredRecord, 'sequence'> {
+  /** `headers` has only the first HEADERS_MAX: a small compressed batch can hold millions. */
+  readonly headerCount: number
+}
+
+/** The records with offsets in [from, to). Throws InvalidRecordError. */
+export function* batchRecords({ bytes, header }: Batch, from: number, to: number): Generator<BatchRecord> {
+  if (!header.isValid) throw new InvalidRecordError('CORRUPT_MESSAGE', 'The checksum is wrong')
+  if (header.isControl || header.recordsCount === 0) return
+  if (header.magic < currentMagic) {
+    for (const record of readRecords(bytes, header.position, INFLATED_BYTES_MAX)) {
+      if (record.offset >= from && record.offset < to) yield { ...record, headerCount: 0 }
+    }
+    return
+  }
+  const cursor = recordCursor(bytes, 0, 0)
+  openRecords(cursor, bytes, header.position, INFLATED_BYTES_MAX, false)
+  const baseTimeMs = baseTimestamp(bytes, header.position)
+  for (let index = 0; index < header.recordsCount!; index++) {
+    readRecord(cursor)
+    const offset = header.baseOffset + cursor.offsetDelta
+    if (offset >= to) return
+    if (offset < from) continue
+    const headerCount = cursor.headersCount
+    yield {
+      offset,
+      timestamp: header.timestampType === 'LogAppendTime' ? header.maxTimestamp : baseTimeMs + cursor.timestampDelta,
+      key: recordKey(cursor),
+      value: recordValue(cursor),
+      headers: recordHeaders(headerCount > HEADERS_MAX ? { ...cursor, headersCount: HEADERS_MAX } : cursor),
+      headerCount,
+    }
+  }
+}
+
+/** Explains an error of `batchRecords`, and throws any other. */
+export function unreadable({ header }: Batch, error: unknown): string {
+  if (!(error instanceof InvalidRecordError)) throw error
+  return `The batch with offsets ${header.baseOffset} to ${header.lastOffset} cannot be shown. ${error.message}.`
+}

@@ -1,0 +1,179 @@
+import { type Batch, type BatchRecord, batchRecords, unreadable } from './batch-records.js'
+import type { Decoder } from './decoder.js'
+import type { Pace } from './pace.js'
+import type { Search } from './search.js'
+import type { Bounds, TopicLog } from './topic-log.js'
+import type { Message } from './types.js'
+
+const FETCH_BYTES_MIN = 64 * 1024
+const FETCH_BYTES_MAX = 1024 * 1024
+const SPAN_GROWTH_MAX = 16
+
+export interface ScanTools {
+  readonly log: TopicLog
+  readonly decoder: Decoder
+  readonly search: Search | null
+  readonly pace: Pace
+  readonly isBackward: boolean
+  readonly uncommitted: boolean
+  readonly limit: number
+}
+
+/** All batches that have offsets in [from, to). */
+interface Window {
+  readonly batches: readonly Batch[]
+  readonly from: number
+  readonly to: number
+}
+
+/**
+ * Finds the messages of one partition in one direction. It keeps previews of a few, and no fetched bytes.
+ *
+ *   origin ... taken or not matching ... position ... found, not yet taken ... frontier ... unread ... goal
+ */
+export class PartitionScan {
+  readonly partition: number
+  readonly origin: number
+  readonly #bounds: Bounds
+  readonly #tools: ScanTools
+  /** Each with the boundary from which a later scan finds it again. */
+  readonly #found: { readonly message: Message; readonly position: number }[] = []
+  #goal: number
+  #frontier: number
+  #frontierTimeMs: number
+  #foundMax: number
+  #fetchBytes = FETCH_BYTES_MIN
+  /** How many offsets to go back for the next window. */
+  #span: number
+
+  /** `share`: how many messages to find at first. */
+  constructor(tools: ScanTools, bounds: Bounds, origin: number, goal: number, share: number) {
+    this.partition = bounds.partition
+    this.origin = origin
+    this.#bounds = bounds
+    this.#tools = tools
+    this.#goal = goal
+    this.#frontier = origin
+    this.#frontierTimeMs = tools.isBackward ? Infinity : -Infinity
+    this.#foundMax = share
+    this.#span = share
+  }
+
+  get position(): number {
+    return this.#found[0]?.position ?? this.#frontier
+  }
+
+  get ahead(): number {
+    return Math.abs(this.#goal - this.position)
+  }
+
+  /** The time of the next message. If none is found yet, the time that the scan has reached. */
+  get timeMs(): number {
+    return this.#found[0]?.message.timestamp ?? this.#frontierTimeMs
+  }
+
+  take(): Message | undefined {
+    return this.#found.shift()?.message
+  }
+
+  /** The next window. Null if there is none, because the partition is unavailable or retention removed the offsets. */
+  async fetch(): Promise<Window | null> {
+    const { log, isBackward } = this.#tools
+    const frontier = this.#frontier
+    for (;;) {
+      const offset = isBackward ? Math.max(this.#goal, frontier - this.#span) : frontier
+      const batches = await log.fetch(this.#bounds, offset, this.#fetchBytes)
+      if (batches === null) this.#goal = frontier
+      if (batches === 'deleted') await this.#skipDeleted(offset)
+      if (batches === null || batches === 'deleted') return null
+      this.#fetchBytes = Math.min(this.#fetchBytes * 2, FETCH_BYTES_MAX)
+      const reached = batches.at(-1)!.header.lastOffset + 1
+      if (!isBackward) return windowOf(batches, frontier, Math.min(reached, this.#goal))
+      // Fetch reads only forward. A response that ends before the frontier is of no use: go back less far.
+      if (reached < frontier) {
+        this.#span = Math.min(frontier - reached, Math.ceil((frontier - offset) / 2))
+        continue
+      }
+      const window = windowOf(batches, Math.max(this.#goal, Math.min(offset, batches[0]!.header.baseOffset)), frontier)
+      const bytes = window.batches.reduce((total, { header }) => total + header.sizeInBytes, 1)
+      this.#span = Math.ceil((frontier - window.from) * Math.min((0.7 * this.#fetchBytes) / bytes, SPAN_GROWTH_MAX))
+      return window
+    }
+  }
+
+  /** Moves the frontier through the window, until enough is found or the step is over. It always moves. */
+  async read(window: Window | null): Promise<void> {
+    if (window === null) return
+    const { isBackward, uncommitted, pace, limit } = this.#tools
+    for (const batch of isBackward ? window.batches.toReversed() : window.batches) {
+      const from = Math.max(window.from, batch.header.baseOffset)
+      const to = Math.min(window.to, batch.header.lastOffset + 1)
+      this.#frontier = isBackward ? from : to
+      if (batch.transaction !== 'aborted' || uncommitted) await this.#readBatch(batch, from, to)
+      if (this.#found.length >= this.#foundMax) {
+        this.#foundMax = Math.min(this.#foundMax * 4, limit + 1)
+        return
+      }
+      if (pace.isSliceOver) {
+        await pace.nextSlice()
+        if (pace.isStepOver) return
+      }
+    }
+    this.#frontier = isBackward ? window.from : window.to
+  }
+
+  async #readBatch(batch: Batch, from: number, to: number): Promise<void> {
+    const { isBackward, decoder, pace } = this.#tools
+    const { partition } = this
+    const wanted = this.#foundMax - this.#found.length
+    let records: BatchRecord[]
+    try {
+      records = await this.#matching(batchRecords(batch, from, to), wanted)
+    } catch (error) {
+      const place = { partition, offset: from, timestamp: batch.header.maxTimestamp }
+      const message = { ...place, key: null, value: null, headerCount: 0, problem: unreadable(batch, error) }
+      this.#found.push({ message, position: isBackward ? to : from })
+      return
+    }
+    for (const record of records) {
+      const message = await decoder.preview(partition, batch, record)
+      this.#found.push({ message, position: record.offset + (isBackward ? 1 : 0) })
+      if (pace.isSliceOver) await pace.nextSlice()
+    }
+    if (records.length < wanted) return
+    const last = records.at(-1)!
+    this.#frontier = last.offset + (isBackward ? 0 : 1)
+    this.#frontierTimeMs = last.timestamp
+  }
+
+  /** The first `wanted` matches in the direction of the scan. */
+  async #matching(records: Iterable<BatchRecord>, wanted: number): Promise<BatchRecord[]> {
+    const { isBackward, search, pace } = this.#tools
+    const matches: BatchRecord[] = []
+    let isFirst = true
+    for (const record of records) {
+      if (isFirst || !isBackward) this.#frontierTimeMs = record.timestamp
+      isFirst = false
+      const isMatch = search?.matches(record) ?? true
+      if (typeof isMatch === 'boolean' ? isMatch : await isMatch) matches.push(record)
+      if (!isBackward && matches.length === wanted) break
+      if (matches.length > wanted) matches.shift()
+      if (pace.isSliceOver) await pace.nextSlice()
+    }
+    return isBackward ? matches.reverse() : matches
+  }
+
+  async #skipDeleted(offset: number): Promise<void> {
+    const { log, isBackward } = this.#tools
+    const [bounds] = await log.bounds([this.partition])
+    if (bounds === undefined || bounds.start <= offset) {
+      if (bounds !== undefined) log.unavailable.set(this.partition, 'The log was truncated while it was read.')
+      this.#goal = this.#frontier
+    } else if (isBackward) this.#goal = Math.min(bounds.start, this.#frontier)
+    else this.#frontier = Math.min(bounds.start, this.#goal)
+  }
+}
+
+function windowOf(batches: readonly Batch[], from: number, to: number): Window {
+  return { batches: batches.filter(({ header }) => header.baseOffset < to), from, to }
+}

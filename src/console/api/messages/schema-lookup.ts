@@ -1,0 +1,119 @@
+import { createHash } from 'node:crypto'
+import { HttpError } from '../../../http/route.js'
+import {
+  FormatError,
+  isSchemaType,
+  loadFormat,
+  type ParsedSchema,
+  type ResolvedReference,
+  type SchemaType,
+} from '../../../registry/formats/format.js'
+import type { RegistryAccess } from '../../route.js'
+import {
+  getSchema,
+  inContextOf,
+  NO_REGISTRY,
+  nullFor,
+  type RegisteredSchema,
+  segment,
+} from '../schemas/registry-calls.js'
+
+/** For one request, with references. */
+const LOOKUPS_MAX = 2000
+const LOOKED_UP_LENGTH_MAX = 16 * 1024 * 1024
+const CACHED_MAX = 200
+const CACHED_LENGTH_MAX = 4 * 1024 * 1024
+
+/** Parsed schemas by the hash of their text. Only a user who got the text from the registry can reach an entry. */
+export class ParsedSchemas {
+  /** Least recently used first. */
+  readonly #entries = new Map<string, { readonly schema: ParsedSchema; readonly length: number }>()
+  #length = 0
+
+  async parse(type: SchemaType, text: string, references: readonly ResolvedReference[]): Promise<ParsedSchema> {
+    const format = await loadFormat(type)
+    const source = JSON.stringify([type, text, references])
+    const hash = createHash('sha256').update(source).digest('base64')
+    const entry = this.#entries.get(hash) ?? { schema: format.parse(text, { references }), length: source.length }
+    if (!this.#entries.delete(hash)) this.#length += entry.length
+    this.#entries.set(hash, entry)
+    for (const [oldest, { length }] of this.#entries) {
+      if (this.#entries.size <= CACHED_MAX && this.#length <= CACHED_LENGTH_MAX) break
+      this.#entries.delete(oldest)
+      this.#length -= length
+    }
+    return entry.schema
+  }
+}
+
+/**
+ * The schemas of one HTTP request. Each request asks the registry again with its user's permissions, so a removed ACL
+ * or a reused id takes effect at once. Methods reject with HttpError or FormatError.
+ */
+export class SchemaLookup {
+  readonly #registry: RegistryAccess | null
+  readonly #parsed: ParsedSchemas
+  readonly #responses = new Map<string, RegisteredSchema>()
+  #lookups = 0
+  #length = 0
+  #failure: Error | null = null
+
+  constructor(registry: RegistryAccess | null, parsed: ParsedSchemas) {
+    this.#registry = registry
+    this.#parsed = parsed
+    if (registry === null) this.#failure = new HttpError(404, NO_REGISTRY)
+  }
+
+  /** Why no more schemas are looked up. */
+  get failure(): Error | null {
+    return this.#failure
+  }
+
+  /** `id`: a number or a GUID. As for deserializers, `subject` lets the registry find an id in another context. */
+  async byId(id: number | string, subject: string): Promise<ParsedSchema> {
+    if (typeof id === 'string') return this.#parse(await this.#get(`/schemas/guids/${id}`))
+    const inSubject = await this.#get(`/schemas/ids/${id}?subject=${segment(subject)}`).catch(nullFor(403, 404))
+    return this.#parse(inSubject ?? (await this.#get(`/schemas/ids/${id}`)))
+  }
+
+  async latest(subject: string): Promise<{ readonly id: number; readonly schema: ParsedSchema }> {
+    const found = await this.#get(`/subjects/${segment(subject)}/versions/latest`)
+    return { id: found.id!, schema: await this.#parse(found) }
+  }
+
+  async #parse(root: RegisteredSchema): Promise<ParsedSchema> {
+    const type = root.schemaType ?? 'AVRO'
+    if (!isSchemaType(type)) throw new FormatError(`the schema type ${type} is not supported`)
+    const resolved: ResolvedReference[] = []
+    const names = new Set<string>()
+    const visit = async (parent: RegisteredSchema): Promise<void> => {
+      for (const { name, subject, version } of parent.references ?? []) {
+        if (names.has(name)) continue
+        names.add(name)
+        const target = segment(inContextOf(parent.subject ?? '', String(subject)))
+        const found = await this.#get(`/subjects/${target}/versions/${Number(version)}?deleted=true`)
+        await visit(found)
+        resolved.push({ name, text: found.schema })
+      }
+    }
+    await visit(root)
+    return this.#parsed.parse(type, root.schema, resolved)
+  }
+
+  async #get(path: string): Promise<RegisteredSchema> {
+    if (++this.#lookups > LOOKUPS_MAX || this.#length > LOOKED_UP_LENGTH_MAX) {
+      this.#failure ??= new FormatError('these messages need too many or too large schemas')
+    }
+    if (this.#failure !== null) throw this.#failure
+    try {
+      const found = this.#responses.get(path) ?? (await getSchema(this.#registry!, path))
+      this.#responses.set(path, found)
+      this.#length += found.schema.length
+      return found
+    } catch (error) {
+      // Wait only once for a registry that is down.
+      if (error instanceof HttpError && error.status >= 500) this.#failure = error
+      throw error
+    }
+  }
+}

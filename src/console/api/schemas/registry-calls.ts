@@ -1,0 +1,67 @@
+import { HttpError, type Method } from '../../../http/route.js'
+import type { RegistryAccess } from '../../route.js'
+import type { Reference } from './types.js'
+
+export const NO_REGISTRY = 'the console has no schema registry: start it with --registry'
+
+/** A schema as registries return it. Some leave out the id, subject and version unless they were asked by subject. */
+export interface RegisteredSchema {
+  readonly schema: string
+  readonly schemaType?: string
+  readonly references?: readonly Reference[] | null
+  readonly id?: number
+  readonly subject?: string
+  readonly version?: number
+  readonly metadata?: unknown
+  readonly ruleSet?: unknown
+}
+
+/** Rejects with HttpError, which has the status and message of the registry. */
+export async function callRegistry<T>(
+  registry: RegistryAccess,
+  method: Method,
+  path: string,
+  body?: unknown,
+): Promise<T> {
+  const response = await registry.request(method, path, body)
+  if (response.status < 300) return response.body as T
+  const { message = `the schema registry responded with status ${response.status}` } = Object(response.body)
+  // 401 would tell the page that the login to the console has ended.
+  const status = response.status === 401 ? 403 : response.status >= 400 && response.status < 500 ? response.status : 502
+  throw new HttpError(status, String(message))
+}
+
+export async function getSchema(registry: RegistryAccess, path: string): Promise<RegisteredSchema> {
+  const found = await callRegistry<RegisteredSchema | null>(registry, 'GET', path)
+  if (typeof found?.schema !== 'string' || !Array.isArray(found.references ?? [])) throw unexpected()
+  return found
+}
+
+export async function getList<T>(registry: RegistryAccess, path: string): Promise<T[]> {
+  const found = await callRegistry(registry, 'GET', path)
+  if (!Array.isArray(found)) throw unexpected()
+  return found
+}
+
+function unexpected(): HttpError {
+  return new HttpError(502, 'the response is not that of a schema registry: check its URL')
+}
+
+/** For `catch`: turns the errors with these statuses into null. */
+export function nullFor(...statuses: readonly number[]): (error: unknown) => null {
+  return error => {
+    if (error instanceof HttpError && statuses.includes(error.status)) return null
+    throw error
+  }
+}
+
+/** A subject as a part of a path. With dots alone, a request would reach another resource. */
+export function segment(subject: string): string {
+  if (/^\.{0,2}$|\p{Surrogate}/u.test(subject)) throw new HttpError(400, `'${subject}' cannot be used as a subject`)
+  return encodeURIComponent(subject)
+}
+
+/** A reference without a context means the context of the schema that has it. */
+export function inContextOf(parent: string, subject: string): string {
+  return subject.startsWith(':.') ? subject : (/^:\.[^:]+:/.exec(parent)?.[0] ?? '') + subject
+}

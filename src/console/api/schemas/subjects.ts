@@ -1,0 +1,114 @@
+/** Reads subjects with calls that all Confluent-compatible registries have. */
+import { allFinished } from '../../../admin/lists.js'
+import type { RegistryAccess } from '../../route.js'
+import { callRegistry, getList, getSchema, inContextOf, nullFor, segment } from './registry-calls.js'
+import type { Level, Subject, SubjectList, SubjectVersion, Usage, Version } from './types.js'
+
+const CALLS_AT_ONCE = 5
+const USAGES_MAX = 50
+
+export interface SubjectQuery {
+  readonly search: string
+  /** Lists the soft-deleted subjects instead of the others. */
+  readonly deleted: boolean
+  readonly offset: number
+  readonly limit: number
+}
+
+export async function subjectNames(registry: RegistryAccess, search: string, deleted: boolean): Promise<string[]> {
+  let names = await getList<string>(registry, '/subjects')
+  if (deleted) {
+    const live = new Set(names)
+    names = (await getList<string>(registry, '/subjects?deleted=true')).filter(name => !live.has(name))
+  }
+  const wanted = search.toLowerCase()
+  return names.filter(name => name.toLowerCase().includes(wanted)).sort()
+}
+
+export async function listSubjects(registry: RegistryAccess, query: SubjectQuery): Promise<SubjectList> {
+  const { search, deleted, offset, limit } = query
+  const matching = await subjectNames(registry, search, deleted)
+  const latestOf = async (subject: string) => {
+    const last = deleted ? (await versionsOf(registry, subject, true)).at(-1)! : 'latest'
+    const { version, id, type } = await readVersion(registry, subject, last)
+    return { version, id, type }
+  }
+  const subjects = await mapInGroups(matching.slice(offset, offset + limit), async subject => ({
+    subject,
+    latest: await latestOf(subject).catch(nullFor(400, 403, 404, 422)),
+  }))
+  return { total: matching.length, subjects }
+}
+
+export async function readSubject(registry: RegistryAccess, subject: string): Promise<Subject> {
+  const all = await versionsOf(registry, subject, true)
+  const live = new Set(await versionsOf(registry, subject, false).catch(nullFor(404)))
+  return {
+    versions: all.map(version => ({ version, isDeleted: !live.has(version) })),
+    ...(await readLevel(registry, subject)),
+  }
+}
+
+/** `subject`: null for the global level. */
+export async function readLevel(registry: RegistryAccess, subject: string | null): Promise<Level> {
+  const levelAt = async (path: string) => {
+    const config = await callRegistry<{ compatibilityLevel?: string }>(registry, 'GET', path).catch(nullFor(403, 404))
+    return config?.compatibilityLevel ?? null
+  }
+  const path = configPath(subject)
+  const own = await levelAt(path)
+  if (own !== null || subject === null) return { level: own, isInherited: false }
+  return { level: await levelAt(`${path}?defaultToGlobal=true`), isInherited: true }
+}
+
+export function configPath(subject: string | null): string {
+  return subject === null ? '/config' : `/config/${segment(subject)}`
+}
+
+export async function readVersion(
+  registry: RegistryAccess,
+  subject: string,
+  version: number | 'latest',
+): Promise<Version> {
+  const query = version === 'latest' ? '' : '?deleted=true'
+  const found = await getSchema(registry, `/subjects/${segment(subject)}/versions/${version}${query}`)
+  return {
+    subject,
+    version: found.version!,
+    id: found.id!,
+    type: found.schemaType ?? 'AVRO',
+    schema: found.schema,
+    references: (found.references ?? []).map(one => ({ ...one, target: inContextOf(subject, one.subject) })),
+    metadata: found.metadata ?? null,
+    ruleSet: found.ruleSet ?? null,
+  }
+}
+
+/** The versions that refer to this one. */
+export async function readUsage(registry: RegistryAccess, subject: string, version: number): Promise<Usage> {
+  const path = `/subjects/${segment(subject)}/versions/${version}/referencedby`
+  const ids = (await getList<number>(registry, path).catch(nullFor(404))) ?? []
+  const lists = await mapInGroups(ids.slice(0, USAGES_MAX), id =>
+    versionsWithId(registry, Number(id), inContextOf(subject, '')).catch(nullFor(403, 404)),
+  )
+  const shown = lists.filter(list => list !== null)
+  return { versions: shown.flatMap(list => list.slice(0, USAGES_MAX)), more: ids.length - shown.length }
+}
+
+/** `subject` selects the context; it may be empty. */
+export function versionsWithId(registry: RegistryAccess, id: number, subject: string): Promise<SubjectVersion[]> {
+  return getList(registry, `/schemas/ids/${id}/versions${subject && `?subject=${segment(subject)}`}`)
+}
+
+async function versionsOf(registry: RegistryAccess, subject: string, deleted: boolean): Promise<number[]> {
+  const versions = await getList<number>(registry, `/subjects/${segment(subject)}/versions?deleted=${deleted}`)
+  return versions.toSorted((one, other) => one - other)
+}
+
+async function mapInGroups<T, R>(items: readonly T[], call: (item: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = []
+  for (let at = 0; at < items.length; at += CALLS_AT_ONCE) {
+    results.push(...(await allFinished(items.slice(at, at + CALLS_AT_ONCE).map(call))))
+  }
+  return results
+}

@@ -1,0 +1,67 @@
+/** What the routes for schemas and the page send each other. */
+
+export interface SubjectVersion {
+  readonly subject: string
+  readonly version: number
+}
+
+export interface Reference extends SubjectVersion {
+  readonly name: string
+}
+
+export interface SubjectRow {
+  readonly subject: string
+  /** Null if the user may not read it. */
+  readonly latest: { readonly version: number; readonly id: number; readonly type: string } | null
+}
+
+export interface SubjectList {
+  /** The number of subjects that match. */
+  readonly total: number
+  readonly subjects: readonly SubjectRow[]
+}
+
+export interface Level {
+  /** Null if the user may not read it. */
+  readonly level: string | null
+  readonly isInherited: boolean
+}
+
+export interface Subject extends Level {
+  /** Oldest first. */
+  readonly versions: readonly { readonly version: number; readonly isDeleted: boolean }[]
+}
+
+export interface Version extends SubjectVersion {
+  readonly id: number
+  readonly type: string
+  readonly schema: string
+  /** `target` is the subject with its context. */
+  readonly references: readonly (Reference & { readonly target: string })[]
+  readonly metadata: unknown
+  readonly ruleSet: unknown
+}
+
+export interface Usage {
+  readonly versions: readonly SubjectVersion[]
+  /** The number of further schemas. */
+  readonly more: number
+}
+
+export interface NewVersion {
+  readonly type: string
+  readonly schema: string
+  readonly references?: readonly Reference[] | undefined
+  readonly normalize?: boolean | undefined
+}
+
+export interface Verdict {
+  readonly isCompatible: boolean
+  readonly reasons: readonly string[]
+}
+
+export interface Registered {
+  readonly id: number
+  /** Null if the registry does not tell it. */
+  readonly version: number | null
+}
