@@ -1,10 +1,19 @@
 import { accessRoutes } from './api/access/routes.js'
 import { configRoutes } from './api/configs/routes.js'
 import { groupRoutes } from './api/groups/routes.js'
+import { messageRoutes } from './api/messages/routes.js'
 import { nodeRoutes } from './api/nodes/routes.js'
+import { schemaRoutes } from './api/schemas/routes.js'
 import type { ConsoleRoute } from './route.js'
 
 /** The routes of all views. */
 export function consoleRoutes(): ConsoleRoute[] {
-  return [...accessRoutes(), ...configRoutes(), ...groupRoutes(), ...nodeRoutes()]
+  return [
+    ...accessRoutes(),
+    ...configRoutes(),
+    ...groupRoutes(),
+    ...messageRoutes(),
+    ...nodeRoutes(),
+    ...schemaRoutes(),
+  ]
 }
