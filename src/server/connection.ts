@@ -110,6 +110,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   readonly responses: ResponseQueue
   session: Session
   software: ClientConnection['software'] = null
+  /** Of the first request after the login; null before it. Empty if that request has none. */
+  clientId: string | null = null
   /** Set until the TLS handshake and the first login are complete. */
   gate: Gate | null = null
   /** Null on listeners without SASL. */

@@ -3,6 +3,13 @@ import type { RawRequest } from '../request/raw-handler.js'
 import type { RequestContext } from '../request/request-context.js'
 import type { ServerConnection } from './connection.js'
 
+const SHORT_ID_BYTES_MAX = 512
+
+/** The client id of the request at `start`, cut to a length that each connection may keep. */
+export function shortClientId(buffer: Buffer, start: number): string {
+  return buffer.toString('utf8', start + 10, start + 10 + Math.min(buffer.readInt16BE(start + 8), SHORT_ID_BYTES_MAX))
+}
+
 /** The request that is being handled. All requests share this object, so that the data path creates none. */
 export class CurrentRequest implements RawRequest {
   buffer: Buffer = Buffer.alloc(0)
@@ -26,7 +33,9 @@ export class CurrentRequest implements RawRequest {
     this.clientIdAt = start + 10
     this.clientIdBytes = bytes
     this.start = this.clientIdAt + Math.max(bytes, 0)
-    return bytes >= -1 && this.start <= end && isSoundText(buffer, this.clientIdAt, this.start)
+    if (bytes < -1 || this.start > end || !isSoundText(buffer, this.clientIdAt, this.start)) return false
+    if (channel.clientId === null && channel.gate === null) channel.clientId = shortClientId(buffer, start)
+    return true
   }
 
   /** Skips the tagged fields at the end of a flexible header. Returns false if they are longer than the request. */

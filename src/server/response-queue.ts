@@ -57,6 +57,8 @@ export class ResponseQueue implements Responses {
   startedAt = 0
   /** Bytes of all responses so far. */
   totalBytes = 0
+  /** Sees the responses of each write before they are sent. The chunks are valid only during the call. */
+  onWrite: ((chunks: readonly Uint8Array[]) => void) | null = null
 
   #transport: ResponseOutput
   readonly #pool: BufferPool
@@ -242,6 +244,7 @@ export class ResponseQueue implements Responses {
       // The usual case: only small responses.
       const chunk = out.subarray(0, this.#outEnd)
       this.#out = null
+      this.onWrite?.([chunk])
       this.#transport.write([chunk], () => {
         this.#releaseOut(out)
         this.#events.onRoom()
@@ -253,6 +256,7 @@ export class ResponseQueue implements Responses {
     const releases = this.#releases
     this.#chunks = []
     this.#releases = []
+    this.onWrite?.(chunks)
     this.#transport.write(chunks, () => {
       for (const release of releases) release()
       this.#events.onRoom()

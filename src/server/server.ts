@@ -98,7 +98,8 @@ export class Server implements ConnectionHost {
   readonly clock: Clock
   readonly queued = { count: 0 }
   readonly turn: Turn
-  readonly frames: FrameHandler
+  /** A timeline puts its own handler in front while it records. */
+  frames: FrameHandler
   readonly peekBuffer = newPeekBuffer()
   coarseNow: Millis = 0
   readonly counters: ConnectionCounters = {

@@ -17,6 +17,9 @@ export interface MessageSummary {
 
 export const NO_MESSAGE: MessageSummary = { message: null, topics: [], groups: [], errors: [] }
 
+/** The frames of these APIs may contain credentials, and are never kept. */
+export const WITH_CREDENTIALS = /^SaslAuthenticate|AlterConfigs|AlterUserScram|DelegationToken/
+
 /** Positions in the header of a record batch. */
 const LENGTH_AT = 8
 const LENGTH_END = 12

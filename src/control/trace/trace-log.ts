@@ -1,7 +1,7 @@
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { ClientRequest } from '../faults/client-request.js'
 import { matchesHeader, passes, type RequestFilter } from '../faults/request-filter.js'
-import { type MessageSummary, NO_MESSAGE, type Side, summarize } from './message-summary.js'
+import { type MessageSummary, NO_MESSAGE, type Side, summarize, WITH_CREDENTIALS } from './message-summary.js'
 import { TracedTopicNames } from './topic-names.js'
 import { traceText } from './trace-text.js'
 import type { Trace, TracedRebalance, TracedRequest } from './trace-types.js'
@@ -12,8 +12,6 @@ export const SIZE_MAX = 8 * 1048576
 const MESSAGE_SIZE_MAX = 262144
 /** Most traces are never read. So a frame up to this size is only copied, and decoded on demand. */
 const COPIED_BYTES_MAX = 2048
-/** The frames of these APIs may contain credentials, and are never kept. */
-const WITH_CREDENTIALS = /^SaslAuthenticate|AlterConfigs|AlterUserScram|DelegationToken/
 
 /** A frame in Latin-1, or its summary as JSON. A small Buffer would keep its whole pool alive. */
 interface Stored {

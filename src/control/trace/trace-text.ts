@@ -65,7 +65,7 @@ function namesText(kind: string, names: readonly string[]): string[] {
   return [`${kind}${names.length > 1 ? 's' : ''} ${names.slice(0, NAMES_MAX).map(shortened).join(' ')}${more}`]
 }
 
-function shortened(name: string): string {
+export function shortened(name: string): string {
   return name.length > NAME_LENGTH_MAX ? `${name.slice(0, NAME_LENGTH_MAX)}...` : name
 }
 
@@ -74,7 +74,7 @@ function recordsText(topics: readonly TracedMessage[]): string {
   return count === 1 ? '1 record' : `${count} records`
 }
 
-function recordCount(topics: readonly TracedMessage[]): number {
+export function recordCount(topics: readonly TracedMessage[]): number {
   const partitions = topics.flatMap(topic => topic.partitionData ?? topic.partitions)
   return partitions.reduce((sum, { records }) => sum + (records?.count ?? 0), 0)
 }

@@ -1,0 +1,66 @@
+import { useState } from 'preact/hooks'
+import type { ClientList, ConnectedClient } from '#src/console/api/timeline/types.js'
+import {
+  Card,
+  type Column,
+  Empty,
+  Form,
+  Loaded,
+  links,
+  navigate,
+  Page,
+  Table,
+  TextField,
+  useData,
+} from '../../ui/index.js'
+
+export const NO_CLIENT_ID = '(no client id)'
+
+const COLUMNS: readonly Column<ConnectedClient>[] = [
+  {
+    title: 'Client id',
+    value: row => row.clientId,
+    cell: row => <a href={links.timeline(row.clientId)}>{row.clientId || NO_CLIENT_ID}</a>,
+  },
+  { title: 'User', value: row => row.users.join(', '), isOptional: true },
+  { title: 'Address', value: row => row.addresses.join(', '), isOptional: true },
+  { title: 'Software', value: row => row.software.join(', ') || null, isOptional: true },
+  { title: 'Connections', value: row => row.connections, isNumeric: true },
+]
+
+export function Clients() {
+  const list = useData<ClientList>('/api/clients', { pollMs: 2000 })
+  const [typed, setTyped] = useState('')
+  return (
+    <Page title="Timeline" description="Choose a client to see its requests as they arrive.">
+      <Loaded of={list}>
+        {({ nodeId, clients }) => (
+          <>
+            <Card title={`Connected to node ${nodeId}`}>
+              <Table
+                label="Clients"
+                rows={clients}
+                columns={COLUMNS}
+                rowKey={row => row.clientId}
+                sort="client id"
+                filterLabel="Filter clients"
+                empty={<Empty title="No client is connected" />}
+              />
+            </Card>
+            <Card title="Wait for a client">
+              <Form submitLabel="Watch" onSubmit={() => navigate(links.timeline(typed))}>
+                <TextField
+                  label="Client id"
+                  hint="Watch a client before it connects to see its first requests and its login."
+                  value={typed}
+                  onChange={setTyped}
+                  required
+                />
+              </Form>
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}

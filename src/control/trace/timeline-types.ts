@@ -1,0 +1,36 @@
+/** A request of a watched client. It has names and numbers, but no other part of the messages. */
+export interface TimelineEntry {
+  /** Counts the recorded requests of the timeline. */
+  readonly number: number
+  readonly timestamp: number
+  readonly api: string
+  readonly version: number
+  /** The address and port of the client. */
+  readonly connection: string
+  /** `noResponse`: Produce with acks=0. `closed`: the connection closed before the response. */
+  state: 'waiting' | 'responded' | 'noResponse' | 'closed'
+  durationMs: number | null
+  topics: Names
+  groups: Names
+  errors: readonly string[]
+  /** Produced or fetched. Null for other APIs. */
+  records: number | null
+  /** Of the request and the response. Null if the size could tell something about a password. */
+  bytes: number | null
+}
+
+export interface Names {
+  readonly first: readonly string[]
+  readonly count: number
+}
+
+export interface TimelineSnapshot {
+  /** When recording began. */
+  readonly since: number
+  /** Oldest first. */
+  readonly entries: readonly Readonly<TimelineEntry>[]
+  /** All requests since then. */
+  readonly requests: number
+  /** Those that were not recorded because they came too fast. */
+  readonly skipped: number
+}
