@@ -4,6 +4,7 @@ import { groupRoutes } from './api/groups/routes.js'
 import { messageRoutes } from './api/messages/routes.js'
 import { nodeRoutes } from './api/nodes/routes.js'
 import { schemaRoutes } from './api/schemas/routes.js'
+import { timelineRoutes } from './api/timeline/routes.js'
 import type { ConsoleRoute } from './route.js'
 
 /** The routes of all views. */
@@ -15,5 +16,6 @@ export function consoleRoutes(): ConsoleRoute[] {
     ...messageRoutes(),
     ...nodeRoutes(),
     ...schemaRoutes(),
+    ...timelineRoutes(),
   ]
 }
