@@ -67,7 +67,9 @@ export class BinaryOptions {
     )
     const writer = new BinaryWriter()
     this.#writeMessage(writer, this.#symbols.type(typeName, this.#symbols.root), entries, scope)
-    return writer.finish()
+    const bytes = writer.finish()
+    this.#spend(options.length + bytes.length / 64)
+    return bytes
   }
 
   /** By key and by number. The text has fields first, then Confluent's extensions, then the others by number. */
@@ -163,6 +165,7 @@ export class BinaryOptions {
     const present = [...found.keys()].filter(member => member !== undefined)
     for (const member of present.sort((left, right) => left.field.number - right.field.number)) {
       const values = found.get(member)!.flatMap(([, value]) => listOf(value))
+      this.#spend(values.length)
       if (member.type?.message === undefined) {
         for (const { text } of values.filter(isLiteral)) this.#writeScalar(writer, member, text)
         continue

@@ -39,6 +39,7 @@ export function libraryJson(json: Json, slot: Slot, registry: Registry, spend: S
   if (!(json instanceof JsonNumber))
     return typeof json === 'string' && LONGS.has(scalarOf(slot)) ? checkDigits(json) : json
   if (LONGS.has(scalarOf(slot)) && !Number.isSafeInteger(json.value)) return checkDigits(json.text)
+  if (!Number.isFinite(json.value)) throw new FormatError('A number is too large for a double')
   const float = Math.fround(json.value)
   return scalarOf(slot) === ScalarType.FLOAT && Number.isFinite(float) ? float : json.value
 }

@@ -84,8 +84,10 @@ export class DescriptorBuilder {
     checkFields(fields, scope)
     const implied = fields.flatMap(field => (field.mapKey === undefined ? (field.group ?? []) : entryMessage(field)))
     const oneofs = message.oneofs.filter(oneof => oneof.fields.length > 0)
+    // As in Confluent's descriptors, oneofs and extension ranges always have options.
     const oneofDecl = oneofs.map(({ name, options }) => ({
       name,
+      options: {},
       ...this.#options(wkt.OneofOptionsSchema, options, scope),
     }))
     const inOneofs = oneofs.flatMap((oneof, oneofIndex) =>
@@ -98,7 +100,7 @@ export class DescriptorBuilder {
       // Such a field is the only member of a oneof of its own.
       let name = `_${field.name}`
       while (names.has(name)) name = `X${name}`
-      return Object.assign(result, { proto3Optional: true, oneofIndex: oneofDecl.push({ name }) - 1 })
+      return Object.assign(result, { proto3Optional: true, oneofIndex: oneofDecl.push({ name, options: {} }) - 1 })
     })
     return create(wkt.DescriptorProtoSchema, {
       name: message.name,
@@ -111,6 +113,7 @@ export class DescriptorBuilder {
         ranges.map(({ start, end = start }) => ({
           start,
           end: end + 1,
+          options: {},
           ...this.#options(wkt.ExtensionRangeOptionsSchema, options, scope),
         })),
       ),
