@@ -62,5 +62,5 @@ export async function startVirtualNode(t: TestContext, options: Readonly<Record<
     return decodeResponse(api, version, await until(() => client.receiveFrame())).response
   }
   const warnings = () => logger.lines.filter(({ level }) => level === 'warn').map(({ message }) => message)
-  return { clock, logger, connect, ask, warnings }
+  return { broker, clock, logger, connect, ask, warnings }
 }
