@@ -28,6 +28,7 @@ export function checkedRead<Type extends DescMessage>(
 
 /** Skipping or copying this many bytes counts as one value. */
 const BYTES_PER_VALUE = 16
+const CONVERTED_BYTES_PER_VALUE = 8
 
 class WireCheck {
   readonly #registry: Registry
@@ -99,6 +100,10 @@ class WireCheck {
       expectWireType(field, wire, field.delimitedEncoding ? WireType.StartGroup : WireType.LengthDelimited)
       this.message(field.message, wire.data, depth + 1)
       return
+    }
+    // The library converts these to JSON character by character.
+    if (field.scalar === ScalarType.BYTES || field.parent?.typeName === 'google.protobuf.FieldMask') {
+      this.#spend(Math.floor(wire.data.length / CONVERTED_BYTES_PER_VALUE))
     }
     const wireType = wireTypeOf(field.scalar ?? ScalarType.INT32)
     if (field.fieldKind === 'list' && wire.wireType === WireType.LengthDelimited && wire.wireType !== wireType) {

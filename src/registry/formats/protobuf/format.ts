@@ -20,7 +20,7 @@ import { builtInFiles } from './built-ins.js'
 import { checkedRead } from './checked-read.js'
 import { incompatibilities } from './compatibility.js'
 import { fromDescriptor } from './from-descriptor.js'
-import { budget, PAYLOAD_VALUES_MAX, type Spend, TOKENS_MAX, withFormatErrors } from './limits.js'
+import { budget, DESCRIPTOR_BYTES_MAX, PAYLOAD_VALUES_MAX, type Spend, TOKENS_MAX, withFormatErrors } from './limits.js'
 import { normalize } from './normalize.js'
 import { parseProto } from './parse.js'
 import { Payloads } from './payload.js'
@@ -64,6 +64,7 @@ function descriptorIn(text: string): FileDescriptorProto | undefined {
   if (/[^A-Za-z\d+/=\r\n]/.test(text.trim()) || text.trimStart().startsWith('//')) return undefined
   const bytes = Buffer.from(text, 'base64')
   if (bytes.length === 0) return undefined
+  budget(DESCRIPTOR_BYTES_MAX, 'The descriptor', 'bytes')(bytes.length)
   const spend = budget(PAYLOAD_VALUES_MAX, 'The descriptor', 'values')
   return withFormatErrors('Could not parse Protobuf - neither .proto text nor a FileDescriptorProto in base64', () =>
     checkedRead(FileDescriptorProtoSchema, bytes, spend),

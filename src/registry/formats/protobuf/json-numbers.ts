@@ -49,9 +49,15 @@ export function jsonText(json: JsonValue, slot: Slot, registry: Registry): strin
   if (Object.is(json, -0)) return '-0.0'
   if (typeof json === 'number') return String(scalarOf(slot) === ScalarType.FLOAT ? shortestFloat(json) : json)
   if (typeof json !== 'object' || json === null) return JSON.stringify(json)
-  if (Array.isArray(json)) return `[${json.map(item => jsonText(item, slot, registry))}]`
+  if (Array.isArray(json)) return `[${withCommas(json.map(item => jsonText(item, slot, registry)))}]`
   const { slotOf } = membersOf(slot, json['@type'], registry)
-  return `{${Object.keys(json).map(key => `${JSON.stringify(key)}:${jsonText(json[key]!, slotOf(key), registry)}`)}}`
+  const members = Object.keys(json).map(key => `${JSON.stringify(key)}:${jsonText(json[key]!, slotOf(key), registry)}`)
+  return `{${withCommas(members)}}`
+}
+
+/** Unlike `join`, this does not copy a long text again at each level of nesting. */
+function withCommas(texts: readonly string[]): string {
+  return texts.length === 0 ? '' : texts.reduce((all, text) => `${all},${text}`)
 }
 
 /** Parsing a long integer takes more than linear time. */

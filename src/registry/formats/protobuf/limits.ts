@@ -2,11 +2,12 @@
 import { FormatError } from '../format.js'
 
 /** Of a schema together with its references. A field has about five tokens. */
-export const TOKENS_MAX = 300_000
+export const TOKENS_MAX = 150_000
 /** Of messages in a file, and of values in an option. protoc has the same limit. */
 export const NESTING_MAX = 32
 /** Of a name with its package and its enclosing messages. */
 export const NAME_LENGTH_MAX = 512
+export const DESCRIPTOR_BYTES_MAX = 2 * 1024 * 1024
 export const TEXT_LENGTH_MAX = 16 * 1024 * 1024
 /** Of messages in a payload, as in Google's libraries. */
 export const PAYLOAD_NESTING_MAX = 100

@@ -2,6 +2,7 @@
  * The form for `normalize=true`: full type names, map syntax, and sorted imports, fields and options. Messages keep
  * their order, because payloads select them by index.
  */
+import { FormatError } from '../format.js'
 import { budget, TOKENS_MAX } from './limits.js'
 import { floatOf, floatText, integerOf } from './literals.js'
 import { printValue } from './print.js'
@@ -107,7 +108,9 @@ class Normalizer {
   }
 
   #fullName(type: string, scope: Scope): string {
-    return this.#symbols.type(type, scope).scope.fullName
+    const found = this.#symbols.type(type, scope)
+    if (found.entry !== undefined) throw new FormatError(`The map entry ${type} can only be the type of a field`)
+    return found.scope.fullName
   }
 
   #enum(node: Enum, scope: Scope): Enum {

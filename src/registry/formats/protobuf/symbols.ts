@@ -12,6 +12,9 @@ import {
   type ProtoFile,
 } from './syntax-tree.js'
 
+/** Of a package and nested messages together. */
+const NAME_PARTS_MAX = NESTING_MAX + 16
+
 /** A node in the tree of names: a package, a type or an extension. */
 export interface Scope {
   /** With a leading dot. Empty for the root. */
@@ -51,7 +54,7 @@ export function enter(parent: Scope, name: string): Scope {
     let child = scope.children.get(part)
     if (child === undefined) {
       child = { fullName: `${scope.fullName}.${part}`, parent: scope, depth: scope.depth + 1 }
-      checkNesting(child.depth, 2 * NESTING_MAX)
+      checkNesting(child.depth, NAME_PARTS_MAX)
       if (child.fullName.length > NAME_LENGTH_MAX) {
         throw new FormatError(`The full name of ${part} has more than ${NAME_LENGTH_MAX} characters`)
       }
@@ -109,6 +112,7 @@ export class Symbols {
     const isAbsolute = name.startsWith('.')
     const parts = name.slice(isAbsolute ? 1 : 0).split('.')
     for (let outer: Scope | undefined = isAbsolute ? this.root : from; outer !== undefined; outer = outer.parent) {
+      if (outer.depth + parts.length > NAME_PARTS_MAX) continue
       let scope: Scope | undefined = outer
       for (let index = 0; scope !== undefined && index < parts.length; index++)
         scope = scope.children?.get(parts[index]!)
@@ -155,6 +159,9 @@ function entryOf(message: Message): NamedType['entry'] {
   const [key, value] = ['key', 'value'].map(name => message.fields.find(field => field.name === name)?.type)
   if (key === undefined || value === undefined || !isMapKey(key)) {
     throw new FormatError(`The map entry ${message.name} needs a value and a key that is an integer, bool or string`)
+  }
+  if (allFields(message).length + message.messages.length + message.enums.length > 2) {
+    throw new FormatError(`The map entry ${message.name} may declare only its key and its value`)
   }
   return { key, value }
 }

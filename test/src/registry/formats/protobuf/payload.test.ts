@@ -73,6 +73,8 @@ test('a small payload cannot become a deep or huge value', () => {
   for (let depth = 0; depth < 200; depth++) writer.uint32(10).fork()
   for (let depth = 0; depth < 200; depth++) writer.join()
   assert.throws(() => wide.decode(writer.finish()), refusal(/Nested more than 100/))
+  const blob = new BinaryWriter().uint32(0).uint32(58).bytes(Buffer.alloc(4_100_000)).finish()
+  assert.throws(() => order.decode(blob), refusal(/more than 500000 values/))
   const groups = bytes(`00${'7b'.repeat(100_000)}`)
   assert.throws(() => order.decode(groups), refusal(/recursion/))
   assert.equal(order.decode(bytes('00')).message, 'shop.v1.Order')
