@@ -2,8 +2,12 @@ import type { Broker } from '../broker.js'
 import type { Identify } from '../http/caller.js'
 import type { Route } from '../http/route.js'
 import { withConfirmedAbsence } from './confirmed-absence.js'
+import { ParsedSchemas } from './operations/parsed-schemas.js'
+import { registryRoutes } from './rest/routes.js'
 import { RegistryState } from './state/registry-state.js'
+import type { CompatibilityLevel } from './store/records.js'
 import { TopicLog } from './store/topic-log.js'
+import { SchemaIdCheck } from './validation/schema-id-check.js'
 
 export interface RegistryOptions {
   /** A node that has started. */
@@ -20,8 +24,19 @@ export interface Registry {
   close(): void
 }
 
-export function openRegistry({ broker }: RegistryOptions): Registry {
+export function openRegistry({ broker, identify }: RegistryOptions): Registry {
+  const parts = broker.parts!
+  const { clock } = parts.ports
   const log = new TopicLog(broker, () => new RegistryState())
-  const routes: Route[] = []
+  const schemas = new ParsedSchemas()
+  const defaultLevel = parts.config().get('registry.compatibility.level').toUpperCase() as CompatibilityLevel
+  const routes = registryRoutes({ log, identify, clock, defaultLevel, clusterId: () => broker.clusterId, schemas })
+  if (parts.broker !== null) {
+    parts.broker.replicas.schemaCheck = new SchemaIdCheck({
+      log,
+      clock,
+      parse: (state, version) => schemas.parse(state, version),
+    })
+  }
   return { routes: routes.map(route => withConfirmedAbsence(route, log)), ready: log.ready, close: () => log.close() }
 }

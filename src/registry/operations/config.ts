@@ -1,0 +1,47 @@
+import type { ConfigValue } from '../store/records.js'
+import { type Call, write } from './call.js'
+import { checkRuleSet } from './contract.js'
+import { errors } from './errors.js'
+import { type Config, configOf, requireWritable } from './settings.js'
+
+export function readConfig(call: Call, scope: string | null, inherits: boolean): Config {
+  call.access.requireSettings(scope)
+  if (scope !== null && !inherits && !call.state.configs.has(scope)) throw errors.noConfig(scope)
+  return configOf(call, scope)
+}
+
+/** A field of `changes` with the value undefined is removed. */
+export function updateConfig(call: Call, scope: string | null, changes: ConfigValue): Promise<ConfigValue> {
+  requireUpdate(call, scope, changes)
+  checkRuleSet(changes.defaultRuleSet)
+  checkRuleSet(changes.overrideRuleSet)
+  return write(call, call => {
+    requireWritable(call.state, scope)
+    const value = { ...call.state.configs.get(scope), ...changes }
+    const mayChange = requireUpdate(call, scope, changes)
+    return { records: mayChange ? [{ type: 'CONFIG', subject: scope, value }] : [], result: value }
+  })
+}
+
+/**
+ * Returns false for a producer that only repeats the level in force, as @kafkajs/confluent-schema-registry does after
+ * it has created a subject. That request succeeds, but stores nothing.
+ */
+function requireUpdate(call: Call, scope: string | null, changes: ConfigValue): boolean {
+  const { access } = call
+  const repeatsLevel =
+    Object.keys(changes).length === 1 && changes.compatibilityLevel === configOf(call, scope).compatibilityLevel
+  if (repeatsLevel && access.allows('WRITE', scope)) return access.allows('ALTER_CONFIGS', scope)
+  access.require('ALTER_CONFIGS', scope)
+  return true
+}
+
+/** Returns the old config. */
+export function deleteConfig(call: Call, scope: string | null): Promise<Config> {
+  call.access.require('ALTER_CONFIGS', scope)
+  return write(call, call => {
+    if (scope !== null && !call.state.configs.has(scope)) throw errors.subjectNotFound(scope)
+    requireWritable(call.state, scope)
+    return { records: [{ type: 'CONFIG', subject: scope, value: null }], result: configOf(call, scope) }
+  })
+}

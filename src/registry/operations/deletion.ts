@@ -1,0 +1,103 @@
+/** A soft deletion hides a version, but its id can still be read. A hard deletion removes a soft-deleted version. */
+import type { RegistryState } from '../state/registry-state.js'
+import type { SchemaVersion } from '../state/subject.js'
+import type { RegistryRecord, SchemaValue } from '../store/records.js'
+import { type Call, write } from './call.js'
+import { errors } from './errors.js'
+import { requireWritable } from './settings.js'
+
+/** Well below the default of max.message.bytes. */
+const BATCH_BYTES_MAX = 128 * 1024
+/** A tombstone without its subject. */
+const TOMBSTONE_BYTES = 80
+
+/** Returns the number of the version. */
+export function deleteVersion(call: Call, subject: string, number: number, isHard: boolean): Promise<number> {
+  call.access.require('DELETE', subject)
+  return write(call, async call => {
+    const { state } = call
+    if (!state.hasSubject(subject, true)) throw errors.subjectNotFound(subject)
+    const target = state.version(subject, number)
+    if (target === undefined) throw errors.versionNotFound(number)
+    const { version } = target
+    if (target.deleted && !isHard) throw errors.versionSoftDeleted(subject, version)
+    requireWritable(state, subject)
+    await requireUnreferenced(call, [target])
+    if (target.deleted) return { records: batchOfTombstones([target]), result: version }
+    if (isHard) throw errors.versionNotSoftDeleted(subject, version)
+    const record: RegistryRecord = { type: 'SCHEMA', subject, version, value: deletedValueOf(target) }
+    const isLast = state.versionsOf(subject).every(other => other.deleted || other === target)
+    return { records: [record, ...(isLast ? tombstonesOfSettings(state, subject) : [])], result: version }
+  })
+}
+
+/** Returns the numbers of the versions. */
+export function softDeleteSubject(call: Call, subject: string): Promise<number[]> {
+  call.access.require('DELETE', subject)
+  return write(call, async call => {
+    const all = call.state.versionsOf(subject)
+    const live = all.filter(({ deleted }) => !deleted)
+    if (all.length === 0) throw errors.subjectNotFound(subject)
+    if (live.length === 0) throw errors.subjectSoftDeleted(subject)
+    requireWritable(call.state, subject)
+    await requireUnreferenced(call, live)
+    // Compaction keeps only the last such record of a subject, so it must cover the versions of the earlier ones.
+    const record: RegistryRecord = { type: 'DELETE_SUBJECT', subject, version: all.at(-1)!.version }
+    const records = [record, ...tombstonesOfSettings(call.state, subject)]
+    return { records, result: live.map(({ version }) => version) }
+  })
+}
+
+/** Thousands of versions need several batches. After a failure between two, the remaining versions are soft-deleted. */
+export async function hardDeleteSubject(call: Call, subject: string): Promise<number[]> {
+  call.access.require('DELETE', subject)
+  const removed: number[] = []
+  for (;;) {
+    const { numbers, isDone } = await write(call, async call => {
+      const all = call.state.versionsOf(subject)
+      if (all.length === 0 && removed.length === 0) throw errors.subjectNotFound(subject)
+      requireWritable(call.state, subject)
+      await requireUnreferenced(call, all)
+      if (call.state.hasSubject(subject, false)) throw errors.subjectNotSoftDeleted(subject)
+      const records = batchOfTombstones(all)
+      const numbers = all.slice(0, records.length).map(({ version }) => version)
+      return { records, result: { numbers, isDone: records.length === all.length } }
+    })
+    removed.push(...numbers)
+    if (isDone) return removed
+  }
+}
+
+/** The tombstones of as many of the first versions as one batch holds. */
+export function batchOfTombstones(versions: readonly SchemaVersion[]): RegistryRecord[] {
+  const records: RegistryRecord[] = []
+  let bytes = 0
+  for (const { subject, version } of versions) {
+    records.push({ type: 'SCHEMA', subject, version, value: null })
+    bytes += TOMBSTONE_BYTES + Buffer.byteLength(subject)
+    if (bytes >= BATCH_BYTES_MAX) break
+  }
+  return records
+}
+
+export async function requireUnreferenced({ state, pace }: Call, versions: readonly SchemaVersion[]): Promise<void> {
+  const used = await pace.find(versions, version => isReferenced(state, version))
+  if (used !== undefined) throw errors.referenced(used.subject, used.version)
+}
+
+/** References of soft-deleted versions do not count. */
+export function isReferenced(state: RegistryState, version: SchemaVersion): boolean {
+  for (const referrer of state.referrersOf(version)) if (!referrer.deleted) return true
+  return false
+}
+
+function deletedValueOf({ id, schemaType, schema, references, metadata, ruleSet, md5 }: SchemaVersion): SchemaValue {
+  return { id, schemaType, schema, references, metadata, ruleSet, md5, deleted: true }
+}
+
+function tombstonesOfSettings(state: RegistryState, subject: string): RegistryRecord[] {
+  const records: RegistryRecord[] = []
+  if (state.modes.has(subject)) records.push({ type: 'MODE', subject, value: null })
+  if (state.configs.has(subject)) records.push({ type: 'CONFIG', subject, value: null })
+  return records
+}

@@ -1,0 +1,51 @@
+/** Finds a schema by the id or the GUID that a record carries. Soft-deleted versions count. */
+import { digestOfGuid } from '../state/content.js'
+import type { RegistryState } from '../state/registry-state.js'
+import type { SchemaVersion } from '../state/subject.js'
+import { contextOf, DEFAULT_CONTEXT, splitSubject } from '../state/subject-name.js'
+import type { Call } from './call.js'
+import { errors } from './errors.js'
+import { namesakesOf } from './lookup.js'
+
+/** `hint` is a subject, a context, or empty. It selects the context, because each context has its own ids. */
+export async function versionById(call: Call, id: number, hint: string): Promise<SchemaVersion | undefined> {
+  const { state, access } = call
+  const found = locate(state, id, hint)
+  if (found === undefined || access.allows('DESCRIBE', found.subject)) return found
+  const readable = await access.findReadable(state, state.versionsWithId(id, contextOf(found.subject)))
+  if (readable === undefined) throw access.denialOf(found)
+  return readable
+}
+
+function locate(state: RegistryState, id: number, hint: string): SchemaVersion | undefined {
+  const { context, name } = splitSubject(hint)
+  if (name === '') return state.schemaOfId(id, context)
+  for (const subject of namesakesOf(state, hint)) {
+    const [found] = state.subjectVersionsWithId(subject, id)
+    if (found !== undefined) return found
+  }
+  return context === DEFAULT_CONTEXT ? state.schemaOfId(id) : undefined
+}
+
+export async function versionByGuid({ state, access }: Call, guid: string): Promise<SchemaVersion> {
+  const digest = digestOfGuid(guid)
+  function* versions(): Generator<SchemaVersion> {
+    for (const context of state.contexts()) yield* state.versionsWithDigest(digest, context)
+  }
+  const readable = await access.findReadable(state, versions())
+  if (readable !== undefined) return readable
+  const [hidden] = versions()
+  throw hidden === undefined ? errors.schemaNotFound(guid) : access.denialOf(hidden)
+}
+
+export async function idsOfGuid(call: Call, guid: string): Promise<{ context: string; id: number }[]> {
+  const { state, access, pace } = call
+  const digest = digestOfGuid(guid)
+  const ids = []
+  for (const context of state.contexts()) {
+    const found = await access.findReadable(state, state.versionsWithDigest(digest, context))
+    if (found !== undefined) ids.push({ context, id: found.id })
+    if (pace.isDue) await pace.pause()
+  }
+  return ids
+}

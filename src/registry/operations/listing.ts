@@ -1,0 +1,101 @@
+/** Lists, without the subjects that the caller may not describe. */
+import { LATEST, type SchemaVersion } from '../state/subject.js'
+import { contextOf, DEFAULT_CONTEXT, hasPrefix, splitSubject } from '../state/subject-name.js'
+import type { Call } from './call.js'
+import { allRules } from './contract.js'
+import { errors } from './errors.js'
+
+/** Has undefined for each item that was skipped, so that the reader can pause during a long search. */
+export type Listing<T> = Iterable<T | undefined>
+
+export type Selection = 'live' | 'deleted' | 'all'
+
+export interface SchemaSearch {
+  readonly prefix: string
+  readonly selection: Selection
+  readonly isLatestOnly: boolean
+  /** Whether the prefix also selects the subjects whose aliases have it. */
+  readonly followsAliases: boolean
+  /** Empty for any schema. */
+  readonly ruleType: string
+}
+
+export interface FoundSchema {
+  readonly version: SchemaVersion
+  readonly aliases: readonly string[] | undefined
+}
+
+function selects(selection: Selection, isDeleted: boolean): boolean {
+  return selection === 'all' || isDeleted === (selection === 'deleted')
+}
+
+export function* listSubjects({ state, access }: Call, prefix: string, selection: Selection): Listing<string> {
+  const wanted = splitSubject(prefix)
+  for (const name of state.subjectNames()) {
+    const subject = hasPrefix(name, wanted) ? state.subject(name) : undefined
+    const isSelected = subject !== undefined && selects(selection, subject.get(LATEST) === undefined)
+    yield isSelected && access.allows('DESCRIBE', name) ? name : undefined
+  }
+}
+
+export function listVersions({ state, access }: Call, subject: string, selection: Selection): Listing<number> {
+  access.require('DESCRIBE', subject)
+  if (!state.hasSubject(subject, selection !== 'live')) throw errors.subjectNotFound(subject)
+  return state.versionsOf(subject).map(({ version, deleted }) => (selects(selection, deleted) ? version : undefined))
+}
+
+export function* listSchemas({ state, access }: Call, search: SchemaSearch): Listing<FoundSchema> {
+  const wanted = splitSubject(search.prefix)
+  const aliasesBySubject = new Map<string, string[]>()
+  for (const [name, { alias }] of search.followsAliases ? state.configs : []) {
+    yield undefined
+    if (name === null || !alias || !hasPrefix(name, wanted) || !access.allows('DESCRIBE', name)) continue
+    const subject = state.resolveAlias(name)
+    if (!aliasesBySubject.has(subject)) aliasesBySubject.set(subject, [])
+    aliasesBySubject.get(subject)!.push(name)
+  }
+  for (const subject of state.subjectNames()) {
+    yield undefined
+    const aliases = aliasesBySubject.get(subject)?.sort()
+    if ((aliases === undefined && !hasPrefix(subject, wanted)) || !access.allows('DESCRIBE', subject)) continue
+    const versions = state.versionsOf(subject).filter(({ deleted }) => selects(search.selection, deleted))
+    for (const version of search.isLatestOnly ? versions.slice(-1) : versions) {
+      const matches = search.ruleType === '' || allRules(version.ruleSet).some(({ type }) => type === search.ruleType)
+      yield matches ? { version, aliases } : undefined
+    }
+  }
+}
+
+/** The newest version of each subject that has the id of `schema`, sorted by subject. */
+export function* listUses(
+  { state, access }: Call,
+  schema: SchemaVersion,
+  selection: Selection,
+): Listing<SchemaVersion> {
+  const newest = new Map<string, SchemaVersion>()
+  for (const use of state.versionsWithId(schema.id, contextOf(schema.subject))) {
+    yield undefined
+    if (!selects(selection, use.deleted) || !access.allows('DESCRIBE', use.subject)) continue
+    if (use.version > (newest.get(use.subject)?.version ?? 0)) newest.set(use.subject, use)
+  }
+  for (const subject of [...newest.keys()].sort()) yield newest.get(subject)
+}
+
+export function* listReferringIds({ state, access }: Call, target: SchemaVersion): Listing<number> {
+  const ids = new Set<number>()
+  for (const { id, subject, deleted } of state.referrersOf(target)) {
+    yield undefined
+    if (!deleted && access.allows('DESCRIBE', subject)) ids.add(id)
+  }
+  yield* Int32Array.from(ids).sort()
+}
+
+export function* listContexts(call: Call): Listing<string> {
+  if (call.access.allows('DESCRIBE', null)) return yield* call.state.contexts()
+  const visible = new Set([DEFAULT_CONTEXT])
+  for (const subject of listSubjects(call, ':*:', 'all')) {
+    yield undefined
+    if (subject !== undefined) visible.add(contextOf(subject))
+  }
+  yield* call.state.contexts().filter(context => visible.has(context))
+}

@@ -1,0 +1,112 @@
+/** Finds a version of a subject by its number, its schema or its metadata. */
+import { areSameReferences, isSameMetadata, isSameRuleSet } from '../state/content.js'
+import type { RegistryState } from '../state/registry-state.js'
+import { LATEST, type SchemaVersion } from '../state/subject.js'
+import { contextOf, DEFAULT_CONTEXT, qualify } from '../state/subject-name.js'
+import type { Call } from './call.js'
+import { type Candidate, candidateOf, isEmpty, type Submission } from './candidate.js'
+import { effectiveContract, propertyOf, VERSION_PROPERTY, withoutVersion } from './contract.js'
+import { errors, isInvalidSchema, type RegistryError } from './errors.js'
+import { configOf } from './settings.js'
+
+/** The subject itself. If it names no context, then also the subjects of that name in the other contexts. */
+export function* namesakesOf(state: RegistryState, subject: string): Generator<string> {
+  yield subject
+  if (contextOf(subject) !== DEFAULT_CONTEXT) return
+  for (const context of state.contexts()) {
+    const namesake = qualify(subject, context)
+    if (namesake !== subject && state.hasSubject(namesake, true)) yield namesake
+  }
+}
+
+export async function versionByNumber(
+  call: Call,
+  subject: string,
+  number: number,
+  includesDeleted: boolean,
+): Promise<SchemaVersion> {
+  const { state, access } = call
+  for (const namesake of namesakesOf(state, subject)) {
+    const found = state.version(namesake, number)
+    if (found === undefined || (found.deleted && !includesDeleted)) continue
+    await access.requireReadable(state, subject, [found])
+    return found
+  }
+  throw missing(call, subject, includesDeleted, errors.versionNotFound(number))
+}
+
+/** The newest version that has all the properties. */
+export async function versionByMetadata(
+  call: Call,
+  subject: string,
+  properties: ReadonlyMap<string, string>,
+  includesDeleted: boolean,
+): Promise<SchemaVersion> {
+  call.access.require('DESCRIBE', subject)
+  const found = await call.pace.find(
+    call.state.subject(subject)?.newestFirst() ?? [],
+    old =>
+      (includesDeleted || !old.deleted) &&
+      old.metadata !== undefined &&
+      [...properties].every(([name, value]) => propertyOf(old, name) === value),
+  )
+  if (found === undefined) throw missing(call, subject, includesDeleted, errors.schemaNotFound())
+  return found
+}
+
+export async function versionBySchema(
+  call: Call,
+  submission: Submission,
+  includesDeleted: boolean,
+): Promise<SchemaVersion> {
+  const { state, access } = call
+  await access.requireReadable(state, submission.subject, state.versionsOf(submission.subject))
+  const accepts = (old: SchemaVersion): boolean => includesDeleted || !old.deleted
+  for (const subject of isEmpty(submission) ? [] : namesakesOf(state, submission.subject)) {
+    const candidate = await candidateOf(call, { ...submission, subject }, false).catch((error: unknown) => {
+      // Another context may lack the references.
+      if (subject === submission.subject || !isInvalidSchema(error)) throw error
+    })
+    if (candidate === undefined) continue
+    const contract = effectiveContract(candidate, state.version(subject, LATEST), configOf(call, subject))
+    const found =
+      (await findCandidate(call, candidate, accepts)) ??
+      (await findCandidate(call, { ...candidate, ...contract }, accepts))
+    if (found === undefined) continue
+    await access.requireReadable(state, subject, [found])
+    return found
+  }
+  throw missing(call, submission.subject, includesDeleted, errors.schemaNotFound())
+}
+
+/** The newest accepted version with the same content, or else with an equivalent one. */
+export async function findCandidate(
+  call: Call,
+  candidate: Candidate,
+  accepts: (old: SchemaVersion) => boolean,
+): Promise<SchemaVersion | undefined> {
+  const same = call.state.subjectVersionsWithContent(candidate.subject, candidate).find(accepts)
+  if (same !== undefined) return same
+  return call.pace.find(
+    await call.equivalents.find(call, candidate),
+    old =>
+      accepts(old) &&
+      (candidate.references.length === 0 || areSameReferences(candidate.references, old.references)) &&
+      isSameRuleSet(candidate.ruleSet, old.ruleSet) &&
+      matchesMetadata(candidate, old),
+  )
+}
+
+/** The property with the version number may be missing on either side. */
+function matchesMetadata(candidate: Candidate, old: SchemaVersion): boolean {
+  const wanted = propertyOf(candidate, VERSION_PROPERTY)
+  const stored = propertyOf(old, VERSION_PROPERTY)
+  if (wanted === stored) return isSameMetadata(candidate.metadata, old.metadata)
+  if (wanted !== undefined && wanted !== (stored ?? String(old.version))) return false
+  return isSameMetadata(withoutVersion(candidate.metadata), withoutVersion(old.metadata))
+}
+
+function missing(call: Call, subject: string, includesDeleted: boolean, error: RegistryError): RegistryError {
+  call.access.require('DESCRIBE', subject)
+  return call.state.hasSubject(subject, includesDeleted) ? error : errors.subjectNotFound(subject)
+}

@@ -1,0 +1,49 @@
+import { LATEST, type SchemaVersion } from '../state/subject.js'
+import type { Mode } from '../store/records.js'
+import { type Call, write } from './call.js'
+import { batchOfTombstones, requireUnreferenced } from './deletion.js'
+import { errors } from './errors.js'
+import { isOverridden, modeOf } from './settings.js'
+
+export function readMode({ state, access }: Call, scope: string | null, inherits: boolean): Mode {
+  access.requireSettings(scope)
+  if (scope !== null && !inherits && !state.modes.has(scope) && !isOverridden(state)) throw errors.noMode(scope)
+  return modeOf(state, scope)
+}
+
+/** Without `force`, an import starts only if the scope has no versions. It removes the soft-deleted ones. */
+export async function updateMode(call: Call, scope: string | null, mode: Mode | null, force: boolean): Promise<void> {
+  call.access.require('ALTER_CONFIGS', scope)
+  // An import chooses ids, which all subjects of a context share.
+  if (mode === 'IMPORT') call.access.require('ALTER_CONFIGS', null)
+  for (let isDone = false; !isDone; ) {
+    isDone = await write(call, async call => {
+      const clears = mode === 'IMPORT' && !force && modeOf(call.state, scope) !== 'IMPORT'
+      const versions = clears ? await versionsToClear(call, scope) : []
+      const records = batchOfTombstones(versions)
+      if (records.length < versions.length) return { records, result: false }
+      return { records: [...records, { type: 'MODE', subject: scope, value: mode && { mode } }], result: true }
+    })
+  }
+}
+
+async function versionsToClear(call: Call, scope: string | null): Promise<SchemaVersion[]> {
+  const versions: SchemaVersion[] = []
+  for (const subject of call.state.subjectsIn(scope)) {
+    if (subject.get(LATEST) !== undefined) throw errors.notPermitted('Cannot import since found existing subjects')
+    call.access.require('DELETE', subject.name)
+    for (const version of subject.versions) versions.push(version)
+    if (call.pace.isDue) await call.pace.pause()
+  }
+  await requireUnreferenced(call, versions)
+  return versions
+}
+
+/** Returns the old mode. */
+export function deleteMode(call: Call, scope: string): Promise<Mode> {
+  call.access.require('ALTER_CONFIGS', scope)
+  return write(call, ({ state }) => {
+    if (!state.modes.has(scope) && !isOverridden(state)) throw errors.subjectNotFound(scope)
+    return { records: [{ type: 'MODE', subject: scope, value: null }], result: modeOf(state, scope) }
+  })
+}

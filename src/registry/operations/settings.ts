@@ -1,0 +1,34 @@
+/**
+ * The config and the mode that apply to a subject. As in Confluent's registry, the nearest entry applies as a whole:
+ * that of the subject, or else that of its context. The global entry belongs to the default context.
+ */
+import type { RegistryState } from '../state/registry-state.js'
+import { contextOf, qualify } from '../state/subject-name.js'
+import type { CompatibilityLevel, ConfigValue, Mode } from '../store/records.js'
+import type { Call } from './call.js'
+import { errors } from './errors.js'
+
+export interface Config extends ConfigValue {
+  readonly compatibilityLevel: CompatibilityLevel
+}
+
+function nearest<T>(entries: ReadonlyMap<string | null, T>, scope: string | null): T | undefined {
+  return entries.get(scope) ?? entries.get(qualify('', contextOf(scope ?? '')) || null)
+}
+
+export function configOf({ state, defaultLevel }: Call, scope: string | null): Config {
+  const config = nearest(state.configs, scope)
+  return { ...config, compatibilityLevel: config?.compatibilityLevel ?? defaultLevel }
+}
+
+export function isOverridden(state: RegistryState): boolean {
+  return state.modes.get(null) === 'READONLY_OVERRIDE'
+}
+
+export function modeOf(state: RegistryState, scope: string | null): Mode {
+  return nearest(state.modes, isOverridden(state) ? null : scope) ?? 'READWRITE'
+}
+
+export function requireWritable(state: RegistryState, scope: string | null): void {
+  if (modeOf(state, scope).startsWith('READONLY')) throw errors.notPermitted(`Subject ${scope} is in read-only mode`)
+}

@@ -1,0 +1,86 @@
+/** Reads JSON bodies as leniently as Confluent's registry: unknown fields are ignored, and scalars are converted. */
+import { errors } from '../operations/errors.js'
+
+/** Of all lists and maps of one body. */
+const ITEMS_MAX = 20_000
+
+export function int32Of(text: string): number | undefined {
+  const number = Number(text)
+  return /^[+-]?\d+$/.test(text) && (number | 0) === number ? number | 0 : undefined
+}
+
+/** A value in a body. Each method throws a RegistryError that names the field if the value has another type. */
+export class Field {
+  readonly #value: unknown
+  readonly #path: string
+  readonly #items: { count: number }
+
+  constructor(value: unknown, path = 'body', items = { count: 0 }) {
+    this.#value = value
+    this.#path = path
+    this.#items = items
+  }
+
+  /** Also true for a field with the value null. */
+  has(name: string): boolean {
+    return Object.hasOwn(this.#object(), name)
+  }
+
+  /** Undefined if the field is missing or null. */
+  get(name: string): Field | undefined {
+    const value = this.has(name) ? this.#object()[name] : null
+    return value === null ? undefined : this.#child(value, `.${name}`)
+  }
+
+  require(name: string): Field {
+    return this.get(name) ?? this.#fail(`an object with the field ${name}`)
+  }
+
+  string(): string {
+    return typeof this.#value === 'object' ? this.#fail('a string') : String(this.#value)
+  }
+
+  integer(): number {
+    return (typeof this.#value === 'object' ? undefined : int32Of(this.string())) ?? this.#fail('a 32-bit integer')
+  }
+
+  boolean(): boolean {
+    return this.oneOf(['true', 'false']) === 'true'
+  }
+
+  oneOf<const T extends string>(choices: readonly T[]): T {
+    const text = typeof this.#value === 'object' ? null : this.string()
+    return choices.find(choice => choice === text) ?? this.#fail(`one of ${choices.join(', ')}`)
+  }
+
+  list(): Field[] {
+    if (!Array.isArray(this.#value)) this.#fail('an array')
+    return this.#counted(this.#value).map((item, index) => this.#child(item, `[${index}]`))
+  }
+
+  map<T>(read: (field: Field) => T): Record<string, T> {
+    const object = this.#object()
+    const names = this.#counted(Object.keys(object))
+    return Object.fromEntries(names.map(name => [name, read(this.#child(object[name], `.${name}`))]))
+  }
+
+  #object(): Record<string, unknown> {
+    const value = this.#value
+    if (typeof value !== 'object' || value === null || Array.isArray(value)) this.#fail('an object')
+    return value as Record<string, unknown>
+  }
+
+  #counted<T>(items: T[]): T[] {
+    this.#items.count += items.length
+    if (this.#items.count > ITEMS_MAX) throw errors.tooLarge(`the body has more than ${ITEMS_MAX} entries`)
+    return items
+  }
+
+  #child(value: unknown, step: string): Field {
+    return new Field(value, this.#path + step, this.#items)
+  }
+
+  #fail(expected: string): never {
+    throw errors.badRequest(`${this.#path} must be ${expected}`)
+  }
+}

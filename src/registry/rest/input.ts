@@ -1,0 +1,125 @@
+import type { HttpRequest } from '../../http/route.js'
+import { errors } from '../operations/errors.js'
+import type { Selection } from '../operations/listing.js'
+import type { Registration } from '../operations/registration.js'
+import type { RegistryState } from '../state/registry-state.js'
+import { LATEST } from '../state/subject.js'
+import { ANY_CONTEXT, DEFAULT_CONTEXT, qualify, splitSubject } from '../state/subject-name.js'
+import { readRegistration } from './bodies.js'
+import { Field, int32Of } from './fields.js'
+import { checkContentType } from './media-types.js'
+
+/** A stored schema must fit into one record batch, but a request may have more white space. */
+const BODY_BYTES_MAX = 4 * 1048576
+const RESERVED_NAMES = ['__GLOBAL', '__EMPTY']
+
+/** The parameters and the body of a request. Subjects are qualified with the context of a path below /contexts/. */
+export class Input {
+  readonly #request: HttpRequest
+  readonly #state: RegistryState
+  /** Undefined if the path has none. */
+  readonly #context: string | undefined
+
+  constructor(request: HttpRequest, state: RegistryState) {
+    this.#request = request
+    this.#state = state
+    const name = request.params.context?.replace(/^:|:$/g, '')
+    if (name?.includes(':')) throw errors.badRequest('Context name cannot contain a colon')
+    this.#context = name === undefined || name.startsWith('.') ? name : `.${name}`
+  }
+
+  /** For settings: a subject, a context, or null for the whole registry. An alias is not resolved. */
+  scope(): string | null {
+    return qualify(this.param('subject'), this.#context) || null
+  }
+
+  /** The scope for a request that stores it. */
+  validScope(): string | null {
+    const scope = this.scope()
+    if (scope !== null && !isValid(scope)) throw errors.invalidSubject(scope)
+    return scope
+  }
+
+  subject(): string {
+    return this.#state.resolveAlias(this.scope() ?? '')
+  }
+
+  validSubject(): string {
+    const subject = this.subject()
+    if (!isValid(subject) || splitSubject(subject).name === '') throw errors.invalidSubject(subject)
+    return subject
+  }
+
+  /** The query parameter `subject`, which selects the context of an id. */
+  subjectHint(): string {
+    return this.#state.resolveAlias(qualify(this.text('subject'), this.#context))
+  }
+
+  /** `defaultContext` applies if the request has neither a prefix nor a context. */
+  subjectPrefix(defaultContext = DEFAULT_CONTEXT): string {
+    const prefix = this.#request.query.get('subjectPrefix')
+    return prefix === null ? qualify('', this.#context ?? defaultContext) : qualify(prefix, this.#context)
+  }
+
+  version(): number {
+    const text = this.param('version')
+    const version = text.trim().toLowerCase() === 'latest' ? LATEST : int32Of(text.trim())
+    if (version === undefined || (version < 1 && version !== LATEST)) throw errors.invalidVersion(text)
+    return version
+  }
+
+  id(): number {
+    return integerOf(this.param('id'))
+  }
+
+  param(name: string): string {
+    return this.#request.params[name] ?? ''
+  }
+
+  text(name: string): string {
+    return this.#request.query.get(name) ?? ''
+  }
+
+  texts(name: string): string[] {
+    return this.#request.query.getAll(name)
+  }
+
+  flag(name: string): boolean {
+    return this.text(name).toLowerCase() === 'true'
+  }
+
+  /** 0 if the query lacks it. */
+  integer(name: string): number {
+    return integerOf(this.text(name) || '0')
+  }
+
+  selection(): Selection {
+    if (this.flag('deletedOnly')) return 'deleted'
+    return this.flag('deleted') ? 'all' : 'live'
+  }
+
+  async body(): Promise<Field> {
+    checkContentType(this.#request.header('content-type'))
+    const { length } = await this.#request.bytes()
+    if (length > BODY_BYTES_MAX) throw errors.tooLarge(`the body has more than ${BODY_BYTES_MAX} bytes`)
+    const value = await this.#request.json()
+    if (value === undefined || value === null) throw errors.unprocessable('The request needs a JSON object as its body')
+    return new Field(value)
+  }
+
+  async registration(subject = this.subject()): Promise<Registration> {
+    return readRegistration(await this.body(), subject, this.flag('normalize'))
+  }
+}
+
+function isValid(scope: string): boolean {
+  const { context, name } = splitSubject(scope)
+  return context !== ANY_CONTEXT && !RESERVED_NAMES.includes(name) && !/\p{Cc}/u.test(scope)
+}
+
+/** Confluent's registry treats a URL with a malformed number as unknown. */
+function integerOf(text: string): number {
+  const number = int32Of(text)
+  if (number === undefined) throw errors.notFound()
+  return number
+}

@@ -1,0 +1,29 @@
+import { errors } from '../operations/errors.js'
+
+export const REGISTRY_JSON = 'application/vnd.schemaregistry.v1+json'
+/** In the order of preference. All have the same content. */
+const RESPONSE_TYPES = [REGISTRY_JSON, 'application/vnd.schemaregistry+json', 'application/json']
+const REQUEST_TYPES = [...RESPONSE_TYPES, 'application/octet-stream']
+
+function withoutParameters(header: string): string {
+  return header.split(';', 1)[0]!.trim().toLowerCase()
+}
+
+export function checkContentType(header: string | undefined): void {
+  if (header && !REQUEST_TYPES.includes(withoutParameters(header))) throw errors.unsupportedMediaType()
+}
+
+/** The type with the highest quality in an Accept header. With equal quality, a named type wins over a wildcard. */
+export function responseTypeOf(accept: string | undefined): string {
+  if (!accept) return REGISTRY_JSON
+  const qualities = new Map(
+    accept.split(',').map(range => [withoutParameters(range), Number(/;\s*q=([\d.]+)/i.exec(range)?.[1] ?? 1)]),
+  )
+  const ofWildcard = qualities.get('application/*') ?? qualities.get('*/*') ?? qualities.get('*') ?? 0
+  const qualityOf = (type: string): number => qualities.get(type) ?? ofWildcard
+  const [best] = RESPONSE_TYPES.filter(type => qualityOf(type) > 0).sort(
+    (a, b) => qualityOf(b) - qualityOf(a) || Number(qualities.has(b)) - Number(qualities.has(a)),
+  )
+  if (best === undefined) throw errors.notAcceptable()
+  return best
+}

@@ -1,0 +1,32 @@
+import { deleteConfig, readConfig, updateConfig } from '../operations/config.js'
+import { errors } from '../operations/errors.js'
+import { deleteMode, readMode, updateMode } from '../operations/mode.js'
+import { readConfigChanges, readNewMode } from './bodies.js'
+import type { Endpoints } from './endpoint.js'
+
+/** Without a subject, they apply to the context of the path, or to the whole registry. */
+export const settingsEndpoints: Endpoints = {
+  'GET /config/:subject?': (call, input) => readConfig(call, input.scope(), input.flag('defaultToGlobal')),
+
+  'PUT /config/:subject?': async (call, input) => {
+    const changes = readConfigChanges(await input.body())
+    const { compatibilityLevel, ...rest } = await updateConfig(call, input.validScope(), changes)
+    return { ...rest, compatibility: compatibilityLevel }
+  },
+
+  'DELETE /config/:subject?': (call, input) => deleteConfig(call, input.scope()),
+
+  'GET /mode/:subject?': (call, input) => ({ mode: readMode(call, input.scope(), input.flag('defaultToGlobal')) }),
+
+  'PUT /mode/:subject?': async (call, input) => {
+    const body = await input.body()
+    await updateMode(call, input.validScope(), readNewMode(body), input.flag('force'))
+    return { mode: body.get('mode')?.string() ?? null }
+  },
+
+  'DELETE /mode/:subject?': async (call, input) => {
+    const scope = input.scope()
+    if (scope !== null) return { mode: await deleteMode(call, scope) }
+    throw input.param('subject') === '' ? errors.methodNotAllowed() : errors.invalidSubject(input.param('subject'))
+  },
+}

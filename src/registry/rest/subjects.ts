@@ -1,0 +1,64 @@
+import type { Call } from '../operations/call.js'
+import { deleteVersion, hardDeleteSubject, softDeleteSubject } from '../operations/deletion.js'
+import { listReferringIds, listSubjects, listVersions } from '../operations/listing.js'
+import { versionByMetadata, versionByNumber, versionBySchema } from '../operations/lookup.js'
+import { register } from '../operations/registration.js'
+import { retag } from '../operations/tagging.js'
+import type { SchemaVersion } from '../state/subject.js'
+import { ANY_CONTEXT } from '../state/subject-name.js'
+import { readTagging } from './bodies.js'
+import type { Endpoints } from './endpoint.js'
+import type { Input } from './input.js'
+import { detailedEntityOf, entityOf, formattedEntityOf, page, SCHEMAS_PER_PAGE } from './output.js'
+
+export const subjectEndpoints: Endpoints = {
+  'GET /subjects': (call, input) =>
+    page(call, input, listSubjects(call, input.subjectPrefix(ANY_CONTEXT), input.selection())),
+
+  'POST /subjects/:subject': async (call, input) =>
+    formattedEntityOf(call, input, await versionBySchema(call, await input.registration(), input.flag('deleted'))),
+
+  'DELETE /subjects/:subject': (call, input) =>
+    input.flag('permanent') ? hardDeleteSubject(call, input.subject()) : softDeleteSubject(call, input.subject()),
+
+  'GET /subjects/:subject/metadata': async (call, input) => {
+    const values = input.texts('value')
+    const keys = input.texts('key').slice(0, values.length)
+    const properties = new Map(keys.map((key, index) => [key, values[index]!]))
+    const found = await versionByMetadata(call, input.subject(), properties, input.flag('deleted'))
+    return detailedEntityOf(call, input, found)
+  },
+
+  'GET /subjects/:subject/versions': (call, input) =>
+    page(call, input, listVersions(call, input.subject(), input.selection())),
+
+  'POST /subjects/:subject/versions': async (call, input) => {
+    const registered = await register(call, await input.registration(input.validSubject()))
+    return registrationResponse(await formattedEntityOf(call, input, registered))
+  },
+
+  'GET /subjects/:subject/versions/:version': async (call, input) =>
+    detailedEntityOf(call, input, await versionOfPath(call, input)),
+
+  'DELETE /subjects/:subject/versions/:version': (call, input) =>
+    deleteVersion(call, input.subject(), input.version(), input.flag('permanent')),
+
+  'GET /subjects/:subject/versions/:version/schema': async (call, input) =>
+    (await formattedEntityOf(call, input, await versionOfPath(call, input))).schema,
+
+  'GET /subjects/:subject/versions/:version/referencedby': async (call, input) =>
+    page(call, input, listReferringIds(call, await versionOfPath(call, input, true)), { limitMax: SCHEMAS_PER_PAGE }),
+
+  'POST /subjects/:subject/versions/:version/tags': async (call, input) => {
+    const tagging = readTagging(await input.body())
+    return registrationResponse(entityOf(await retag(call, input.validSubject(), input.version(), tagging)))
+  },
+}
+
+function versionOfPath(call: Call, input: Input, includesDeleted = input.flag('deleted')): Promise<SchemaVersion> {
+  return versionByNumber(call, input.subject(), input.version(), includesDeleted)
+}
+
+function registrationResponse({ subject: _, id, ...rest }: ReturnType<typeof entityOf>): object {
+  return { id, ...rest }
+}
