@@ -153,13 +153,13 @@ function configOf(values: TopicValues): TopicConfig {
     localRetentionMs: values['local.retention.ms'],
     localRetentionBytes: values['local.retention.bytes'],
     errorsDeadletterqueueGroupEnable: values['errors.deadletterqueue.group.enable'],
-    schemaValidation: schemaValidationOf(values),
+    schemaValidation: schemaValidationOf(
+      values['confluent.key.schema.validation'] && values['confluent.key.subject.name.strategy'],
+      values['confluent.value.schema.validation'] && values['confluent.value.subject.name.strategy'],
+    ),
   })
 }
 
-function schemaValidationOf(values: TopicValues): SchemaValidation | null {
-  const of = (part: keyof SchemaValidation) =>
-    values[`confluent.${part}.schema.validation`] ? strategyOf(values[`confluent.${part}.subject.name.strategy`]) : null
-  const [key, value] = [of('key'), of('value')]
-  return key === null && value === null ? null : { key, value }
+function schemaValidationOf(key: string | false, value: string | false): SchemaValidation | null {
+  return key || value ? { key: key ? strategyOf(key) : null, value: value ? strategyOf(value) : null } : null
 }

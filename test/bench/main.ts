@@ -5,6 +5,7 @@
  * npm run bench -- groups [options]      compares consumer groups, share groups and assignors with Apache Kafka
  * npm run bench -- security [options]    measures TLS, SCRAM, ACLs and quotas
  * npm run bench -- testing [options]     writes the table of docs/testing.md
+ * npm run bench -- registry [options]    measures the schema registry with 100,000 schemas
  * npm run bench -- scaling [options]     writes the table of docs/scaling.md
  * npm run bench -- --against REV         compares this version with an older commit
  */
@@ -13,6 +14,7 @@ import { compareWithCommit } from './against/main.js'
 import { clusterBench } from './cluster/main.js'
 import { groupsBench } from './groups/main.js'
 import { brokerBench } from './one-broker.js'
+import { registryBench } from './registry.js'
 import { scalingBench } from './scaling.js'
 import { securityBench } from './security.js'
 import { testingBench } from './testing/main.js'
@@ -28,4 +30,5 @@ else if (args[0] === 'groups') await groupsBench(args.slice(1))
 else if (args[0] === 'security') await securityBench(args.slice(1))
 else if (args[0] === 'testing') await testingBench(args.slice(1))
 else if (args[0] === 'scaling') await scalingBench(args.slice(1))
+else if (args[0] === 'registry') await registryBench(args.slice(1))
 else await brokerBench(args)

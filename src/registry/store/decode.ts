@@ -81,7 +81,7 @@ const NO_REFERENCES: readonly SchemaReference[] = []
 function schemaOf(value: Fields): SchemaValue {
   return {
     id: natural(value.id),
-    schemaType: optional(value.schemaType, text) ?? 'AVRO',
+    schemaType: optional(value.schemaType, text) || 'AVRO',
     references: optional(value.references, listOf(referenceOf)) ?? NO_REFERENCES,
     metadata: optional(value.metadata, metadataOf),
     ruleSet: optional(value.ruleSet, ruleSetOf),

@@ -1,4 +1,4 @@
-/** The records of the schemas topic. A null `value` is a tombstone. Subjects include their context: `:.name:subject`. */
+/** Records of the schemas topic. A null `value` is a tombstone. Subjects include their context: `:.name:subject`. */
 import type { COMPATIBILITY_LEVELS } from '../../config/broker-options/registry.js'
 
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]

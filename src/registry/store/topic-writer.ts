@@ -128,8 +128,8 @@ export class TopicWriter<S extends ReplayedState> {
         await attempts.pause()
         await attempts.repeat(reader.read)
       }
-      if (!mayBeAppended) return false
       if (reader.log === log && watched.write !== undefined) return watched.write === proposal.write
+      if (!mayBeAppended) return false
       throw new StoreError(
         'unavailable',
         `The topic ${topic.name} was deleted, truncated or compacted during the write.`,

@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { Produce } from '#protocol/messages/produce.js'
+import { buildBatch } from '#protocol/records/build.js'
+import { encodeRecord } from '#src/registry/store/encode.js'
+import { eventually } from '../compat/suite.js'
+import { connectTo } from '../support/cluster-client.js'
+import { numberedSchema, registryJson } from '../support/registry-request.js'
+import { schemaRecord } from '../support/schemas-topic.js'
+import { freePort, spawnBroker } from '../support/spawned-broker.js'
+import { temporaryFolder } from './table.js'
+
+const VERSIONS = 5
+const REQUESTS = 2000
+const PIPELINED = 500
+
+const usage = `npm run bench -- registry [options]
+
+Measures one node whose registry has many Avro schemas, ${VERSIONS} in each subject. Requests are sent one at a time.
+
+  --schemas N      default 100000
+  --profile DIR    write CPU profiles of the node
+`
+
+const subjectOf = (id: number) => `topic-${Math.ceil(id / VERSIONS)}-value`
+
+export async function registryBench(args: readonly string[]): Promise<void> {
+  const options = {
+    schemas: { type: 'string', default: '100000' },
+    profile: { type: 'string' },
+    help: { type: 'boolean' },
+  } as const
+  const { values } = parseArgs({ args: [...args], options })
+  if (values.help) return console.log(usage)
+  const count = Number(values.schemas)
+  assert.ok(Number.isInteger(count) && count > 0, '--schemas must be a positive integer')
+  const [port, address] = [await freePort(), `127.0.0.1:${await freePort()}`]
+  const url = `http://${address}`
+  const data = join(temporaryFolder(), 'data')
+  const nodeOptions = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`]
+  const start = async (name: string) => {
+    const startedAt = performance.now()
+    const node = await spawnBroker({ port, data, nodeOptions, overrides: { 'registry.listener': address } })
+    process.once('exit', () => node.process.kill('SIGKILL'))
+    await eventually(() => registryJson(`${url}/config`), 120_000, 5)
+    console.log(
+      `| start, ${name} | ${(performance.now() - startedAt).toFixed(0)} ms, ${node.residentMib().toFixed(0)} MiB |`,
+    )
+    return node
+  }
+  const register = (subject: string, id: number) =>
+    registryJson(`${url}/subjects/${subject}/versions`, { schema: numberedSchema(id) })
+  console.log('| work | result |\n|---|---|')
+  const empty = await start('no schemas')
+  await register(subjectOf(1), 1)
+  await fill(port, count)
+  await empty.stop()
+  const node = await start(`${count} schemas of ${numberedSchema(count).length} bytes`)
+  const idOf = (index: number) => 1 + ((index * 7919) % count)
+  await measure('schema by id', index => registryJson(`${url}/schemas/ids/${idOf(index)}`))
+  await measure('latest version', index => registryJson(`${url}/subjects/${subjectOf(idOf(index))}/versions/latest`))
+  await measure('register a known schema', index => register(subjectOf(idOf(index)), idOf(index)))
+  await measure('register a new version', index => register(subjectOf(idOf(index)), count + 1 + index))
+  await measure('list all subjects', () => registryJson(`${url}/subjects`), 100)
+  console.log(`| memory after these requests | ${node.residentMib().toFixed(0)} MiB |`)
+  await node.stop()
+}
+
+/** Writes one batch for each schema, as registries do. */
+async function fill(port: number, count: number): Promise<void> {
+  const peer = await connectTo(`127.0.0.1:${port}`)
+  const append = async (id: number) => {
+    const record = encodeRecord(schemaRecord(subjectOf(id), id, numberedSchema(id), 1 + ((id - 1) % VERSIONS)))
+    const records = buildBatch({ records: [{ ...record, timestamp: Date.now() }] })
+    const topicData = [{ name: '_schemas', partitionData: [{ index: 0, records }] }]
+    const { responses } = await peer.send(Produce, 12, { acks: 1, timeoutMs: 30_000, topicData })
+    assert.equal(responses[0]!.partitionResponses[0]!.errorCode, 0)
+  }
+  for (let first = 2; first <= count; first += PIPELINED) {
+    await Promise.all(
+      Array.from({ length: Math.min(PIPELINED, count + 1 - first) }, (_, index) => append(first + index)),
+    )
+  }
+  peer.close()
+}
+
+async function measure(name: string, send: (index: number) => Promise<unknown>, requests = REQUESTS): Promise<void> {
+  const times = new Float64Array(requests)
+  for (let index = 0; index < requests; index++) {
+    const startedAt = performance.now()
+    await send(index)
+    times[index] = performance.now() - startedAt
+  }
+  times.sort()
+  const [median, p99] = [0.5, 0.99].map(share => times[Math.floor(share * requests)]!.toFixed(2))
+  console.log(`| ${name} | median ${median} ms, p99 ${p99} ms |`)
+}
