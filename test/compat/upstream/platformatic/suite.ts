@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { startBroker } from '#src/index.js'
 import { compatDirectory } from '../../broker.js'
 import { newNode } from '../../cache.js'
 import { saslOptions } from '../../jaas.js'
@@ -14,6 +15,7 @@ const TEST_MS_MAX = 120_000
 const PORTS = { FIXED: [9011, 9012, 9013], SASL: [9002, 9022, 9023] }
 /** The tests expect another cluster at the first port, and create SCRAM users through the second one. */
 const OTHER_PORTS = [9001, 19002]
+const REGISTRY_PORT = 8004
 
 /** The tests of @platformatic/kafka. Like those of kafkajs, they need a checkout. */
 export const platformaticTests: UpstreamSuite = {
@@ -56,22 +58,32 @@ async function install(directory: string | undefined): Promise<InstalledSuite | 
     .map(file => `test/${file}`)
     .sort()
   const runFiles = async (context: UpstreamContext) => {
+    // COMPAT_REGISTRY: host:port of Confluent's registry on this machine, to record the outcomes with Apache Kafka.
+    const own = process.env.COMPAT_REGISTRY === undefined ? await startBroker({ registry: true }) : undefined
+    const registry = process.env.COMPAT_REGISTRY ?? new URL(own!.registryUrl!).host
     const waiting = [...context.units]
     const worker = async () => {
       for (let file = waiting.shift(); file !== undefined; file = waiting.shift())
-        await runFile(node, directory, file, context)
+        await runFile(node, directory, file, registry, context)
     }
-    await Promise.all(Array.from({ length: context.jobs }, worker))
+    await Promise.all(Array.from({ length: context.jobs }, worker)).finally(() => own?.close())
   }
   return { version, units, run: runFiles }
 }
 
-async function runFile(node: string, directory: string, file: string, context: UpstreamContext): Promise<void> {
+async function runFile(
+  node: string,
+  directory: string,
+  file: string,
+  registry: string,
+  context: UpstreamContext,
+): Promise<void> {
   const here = join(compatDirectory, 'upstream')
   const at = (listener: string) => context.nodes?.bootstrap(listener) ?? context.bootstrap
   const ports = {
     ...redirects(PORTS.FIXED, at('FIXED')),
     ...redirects(PORTS.SASL, at('SASL')),
+    ...redirects([REGISTRY_PORT], registry),
     ...redirects(OTHER_PORTS, at('FIXED')),
   }
   const skipped = context.leftOut.filter(name => name.startsWith(`${file}: `)).map(name => name.slice(file.length + 2))
