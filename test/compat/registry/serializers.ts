@@ -109,7 +109,6 @@ export async function checkLogins(parent: SuiteContext, clients: Clients): Promi
       { user: 'writer', allow: 'write', topic: 'orders-*' },
       { user: 'writer', allow: 'write', topic: 'customer.proto' },
       { user: 'reader', allow: 'read', topic: 'orders-*' },
-      { user: 'reader', allow: 'read', topic: 'customer.proto' },
       { user: 'reader', allow: 'read', group: '*' },
     ],
   })

@@ -6,7 +6,7 @@ const RULE = { name: 'positive', kind: 'CONDITION', mode: 'WRITE', type: 'CEL', 
 const TAGGED = {
   avro: [grown('Tagged', 1), 'Tagged.f0'],
   json: [json({ type: 'object', properties: { f0: { type: 'string' } } }), 'object.f0'],
-  protobuf: [protobuf('message Tagged { int32 f0 = 1; }'), 'Tagged.f0'],
+  protobuf: [protobuf('package p; message Tagged { int32 f0 = 1; }'), 'Tagged.f0'],
 } as const
 
 export const metadata: readonly Step[] = [

@@ -106,7 +106,7 @@ export const contexts: readonly Step[] = [
   ...[1, 2].map(count => register(':.eu:places', grown('Place', count))),
   post('/contexts/.us/subjects/places/versions', grown('Place', 2)),
   register(':.:places', grown('Place', 2)),
-  ...getEach('/contexts', ['', '?offset=1&limit=1', '/./subjects/places/versions/1']),
+  ...getEach('/contexts', ['', '?offset=1&limit=1', '/:.:/subjects/places/versions/1']),
   ...getEach('/contexts/.eu/', [
     'subjects',
     'subjects/places/versions/1',
