@@ -8,6 +8,8 @@ import type { Message } from './types.js'
 const FETCH_BYTES_MIN = 64 * 1024
 const FETCH_BYTES_MAX = 1024 * 1024
 const SPAN_GROWTH_MAX = 16
+/** The part of a response that a window should fill. The rest is for records that are larger than expected. */
+const FILL = 0.7
 
 export interface ScanTools {
   readonly log: TopicLog
@@ -76,29 +78,48 @@ export class PartitionScan {
     return this.#found.shift()?.message
   }
 
-  /** The next window. Null if there is none, because the partition is unavailable or retention removed the offsets. */
+  /** The next window. Null if the partition is unavailable or the offsets were removed. */
   async fetch(): Promise<Window | null> {
-    const { log, isBackward } = this.#tools
-    const frontier = this.#frontier
-    for (;;) {
-      const offset = isBackward ? Math.max(this.#goal, frontier - this.#span) : frontier
-      const batches = await log.fetch(this.#bounds, offset, this.#fetchBytes)
-      if (batches === null) this.#goal = frontier
-      if (batches === 'deleted') await this.#skipDeleted(offset)
-      if (batches === null || batches === 'deleted') return null
-      this.#fetchBytes = Math.min(this.#fetchBytes * 2, FETCH_BYTES_MAX)
-      const reached = batches.at(-1)!.header.lastOffset + 1
-      if (!isBackward) return windowOf(batches, frontier, Math.min(reached, this.#goal))
-      // Fetch reads only forward. A response that ends before the frontier is of no use: go back less far.
-      if (reached < frontier) {
-        this.#span = Math.min(frontier - reached, Math.ceil((frontier - offset) / 2))
-        continue
+    if (this.#tools.isBackward) return this.#fetchBackward()
+    const batches = await this.#batchesAt(this.#frontier)
+    return batches && windowOf(batches, this.#frontier, Math.min(endOf(batches), this.#goal))
+  }
+
+  /** Fetch reads only forward, so this looks for an offset from which one response reaches the frontier. */
+  async #fetchBackward(): Promise<Window | null> {
+    /** Where the last response that was too short ended. A gap begins there at the earliest. */
+    let shortEnd = this.#goal
+    while (this.#frontier > this.#goal) {
+      const frontier = this.#frontier
+      const offset = Math.max(this.#goal, frontier - this.#span)
+      const batches = await this.#batchesAt(offset)
+      if (batches === null) break
+      const { baseOffset } = batches[0]!.header
+      if (endOf(batches) < frontier) {
+        shortEnd = endOf(batches)
+        this.#span = Math.min(frontier - shortEnd, Math.ceil((frontier - offset) / 2))
+      } else if (baseOffset >= frontier) {
+        // Compaction left a gap. Cross it now: the next step would begin with a short span again.
+        this.#frontier = offset
+        this.#span = Math.max(1, Math.min(this.#span * SPAN_GROWTH_MAX, offset - shortEnd))
+      } else {
+        const window = windowOf(batches, Math.max(this.#goal, baseOffset), frontier)
+        const bytes = window.batches.reduce((total, { header }) => total + header.sizeInBytes, 0)
+        const growth = Math.min((FILL * this.#fetchBytes) / bytes, SPAN_GROWTH_MAX)
+        this.#span = Math.ceil((endOf(window.batches) - window.from) * growth)
+        return window
       }
-      const window = windowOf(batches, Math.max(this.#goal, Math.min(offset, batches[0]!.header.baseOffset)), frontier)
-      const bytes = window.batches.reduce((total, { header }) => total + header.sizeInBytes, 1)
-      this.#span = Math.ceil((frontier - window.from) * Math.min((0.7 * this.#fetchBytes) / bytes, SPAN_GROWTH_MAX))
-      return window
     }
+    return null
+  }
+
+  async #batchesAt(offset: number): Promise<Batch[] | null> {
+    const batches = await this.#tools.log.fetch(this.#bounds, offset, this.#fetchBytes)
+    this.#fetchBytes = Math.min(this.#fetchBytes * 2, FETCH_BYTES_MAX)
+    if (batches === null) this.#goal = this.#frontier
+    if (batches !== 'deleted') return batches
+    await this.#skipDeleted(offset)
+    return null
   }
 
   /** Moves the frontier through the window, until enough is found or the step is over. It always moves. */
@@ -176,4 +197,8 @@ export class PartitionScan {
 
 function windowOf(batches: readonly Batch[], from: number, to: number): Window {
   return { batches: batches.filter(({ header }) => header.baseOffset < to), from, to }
+}
+
+function endOf(batches: readonly Batch[]): number {
+  return batches.at(-1)!.header.lastOffset + 1
 }
