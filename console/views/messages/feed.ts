@@ -1,0 +1,133 @@
+import type { Cursor, Message, ScanRequest, ScanStep } from '#src/console/api/messages/types.js'
+import { ApiError, api, url } from '../../ui/index.js'
+import { isTemporary } from '../../ui/poller.js'
+import { PAGE_SIZE, type Query } from './query.js'
+
+const POLL_MS = 500
+const RETRY_MS = 2000
+
+/** The messages of one page, and the state of the scan that fills it. */
+export class Feed {
+  /** All steps so far, as one. Null before the first response. */
+  page: ScanStep | null = null
+  state: 'scanning' | 'live' | 'idle' = 'scanning'
+  error: unknown
+  readonly query: Query
+  readonly #onChange: () => void
+  #run = new AbortController()
+
+  constructor(query: Query, onChange: () => void) {
+    this.query = query
+    this.#onChange = onChange
+  }
+
+  get isComplete(): boolean {
+    return this.page !== null && isComplete(this.page)
+  }
+
+  /** Scans until the page is full. After `stop` or an error, it continues where it was. */
+  async fill(): Promise<void> {
+    const signal = this.#begin('scanning')
+    try {
+      while (!this.isComplete) this.#show(await this.#extended(this.page, this.query.start, signal))
+    } catch (error) {
+      if (signal.aborted) return
+      this.error = error
+    }
+    this.stop()
+  }
+
+  /** Keeps the newest messages on the page. Polls, because a waiting Fetch would delay the user's other requests. */
+  async follow(): Promise<void> {
+    const signal = this.#begin('live')
+    while (!signal.aborted) {
+      const startMs = performance.now()
+      try {
+        if (this.page === null || !document.hidden) this.#show(await this.#latest(signal))
+      } catch (error) {
+        if (signal.aborted) return
+        this.error = error
+        if (!(error instanceof ApiError && isTemporary(error))) return this.stop()
+        this.#onChange()
+      }
+      const pauseMs = this.error ? RETRY_MS : Math.min(RETRY_MS, Math.max(POLL_MS, performance.now() - startMs))
+      await new Promise(resolve => setTimeout(resolve, pauseMs))
+    }
+  }
+
+  stop(): void {
+    this.#run.abort()
+    this.state = 'idle'
+    this.#onChange()
+  }
+
+  #begin(state: 'scanning' | 'live'): AbortSignal {
+    this.stop()
+    this.#run = new AbortController()
+    this.state = state
+    this.error = undefined
+    return this.#run.signal
+  }
+
+  #show(page: ScanStep): void {
+    this.page = page
+    this.error = undefined
+    this.#onChange()
+  }
+
+  async #latest(signal: AbortSignal): Promise<ScanStep> {
+    const old = this.page
+    if (old === null) return this.#extended(null, {}, signal)
+    let fresh: ScanStep | null = null
+    do fresh = await this.#extended(fresh, { since: old.from }, signal)
+    while (!isComplete(fresh))
+    const page = onTopOf(old, fresh)
+    return isComplete(page) ? page : this.#extended(page, {}, signal)
+  }
+
+  async #extended(page: ScanStep | null, start: ScanRequest, signal: AbortSignal): Promise<ScanStep> {
+    const { topic, filter } = this.query
+    const request = {
+      ...filter,
+      ...start,
+      cursor: page?.to ?? start.cursor,
+      limit: PAGE_SIZE - (page?.messages.length ?? 0),
+    }
+    const step = await api<ScanStep>('POST', url('/api/messages/scan', { topic }), request, signal)
+    signal.throwIfAborted()
+    if (page === null) return step
+    return {
+      ...step,
+      messages: [...page.messages, ...step.messages],
+      from: step.from.map((offset, partition) => page.from[partition] ?? offset),
+      behind: page.behind,
+      scanned: page.scanned + step.scanned,
+      searchProblem: page.searchProblem ?? step.searchProblem,
+    }
+  }
+}
+
+function isComplete({ messages, ahead }: ScanStep): boolean {
+  return messages.length >= PAGE_SIZE || ahead === 0
+}
+
+/** New messages push old ones off the page. Its lower boundary moves up, so that "Older" finds them again. */
+function onTopOf(old: ScanStep, fresh: ScanStep): ScanStep {
+  const from = fresh.from.map((offset, partition) => offset ?? old.from[partition] ?? null)
+  // Offsets go back when a topic is created again.
+  const isReset = from.some((offset, partition) => offset !== null && offset < (old.from[partition] ?? 0))
+  if (isReset) return { ...fresh, messages: [], to: fresh.from, scanned: 0, ahead: 1 }
+  const all = [...fresh.messages, ...old.messages]
+  const lower = from.map((top, partition) => (fresh.ahead > 0 ? null : old.to[partition]) ?? fresh.to[partition] ?? top)
+  const to = above(lower, all.slice(PAGE_SIZE))
+  const scanned = from.reduce<number>((total, top, partition) => total + (top ?? 0) - (to[partition] ?? 0), 0)
+  const ahead = old.scanned + old.ahead + fresh.scanned + fresh.ahead - scanned
+  const searchProblem = fresh.searchProblem ?? old.searchProblem
+  return { ...fresh, messages: all.slice(0, PAGE_SIZE), from, to, scanned, ahead, searchProblem }
+}
+
+function above(cursor: Cursor, messages: readonly Message[]): Cursor {
+  const moved = [...cursor]
+  for (const { partition, offset } of messages) moved[partition] = Math.max(moved[partition] ?? 0, offset + 1)
+  return moved
+}

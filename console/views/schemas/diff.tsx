@@ -1,0 +1,106 @@
+import { diffArrays } from 'diff'
+import { useMemo, useState } from 'preact/hooks'
+import type { Version } from '#src/console/api/schemas/types.js'
+import { Button, Empty, formatCount } from '../../ui/index.js'
+import { comparedLines } from './schema-text.js'
+
+const CONTEXT_LINES = 4
+const SHOWN_LINES = 500
+/** The time of a comparison grows with the square of this. Beyond it, all lines count as changed. */
+const EDITS_MAX = 3000
+const SIGNS = { same: '', added: '+', removed: '−' }
+
+interface Run {
+  readonly kind: keyof typeof SIGNS
+  readonly lines: readonly string[]
+}
+
+function runsOf(before: string[], after: string[]): Run[] {
+  // A new last item adds a comma to the line before it, which is no change of that line.
+  const bare = (lines: string[]) => lines.map(line => line.replace(/,$/, ''))
+  const changes = diffArrays(bare(before), bare(after), { maxEditLength: EDITS_MAX })
+  if (changes === undefined)
+    return [
+      { kind: 'removed', lines: before },
+      { kind: 'added', lines: after },
+    ]
+  let [inBefore, inAfter] = [0, 0]
+  return changes.map(({ added, removed, count }) => {
+    if (!added) inBefore += count
+    if (removed) return { kind: 'removed', lines: before.slice(inBefore - count, inBefore) }
+    inAfter += count
+    return { kind: added ? 'added' : 'same', lines: after.slice(inAfter - count, inAfter) }
+  })
+}
+
+export function Diff({ before, after }: { before: Version; after: Version }) {
+  const runs = useMemo(() => runsOf(comparedLines(before), comparedLines(after)), [before, after])
+  const countOf = (kind: Run['kind']) =>
+    runs.reduce((total, run) => total + (run.kind === kind ? run.lines.length : 0), 0)
+  if (runs.every(({ kind }) => kind === 'same')) return <Empty title="No differences" />
+  return (
+    <>
+      <p class="muted">
+        From version {before.version} to {after.version}:{' '}
+        <span class="good">{formatCount(countOf('added'), 'line')} added</span>,{' '}
+        <span class="bad">{countOf('removed')} removed</span>
+      </p>
+      <div class="diff mono">
+        {runs.map((run, index) => {
+          const other = runs[run.kind === 'removed' ? index + 1 : index - 1]
+          return (
+            <Lines
+              key={index}
+              run={run}
+              counterpart={run.kind !== 'same' && other?.kind !== 'same' ? other : undefined}
+            />
+          )
+        })}
+      </div>
+    </>
+  )
+}
+
+/** `counterpart`: the lines that replace these, or that these replace. */
+function Lines({ run: { kind, lines }, counterpart }: { run: Run; counterpart?: Run }) {
+  const [head, setHead] = useState(kind === 'same' ? CONTEXT_LINES : SHOWN_LINES)
+  const hidden = lines.length - head - CONTEXT_LINES
+  const Text = kind === 'added' ? 'ins' : kind === 'removed' ? 'del' : 'span'
+  const range = (from: number, to?: number) =>
+    lines.slice(from, to).map((line, index) => (
+      <div key={from + index} class={`diff-line ${kind}`}>
+        <span class="diff-sign">{SIGNS[kind]}</span>
+        <Text>{marked(line, counterpart?.lines[from + index])}</Text>
+      </div>
+    ))
+  if (hidden < CONTEXT_LINES) return <>{range(0)}</>
+  return (
+    <>
+      {range(0, head)}
+      <Button kind="quiet" isSmall onClick={() => setHead(head + SHOWN_LINES)}>
+        Show more ({formatCount(hidden, kind === 'same' ? 'unchanged line' : 'line')})
+      </Button>
+      {range(head + hidden)}
+    </>
+  )
+}
+
+/** Marks the words between the common start and the common end of two lines. */
+function marked(line: string, other: string | undefined) {
+  if (other === undefined) return line
+  const wordsOf = (text: string) => text.match(/\w+|\W/gu) ?? []
+  const [words, others] = [wordsOf(line.replace(/,$/, '')), wordsOf(other.replace(/,$/, ''))]
+  const shortest = Math.min(words.length, others.length)
+  let [start, end] = [0, 0]
+  while (start < shortest && words[start] === others[start]) start++
+  while (start + end < shortest && words.at(-1 - end) === others.at(-1 - end)) end++
+  const from = words.slice(0, start).join('').length
+  const to = words.slice(0, words.length - end).join('').length
+  return (
+    <>
+      {line.slice(0, from)}
+      <mark>{line.slice(from, to)}</mark>
+      {line.slice(to)}
+    </>
+  )
+}

@@ -1,0 +1,25 @@
+import type { Version } from '#src/console/api/schemas/types.js'
+import { indented } from '../messages/json-text.js'
+
+/** Most fields then take one line. */
+const WIDTH = 90
+
+export function schemaText({ type, schema }: Version): string {
+  return type === 'PROTOBUF' ? schema.replaceAll('\r\n', '\n').trimEnd() : indented(schema, WIDTH)
+}
+
+/** Empty if the version has neither. */
+export function metadataAndRules({ metadata, ruleSet }: Version): string {
+  return metadata || ruleSet
+    ? indented(JSON.stringify({ metadata: metadata ?? undefined, ruleSet: ruleSet ?? undefined }), WIDTH)
+    : ''
+}
+
+/** Everything in which two versions can differ. */
+export function comparedLines(version: Version): string[] {
+  const references = version.references.map(one => `Reference ${one.name}: ${one.subject}, version ${one.version}`)
+  return [schemaText(version), references.join('\n'), metadataAndRules(version)]
+    .filter(Boolean)
+    .join('\n\n')
+    .split('\n')
+}

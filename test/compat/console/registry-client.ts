@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict'
+
+/** Calls a registry without the console: GET, or POST if there is a body. */
+export function registryClient(registryUrl: string) {
+  return async (path: string, body?: object): Promise<ReturnType<JSON['parse']>> => {
+    const headers = { 'content-type': 'application/json' }
+    const response = await fetch(registryUrl + path, {
+      method: body ? 'POST' : 'GET',
+      headers,
+      body: JSON.stringify(body),
+    })
+    const text = await response.text()
+    assert.equal(response.status, 200, `${path}: ${text}`)
+    return JSON.parse(text)
+  }
+}
