@@ -44,7 +44,7 @@ export function spellAsDouble(number: JsonNumber): string {
 
 /** In JSON schemas it is a `BigDecimal`, which keeps all digits: `1.50`, `1E+3`. */
 export function spellAsDecimal(number: JsonNumber): string {
-  if (number.isInteger || !/\d/.test(number.text)) return spellAsDouble(number)
+  if (number.isInteger) return spellAsDouble(number)
   const { unscaled, scale } = decimalOf(number)
   const fractionDigits = String(unscaled).length - (unscaled < 0n ? 2 : 1)
   const exponent = fractionDigits - scale

@@ -31,14 +31,11 @@ export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject
 /** Extensions that Confluent's parsers accept in schemas. */
 export interface JsonSyntax {
   readonly comments?: boolean
-  /** `NaN`, `Infinity` and `-Infinity`. */
-  readonly nonFinite?: boolean
   /** Ignores the text after the first value. */
   readonly trailingText?: boolean
 }
 
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,9})?/y
-const NON_FINITE = /NaN|-?Infinity/y
 const LINE_COMMENT = /\/\/[^\r\n]*/y
 const NUMBER_LENGTH_MAX = 1000
 const EXCERPT_LENGTH_MAX = 500
@@ -76,7 +73,7 @@ class Parser {
     if (first === 't' && this.#take('true')) return true
     if (first === 'f' && this.#take('false')) return false
     if (first === 'n' && this.#take('null')) return null
-    const number = this.#match(NUMBER) ?? (this.#syntax.nonFinite ? this.#match(NON_FINITE) : undefined)
+    const number = this.#match(NUMBER)
     if (number === undefined) this.#fail('a value')
     if (number.length > NUMBER_LENGTH_MAX) this.#fail(`a number of at most ${NUMBER_LENGTH_MAX} characters`)
     return new JsonNumber(number)

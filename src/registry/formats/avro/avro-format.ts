@@ -24,7 +24,8 @@ function parse(source: string, options: ParseOptions = {}): ParsedAvro {
     recordName: root.kind === 'record' ? root.fullName : undefined,
     messages: [],
     fieldNames: root.kind === 'record' ? [...root.fields.keys()] : [],
-    normalized: () => printAvro(root, referenced, 'normalized'),
+    // Normalization can change names, so its result is parsed again: an invalid text must not be stored.
+    normalized: () => parse(printAvro(root, referenced, 'normalized'), options).text,
     identity: () => printAvro(root, [], 'sorted'),
     formatted: format => (format === 'resolved' ? printAvro(root, [], 'stored') : text),
     inlineTags: () => tagsOf(defined),

@@ -68,7 +68,10 @@ class Resolution {
   reasons(reader: AvroType, writer: AvroType, path: string): readonly Reason[] {
     this.#budget.spend()
     if (writer.kind === 'union') {
-      return this.#gather(writer.branches, (branch, index) => this.reasons(reader, branch, `${path}/${index}`))
+      // In Confluent's messages the path starts again at a union that only the writer has.
+      return this.#gather(writer.branches, (branch, index) =>
+        this.reasons(reader, branch, reader.kind === 'union' ? `${path}/${index}` : ''),
+      )
     }
     if (reader.kind === 'union') {
       if (this.#candidates(reader, writer).some(branch => this.reasons(branch, writer, '').length === 0)) return []

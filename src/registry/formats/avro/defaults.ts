@@ -17,7 +17,7 @@ export function checkDefaults(types: Iterable<NamedType>): void {
   }
 }
 
-/** As in Java, any string suits an enum or a fixed type, and a union takes a value of any branch. */
+/** As in Java, any string suits an enum or a fixed type, and a union takes a value of its first branch. */
 function suits(value: Json | undefined, type: AvroType, budget: Budget): boolean {
   budget.spend()
   switch (type.kind) {
@@ -32,7 +32,7 @@ function suits(value: Json | undefined, type: AvroType, budget: Budget): boolean
     case 'double':
       return value instanceof JsonNumber
     case 'union':
-      return type.branches.some(branch => suits(value, branch, budget))
+      return type.branches.length > 0 && suits(value, type.branches[0]!, budget)
     case 'array':
       return Array.isArray(value) && all(value, item => suits(item, type.element, budget), budget)
     case 'map':
@@ -58,7 +58,7 @@ function all<T>(items: Iterable<T>, holds: (item: T) => boolean, budget: Budget)
   })
 }
 
-/** Sorts keys and writes numbers as their type. Confluent drops a number or string that does not suit the first branch. */
+/** Sorts keys and writes numbers as their type. Confluent drops a scalar that does not suit the first branch. */
 export function normalizedDefault(value: Json | undefined, declared: AvroType | undefined): Json | undefined {
   if (value === undefined || value === null || typeof value === 'boolean') return value
   const type = declared?.kind === 'union' ? declared.branches[0] : declared

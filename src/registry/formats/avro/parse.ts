@@ -1,30 +1,19 @@
 /**
- * Reads Avro schemas by the rules of Apache Avro 1.12 for Java, which Confluent uses. The parser of avsc cannot do this:
- * it refuses letters outside ASCII, names used before their definition and wrong defaults, and it drops properties.
+ * Reads Avro schemas by the rules of Apache Avro 1.11 for Java, which Confluent uses. avsc cannot do this:
+ * it refuses letters outside ASCII, hyphens in namespaces and wrong defaults, and it drops properties.
  */
 import { Budget } from '../budget.js'
 import { FormatError, type ParseOptions } from '../format.js'
 import { doubleText } from '../java-numbers.js'
-import {
-  excerpt,
-  type Json,
-  JsonNumber,
-  type JsonObject,
-  memberOf,
-  parseJson,
-  printJson,
-  sortedKeys,
-  textOf,
-} from '../json-text.js'
+import { excerpt, type Json, JsonNumber, type JsonObject, memberOf, parseJson, textOf } from '../json-text.js'
 import { checkDefaults } from './defaults.js'
+import { printAvro } from './print.js'
 import {
   type AvroType,
   branchName,
   ELEMENT_KEYS,
   type EnumType,
   type Field,
-  type FixedType,
-  isNamed,
   type Name,
   type NamedType,
   PRIMITIVES,
@@ -42,34 +31,46 @@ export interface AvroSchema {
 const TYPE_KEYS = ['type', 'name', 'namespace', 'doc', 'aliases', 'fields', 'symbols', 'size', 'items', 'values']
 const FIELD_KEYS = ['name', 'type', 'doc', 'default', 'order', 'aliases']
 const ORDERS = ['ascending', 'descending', 'ignore']
+/** A type costs much more time and memory than a JSON value. */
+const TYPE_STEPS = 8
 const NAME_LENGTH_MAX = 4096
 
 export function parseAvro(text: string, { references = [], strict = false }: ParseOptions): AvroSchema {
   const parser = new Parser()
-  const referenced = references.map(reference => parser.document(reference.text))
-  const foreignCount = parser.named.size
-  const root = parser.document(text)
+  const referenced = references.map(reference => parser.document(reference.text).root)
+  const { root, defined } = parser.document(text)
   if (strict) checkDefaults(parser.named.values())
-  return { root, referenced, defined: [...parser.named.values()].slice(foreignCount) }
+  return { root, referenced, defined }
 }
 
 class Parser {
   readonly named = new Map<string, NamedType>()
-  /** Names that were used before their definition. The definition fills the object in. */
-  readonly #awaited = new Map<string, NamedType>()
+  readonly #roots = new Set<AvroType>()
+  /** The types that the current text defines, each with the type of a reference that has the same name. */
+  readonly #defined = new Map<NamedType, NamedType | undefined>()
   readonly #budget = new Budget('The schema')
 
-  document(text: string): AvroType {
+  /**
+   * A text may repeat a type that is nested in one of its references, if both are equal. Confluent stores such a text
+   * for a schema that names the nested type.
+   */
+  document(text: string): Omit<AvroSchema, 'referenced'> {
+    this.#defined.clear()
     const root = this.#type(parseJson(text, { comments: true }, this.#budget), '')
-    for (const name of this.#awaited.keys())
-      fail(`${isNamed(root) && root.fullName === name ? 'Unknown' : 'Undefined'} schema: ${name}`)
-    return root
+    for (const [type, original] of this.#defined) {
+      if (original === undefined) continue
+      const definition = printAvro(original, [], 'stored')
+      this.#budget.spend(definition.length / 4)
+      if (definition !== printAvro(type, [], 'stored')) fail(`Can't redefine: ${type.fullName}`)
+    }
+    this.#roots.add(root)
+    return { root, defined: [...this.#defined.keys()] }
   }
 
   #type(json: Json, namespace: string): AvroType {
-    this.#budget.spend()
+    this.#budget.spend(TYPE_STEPS)
     if (Array.isArray(json)) return unionOf(json.map(branch => this.#type(branch, namespace)))
-    if (typeof json === 'string') return primitiveOf(json, json) ?? this.#use(json, namespace)
+    if (typeof json === 'string') return this.#find(json, namespace) ?? fail('Undefined name', json)
     if (!(json instanceof Map)) fail('Schema not yet supported', json)
     const kind = textOf(json, 'type') ?? fail('No type', json)
     switch (kind) {
@@ -88,39 +89,27 @@ class Parser {
         return { kind, element: this.#type(element, namespace), properties: propertiesOf(json, TYPE_KEYS) }
       }
       default:
-        return primitiveOf(kind, json) ?? this.#use(kind, namespace)
+        return primitiveOf(kind, json) ?? this.#find(kind, namespace) ?? fail(`Type not supported: ${kind}`)
     }
   }
 
-  #use(name: string, namespace: string): NamedType {
+  #find(name: string, namespace: string): AvroType | undefined {
     const fullName = this.#budget.text(namespace === '' || name.includes('.') ? name : `${namespace}.${name}`)
-    const known = this.named.get(fullName) ?? this.named.get(name) ?? this.#awaited.get(fullName)
-    if (known !== undefined) return known
-    const awaited = { fullName } as NamedType
-    this.#awaited.set(fullName, awaited)
-    return awaited
+    return primitiveOf(name, name) ?? this.named.get(fullName) ?? this.named.get(name.replace(/^\./, ''))
   }
 
   #define(type: NamedType): NamedType {
-    const { fullName } = type
-    const earlier = this.named.get(fullName)
-    if (earlier !== undefined) {
-      const isRepeated = earlier.kind !== 'record' && type.kind !== 'record' && contentOf(earlier) === contentOf(type)
-      return isRepeated ? earlier : fail(`Can't redefine: ${fullName}`)
-    }
-    const defined = Object.assign(this.#awaited.get(fullName) ?? type, type)
-    this.#awaited.delete(fullName)
-    this.named.set(fullName, defined)
-    return defined
+    const earlier = this.named.get(type.fullName)
+    if (earlier && (this.#defined.has(earlier) || this.#roots.has(earlier))) fail(`Can't redefine: ${type.fullName}`)
+    this.#defined.set(type, earlier)
+    this.named.set(type.fullName, type)
+    return type
   }
 
   #header(json: JsonObject, outer: string, reserved = TYPE_KEYS) {
     const name = this.#name(textOf(json, 'name') ?? fail('No name in schema', json), textOf(json, 'namespace') ?? outer)
     if (PRIMITIVES.some(kind => kind === name.fullName))
       fail(`Schemas may not be named after primitives: ${name.fullName}`)
-    if (name.namespace !== '' && name.namespace !== outer) {
-      for (const part of name.namespace.split('.')) checkName(part, `Namespace part "${part}" is invalid: `)
-    }
     const aliases = aliasesOf(json).map(alias => this.#name(alias, name.namespace))
     return {
       ...name,
@@ -150,7 +139,7 @@ class Parser {
     if (!Array.isArray(declared)) fail('Record has no fields', json)
     for (const declaration of declared) {
       const field = this.#field(declaration, record.namespace)
-      if (fields.has(field.name)) fail(`Duplicate field ${field.name} in record ${record.fullName}`)
+      if (fields.has(field.name)) failDuplicate(field, fields, record)
       fields.set(field.name, field)
     }
     return record
@@ -158,7 +147,13 @@ class Parser {
 
   #field(json: Json, namespace: string): Field {
     const name = checkName(textOf(json, 'name') ?? fail('No field name', json))
-    const type = this.#type(memberOf(json, 'type') ?? fail('No field type', json), namespace)
+    const declared = memberOf(json, 'type') ?? fail('No field type', json)
+    const type = typeof declared === 'string' ? this.#find(declared, namespace) : this.#type(declared, namespace)
+    if (type === undefined) {
+      fail(
+        `${excerpt(declared)} is not a defined name. The type of the "${name}" field must be a defined name or a {"type": ...} expression.`,
+      )
+    }
     const order = memberOf(json, 'order') === undefined ? 'ascending' : textOf(json, 'order')?.toLowerCase()
     if (order === undefined || !ORDERS.includes(order)) fail('Invalid field order', json)
     return {
@@ -177,12 +172,19 @@ function fail(message: string, json?: Json): never {
   throw new FormatError(json === undefined ? message : `${message}: ${excerpt(json)}`)
 }
 
-function checkName(name: Json, prefix = ''): string {
+function failDuplicate(field: Field, fields: RecordType['fields'], record: Name): never {
+  const [first, second] = [...fields.values(), field].flatMap(({ name, type }, position) =>
+    name === field.name ? `${name} type:${type.kind.toUpperCase()} pos:${position}` : [],
+  )
+  fail(`Duplicate field ${field.name} in record ${record.fullName}: ${second} and ${first}.`)
+}
+
+function checkName(name: Json): string {
   if (typeof name !== 'string') fail('Null name')
-  if (name === '') fail(`${prefix}Empty name`)
+  if (name === '') fail('Empty name')
   if (name.length > NAME_LENGTH_MAX) fail(`A name has more than ${NAME_LENGTH_MAX} characters`)
-  if (!/^[\p{L}_]/u.test(name)) fail(`${prefix}Illegal initial character: ${name}`)
-  if (/[^\p{L}\p{Nd}_]|[\u{10000}-\u{10ffff}]/u.test(name)) fail(`${prefix}Illegal character in: ${name}`)
+  if (!/^[\p{L}_]/u.test(name)) fail(`Illegal initial character: ${name}`)
+  if (/[^\p{L}\p{Nd}_]|[\u{10000}-\u{10ffff}]/u.test(name)) fail(`Illegal character in: ${name}`)
   return name
 }
 
@@ -194,7 +196,11 @@ function primitiveOf(name: string, json: Json): AvroType | undefined {
 function unionOf(branches: readonly AvroType[]): AvroType {
   const names = new Set<string>()
   for (const branch of branches) {
-    if (branch.kind === 'union') fail('Nested union', branch.branches.map(branchName))
+    if (branch.kind === 'union')
+      fail(
+        'Nested union',
+        branches.map(one => (one.kind === 'union' ? one.branches.map(branchName) : branchName(one))),
+      )
     if (names.has(branchName(branch))) fail(`Duplicate in union:${branchName(branch)}`)
     names.add(branchName(branch))
   }
@@ -229,11 +235,6 @@ function symbolsOf(json: JsonObject): Pick<EnumType, 'symbols' | 'indexes' | 'de
 function sizeOf(json: JsonObject): number {
   const size = json.get('size')
   return size instanceof JsonNumber && size.fits(32) && size.value >= 0 ? size.value : fail('Invalid or no size', json)
-}
-
-/** An enum or a fixed type may be defined again if this text is the same. */
-function contentOf(type: EnumType | FixedType): string {
-  return `${type.kind === 'enum' ? type.symbols.join() : type.size} ${printJson(sortedKeys(type.properties))}`
 }
 
 /** The default of a floating-point field may be a string, because JSON has no NaN. */

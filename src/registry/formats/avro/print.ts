@@ -23,8 +23,7 @@ const KINDS = new Set<string>([...PRIMITIVES, 'record', 'enum', 'fixed', 'array'
 /** The logical types without parameters that Java knows, by the type that they annotate. */
 const LOGICAL_TYPES: Partial<Record<AvroType['kind'], RegExp>> = {
   int: /^(date|time-millis)$/,
-  long: /^(time-micros|(local-)?timestamp-(millis|micros|nanos))$/,
-  string: /^uuid$/,
+  long: /^(time-micros|(local-)?timestamp-(millis|micros))$/,
   bytes: /^big-decimal$/,
 }
 
@@ -34,18 +33,18 @@ export function printAvro(root: AvroType, known: readonly AvroType[], style: Sty
 }
 
 class Printer {
-  readonly #known: Set<AvroType>
+  readonly #known: Set<string>
   readonly #style: Style
   readonly #budget = new Budget('The schema')
 
   constructor(known: readonly AvroType[], style: Style) {
-    this.#known = new Set(known)
+    this.#known = new Set(known.filter(isNamed).map(type => type.fullName))
     this.#style = style
   }
 
   /** The budget counts each level of the JSON text, so that the parser can read what this prints. */
   type(type: AvroType, namespace: string): Json {
-    if (isNamed(type) && this.#known.has(type)) return relativeName(type, namespace)
+    if (isNamed(type) && this.#known.has(type.fullName)) return relativeName(type, namespace)
     if (isNamed(type)) return this.#budget.nested(() => this.#definition(type, namespace))
     if (type.kind === 'union') return this.#budget.nested(() => type.branches.map(one => this.type(one, namespace)))
     if ('element' in type) {
@@ -56,14 +55,16 @@ class Printer {
   }
 
   #definition(type: NamedType, outer: string): Json {
-    this.#known.add(type)
+    this.#known.add(type.fullName)
     const normalizes = this.#style === 'normalized'
+    // Confluent's normalization moves a type without a namespace into the enclosing one.
+    const namespace = normalizes && type.namespace === '' ? outer : type.namespace
     const attributes = {
       type: type.kind === 'record' && type.isError && !normalizes ? 'error' : type.kind,
       name: type.name,
-      namespace: type.namespace === outer ? undefined : type.namespace,
+      namespace: namespace === outer ? undefined : namespace,
       doc: normalizes && type.doc === '' ? undefined : type.doc,
-      ...this.#content(type),
+      ...this.#content(type, namespace),
     }
     const definition = objectOf(attributes, this.#properties(type))
     const aliases = this.#ordered(type.aliases.keys()).map(alias =>
@@ -72,11 +73,11 @@ class Printer {
     return aliases.length === 0 ? definition : definition.set('aliases', aliases)
   }
 
-  #content(type: NamedType): Record<string, Json | undefined> {
+  #content(type: NamedType, namespace: string): Record<string, Json | undefined> {
     if (type.kind === 'fixed') return { size: new JsonNumber(String(type.size)) }
     if (type.kind === 'enum') return { symbols: [...type.symbols], default: type.default }
     return {
-      fields: this.#budget.nested(() => [...type.fields.values()].map(field => this.#field(field, type.namespace))),
+      fields: this.#budget.nested(() => [...type.fields.values()].map(field => this.#field(field, namespace))),
     }
   }
 
@@ -115,7 +116,10 @@ function logicalKeys(type: Exclude<AvroType, UnionType>): string[] {
   const decimal = decimalType(type)
   if (decimal !== undefined) return ['logicalType', 'precision', ...(decimal.scale === 0 ? [] : ['scale'])]
   const name = textOf(type.properties, 'logicalType') ?? ''
-  const isValid = type.kind === 'fixed' ? name === 'uuid' && type.size === 16 : LOGICAL_TYPES[type.kind]?.test(name)
+  const isValid =
+    name === 'uuid'
+      ? !('element' in type || type.kind === 'record' || type.kind === 'enum')
+      : LOGICAL_TYPES[type.kind]?.test(name)
   return isValid ? ['logicalType'] : []
 }
 

@@ -6,7 +6,7 @@ import { excerpt, type Json, type JsonObject, memberOf, parseJson, textOf } from
 import { type Draft, draftOf, FORMS, KEYWORDS, mapSchemas } from './keywords.js'
 import { checkPattern } from './patterns.js'
 
-export const SCHEMA_SYNTAX = { nonFinite: true, trailingText: true }
+export const SCHEMA_SYNTAX = { trailingText: true }
 
 /** The base for relative names in a schema without `$id`. */
 const DEFAULT_BASE = 'schema://registry/'
@@ -38,7 +38,8 @@ export class SchemaDocument {
       this.#add(json, { base: this.#locate(name, base).url, draft: draftOf(json) ?? draft })
       this.#register(name, json)
     }
-    this.#used.set(root, '#')
+    // Confluent takes a number, a string or an array for a schema that allows everything.
+    if (root === null || root instanceof Map) this.#used.set(root, '#')
     // The loop also visits the entries that it adds.
     for (const [schema, path] of this.#used) this.#check(schema, path)
   }

@@ -11,7 +11,7 @@ const isStrings = (value: Json) => Array.isArray(value) && value.every(item => t
 const isSchemas = (value: Json) => Array.isArray(value) && value.every(isSchema)
 const isObjectOf = (holds: (value: Json) => boolean) => (value: Json) =>
   value instanceof Map && [...value.values()].every(holds)
-const isNumber = (value: Json): value is JsonNumber => value instanceof JsonNumber && /\d/.test(value.text)
+const isNumber = (value: Json): value is JsonNumber => value instanceof JsonNumber
 const TYPES: readonly Json[] = ['null', 'boolean', 'integer', 'number', 'string', 'array', 'object']
 
 export const FORMS = {
@@ -47,6 +47,7 @@ const ROWS: readonly Row[] = [
   ['$id', 'meta', 'a string', 6],
   ['readOnly writeOnly', 'meta', 'a boolean', 7],
   ['$anchor $dynamicAnchor $dynamicRef format', 'meta', 'a string', 2020],
+  ['deprecated', 'meta', 'a boolean', 2020],
   ['$defs', 'meta', 'an object with schemas', 2020],
   ['type', 'any', 'one or more JSON types'],
   ['enum', 'any', 'an array'],

@@ -65,7 +65,7 @@ export class Shape {
     if (this.#members === undefined) {
       const { budget } = this.shapes
       const textOf = (shape: Shape) => {
-        const text = this.parts ? '' : printJson(sortedKeys(shape.source))
+        const text = this.parts ? '' : printJson(sortedKeys(shape.#content()))
         budget.spend(1 + text.length / 16)
         return `${shape.type ?? shape.kind} ${shape.parts?.length} ${text}`
       }
@@ -74,9 +74,23 @@ export class Shape {
     return this.#members
   }
 
+  /** What tells this shape from others of its kind. */
+  #content(): Json {
+    if (this.kind === 'reference') return this.keywords.get('$ref')!
+    if (!(this.source instanceof Map) || !this.isModern) return this.source
+    if (this.shapes.of(this.source) === this)
+      return new Map([...this.source].filter(([name, value]) => name !== 'format' && value !== null))
+    const own = this.shapes.document
+      .keywords(this.source)
+      .filter(({ name, group }) => this.parts || name === this.kind || group === this.kind)
+    return new Map(own.map(({ name, value }) => [name, value]))
+  }
+
   /** All members of a combination. */
   alternatives(): readonly Shape[] {
-    return this.parts ?? this.list(this.kind).map(schema => this.shapes.of(schema))
+    const members = this.parts ?? this.list(this.kind).map(schema => this.shapes.of(schema))
+    // From draft 2019-09 on, Confluent counts each part of a member as a member.
+    return this.isModern ? members.flatMap(member => (member.kind === 'allOf' && member.parts) || member) : members
   }
 
   child(keyword: string): Shape | undefined {

@@ -1,4 +1,4 @@
-/** Confluent's paths to the objects and properties of a JSON schema, such as `object.lines.array.oneof.1.object.price`. */
+/** Confluent's paths to objects and properties, such as `object.lines.array.oneof.1.object.price`. */
 import { Budget } from '../budget.js'
 import type { TagChange } from '../format.js'
 import { changeTags, tagsAt } from '../inline-tags.js'

@@ -1,5 +1,5 @@
 /**
- * Validates a value with Ajv. Ajv gets one schema of draft 2020-12 that has only known keywords with checked values, and
+ * Validates a value with Ajv. Ajv gets one schema of draft 2020-12 with only known keywords and checked values, and
  * generated names in place of ids and references. So drafts can be mixed, and Ajv's own keywords stay out of reach.
  */
 import { Ajv2020, type ErrorObject } from 'ajv/dist/2020.js'
@@ -75,7 +75,7 @@ function selfContained(document: SchemaDocument, patterns: Patterns): Json {
     return `#/$defs/${names.get(target)}`
   }
   const convert = (schema: Json): Json => {
-    if (!(schema instanceof Map)) return schema
+    if (!(schema instanceof Map)) return schema !== false
     const converted: JsonObject = new Map()
     for (const { name, value, group, form } of document.keywords(schema)) {
       if (name === 'enum' && (value as Json[]).length === 0) return false
