@@ -62,7 +62,7 @@ class Printer {
     const attributes = {
       type: type.kind === 'record' && type.isError && !normalizes ? 'error' : type.kind,
       name: type.name,
-      namespace: namespace === outer ? undefined : namespace,
+      ...(namespace !== outer && { namespace }),
       doc: normalizes && type.doc === '' ? undefined : type.doc,
       ...this.#content(type, namespace),
     }

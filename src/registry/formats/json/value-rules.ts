@@ -11,8 +11,6 @@ const RULES: Partial<Record<Kind, readonly Rule[]>> = {
   number: [...['maximum', 'minimum', 'exclusiveMaximum', 'exclusiveMinimum'].map(bound), multiple, integer],
   array: [bound('maxItems'), bound('minItems'), unique],
   object: [bound('maxProperties'), bound('minProperties')],
-  enum: [enumeration],
-  const: [constant],
 }
 
 /** Two multiples that are further apart than this count as unrelated. */
@@ -20,6 +18,8 @@ const SCALE_DIFFERENCE_MAX = 1000
 
 /** Both shapes are of the same kind. */
 export function stricterValues(reader: Shape, writer: Shape): Reasons {
+  if (reader.kind === 'enum') return enumeration(reader, writer)
+  if (reader.kind === 'const') return constant(reader, writer)
   return RULES[reader.kind]?.flatMap(rule => rule(reader, writer)) ?? []
 }
 

@@ -69,7 +69,7 @@ function avro(c: Choices, name: string, known: string[], inUnion = false): unkno
     ...extras,
     aliases: c.maybe(4, [`${name}2`, name], [`b.c.${name}`]),
     name: c.maybe(9, `${name}2`, `a.${name}`) ?? name,
-    namespace: c.maybe(4, 'a', 'b.c', ''),
+    ...c.when(4, inner => ({ namespace: inner.pick(['a', 'b.c', '']) })),
     type: kind,
   }
   const decimal = { scale: c.maybe(2, 0, 2, 20), precision: c.pick([4, 12]), logicalType: 'decimal' }
@@ -164,7 +164,7 @@ function json(c: Choices, draft: number, depth: number, mayRefer: boolean): Valu
         ...limits('minLength', 'maxLength'),
         pattern: c.maybe(4, '^a', 'b$'),
         format: c.maybe(6, 'date'),
-        enum: c.when(6, names),
+        ...c.when(6, inner => ({ enum: names(inner) })),
       }
     case 'number':
     case 'integer':
