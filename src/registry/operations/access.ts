@@ -13,6 +13,9 @@ import { splitSubject } from '../state/subject-name.js'
 import { errors, type RegistryError } from './errors.js'
 import type { Pace } from './pace.js'
 
+/** In `allowsSome`, READ and WRITE do not imply DESCRIBE. */
+const TOPIC_USES: readonly AclOperation[] = ['DESCRIBE', 'READ', 'WRITE']
+
 /** Null for the cluster. */
 function topicOf(scope: string | null): string | null {
   const { name } = splitSubject(scope ?? '')
@@ -43,7 +46,7 @@ export class Access {
   /** Serializers read the settings that apply to their subjects, so DESCRIBE is enough. */
   requireSettings(scope: string | null): void {
     if (this.allows('DESCRIBE', scope)) return
-    if (topicOf(scope) === null && this.#permissions.allowsSome('DESCRIBE', 'TOPIC')) return
+    if (topicOf(scope) === null && TOPIC_USES.some(use => this.#permissions.allowsSome(use, 'TOPIC'))) return
     this.require('DESCRIBE_CONFIGS', scope)
   }
 

@@ -57,19 +57,20 @@ export async function hardDeleteSubject(call: Call, subject: string): Promise<nu
       const all = call.state.versionsOf(subject)
       if (all.length === 0 && removed.length === 0) throw errors.subjectNotFound(subject)
       requireWritable(call.state, subject)
-      await requireUnreferenced(call, all)
+      const records = batchOfTombstones(call.state.subject(subject)?.newestFirst() ?? [])
+      const batch = all.slice(-records.length)
+      await requireUnreferenced(call, removed.length === 0 ? all : batch)
       if (call.state.hasSubject(subject, false)) throw errors.subjectNotSoftDeleted(subject)
-      const records = batchOfTombstones(all)
-      const numbers = all.slice(0, records.length).map(({ version }) => version)
+      const numbers = batch.map(({ version }) => version)
       return { records, result: { numbers, isDone: records.length === all.length } }
     })
-    removed.push(...numbers)
+    removed.unshift(...numbers)
     if (isDone) return removed
   }
 }
 
 /** The tombstones of as many of the first versions as one batch holds. */
-export function batchOfTombstones(versions: readonly SchemaVersion[]): RegistryRecord[] {
+export function batchOfTombstones(versions: Iterable<SchemaVersion>): RegistryRecord[] {
   const records: RegistryRecord[] = []
   let bytes = 0
   for (const { subject, version } of versions) {

@@ -92,7 +92,7 @@ export async function findCandidate(
     old =>
       accepts(old) &&
       (candidate.references.length === 0 || areSameReferences(candidate.references, old.references)) &&
-      isSameRuleSet(candidate.ruleSet, old.ruleSet) &&
+      isSameRuleSet(candidate.ruleSet ?? {}, old.ruleSet ?? {}) &&
       matchesMetadata(candidate, old),
   )
 }

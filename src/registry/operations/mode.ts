@@ -32,7 +32,7 @@ async function versionsToClear(call: Call, scope: string | null): Promise<Schema
   for (const subject of call.state.subjectsIn(scope)) {
     if (subject.get(LATEST) !== undefined) throw errors.notPermitted('Cannot import since found existing subjects')
     call.access.require('DELETE', subject.name)
-    for (const version of subject.versions) versions.push(version)
+    for (const version of subject.newestFirst()) versions.push(version)
     if (call.pace.isDue) await call.pace.pause()
   }
   await requireUnreferenced(call, versions)

@@ -11,6 +11,7 @@ import { ANY_ID, ANY_VERSION, type Candidate, candidateOf, isEmpty, type Submiss
 import { incompatibilities } from './compatibility.js'
 import {
   addsToContracts,
+  allRules,
   checkRuleSet,
   effectiveContract,
   propertyOf,
@@ -96,7 +97,8 @@ function completed(call: Call, registration: Registration, next: number): Regist
   const contract = effectiveContract(registration, previous, configOf(call, registration.subject))
   const isNumbered = registration.version !== ANY_VERSION || propertyOf(contract, VERSION_PROPERTY) !== undefined
   const metadata = isNumbered ? withVersion(contract.metadata, next) : contract.metadata
-  return { ...registration, schemaType, schema, references, metadata, ruleSet: contract.ruleSet }
+  const ruleSet = allRules(contract.ruleSet).length > 0 ? contract.ruleSet : undefined
+  return { ...registration, schemaType, schema, references, metadata, ruleSet }
 }
 
 async function withTags(call: Call, registration: Registration): Promise<Candidate> {
