@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { avroRecord, RegistryApi, schemaRecord } from '../../../support/registry-api.js'
+
+test('equal schemas share an id within a context, also if they are registered at the same time', async () => {
+  const api = new RegistryApi()
+  await api.register('first', '"int"')
+  const results = await Promise.all(['a', 'a', 'b', ':.x:a'].map(subject => api.register(subject, avroRecord('f'))))
+  assert.deepEqual(
+    results.map(({ id, version }) => `${id} ${version}`),
+    ['2 1', '2 1', '2 1', '1 1'],
+  )
+})
+
+test('contents with the same GUID get different ids', async () => {
+  const api = new RegistryApi()
+  const first = await api.register('a', '"int"', { metadata: { properties: { ab: 'c' } } })
+  const second = await api.register('a', '"int"', { metadata: { properties: { a: 'bc' } } })
+  assert.equal(first.guid, second.guid)
+  assert.deepEqual([first.id, second.id], [1, 2])
+})
+
+test('a known schema needs no write', async () => {
+  const api = new RegistryApi()
+  await api.ok('PUT /config', { defaultMetadata: { properties: { team: 'shop' } } })
+  const first = await api.register('a', '"int"')
+  api.log.write = () => assert.fail('a write')
+  assert.deepEqual(await api.register('a', '{"type": "int"}'), first)
+})
+
+test('an import keeps ids and versions, and replaces neither', async () => {
+  const api = new RegistryApi()
+  const path = 'POST /subjects/a/versions'
+  const imported = { schema: '"int"', id: 50, version: 7 }
+  assert.equal(await api.code(path, imported), 42205)
+  await api.ok('PUT /mode', { mode: 'IMPORT' })
+  assert.deepEqual(await api.ok(path, imported), await api.ok(path, imported))
+  assert.equal(await api.code(path, { schema: '"long"', id: 50, version: 8 }), 42205)
+  assert.equal(await api.code(path, { schema: '"long"', id: 51, version: 7 }), 42205)
+  await api.ok('PUT /mode', { mode: 'READWRITE' })
+  const { id, version } = await api.register('a', '"long"')
+  assert.deepEqual([id, version], [51, 8])
+})
+
+test('ids and versions do not overflow', async () => {
+  const api = new RegistryApi()
+  api.state.replay(schemaRecord('a', 2 ** 31 - 1, 1))
+  api.state.replay(schemaRecord(':.x:a', 1, 2 ** 31 - 1))
+  for (const subject of ['a', ':.x:a']) {
+    assert.equal(await api.code(`POST /subjects/${subject}/versions`, { schema: avroRecord() }), 42205)
+  }
+})
