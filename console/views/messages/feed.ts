@@ -113,12 +113,18 @@ function isComplete({ messages, ahead }: ScanStep): boolean {
 
 /** New messages push old ones off the page. Its lower boundary moves up, so that "Older" finds them again. */
 function onTopOf(old: ScanStep, fresh: ScanStep): ScanStep {
-  const from = fresh.from.map((offset, partition) => offset ?? old.from[partition] ?? null)
+  // A partition that failed keeps its boundary, so that the next poll reads its new messages.
+  const failed = new Set(fresh.unavailable.map(({ partition }) => partition))
+  const from = fresh.from.map((offset, partition) => (failed.has(partition) ? (old.from[partition] ?? null) : offset))
   // Offsets go back when a topic is created again.
   const isReset = from.some((offset, partition) => offset !== null && offset < (old.from[partition] ?? 0))
   if (isReset) return { ...fresh, messages: [], to: fresh.from, scanned: 0, ahead: 1 }
-  const all = [...fresh.messages, ...old.messages]
-  const lower = from.map((top, partition) => (fresh.ahead > 0 ? null : old.to[partition]) ?? fresh.to[partition] ?? top)
+  const all = [...fresh.messages.filter(({ partition }) => !failed.has(partition)), ...old.messages]
+  const lower = from.map((top, partition) =>
+    failed.has(partition)
+      ? (old.to[partition] ?? null)
+      : ((fresh.ahead > 0 ? null : old.to[partition]) ?? fresh.to[partition] ?? top),
+  )
   const to = above(lower, all.slice(PAGE_SIZE))
   const scanned = from.reduce<number>((total, top, partition) => total + (top ?? 0) - (to[partition] ?? 0), 0)
   const ahead = old.scanned + old.ahead + fresh.scanned + fresh.ahead - scanned

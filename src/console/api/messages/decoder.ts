@@ -12,6 +12,9 @@ const HEADERS_SHOWN_MAX = 500
 const HEADERS_LENGTH = 1024 * 1024
 /** Larger content is not parsed, because that would block the broker. */
 export const PARSED_BYTES_MAX = 4 * 1024 * 1024
+/** Longer text counts as JSON by its beginning. */
+const CHECKED_LENGTH_MAX = 256 * 1024
+const JSON_START = /^\s*("|\{\s*"|\[\s*([[{"]|[\w.+-]+\s*,))/
 /** The magic byte 0 and the id. */
 export const ID_PREFIX_BYTES = 5
 /** The magic byte 1 and the GUID. */
@@ -140,9 +143,9 @@ function reasonOf(error: unknown): string {
 
 function plainContent(bytes: Buffer, decoding: Decoding, length: number): Content {
   const size = bytes.length
-  const text = decoding === 'bytes' ? '' : bytes.toString('utf8', 0, Math.max(PARSED_BYTES_MAX, 4 * length))
+  const text = decoding === 'bytes' ? '' : bytes.toString('utf8', 0, 4 * length)
   if (decoding === 'text') return cut({ format: 'text', text, size }, length)
-  const notJson = decoding === 'json' && size <= PARSED_BYTES_MAX && { problem: 'It is not JSON.' }
+  const notJson = decoding === 'json' && { problem: 'It is not JSON.' }
   if (decoding === 'bytes' || isBinary(bytes, text)) {
     const shown = Math.floor(length / 2)
     return {
@@ -153,13 +156,11 @@ function plainContent(bytes: Buffer, decoding: Decoding, length: number): Conten
       ...notJson,
     }
   }
-  const mayBeJson = size <= PARSED_BYTES_MAX && (decoding === 'json' || /^\s*[[{]/.test(text))
-  return cut(
-    mayBeJson && jsonProblem(text) === null
-      ? { format: 'json', text, size }
-      : { format: 'text', text, size, ...notJson },
-    length,
-  )
+  const mayBeJson = decoding === 'json' || /^\s*[[{]/.test(text)
+  const isJson =
+    mayBeJson &&
+    (text.length > Math.min(length, CHECKED_LENGTH_MAX) ? JSON_START.test(text) : jsonProblem(text) === null)
+  return cut(isJson ? { format: 'json', text, size } : { format: 'text', text, size, ...notJson }, length)
 }
 
 /** Null for valid JSON. */

@@ -1,5 +1,7 @@
+import { isRetriable } from '#protocol/errors.js'
 import type { RecordHeader } from '#protocol/records/record.js'
 import type { Client } from '../../../admin/client.js'
+import { Failure } from '../../../admin/failure.js'
 import { Producer } from '../../../admin/producer.js'
 import { HttpError } from '../../../http/route.js'
 import { FormatError } from '../../../registry/formats/format.js'
@@ -38,7 +40,10 @@ export async function produce(
   // A large message may fit into max.message.bytes only with its compression.
   const producer = await Producer.open(client, topic, source?.batch.header.compressionType ?? 'none')
   producer.add(record, request.partition)
-  await producer.flush()
+  await producer.flush().catch(error => {
+    if (!(error instanceof Failure) || !isRetriable(error.code)) throw error
+    throw new HttpError(503, `The message may or may not have been written: ${error.message}`)
+  })
   return producer.lastWritten!
 }
 

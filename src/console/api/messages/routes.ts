@@ -75,6 +75,8 @@ const PRODUCE = {
 export function messageRoutes(): ConsoleRoute[] {
   const parsed = new ParsedSchemas()
   const limited = limiter(REQUESTS_AT_ONCE)
+  // A write may wait long for a leader, which must not delay reads.
+  const limitedWrite = limiter(REQUESTS_AT_ONCE)
   const lookupFor = ({ registry }: ConsoleContext) => new SchemaLookup(registry, parsed)
   return [
     {
@@ -114,7 +116,7 @@ export function messageRoutes(): ConsoleRoute[] {
       handle: async (request, context) => {
         const { topic } = queryOf(request, { topic: nonEmpty })
         const body = await bodyOf(request, PRODUCE)
-        return limited(() => produce(context.client, topic, body, lookupFor(context)))
+        return limitedWrite(() => produce(context.client, topic, body, lookupFor(context)))
       },
     },
     {
