@@ -65,7 +65,26 @@ export const ALLOWED: readonly Allowed[] = [
     covers: (ottla, confluent) => confluent.type === 'text/html' && ottla.body.error_code === 42208,
   },
   {
-    reason: 'With status 406, Confluent names no media type for its JSON body.',
-    covers: (ottla, confluent) => ottla.status === 406 && isDeepStrictEqual({ ...ottla, type: '' }, confluent),
+    reason: 'For an unknown path, method or media type, Confluent sends a general message without a media type.',
+    covers: (ottla, confluent) => [404, 405, 406].includes(ottla.body.error_code) && differOnlyIn(['message'], { ...ottla, type: '' }, confluent),
+  },
+  {
+    reason: 'Descriptors have full type names, because @confluentinc/schemaregistry cannot resolve relative ones.',
+    covers: (ottla, confluent) =>
+      ottla.request.endsWith('?format=serialized') &&
+      differOnlyIn(['guid', 'schema'], ottla, confluent) &&
+      Buffer.from(ottla.body.schema, 'base64').includes('.shop.Money'),
+  },
+  {
+    reason: "Confluent's normalization drops an empty Avro namespace, which renames the type. Ottla keeps it.",
+    covers: (ottla, confluent) =>
+      ottla.request.includes('avro-normalized-namespaces') &&
+      differOnlyIn(['guid', 'schema'], ottla, confluent) &&
+      ottla.body.schema.replace('"namespace":"",', '') === confluent.body.schema,
+  },
+  {
+    reason: 'Confluent reports an incompatibility in a recursive JSON schema twice, Ottla once.',
+    covers: ({ request, body }, confluent) =>
+      request.includes('json-recursive') && isDeepStrictEqual(body, { ...confluent.body, messages: confluent.body.messages?.slice(1) }),
   },
 ]

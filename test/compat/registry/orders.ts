@@ -45,8 +45,7 @@ const schemas = {
     name: 'customer.proto',
     customer: protobuf('package shop; message Customer { string name = 1; }').schema,
     orders: VERSIONS.map(({ hasNote, hasTextId }) => {
-      // @confluentinc/schemaregistry cannot resolve relative type names.
-      const fields = `${hasTextId ? 'string' : 'int32'} id = 1; .shop.Customer customer = 2; ${hasNote ? 'string note = 3;' : ''}`
+      const fields = `${hasTextId ? 'string' : 'int32'} id = 1; Customer customer = 2; ${hasNote ? 'string note = 3;' : ''}`
       return protobuf(`package shop; import "customer.proto"; message Order { ${fields} }`).schema
     }),
   },

@@ -46,7 +46,7 @@ export async function survey(url: string): Promise<SubjectContent[]> {
 export async function assertTakesOver(url: string, contents: readonly SubjectContent[]): Promise<void> {
   assert.deepEqual(await survey(url), contents)
   const versionsOf = (name: string) => contents.find(({ subject }) => subject === name)!.versions
-  for (const subject of ['users', 'avro-item', 'json-money', 'protobuf-item']) {
+  for (const subject of ['users', 'notes-JSON', 'notes-PROTOBUF', 'protobuf-item']) {
     const { id, schema, schemaType, references } = versionsOf(subject)[0]!
     const body = { schemaType, references, schema: typeof schema === 'string' ? schema : JSON.stringify(schema) }
     assert.equal((await demand(url, lookUp(subject, body))).id, id, `look-up in ${subject}`)

@@ -10,7 +10,7 @@ import { demand, runScript } from './exchange.js'
 import { readRecorded, writeRecorded } from './recorded.js'
 import { BASIC, type Chapters, STORED } from './script/chapters.js'
 import { get, put } from './script/step.js'
-import { assertTakesOver, survey } from './survey.js'
+import { assertTakesOver, type SubjectContent, survey } from './survey.js'
 
 const TOPIC = '_schemas'
 
@@ -75,6 +75,12 @@ function compacted(records: readonly RecordToProduce[]): RecordToProduce[] {
   return records.filter(record => last.get(record.key) === record && record.value !== null)
 }
 
+/** Karapace forgets the level of a permanently deleted subject, but writes no tombstone. Ottla serves the record. */
+function expectedOf(kind: string): SubjectContent[] {
+  return readRecorded<SubjectContent>(`${kind}-subjects`).map(content =>
+    kind === 'karapace' && content.subject === 'old' ? { ...content, level: 'FULL' } : content)
+}
+
 export async function checkRecordedTopics(context: SuiteContext): Promise<void> {
   for (const kind of Object.keys(KINDS)) {
     const whole = readRecorded<RecordToProduce>(`${kind}-topic`)
@@ -84,7 +90,7 @@ export async function checkRecordedTopics(context: SuiteContext): Promise<void> 
           const topics = { [TOPIC]: { partitions: 1, config: { 'cleanup.policy': 'compact' } } }
           await withBroker({ dataDirectory, topics }, broker => broker.produce(TOPIC, records))
           await withBroker({ dataDirectory, registry: true }, broker =>
-            assertTakesOver(broker.registryUrl!, readRecorded(`${kind}-subjects`)),
+            assertTakesOver(broker.registryUrl!, expectedOf(kind)),
           )
         }),
       )

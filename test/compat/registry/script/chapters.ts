@@ -2,18 +2,18 @@ import { avroSteps } from './avro.js'
 import { metadata, rules, tags } from './contracts.js'
 import { jsonSteps } from './json.js'
 import { protobufSteps } from './protobuf.js'
-import { references } from './references.js'
+import { referencesIn } from './references.js'
 import { configs, contexts, levels, modes } from './settings.js'
 import type { Step } from './step.js'
 import { deletion, http, subjects } from './subjects.js'
 
 export type Chapters = Readonly<Record<string, readonly Step[]>>
 
-/** The features that Karapace has, too. */
-export const BASIC: Chapters = { subjects, deletion, references, levels }
+/** The features that Karapace 4.1.4 has, too. */
+export const BASIC: Chapters = { subjects, deletion, references: referencesIn('protobuf'), levels }
 
 /** Writes each kind of record to `_schemas`. */
-export const STORED: Chapters = { ...BASIC, configs, modes, contexts, metadata }
+export const STORED: Chapters = { ...BASIC, references: (['avro', 'json', 'protobuf'] as const).flatMap(referencesIn), configs, modes, contexts, metadata }
 
 export const FORMATS: Chapters = { avro: avroSteps, json: jsonSteps, protobuf: protobufSteps }
 

@@ -38,7 +38,8 @@ const CHAINS = {
   },
 }
 
-export const references: readonly Step[] = Object.entries(CHAINS).flatMap(([format, chain]) => {
+export function referencesIn(format: keyof typeof CHAINS): Step[] {
+ const chain = CHAINS[format]
   const [money, item, cart] = [`${format}-money`, `${format}-item`, `${format}-cart`]
   const itemWith = (version: number) => ({
     ...chain.item,
@@ -68,4 +69,4 @@ export const references: readonly Step[] = Object.entries(CHAINS).flatMap(([form
     get('/schemas/ids/{id}'),
     register(`${item}-3`, itemWith(2)),
   ]
-})
+}
