@@ -66,7 +66,8 @@ export const ALLOWED: readonly Allowed[] = [
   },
   {
     reason: 'For an unknown path, method or media type, Confluent sends a general message without a media type.',
-    covers: (ottla, confluent) => [404, 405, 406].includes(ottla.body.error_code) && differOnlyIn(['message'], { ...ottla, type: '' }, confluent),
+    covers: (ottla, confluent) =>
+      [404, 405, 406].includes(ottla.body.error_code) && differOnlyIn(['message'], { ...ottla, type: '' }, confluent),
   },
   {
     reason: 'Descriptors have full type names, because @confluentinc/schemaregistry cannot resolve relative ones.',
@@ -85,6 +86,7 @@ export const ALLOWED: readonly Allowed[] = [
   {
     reason: 'Confluent reports an incompatibility in a recursive JSON schema twice, Ottla once.',
     covers: ({ request, body }, confluent) =>
-      request.includes('json-recursive') && isDeepStrictEqual(body, { ...confluent.body, messages: confluent.body.messages?.slice(1) }),
+      request.includes('json-recursive') &&
+      isDeepStrictEqual(body, { ...confluent.body, messages: confluent.body.messages?.slice(1) }),
   },
 ]

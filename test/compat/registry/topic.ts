@@ -78,7 +78,8 @@ function compacted(records: readonly RecordToProduce[]): RecordToProduce[] {
 /** Karapace forgets the level of a permanently deleted subject, but writes no tombstone. Ottla serves the record. */
 function expectedOf(kind: string): SubjectContent[] {
   return readRecorded<SubjectContent>(`${kind}-subjects`).map(content =>
-    kind === 'karapace' && content.subject === 'old' ? { ...content, level: 'FULL' } : content)
+    kind === 'karapace' && content.subject === 'old' ? { ...content, level: 'FULL' } : content,
+  )
 }
 
 export async function checkRecordedTopics(context: SuiteContext): Promise<void> {

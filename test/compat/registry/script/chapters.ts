@@ -13,7 +13,14 @@ export type Chapters = Readonly<Record<string, readonly Step[]>>
 export const BASIC: Chapters = { subjects, deletion, references: referencesIn('protobuf'), levels }
 
 /** Writes each kind of record to `_schemas`. */
-export const STORED: Chapters = { ...BASIC, references: (['avro', 'json', 'protobuf'] as const).flatMap(referencesIn), configs, modes, contexts, metadata }
+export const STORED: Chapters = {
+  ...BASIC,
+  references: (['avro', 'json', 'protobuf'] as const).flatMap(referencesIn),
+  configs,
+  modes,
+  contexts,
+  metadata,
+}
 
 export const FORMATS: Chapters = { avro: avroSteps, json: jsonSteps, protobuf: protobufSteps }
 

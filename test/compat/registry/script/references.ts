@@ -39,7 +39,7 @@ const CHAINS = {
 }
 
 export function referencesIn(format: keyof typeof CHAINS): Step[] {
- const chain = CHAINS[format]
+  const chain = CHAINS[format]
   const [money, item, cart] = [`${format}-money`, `${format}-item`, `${format}-cart`]
   const itemWith = (version: number) => ({
     ...chain.item,
