@@ -179,7 +179,7 @@ function Body<Row>({ rows, columns, rowKey, isSelected }: TableProps<Row>) {
 }
 
 /** The buttons are never `disabled`, because they would lose the focus. */
-function Pager(props: { page: number; size: number; count: number; onTurn(page: number): void }) {
+export function Pager(props: { page: number; size: number; count: number; onTurn(page: number): void }) {
   const { page, size, count, onTurn } = props
   const last = Math.min(count, page * size)
   return (
