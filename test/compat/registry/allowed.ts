@@ -77,13 +77,6 @@ export const ALLOWED: readonly Allowed[] = [
       Buffer.from(ottla.body.schema, 'base64').includes('.shop.Money'),
   },
   {
-    reason: "Confluent's normalization drops an empty Avro namespace, which renames the type. Ottla keeps it.",
-    covers: (ottla, confluent) =>
-      ottla.request.includes('avro-normalized-namespaces') &&
-      differOnlyIn(['guid', 'schema'], ottla, confluent) &&
-      ottla.body.schema.replace('"namespace":"",', '') === confluent.body.schema,
-  },
-  {
     reason: 'Confluent reports an incompatibility in a recursive JSON schema twice, Ottla once.',
     covers: ({ request, body }, confluent) =>
       request.includes('json-recursive') &&

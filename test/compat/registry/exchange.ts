@@ -54,7 +54,8 @@ export async function runScript(url: string, chapters: Chapters): Promise<Exchan
   for (const [chapter, steps] of Object.entries(chapters)) {
     for (const step of steps) {
       const path = step.path.replace('{id}', String(last.id)).replace('{guid}', last.guid)
-      const answer = await send(url, { ...step, path })
+      // A missing response is a difference like any other.
+      const answer: Answer = await send(url, { ...step, path }).catch(error => ({ status: 0, body: String(error) }))
       if (step.path.endsWith('/versions') && answer.body?.id !== undefined) last = answer.body
       const request = [step.method, step.path, JSON.stringify(step.headers), bodyOf(step)].filter(Boolean).join(' ')
       exchanges.push({ chapter, request, ...answer })

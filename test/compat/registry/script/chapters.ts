@@ -9,8 +9,8 @@ import { deletion, http, subjects } from './subjects.js'
 
 export type Chapters = Readonly<Record<string, readonly Step[]>>
 
-/** The features that Karapace 4.1.4 has, too. */
-export const BASIC: Chapters = { subjects, deletion, references: referencesIn('protobuf'), levels }
+/** The features that Karapace 4.1.4 has, too. It cannot refer to a deleted version, as the last step does. */
+export const BASIC: Chapters = { subjects, deletion, references: referencesIn('protobuf').slice(0, -1), levels }
 
 /** Writes each kind of record to `_schemas`. */
 export const STORED: Chapters = {
