@@ -1,13 +1,16 @@
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import type { Browser } from 'playwright-core'
+import { systemPackages } from '../cache.js'
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome']
 
-/** Starts the Chromium of this machine. */
+/** Starts the Chromium of this machine, or installs Debian's. */
 export async function startBrowser(): Promise<Browser> {
   const candidates = (process.env.PATH ?? '').split(delimiter).flatMap(folder => NAMES.map(name => join(folder, name)))
-  const executablePath = process.env.CHROMIUM || candidates.find(path => existsSync(path))
+  const find = () => process.env.CHROMIUM || candidates.find(path => existsSync(path))
+  await systemPackages([{ packages: ['chromium', 'fonts-liberation'], present: async () => find() !== undefined }])
+  const executablePath = find()
   if (executablePath === undefined) throw new Error('install Chromium (apt-get install chromium), or set CHROMIUM')
   const { chromium } = await import('playwright-core')
   // Chromium contacts its maker's services by itself unless their names do not resolve.

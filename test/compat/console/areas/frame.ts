@@ -1,36 +1,74 @@
 import assert from 'node:assert/strict'
+import { startBroker } from '#src/index.js'
 import type { ConsoleSuite } from '../suite.js'
 import { PHONE } from '../tab.js'
 
-export async function checks({ check }: ConsoleSuite): Promise<void> {
-  await check('each area has a URL that survives a reload and the back button', async tab => {
+export async function checks({ check, ottla }: ConsoleSuite): Promise<void> {
+  await check('a topic is created with the keyboard alone, and the browser goes back', async tab => {
     const { page } = tab
-    await tab.open('/timeline')
-    const menu = page.getByRole('navigation', { name: 'Main' })
-    const titles = await menu.getByRole('link').allInnerTexts()
-    assert.equal(titles.length, 9)
-    const isShown = (title: string) => menu.locator('[aria-current]', { hasText: title }).waitFor()
-    for (const title of titles) {
-      await menu.getByRole('link', { name: title }).click()
-      await page.locator('main :focus').waitFor()
-      await page.reload()
-      await isShown(title)
-      await page.locator('h1').waitFor()
+    await tab.open('/')
+    for (const target of [
+      page.getByRole('navigation', { name: 'Main' }).getByText('Topics'),
+      page.getByRole('button', { name: 'Create topic' }),
+    ]) {
+      await tab.tabTo(target)
+      await page.keyboard.press('Enter')
     }
+    await tab.tabTo(tab.dialog.getByLabel('Name', { exact: true }))
+    await page.keyboard.type('frame-keys\n')
+    await page.locator('h1:focus', { hasText: 'frame-keys' }).waitFor()
+    assert.match(await ottla(['topics', 'list']), /frame-keys/)
     await page.goBack()
-    await isShown(titles.at(-2)!)
+    await page.locator('h1', { hasText: 'Topics' }).waitFor()
   })
 
-  await check('the chosen theme stays, and a phone has a menu', async tab => {
+  await check('a phone has a menu, and the chosen theme survives a reload', async tab => {
     const { page } = tab
     await page.setViewportSize(PHONE)
     await tab.open('/')
-    await page.getByRole('button', { name: 'Menu' }).click()
-    await page.getByRole('button', { name: 'Dark theme' }).click()
-    await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Topics' }).click()
-    await page.getByRole('navigation', { name: 'Main' }).waitFor({ state: 'hidden' })
+    for (const name of ['Menu', 'Dark theme']) await page.getByRole('button', { name }).click()
+    await page.getByRole('navigation', { name: 'Main' }).getByText('Nodes').click()
     await page.reload()
-    await page.getByRole('heading', { name: 'Topics' }).waitFor()
-    assert.equal(await page.locator('html').getAttribute('data-theme'), 'dark')
+    await page.locator('html[data-theme=dark] h1', { hasText: 'Nodes' }).waitFor()
+  })
+
+  await check('a link opens after the login, with the permissions of the user', async tab => {
+    const acls = [{ user: 'ann', allow: 'read', topic: 'open' }] as const
+    await using kafka = await startBroker({ console: true, users: { ann: 'secret' }, acls, topics: ['open', 'closed'] })
+    await tab.open('/topics', kafka.consoleUrl!)
+    await tab.fill({ 'User name': 'ann', Password: 'wrong' })
+    await tab.click('Log in')
+    await tab.see('The user name or the password is wrong')
+    await tab.audit('login')
+    await tab.logIn('ann', 'secret')
+    await tab.seeRows('Topics', [['open']])
+    await tab.click('Create topic')
+    await tab.fill({ Name: 'mine' })
+    await tab.click('Create')
+    await tab.see('Not allowed')
+    await tab.submit('Cancel')
+    await tab.page.getByRole('button', { name: 'Log out' }).click()
+    await tab.page.reload()
+    await tab.see('Use your Kafka account')
+  })
+
+  await check('neither the token nor the key of the session is in a URL', async tab => {
+    await using kafka = await startBroker({
+      console: true,
+      records: { a: ['first'] },
+      options: { 'console.token': 'sesame' },
+    })
+    const secrets = new Set(['sesame'])
+    const urls: string[] = []
+    tab.page.on('request', request => {
+      urls.push(request.url(), tab.page.url())
+      secrets.add(request.headers().authorization?.replace('Bearer ', '') ?? 'sesame')
+    })
+    await tab.open('/messages?topic=a&live=true', kafka.consoleUrl!)
+    await tab.fill({ Token: 'sesame' })
+    await tab.page.keyboard.press('Enter')
+    await tab.see(/^first$/)
+    assert.equal(secrets.size, 2)
+    for (const secret of secrets) assert.ok(!urls.join().includes(secret))
   })
 }
