@@ -8,7 +8,7 @@ export { formatBytes, formatCount, formatDuration, formatNumber, formatRate, for
 export { Icon } from './icon.js'
 export { Badge, Card, Empty, Facts, Loading, Page, Progress, Stat, Stats, type Tone } from './layout.js'
 export { links } from './links.js'
-export { ErrorNotice, Notice, notify } from './notice.js'
+export { ErrorNotice, Gaps, Notice, notify } from './notice.js'
 export { navigate, type Params, setParams, url, urlWith, useParam, useParams } from './router.js'
 export { useSession } from './session.js'
 export { type Column, Table } from './table.js'

@@ -64,3 +64,8 @@ export function Toasts() {
     </div>
   )
 }
+
+/** Says why some data of a view is missing. */
+export function Gaps({ gaps }: { gaps: readonly string[] }) {
+  return gaps.length === 0 ? null : <Notice title="Some data is missing">{gaps.join(' ')}</Notice>
+}

@@ -1,5 +1,83 @@
-import { Page } from '../../ui/index.js'
+import type { Overview, Report } from '#src/console/api/health/types.js'
+import {
+  Card,
+  Empty,
+  formatBytes,
+  formatNumber,
+  Gaps,
+  Loaded,
+  Notice,
+  Page,
+  Stat,
+  Stats,
+  Table,
+  useData,
+} from '../../ui/index.js'
+import { ActivityCharts, GROUP_COLUMNS, RATE, SIZE, TOPIC } from '../topics/activity.js'
+import { Checks, Findings } from './report.js'
 
 export function View() {
-  return <Page title="Health" />
+  const report = useData<Report>('/api/health', { pollMs: 5000 })
+  const overview = useData<Overview>('/api/overview', { pollMs: 3000 })
+  const hasSameError = overview.error !== undefined && overview.error.message === report.error?.message
+  return (
+    <Page title="Health">
+      {report.isLoading ? (
+        <Notice title="Checking the cluster…">This takes longer if a node does not respond.</Notice>
+      ) : (
+        // An old "healthy" must not stay on the page while the cluster cannot be reached.
+        <Loaded of={report.error ? { ...report, data: undefined } : report}>{data => <Findings {...data} />}</Loaded>
+      )}
+      {!hasSameError && <Loaded of={overview}>{data => <Activity {...data} />}</Loaded>}
+      {report.data && !report.error && <Checks checks={report.data.checks} />}
+    </Page>
+  )
+}
+
+function Activity(overview: Overview) {
+  const { unhealthyPartitions } = overview
+  const unhealthy = unhealthyPartitions > 0 && (
+    <a class="warning" href="/topics?unhealthy=true">
+      {formatNumber(unhealthyPartitions)} unhealthy
+    </a>
+  )
+  return (
+    <>
+      <Gaps gaps={overview.gaps} />
+      <Stats>
+        <Stat label="Brokers online" value={overview.brokers} />
+        <Stat label="Topics" value={formatNumber(overview.topics)} />
+        <Stat label="Partitions" value={formatNumber(overview.partitions)} hint={unhealthy} />
+        <Stat label="Groups" value={formatNumber(overview.groups)} />
+        <Stat label="Size" value={formatBytes(overview.bytes)} />
+      </Stats>
+      <ActivityCharts history={overview.history} />
+      <div class="columns">
+        <Card title="Busiest topics">
+          <Table
+            label="Busiest topics"
+            prefix="topics"
+            rows={overview.busiestTopics}
+            columns={[TOPIC, SIZE, RATE]}
+            rowKey={row => row.name}
+            empty={
+              <Empty title="No topics">
+                Create one under <a href="/topics">Topics</a>.
+              </Empty>
+            }
+          />
+        </Card>
+        <Card title="Groups with the most lag">
+          <Table
+            label="Groups with the most lag"
+            prefix="groups"
+            rows={overview.slowestGroups}
+            columns={GROUP_COLUMNS}
+            rowKey={row => row.group}
+            empty={<Empty title="No lag found" />}
+          />
+        </Card>
+      </div>
+    </>
+  )
 }

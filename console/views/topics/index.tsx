@@ -1,5 +1,8 @@
-import { Page } from '../../ui/index.js'
+import { useParam } from '../../ui/index.js'
+import { TopicListPage } from './topic-list.js'
+import { TopicPage } from './topic-page.js'
 
 export function View() {
-  return <Page title="Topics" />
+  const [topic] = useParam('topic')
+  return topic === '' ? <TopicListPage /> : <TopicPage key={topic} name={topic} />
 }

@@ -1,7 +1,7 @@
 import type { DialSecurity } from '../../client/dialer.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { startTimer } from '../../runtime/node/real-time.js'
-import type { Millis } from '../../runtime/ports.js'
+import type { Millis, Network } from '../../runtime/ports.js'
 
 export const CLIENT_ID = 'ottla-doctor'
 
@@ -13,6 +13,12 @@ export interface Client {
   /** The IP addresses of a host. Rejects if it has none. */
   resolve(host: string): Promise<readonly string[]>
   wallTime(): Millis
+  /** By default CLIENT_ID. */
+  readonly clientId?: string
+  /** By default the network of Node.js. */
+  readonly network?: Network
+  /** Ends the examination early. */
+  readonly signal?: AbortSignal
 }
 
 /** A client during one examination. */

@@ -32,7 +32,7 @@ export async function connect(address: Address, visit: Visit): Promise<Link | Fi
     return unknownHost(address, error as Error)
   }
   visit.signal.throwIfAborted()
-  const network = createNodeNetwork()
+  const network = visit.network ?? createNodeNetwork()
   // A name often has an IPv6 address at which nothing listens. Clients try the others too.
   const attempts = ips.map(async ip => ({
     ip,
@@ -61,7 +61,8 @@ async function logIn(target: Resolved, plain: Connection, network: Network, visi
     stage = 'login'
     if (mechanism !== null) connection = await SaslConnection.open(connection, { mechanism, clock, timeoutMs })
     stage = 'versions'
-    const options = { ...target, clientId: CLIENT_ID, connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs }
+    const { clientId = CLIENT_ID } = visit
+    const options = { ...target, clientId, connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs }
     const peer = await VersionedPeer.connect({ ...network, connect: async () => connection }, clock, options)
     stage = 'metadata'
     const metadata = await peer.send(Metadata, METADATA_VERSION_MIN, { topics: [], allowAutoTopicCreation: false })

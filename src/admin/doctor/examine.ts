@@ -1,7 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import type { Check, Report } from '../../cli/doctor/report.js'
 import { UnsupportedVersionError } from '../../client/versioned-peer.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { counted } from '../../runtime/counted.js'
@@ -15,7 +14,7 @@ import type { Client, Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
 import { connect, type Link } from './connect.js'
 import { diskFindings } from './disks.js'
-import { type Finding, listed, Skipped } from './finding.js'
+import { type Check, type Finding, listed, type Report, Skipped } from './finding.js'
 import { protocolOf } from './handshake.js'
 import { type Placement, partitionFindings, readPlacement } from './partitions.js'
 import { clockFindings, type Quorum, readQuorum, voterFindings } from './quorum.js'
@@ -26,11 +25,14 @@ const BROKERS_AT_ONCE = 64
 
 /** Examines a cluster with requests that only read. Resolves within the timeout, and closes its connections. */
 export async function examine(addresses: readonly Address[], client: Client, timeoutMs: Millis): Promise<Report> {
+  client.signal?.throwIfAborted()
   const end = new AbortController()
   setMaxListeners(0, end.signal)
+  const abort = () => end.abort()
+  client.signal?.addEventListener('abort', abort)
   const visit = { ...client, stepMs: Math.ceil(timeoutMs * STEP_SHARE), signal: end.signal }
   const examination = new Examination(visit)
-  const cancel = startTimer(timeoutMs, () => end.abort())
+  const cancel = startTimer(timeoutMs, abort)
   const release = keepProcessAlive()
   const expired = new Promise<never>((_, reject) => {
     end.signal.addEventListener('abort', () => reject(new Error(`the time of ${timeoutMs} ms is over`)))
@@ -64,6 +66,7 @@ export async function examine(addresses: readonly Address[], client: Client, tim
   }
   cancel()
   release()
+  client.signal?.removeEventListener('abort', abort)
   end.abort()
   const errors = findings.filter(isError)
   return { ok: errors.length === 0, checks, findings: [...errors, ...findings.filter(one => !isError(one))] }

@@ -47,6 +47,21 @@ export interface Finding {
   readonly settings?: Readonly<Record<string, string>>
 }
 
+export interface Check {
+  readonly name: string
+  readonly status: 'ok' | 'skipped' | Finding['severity']
+  /** What the check saw, or why it was skipped. */
+  readonly detail: string
+}
+
+export interface Report {
+  /** No finding is an error. */
+  readonly ok: boolean
+  readonly checks: readonly Check[]
+  /** Errors come first. */
+  readonly findings: readonly Finding[]
+}
+
 /** The cluster does not offer the facts of a check, or not to this user. */
 export class Skipped extends Error {
   override readonly name = 'Skipped'

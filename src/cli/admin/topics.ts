@@ -1,13 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { CreatePartitions } from '#protocol/messages/create-partitions.js'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
-import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import type { Client } from '../../admin/client.js'
-import { topicConfigs, withOptionHint } from '../../admin/configs.js'
+import { topicConfigs } from '../../admin/configs.js'
 import { checked, Failure, hasCode } from '../../admin/failure.js'
 import { sum, unique } from '../../admin/lists.js'
-import { LATEST, listOffsets, offsetsAt, rangesOf } from '../../admin/offsets.js'
+import { offsetsAt, rangesOf } from '../../admin/offsets.js'
 import { healthOf, worstHealth } from '../../admin/partition-health.js'
 import {
   byTopic,
@@ -19,7 +16,15 @@ import {
   type Topic,
   toLeaders,
 } from '../../admin/partitions.js'
-import type { Pair, Position } from '../../admin/values.js'
+import {
+  createPartitions,
+  createTopic,
+  deleteTopic,
+  expectNotInternal,
+  type TopicOptions,
+  untilLed,
+} from '../../admin/topics.js'
+import type { Position } from '../../admin/values.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
 
@@ -84,27 +89,18 @@ async function onlineRanges(client: Client, topics: readonly Topic[]) {
   return new Map((await rangesOf(client, partitions, { skipsOffline: true })).map(range => [nameOf(range), range]))
 }
 
-interface CreateOptions {
-  readonly partitions?: number
-  readonly replicationFactor?: number
-  readonly config?: readonly Pair[]
+interface CreateOptions extends TopicOptions {
   readonly ifNotExists?: boolean
 }
 
 export function create(session: Session, options: CreateOptions, names: readonly string[]): Promise<void> {
-  const { client } = session
-  const { partitions: numPartitions = -1, replicationFactor = -1, config = [] } = options
-  const configs = config.map(([name, value]) => ({ name, value }))
   const createOne = async (name: string) => {
-    const topics = [{ name, numPartitions, replicationFactor, assignments: [], configs }]
-    const request = { topics, timeoutMs: client.brokerTimeoutMs }
     try {
-      const response = await client.toController(`topic '${name}'`, CreateTopics, request, one => one.topics)
-      await untilLed(session, name, Math.max(response.topics[0]!.numPartitions, numPartitions, 1))
+      await untilUsable(session, name, await createTopic(session.client, name, options))
       return { topic: name, created: true }
     } catch (error) {
       if (options.ifNotExists && hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) return { topic: name, created: false }
-      throw withOptionHint(error, configs)
+      throw error
     }
   }
   return session.changeEach(unique(names), createOne, ({ topic, created }) =>
@@ -113,15 +109,9 @@ export function create(session: Session, options: CreateOptions, names: readonly
 }
 
 /** Waits until the leaders serve new partitions, so that the next command can use them. */
-async function untilLed({ client, terminal }: Session, topic: string, count: number): Promise<void> {
-  const partitions = Array.from({ length: count }, (_, partition) => ({ topic, partition }))
-  try {
-    await listOffsets(client, partitions, LATEST)
-  } catch (error) {
-    // A user may be allowed to create a topic, but not to describe it.
-    if (hasCode(error, ErrorCode.TOPIC_AUTHORIZATION_FAILED)) return
-    terminal.note(`Topic ${topic} is not ready yet: ${(error as Error).message}`)
-  }
+async function untilUsable({ client, terminal }: Session, topic: string, count: number): Promise<void> {
+  const warning = await untilLed(client, topic, count)
+  if (warning !== null) terminal.note(warning)
 }
 
 export async function alter(session: Session, { partitions }: { readonly partitions: number }, topic: string) {
@@ -135,10 +125,8 @@ export async function alter(session: Session, { partitions }: { readonly partiti
     const warning = 'New records of a key may go to another partition than its old ones. Partitions cannot be removed.'
     if (!(await session.confirm(`add ${counted(partitions - previous, 'partition')} to ${topic}`, result, [warning])))
       return
-    const topics = [{ name: topic, count: partitions, assignments: null }]
-    const request = { topics, timeoutMs: client.brokerTimeoutMs, validateOnly: false }
-    await client.toController(`topic '${topic}'`, CreatePartitions, request, ({ results }) => results)
-    await untilLed(session, topic, partitions)
+    await createPartitions(client, topic, partitions)
+    await untilUsable(session, topic, partitions)
   }
   await session.show(result, [`Topic ${topic} has ${counted(partitions, 'partition')}.`])
 }
@@ -194,15 +182,8 @@ export async function remove(session: Session, options: { readonly ifExists?: bo
   const lines = table(rows, { TOPIC: row => row.topic, PARTITIONS: row => row.partitions, RECORDS: row => row.records })
   if (!(await session.confirm(`delete ${counted(rows.length, 'topic')}`, rows, lines))) return
   const deleteOne = async (row: (typeof rows)[number]) => {
-    // By id where the broker can: the name may belong to another topic by the time the user agrees.
-    const request = { topics: [{ topicId: row.id }], topicNames: [row.topic], timeoutMs: client.brokerTimeoutMs }
-    await client.toController(`topic '${row.topic}'`, DeleteTopics, request, ({ responses }) => responses)
+    await deleteTopic(client, row.topic, row.id)
     return row
   }
   await session.changeEach(rows, deleteOne, ({ topic }) => `Deleted topic ${topic}.`)
-}
-
-function expectNotInternal(topics: readonly Topic[]): void {
-  const internal = topics.find(({ isInternal }) => isInternal)
-  if (internal) throw new Failure(`topic '${internal.name}' is internal, and the cluster needs it as it is`)
 }

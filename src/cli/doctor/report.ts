@@ -1,21 +1,6 @@
-import type { Finding } from '../../admin/doctor/finding.js'
+import type { Report } from '../../admin/doctor/finding.js'
 import { counted } from '../../runtime/counted.js'
 import { printable } from '../../runtime/printable.js'
-
-export interface Check {
-  readonly name: string
-  readonly status: 'ok' | 'skipped' | Finding['severity']
-  /** What the check saw, or why it was skipped. */
-  readonly detail: string
-}
-
-export interface Report {
-  /** No finding is an error. */
-  readonly ok: boolean
-  readonly checks: readonly Check[]
-  /** Errors come first. */
-  readonly findings: readonly Finding[]
-}
 
 /** Up to 100 characters that end with a word, or one longer word. */
 const LINE = /\S.{0,99}(?= |$)|\S+/g

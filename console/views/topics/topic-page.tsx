@@ -1,0 +1,118 @@
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import type { PartitionRow, TopicDetail } from '#src/console/api/topics/types.js'
+import {
+  Button,
+  Card,
+  type Column,
+  Empty,
+  formatBytes,
+  formatNumber,
+  Gaps,
+  Loaded,
+  links,
+  NONE,
+  Page,
+  Stat,
+  Stats,
+  Table,
+  TopicTabs,
+  url,
+  useData,
+} from '../../ui/index.js'
+import { ActivityCharts, GROUP_COLUMNS, HEALTH, HealthBadge, SIZE } from './activity.js'
+import { DeleteDialog, PartitionsDialog } from './dialogs.js'
+
+export function TopicPage({ name }: { name: string }) {
+  const detail = useData<TopicDetail>(url('/api/topic', { topic: name }), { pollMs: 2000 })
+  // A dialog keeps the topic with which it was opened, also if another topic gets its name meanwhile.
+  const [dialog, setDialog] = useState<ComponentChildren>(null)
+  const close = () => setDialog(null)
+  const { data } = detail
+  const actions = data && !data.topic.isInternal && (
+    <>
+      <Button writes onClick={() => setDialog(<PartitionsDialog detail={data} onClose={close} />)}>
+        Add partitions
+      </Button>
+      <Button writes kind="danger" onClick={() => setDialog(<DeleteDialog detail={data} onClose={close} />)}>
+        Delete topic
+      </Button>
+    </>
+  )
+  return (
+    <Page title={name} back={{ label: 'Topics', href: '/topics' }} actions={actions}>
+      <TopicTabs topic={name} current="overview" />
+      <Loaded of={detail}>{loaded => <Overview {...loaded} />}</Loaded>
+      {dialog}
+    </Page>
+  )
+}
+
+function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail) {
+  return (
+    <>
+      <Gaps gaps={gaps} />
+      <Stats>
+        <Stat label="Messages" value={formatNumber(topic.messages)} />
+        <Stat label="Size" value={formatBytes(topic.bytes)} />
+        <Stat label="Partitions" value={formatNumber(topic.partitions)} />
+        <Stat label="Replicas" value={topic.replicas} />
+        <Stat label="Health" value={<HealthBadge health={topic.health} />} />
+      </Stats>
+      <ActivityCharts history={history} />
+      <Card title="Partitions">
+        <Table
+          label="Partitions"
+          pageSize={25}
+          rows={partitions}
+          columns={columnsOf(topic.name)}
+          rowKey={row => row.partition}
+        />
+      </Card>
+      <Card title="Groups">
+        <Table
+          label="Groups"
+          prefix="groups"
+          sort="-lag"
+          rows={groups}
+          columns={GROUP_COLUMNS}
+          rowKey={row => row.group}
+          empty={<Empty title="No group has offsets in this topic" />}
+        />
+      </Card>
+      <p class="hint">
+        Topic id <code>{id}</code>
+      </p>
+    </>
+  )
+}
+
+function columnsOf(topic: string): Column<PartitionRow>[] {
+  return [
+    {
+      title: 'Partition',
+      value: row => row.partition,
+      cell: ({ partition }) => (
+        <a href={links.messages(topic, { partition })} aria-label={`Messages of partition ${partition}`}>
+          {partition}
+        </a>
+      ),
+    },
+    HEALTH,
+    {
+      title: 'Leader',
+      isOptional: true,
+      value: row => row.leader,
+      cell: ({ leader }) => (leader === null ? NONE : <a href={links.node(leader)}>Node {leader}</a>),
+    },
+    { title: 'Replicas', isOptional: true, cell: row => row.replicas.join(', ') },
+    {
+      title: 'In sync',
+      isOptional: true,
+      cell: row => row.replicas.filter(id => row.isr.includes(id)).join(', ') || NONE,
+    },
+    { title: 'Start offset', isNumeric: true, isOptional: true, value: row => row.start },
+    { title: 'End offset', isNumeric: true, value: row => row.end },
+    SIZE,
+  ]
+}

@@ -1,0 +1,71 @@
+/** Kafka's protocol has no rates and no history. Both come from the samples that open pages cause. */
+import { sum } from '../../../admin/lists.js'
+import { worstHealth } from '../../../admin/partition-health.js'
+import type { Millis } from '../../../runtime/ports.js'
+import type { Sample, SampledTopic } from './sample.js'
+import type { HistoryPoint, TopicRow } from './types.js'
+
+const HISTORY_MS: Millis = 600_000
+/** The average over a longer time is not the current rate. */
+const RATE_MS_MAX: Millis = 60_000
+
+export interface Activity extends Sample {
+  /** In the order of `topics`. */
+  readonly rows: readonly TopicRow[]
+  /** The total rate and the highest lag of the topics. */
+  readonly history: readonly HistoryPoint[]
+}
+
+/** `countsInternal`: whether the history includes internal topics. */
+export function activityOf(sample: Sample, previous: Activity | null, countsInternal: boolean): Activity {
+  const { time } = sample
+  const elapsedMs = time - (previous?.time ?? time)
+  const hasRates = elapsedMs > 0 && elapsedMs <= RATE_MS_MAX
+  const before = new Map(hasRates ? previous!.topics.map(topic => [topic.name, topic]) : [])
+  const rows = sample.topics.map(topic => rowOf(topic, rateOf(topic, before.get(topic.name), elapsedMs)))
+  const counted = rows.filter(({ isInternal }) => countsInternal || !isInternal)
+  const point = { time, rate: knownTotal(counted.map(row => row.rate)), lag: highest(counted.map(row => row.lag)) }
+  const older = previous?.history.filter(one => one.time < time && one.time >= time - HISTORY_MS) ?? []
+  return { ...sample, rows, history: [...older, point] }
+}
+
+function rowOf({ name, isInternal, partitions, groups }: SampledTopic, rate: number | null): TopicRow {
+  return {
+    name,
+    isInternal,
+    partitions: partitions.length,
+    replicas: partitions[0]?.replicas.length ?? 0,
+    health: worstHealth(partitions.map(({ health }) => health)),
+    messages: total(partitions.map(({ start, end }) => distance(start, end))),
+    bytes: total(partitions.map(({ bytes }) => bytes)),
+    rate,
+    lag: highest(groups.map(({ lag }) => lag)),
+  }
+}
+
+function rateOf(topic: SampledTopic, before: SampledTopic | undefined, elapsedMs: Millis): number | null {
+  if (before?.id !== topic.id) return null
+  const endOf = ({ partitions }: SampledTopic) => total(partitions.map(({ end }) => end))
+  const added = distance(endOf(before), endOf(topic))
+  return added === null ? null : Math.round((added * 100_000) / elapsedMs) / 100
+}
+
+/** An unclean election can move the end of a log back. */
+function distance(from: number | null, to: number | null): number | null {
+  return from === null || to === null ? null : Math.max(0, to - from)
+}
+
+/** Null if any part is unknown. */
+function total(parts: readonly (number | null)[]): number | null {
+  return parts.includes(null) ? null : knownTotal(parts)
+}
+
+/** Null if there are parts, and all are unknown. */
+export function knownTotal(parts: readonly (number | null)[]): number | null {
+  const known = parts.filter(part => part !== null)
+  return known.length === 0 && parts.length > 0 ? null : sum(known)
+}
+
+function highest(values: readonly (number | null)[]): number | null {
+  return values.reduce((most, value) => (value === null ? most : Math.max(most ?? 0, value)), null)
+}

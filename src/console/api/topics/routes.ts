@@ -1,0 +1,78 @@
+import { topicNames } from '../../../admin/partitions.js'
+import { createPartitions, createTopic, deleteTopic, expectNotInternal, untilLed } from '../../../admin/topics.js'
+import { parseProperties } from '../../../config/properties.js'
+import { HttpError, type HttpRequest } from '../../../http/route.js'
+import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { bodyOf, integer, nonEmpty, optional, queryOf, text } from '../fields.js'
+import type { TopicChange, TopicDetail, TopicList } from './types.js'
+import { topicsNamed, watchesOf } from './watches.js'
+
+const partitionCount = integer(1, 2 ** 31 - 1)
+
+export function topicRoutes(): ConsoleRoute[] {
+  return [
+    { method: 'GET', path: '/api/topic-names', handle: (_request, { client }) => topicNames(client) },
+    { method: 'GET', path: '/api/topics', handle: list },
+    { method: 'POST', path: '/api/topics', handle: create },
+    { method: 'GET', path: '/api/topic', handle: describe },
+    { method: 'PATCH', path: '/api/topic', handle: addPartitions },
+    { method: 'DELETE', path: '/api/topic', handle: remove },
+  ]
+}
+
+async function list(_request: HttpRequest, context: ConsoleContext): Promise<TopicList> {
+  const { rows, gaps } = await watchesOf(context).read(null)
+  return { topics: rows, gaps }
+}
+
+async function describe(request: HttpRequest, context: ConsoleContext): Promise<TopicDetail> {
+  const { topics, rows, history, gaps } = await watchesOf(context).read(queryOf(request, { topic: nonEmpty }).topic)
+  const { id, partitions, groups } = topics[0]!
+  return { id, topic: rows[0]!, partitions, groups, history, gaps }
+}
+
+/** `configs` is the text of a properties file. */
+async function create(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
+  const {
+    topic,
+    configs = '',
+    ...counts
+  } = await bodyOf(request, {
+    topic: nonEmpty,
+    partitions: optional(partitionCount),
+    replicationFactor: optional(integer(1, 2 ** 15 - 1)),
+    configs: optional(text),
+  })
+  const parsed = parseProperties(configs.trim(), 'configs')
+  if (!parsed.ok) throw new HttpError(400, 'configs: expected one name=value on each line')
+  const count = await createTopic(context.client, topic, { ...counts, config: [...parsed.properties] })
+  return untilUsable(context, topic, count)
+}
+
+async function addPartitions(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
+  const { topic, id, partitions } = await bodyOf(request, { topic: nonEmpty, id: nonEmpty, partitions: partitionCount })
+  await expectChangeable(context, topic, id)
+  await createPartitions(context.client, topic, partitions)
+  return untilUsable(context, topic, partitions)
+}
+
+async function remove(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
+  const { topic, id } = queryOf(request, { topic: nonEmpty, id: nonEmpty })
+  await expectChangeable(context, topic, id)
+  await deleteTopic(context.client, topic, id)
+  watchesOf(context).expire(topic)
+  return { warning: null }
+}
+
+/** `id` is that of the topic which the user saw. */
+async function expectChangeable({ client }: ConsoleContext, name: string, id: string): Promise<void> {
+  const topics = await topicsNamed(client, name)
+  expectNotInternal(topics)
+  if (topics[0]!.id !== id) throw new HttpError(409, `${name} was deleted and created again. Nothing was changed.`)
+}
+
+async function untilUsable(context: ConsoleContext, topic: string, partitions: number): Promise<TopicChange> {
+  const warning = await untilLed(context.client, topic, partitions)
+  watchesOf(context).expire(topic)
+  return { warning }
+}

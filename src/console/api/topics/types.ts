@@ -1,0 +1,62 @@
+/** In all of these types, null stands for a number that is unknown. */
+import type { Health } from '../../../admin/partition-health.js'
+
+export interface TopicRow {
+  readonly name: string
+  readonly isInternal: boolean
+  readonly partitions: number
+  readonly replicas: number
+  readonly health: Health
+  /** The number of offsets, which includes transaction markers and the gaps of compaction. */
+  readonly messages: number | null
+  /** Of one copy. */
+  readonly bytes: number | null
+  /** Messages per second since the previous sample. */
+  readonly rate: number | null
+  /** Of the slowest group. Also null if no group has offsets. */
+  readonly lag: number | null
+}
+
+export interface PartitionRow {
+  readonly partition: number
+  readonly leader: number | null
+  readonly replicas: readonly number[]
+  readonly isr: readonly number[]
+  readonly health: Health
+  readonly start: number | null
+  readonly end: number | null
+  readonly bytes: number | null
+}
+
+export interface TopicGroup {
+  readonly group: string
+  readonly state: string
+  readonly lag: number | null
+}
+
+export interface HistoryPoint {
+  /** Milliseconds since 1970. */
+  readonly time: number
+  readonly rate: number | null
+  readonly lag: number | null
+}
+
+export interface TopicList {
+  readonly topics: readonly TopicRow[]
+  /** Sentences that say why numbers are unknown. */
+  readonly gaps: readonly string[]
+}
+
+export interface TopicDetail {
+  readonly id: string
+  readonly topic: TopicRow
+  readonly partitions: readonly PartitionRow[]
+  readonly groups: readonly TopicGroup[]
+  readonly history: readonly HistoryPoint[]
+  readonly gaps: readonly string[]
+}
+
+export interface TopicChange {
+  /** The change was made, but clients cannot use it yet. */
+  readonly warning: string | null
+}
