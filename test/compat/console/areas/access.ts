@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict'
+import { findAcls, inWords } from '#src/admin/acls.js'
+import { allQuotas } from '#src/admin/quotas.js'
+import { credentials } from '#src/admin/users.js'
+import { startBroker } from '#src/index.js'
+import { eventually } from '../../suite.js'
+import type { ConsoleSuite } from '../suite.js'
+import { MARKUP } from '../tab.js'
+
+const user = `access-${MARKUP}`
+
+const becomes = (read: () => Promise<unknown>, expected: unknown) =>
+  eventually(async () => assert.deepEqual(await read(), expected))
+
+export async function checks({ check, client, defer }: ConsoleSuite): Promise<void> {
+  await check('a user is added, changed and deleted', async tab => {
+    const stored = async () => (await credentials(client)).filter(one => one.user === user).map(one => one.mechanism)
+    await tab.open('/access')
+    await tab.click('Add user')
+    await tab.fill({ Name: user, Password: 'first', 'Password again': 'frist' })
+    await tab.click('Save')
+    await tab.see('The passwords differ.')
+    await tab.audit('user-dialog')
+    await tab.fill({ 'Password again': 'first' })
+    await tab.submit('Save')
+    await becomes(stored, ['SCRAM-SHA-256', 'SCRAM-SHA-512'])
+    await tab.click(`Edit ${user}`)
+    await tab.fill({ Password: 'second', 'Password again': 'second', 'SCRAM-SHA-256': false })
+    await tab.submit('Save')
+    await becomes(stored, ['SCRAM-SHA-512'])
+    await tab.audit('users')
+    await tab.click(`Delete ${user}`)
+    await tab.submit('Delete')
+    await becomes(stored, [])
+  })
+
+  await check('ACLs are added and changed, and exactly one is deleted', async tab => {
+    const principal = `User:${user}`
+    const stored = async () =>
+      inWords(await findAcls(client, { principal })).map(one => `${one.pattern} ${one.operation}`)
+    const nameOf = (operation: string) => `${principal}: allow ${operation} on topic access-orders from any host`
+    await tab.open('/access?tab=acls')
+    await tab.click('Add ACL')
+    await tab.fill({ Principal: user, 'Resource name': 'access-orders', read: true, write: true, all: true })
+    await tab.audit('acl-dialog')
+    await tab.submit('Save')
+    await tab.click(`Edit ${nameOf('write')}`)
+    await tab.fill({ 'Match as': 'prefixed', write: false, all: true })
+    await tab.submit('Save')
+    await becomes(stored, ['literal all', 'literal read', 'prefixed all'])
+    await tab.audit('acls')
+    await tab.click(`Delete ${nameOf('all')}`)
+    await tab.submit('Delete')
+    await becomes(stored, ['literal read', 'prefixed all'])
+  })
+
+  await check('a quota is added, changed and deleted', async tab => {
+    const entity = { user, 'client-id': null }
+    const stored = async () => (await allQuotas(client)).filter(quota => quota.entity.user === user)
+    await tab.open('/access?tab=quotas')
+    await tab.click('Add quota')
+    await tab.fill({ 'Applies to': 'user client-id', User: user, 'Produce (bytes/s)': '1048576' })
+    await tab.audit('quota-dialog')
+    await tab.submit('Save')
+    await tab.see('produce 1 MiB/s')
+    await tab.audit('quotas')
+    await tab.click(`Edit user ${user} with default client`)
+    await tab.fill({ 'Produce (bytes/s)': '', 'Request time (%)': '12.5' })
+    await tab.submit('Save')
+    await becomes(stored, [{ entity, values: { request_percentage: 12.5 } }])
+    await tab.see('12.5 % request time')
+    await tab.click(`Delete user ${user} with default client`)
+    await tab.submit('Delete')
+    await becomes(stored, [])
+  })
+
+  await check('the page tells a missing authorizer from a missing permission', async tab => {
+    const open = await startBroker({ console: true })
+    defer(() => open.close())
+    await tab.open('/access?tab=acls', open.consoleUrl!)
+    await tab.see('This cluster has no authorizer')
+    await tab.audit('no-authorizer')
+    const guarded = await startBroker({ console: true, users: { guest: 'secret' }, acls: [] })
+    defer(() => guarded.close())
+    await tab.open('/access?tab=acls', guarded.consoleUrl!)
+    await tab.logIn('guest', 'secret')
+    await tab.see('Not allowed')
+  })
+}

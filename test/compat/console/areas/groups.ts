@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict'
+import { groupOffsets } from '#src/admin/group-offsets.js'
+import { findGroup } from '#src/admin/groups.js'
+import { GROUP_TYPES, joinIdle } from '../../../support/idle-member.js'
+import type { ConsoleSuite } from '../suite.js'
+import { MARKUP } from '../tab.js'
+
+const topic = 'groups-jobs'
+
+export async function checks({ check, client, ottla }: ConsoleSuite): Promise<void> {
+  await ottla(['topics', 'create', topic, '-p', '2'])
+  const produceTen = () => ottla(['produce', topic, '-p', '0'], 'x\n'.repeat(10))
+  const stored = async (group: string, type?: string) =>
+    (await groupOffsets(client, group, type).read()).map(({ offset }) => offset)
+  await produceTen()
+
+  await check('each type of group shows its member, and is reset after that has left', async tab => {
+    for (const type of GROUP_TYPES) {
+      const group = `groups-${type}`
+      const leave = await joinIdle(client, type, group, topic)
+      await tab.open(`/groups?filter=groups-&type=${type}`)
+      await tab.seeRows('Groups', [[group, 'Stable', type, /./, '1']])
+      await tab.click(group)
+      await tab.click('Members')
+      await tab.seeRows('Members', [['ottla', /./, /./, `${topic}-0, ${topic}-1`]])
+      if (type === 'classic') await tab.audit('group-members')
+      await tab.click('Reset offsets')
+      await tab.fill({ 'Reset to': 'offset', Offset: '4' })
+      await tab.click('Preview')
+      assert.ok(await tab.dialog.getByRole('button', { name: 'Reset 2 offsets' }).isDisabled())
+      await leave()
+      await tab.submit('Reset 2 offsets')
+      assert.deepEqual(await stored(group, type), [4, 0])
+    }
+    await tab.open(`/groups?topic=${topic}`)
+    await tab.seeRows(
+      'Groups',
+      GROUP_TYPES.map(type => [`groups-${type}`, 'Empty', type, topic, '0', '6']),
+    )
+    await tab.audit('groups')
+  })
+
+  await check('a reset applies its preview, and a group is deleted by keyboard', async tab => {
+    const group = `../${MARKUP}`
+    await groupOffsets(client, group).write([{ topic, partition: 0, offset: 5 }])
+    await tab.open(`/groups?topic=${topic}`)
+    await tab.click(group)
+    await tab.seeRows('Partitions', [[topic, '0', '–', '5', '10', '5']])
+    await tab.audit('group')
+    await tab.click('Reset offsets')
+    const preview = async (to: string, offset: string, more = {}) => {
+      await tab.fill({ 'Reset to': to, Partitions: '0', ...more })
+      if (to === 'time') await tab.audit('group-reset')
+      await tab.click('Preview')
+      await tab.seeRows('New offsets', [[`${topic}-0`, '5', offset]])
+      if (to !== 'latest') await tab.click('Back')
+    }
+    await preview('earliest', '0')
+    await preview('shift', '3', { 'Shift by': '-2' })
+    await preview('time', '10', { Time: '2200-01-01T00:00' })
+    await preview('latest', '10')
+    await tab.audit('group-preview')
+    await produceTen()
+    await tab.submit('Reset 1 offset')
+    assert.deepEqual(await stored(group), [10])
+    for (const name of ['Delete group', 'Delete']) {
+      await tab.tabTo(tab.page.getByRole('button', { name, exact: true }))
+      await tab.page.keyboard.press('Enter')
+    }
+    await tab.see(`Deleted group ${group}.`)
+    assert.equal(await findGroup(client, group), null)
+  })
+}

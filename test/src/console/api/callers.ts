@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict'
+import { after } from 'node:test'
+import { Client } from '#src/admin/client.js'
+import { accessOfFile } from '#src/admin/dial-security.js'
+import { settingsOf } from '#src/admin/settings.js'
+import { startBroker } from '#src/index.js'
+import type { AclRule } from '#src/testing/security-options.js'
+
+/** Calls the routes below /api/: with POST if there is a body. */
+export function callerOf(consoleUrl: string, key?: string) {
+  const headers = { 'content-type': 'application/json', ...(key && { authorization: `Bearer ${key}` }) }
+  const send = async (path: string, body: unknown, status: number) => {
+    const request = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) }
+    const response = await fetch(`${consoleUrl}/api/${path}`, { headers, ...request })
+    const text = await response.text()
+    assert.equal(response.status, status, `${path}: ${text.slice(0, 500)}`)
+    return JSON.parse(text)
+  }
+  return {
+    ok: <T>(path: string, body?: unknown): Promise<T> => send(path, body, 200),
+    fails: async (status: number, message: RegExp, path: string, body?: unknown) =>
+      assert.match((await send(path, body, status)).error, message),
+  }
+}
+
+/** A broker for the tests of one file. `admin` and `client` may do everything, `guest` only what the rules allow. */
+export async function startGuarded(rules: readonly Omit<AclRule, 'user'>[]) {
+  const password = 'secret'
+  const acls = rules.map(rule => ({ ...rule, user: 'guest' }))
+  const kafka = await startBroker({
+    console: true,
+    users: { admin: password, guest: password },
+    superUsers: ['admin'],
+    acls,
+  })
+  const properties = `security.protocol=SASL_PLAINTEXT
+sasl.mechanism=PLAIN
+sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="${password}";`
+  const settings = await settingsOf({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 })
+  const client = new Client({ ...settings, security: await accessOfFile('admin', Buffer.from(properties)) }, () => {})
+  after(() => {
+    client.close()
+    return kafka.close()
+  })
+  const logIn = async (username: string) => {
+    const { key } = await callerOf(kafka.consoleUrl!).ok<{ key: string }>('session', { username, password })
+    return callerOf(kafka.consoleUrl!, key)
+  }
+  return { kafka, client, admin: await logIn('admin'), guest: await logIn('guest') }
+}
