@@ -1,10 +1,12 @@
 import { accessRoutes } from './api/access/routes.js'
 import { configRoutes } from './api/configs/routes.js'
 import { groupRoutes } from './api/groups/routes.js'
+import { healthRoutes } from './api/health/routes.js'
 import { messageRoutes } from './api/messages/routes.js'
 import { nodeRoutes } from './api/nodes/routes.js'
 import { schemaRoutes } from './api/schemas/routes.js'
 import { timelineRoutes } from './api/timeline/routes.js'
+import { topicRoutes } from './api/topics/routes.js'
 import type { ConsoleRoute } from './route.js'
 
 /** The routes of all views. */
@@ -13,9 +15,11 @@ export function consoleRoutes(): ConsoleRoute[] {
     ...accessRoutes(),
     ...configRoutes(),
     ...groupRoutes(),
+    ...healthRoutes(),
     ...messageRoutes(),
     ...nodeRoutes(),
     ...schemaRoutes(),
     ...timelineRoutes(),
+    ...topicRoutes(),
   ]
 }

@@ -21,6 +21,7 @@ import { endAllProcesses } from './process.js'
 import { processorsMain } from './processors/main.js'
 import { readmeMain } from './readme/main.js'
 import { registryMain } from './registry/main.js'
+import { registryNodesMain } from './registry-nodes/main.js'
 import { securityMain } from './security/main.js'
 import { streamsMain } from './streams/main.js'
 import type { CheckResult, Suite } from './suite.js'
@@ -60,6 +61,7 @@ npm run compat -- manual      runs the examples of the manual, and 200 test file
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
 npm run compat -- registry    compares the schema registry with others, and tests it with serializers
+npm run compat -- registry-nodes  registers schemas on three nodes while they fail
 npm run compat -- console     tests the web console in Chromium
 npm run compat -- telemetry   lets a Java client and librdkafka push their metrics
 npm run compat -- monitoring  tests the dashboard and the alerts with Prometheus
@@ -207,6 +209,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   monitoring: monitoringMain,
   processors: processorsMain,
   registry: registryMain,
+  'registry-nodes': registryNodesMain,
   security: securityMain,
   streams: streamsMain,
   tools: toolsMain,

@@ -1,4 +1,5 @@
 import type { Overview, Report } from '#src/console/api/health/types.js'
+import type { TopicRow } from '#src/console/api/topics/types.js'
 import {
   Card,
   Empty,
@@ -59,7 +60,7 @@ function Activity(overview: Overview) {
             prefix="topics"
             rows={overview.busiestTopics}
             columns={[TOPIC, SIZE, RATE]}
-            rowKey={row => row.name}
+            rowKey={(row: TopicRow) => row.name}
             empty={
               <Empty title="No topics">
                 Create one under <a href="/topics">Topics</a>.

@@ -34,7 +34,7 @@ async function reportOf({ settings, node, signal }: ConsoleContext): Promise<Rep
     // The network resolves names itself. That of a node needs the name to recognize the node's own address.
     resolve: async (host: string) => [host],
     // Tests may have advanced the clock of the node.
-    wallTime: () => node?.parts?.clock.wallTime() ?? wallTime(),
+    wallTime: () => node?.parts?.ports.dataClock?.wallTime() ?? wallTime(),
   }
   const report = await examine(settings.bootstrap, client, EXAMINATION_MS)
   const findings = report.findings.map(one => (one.id === 'incomplete' ? { ...one, fix: FIX_OF_INCOMPLETE } : one))

@@ -65,8 +65,8 @@ async function remove(request: HttpRequest, context: ConsoleContext): Promise<To
 }
 
 /** `id` is that of the topic which the user saw. */
-async function expectChangeable({ client }: ConsoleContext, name: string, id: string): Promise<void> {
-  const topics = await topicsNamed(client, name)
+async function expectChangeable(context: ConsoleContext, name: string, id: string): Promise<void> {
+  const topics = await topicsNamed(context, name)
   expectNotInternal(topics)
   if (topics[0]!.id !== id) throw new HttpError(409, `${name} was deleted and created again. Nothing was changed.`)
 }

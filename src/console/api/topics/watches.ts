@@ -1,5 +1,3 @@
-/** Keeps the latest activity of what a user looks at: of all topics, and of some single ones. */
-import type { Client } from '../../../admin/client.js'
 import { findTopics, type Topic } from '../../../admin/partitions.js'
 import { HttpError } from '../../../http/route.js'
 import { now, startTimer } from '../../../runtime/node/real-time.js'
@@ -25,10 +23,11 @@ export function watchesOf(context: ConsoleContext): Watches {
 }
 
 /** `name`: null for all. The topic of the registry counts as internal, because a change of it destroys the registry. */
-export async function topicsNamed(client: Client, name: string | null): Promise<Topic[]> {
+export async function topicsNamed({ client, node }: ConsoleContext, name: string | null): Promise<Topic[]> {
   const topics = await findTopics(client, name === null ? null : [name])
   if (name !== null && topics.length === 0) throw new HttpError(404, `The topic ${name} does not exist.`)
-  return topics.map(topic => (topic.name === '_schemas' ? { ...topic, isInternal: true } : topic))
+  const schemasTopic = node?.parts?.config().get('registry.topic') ?? '_schemas'
+  return topics.map(topic => (topic.name === schemasTopic ? { ...topic, isInternal: true } : topic))
 }
 
 class Watches {
@@ -63,8 +62,8 @@ class Watches {
     const { client } = this.#context
     let latest: Activity | null = null
     return new SharedReading(async () => {
-      const sample = await takeSample(client, await topicsNamed(client, name))
-      const isRecreated = name !== null && latest?.topics[0]!.id !== sample.topics[0]!.id
+      const sample = await takeSample(client, await topicsNamed(this.#context, name))
+      const isRecreated = name !== null && latest?.topics[0]?.id !== sample.topics[0]!.id
       latest = activityOf(sample, isRecreated ? null : latest, name !== null)
       return latest
     }, now)

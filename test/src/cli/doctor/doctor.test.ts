@@ -1,4 +1,5 @@
 /** The command, its output and its parsers. */
+
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,9 +7,10 @@ import { join, resolve } from 'node:path'
 import { after, test } from 'node:test'
 import { addressText } from '#src/admin/address-text.js'
 import { parseAddress } from '#src/admin/doctor/address.js'
+import type { Report } from '#src/admin/doctor/finding.js'
 import { FINDING_IDS } from '#src/admin/doctor/finding.js'
 import { replyOf } from '#src/admin/doctor/probe.js'
-import { type Report, reportJson, reportText } from '#src/cli/doctor/report.js'
+import { reportJson, reportText } from '#src/cli/doctor/report.js'
 import { run } from '../../../compat/process.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { broker, refusing } from './setups.js'

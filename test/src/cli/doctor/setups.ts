@@ -1,4 +1,5 @@
 /** Servers and clients for the tests of the doctor. */
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -10,9 +11,9 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { parseAddress } from '#src/admin/doctor/address.js'
 import type { Client } from '#src/admin/doctor/client.js'
 import { examine } from '#src/admin/doctor/examine.js'
-import type { Finding } from '#src/admin/doctor/finding.js'
+import type { Finding, Report } from '#src/admin/doctor/finding.js'
 import { clientOf } from '#src/cli/doctor/doctor.js'
-import { type Report, reportText } from '#src/cli/doctor/report.js'
+import { reportText } from '#src/cli/doctor/report.js'
 import { renderProperties } from '#src/config/properties.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { askAddress } from '../../../support/cluster-client.js'

@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { TopicRow } from '#src/console/api/topics/types.js'
+import { startBroker } from '#src/index.js'
+import { webCall } from '../../../../support/web-call.js'
+
+test('neither a successor with the same name nor the topic of the registry is deleted', async () => {
+  await using kafka = await startBroker({
+    console: true,
+    topics: ['orders', 'kept'],
+    options: { 'registry.topic': 'kept' },
+  })
+  const urlOf = async (topic: string) => {
+    const url = `${kafka.consoleUrl}/api/topic?topic=${topic}`
+    return `${url}&id=${(await webCall(url)).body.id}`
+  }
+  const remove = async (url: string) => (await webCall(url, { method: 'DELETE' })).status
+  const first = await urlOf('orders')
+  assert.equal(await remove(first), 200)
+  await webCall(`${kafka.consoleUrl}/api/topics`, {}, { topic: 'orders' })
+  assert.deepEqual([await remove(first), await remove(await urlOf('kept'))], [409, 400])
+})
+
+test('a user sees only their topics, and why a number is missing', async () => {
+  const acls = [{ user: 'ANONYMOUS', allow: 'read', topic: 'open' }] as const
+  await using kafka = await startBroker({ console: true, acls, records: { open: ['a', 'b'], closed: ['c'] } })
+  const { topics, gaps } = (await webCall(`${kafka.consoleUrl}/api/topics`)).body
+  assert.deepEqual(
+    (topics as TopicRow[]).map(({ name, messages, bytes }) => [name, messages, bytes]),
+    [['open', 2, null]],
+  )
+  assert.deepEqual(gaps, ['Sizes need the permission Describe on the cluster.'])
+  assert.equal((await webCall(`${kafka.consoleUrl}/api/topic?topic=closed`)).status, 403)
+})
