@@ -112,24 +112,40 @@ export class SchemasTopic {
     const now = clock.now()
     if (this.leader !== null && now - this.#confirmedAt < METADATA_LEASE_MS) return true
     if (now - this.#confirmingSince >= METADATA_LEASE_MS) return false
-    return (await within(clock, METADATA_LEASE_MS, this.#confirm())) !== LATE
+    return (await within(clock, METADATA_LEASE_MS, this.#confirm())) === true
   }
 
   readonly #confirm = sharedRuns(async () => {
     this.#confirmingSince = this.#parts.ports.clock.now()
-    await this.#broker.catchUp()
-    this.#confirmedAt = this.#confirmingSince
+    const [isReplaced] = await Promise.all([this.#isReplaced(), this.#broker.catchUp()])
+    if (!isReplaced) this.#confirmedAt = this.#confirmingSince
     this.#confirmingSince = Infinity
+    return !isReplaced
   })
+
+  /** A replaced leader may also take itself for the active controller, so it asks its followers for a newer epoch. */
+  async #isReplaced(): Promise<boolean> {
+    const { leader } = this
+    if (leader === null || this.localEnd(leader) < 0) return false
+    const followers = this.#image!.partitions[0]!.isr.filter(nodeId => nodeId !== leader.nodeId)
+    const first = Promise.any(followers.map(nodeId => this.#listOffset({ ...leader, nodeId }, LATEST))).catch(
+      () => null,
+    )
+    const result = await within(this.#parts.ports.clock, METADATA_LEASE_MS, first)
+    return result === LATE || result?.errorCode === ErrorCode.FENCED_LEADER_EPOCH
+  }
 
   /** A new leader refuses `end` until its high watermark covers all that earlier leaders have committed. */
   async offset(leader: Leader, which: 'start' | 'end'): Promise<number> {
-    const timestamp = which === 'end' ? LATEST : EARLIEST
+    return successful(await this.#listOffset(leader, which === 'end' ? LATEST : EARLIEST)).offset
+  }
+
+  async #listOffset(leader: Leader, timestamp: number) {
     const { topics } = await this.#call(leader, ListOffsets, {
       replicaId: -1,
       topics: [{ name: this.name, partitions: [{ partitionIndex: 0, currentLeaderEpoch: leader.epoch, timestamp }] }],
     })
-    return successful(topics[0]!.partitions[0]!).offset
+    return topics[0]!.partitions[0]!
   }
 
   /** Does not wait for records. Null if the leader's log does not continue what was read before. */

@@ -92,7 +92,7 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
   readonly #readCurrent = async (): Promise<void> => {
     const isConfirmed = !this.#reader.isClosed && (await this.#options.topic.confirmLeader())
     await this.#reader.read()
-    if (!isConfirmed) throw new Error('no controller confirms its leader')
+    if (!isConfirmed) throw new Error('this node cannot confirm who leads it')
     this.#isCutOff = false
   }
 

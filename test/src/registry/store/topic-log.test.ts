@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { type HttpRequest, json } from '#src/http/route.js'
 import { withConfirmedAbsence } from '#src/registry/confirmed-absence.js'
@@ -138,6 +139,15 @@ test('reads see the writes of other nodes, share requests, and use the memory wi
     () => get(12),
     status => status === 404,
   )
+})
+
+test('a leader is not confirmed while its followers know a newer epoch', async t => {
+  const { nodes, broker } = await startNodes(t, { brokers: 2 })
+  await (await openLog(t, broker)).write(add('a'))
+  const leader = nodes.find(({ nodeId }) => nodeId === new SchemasTopic(broker).leader!.nodeId)!.running!
+  await until(() => new SchemasTopic(leader).confirmLeader(), Boolean)
+  const fenced = async () => ({ topics: [{ partitions: [{ errorCode: ErrorCode.FENCED_LEADER_EPOCH }] }] })
+  assert.equal(await new SchemasTopic(intercepted(leader, fenced)).confirmLeader(), false)
 })
 
 test('a full registry refuses additions and accepts deletions', async t => {
