@@ -43,7 +43,7 @@ export const avroSteps = formatSteps('avro', {
     primitive: ['long', 'int', 'float', 'string', 'bytes'].map(avro),
     union: [['null', 'int'], 'int', ['long', 'null'], ['null', 'int', 'string']].map(avro),
     field: [record('R'), field('int'), field('int', { default: 1 }), field('int', { name: 'b', aliases: ['a'] })],
-    enum: [choice(['A', 'B']), choice(['A']), choice(['A'], { default: 'A' })],
+    choice: [choice(['A', 'B']), choice(['A']), choice(['A'], { default: 'A' })],
     fixed: [fixed('F', 1), fixed('F', 2), fixed('x.F', 1), fixed('G', 1, { aliases: ['F'] })],
     collection: [
       { type: 'array', items: 'long' },

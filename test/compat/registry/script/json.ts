@@ -26,7 +26,7 @@ export const jsonSteps = formatSteps('json', {
     type: [NUMBER, { type: 'integer' }, { type: ['number', 'null'] }, {}, false].map(json),
     string: typed('string', { maxLength: 9 }, { maxLength: 5 }, { minLength: 1 }, { pattern: '^a' }),
     number: typed('number', { minimum: 0 }, { exclusiveMaximum: 5 }, { multipleOf: 2 }, { multipleOf: 4 }),
-    enum: [{ enum: ['a', 'b'] }, { enum: ['a'] }, { const: 'a' }, { ...TEXT, enum: ['a', 'b'] }].map(json),
+    choice: [{ enum: ['a', 'b'] }, { enum: ['a'] }, { const: 'a' }, { ...TEXT, enum: ['a', 'b'] }].map(json),
     object: typed(
       'object',
       { properties: { a: TEXT } },
