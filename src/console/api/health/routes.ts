@@ -26,15 +26,14 @@ export function healthRoutes(): ConsoleRoute[] {
 }
 
 /** The checks of `ottla doctor`, with the connection and the permissions of the user. */
-async function reportOf({ settings, node, signal }: ConsoleContext): Promise<Report> {
+async function reportOf({ settings, signal }: ConsoleContext): Promise<Report> {
   const client = {
     ...settings,
     signal,
     options: new Map(),
     // The network resolves names itself. That of a node needs the name to recognize the node's own address.
     resolve: async (host: string) => [host],
-    // Tests may have advanced the clock of the node.
-    wallTime: () => node?.parts?.ports.dataClock?.wallTime() ?? wallTime(),
+    wallTime,
   }
   const report = await examine(settings.bootstrap, client, EXAMINATION_MS)
   const findings = report.findings.map(one => (one.id === 'incomplete' ? { ...one, fix: FIX_OF_INCOMPLETE } : one))
