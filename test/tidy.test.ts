@@ -75,7 +75,7 @@ interface Source {
 
 function sourcesOf(folder: string): Source[] {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter(entry => entry.isFile() && entry.name.endsWith('.ts'))
+    .filter(entry => entry.isFile() && /\.tsx?$/.test(entry.name))
     .map(entry => `${entry.parentPath}/${entry.name}`)
     .filter(path => !path.includes('node_modules'))
     .map(path => {
@@ -86,7 +86,8 @@ function sourcesOf(folder: string): Source[] {
 
 const layers = LAYERS.flatMap(sourcesOf)
 const tests = sourcesOf('test')
-const all = [...layers, ...tests]
+const page = sourcesOf('console')
+const all = [...layers, ...page, ...tests]
 
 function importsOf(source: Source): string[] {
   return [...source.text.matchAll(/(?:from|import)\s*\(?\s*'([^']+)'/g)].map(match => match[1]!)
@@ -149,6 +150,11 @@ test('folders of src depend on each other in one direction, except for types', (
     }
   }
   expectNone(problems, 'Pass it to the constructor instead; broker.ts connects the parts. Or import only its type.')
+})
+
+test('the page of the console has no code of the server', () => {
+  const problems = page.filter(({ text }) => /^import (?!type )[^']*'(#|node:)/m.test(text)).map(({ path }) => path)
+  expectNone(problems, 'Import only types.')
 })
 
 test('the world is touched only through ports', () => {
