@@ -33,7 +33,10 @@ export function AclDialog({ row, onClose }: EditorProps<AclRow>) {
   const offered = [...new Set([...(OPERATIONS[acl.resourceType] ?? []), 'all', ...own])]
   const operations = chosen.filter(operation => offered.includes(operation))
   const save = async () => {
-    const common = isCluster ? { ...acl, name: 'kafka-cluster', pattern: 'literal' } : acl
+    // With a pasted space, the ACL would look right and match nothing. Stored names stay as they are.
+    const typed = (key: keyof typeof NEW) => (acl[key] === row?.[key] ? acl[key] : acl[key].trim())
+    const resource = isCluster ? { name: 'kafka-cluster', pattern: 'literal' } : { name: typed('name') }
+    const common = { ...acl, ...resource, principal: typed('principal'), host: typed('host') }
     const acls = operations.map(operation => ({ ...common, operation }))
     await api('POST', '/api/access/acls', { acls, replaces: row ?? undefined })
     notify(`Saved ${formatCount(acls.length, 'ACL')}.`)

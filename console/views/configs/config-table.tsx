@@ -7,6 +7,7 @@ import {
   type Column,
   Dialog,
   Empty,
+  Gaps,
   Loaded,
   Table,
   url,
@@ -14,7 +15,6 @@ import {
   useData,
   useParam,
 } from '../../ui/index.js'
-import { Gaps } from '../shared/gaps.js'
 import { EditDialog, OptionFacts, ResetDialog } from './option-dialogs.js'
 import { sourceText, Value } from './setting.js'
 
@@ -44,7 +44,7 @@ export function ConfigTable(resource: { type: ConfigType; name: string }) {
     <Loaded of={listing}>
       {({ options, gaps }) => (
         <>
-          <Gaps of={gaps} />
+          <Gaps gaps={gaps} />
           <Table
             label="Options"
             filterLabel="Filter options"
@@ -71,7 +71,9 @@ function columnsOf(type: ConfigType, start: (action: Action) => void): Column<Co
   const toneOf = (source: string) => (source === type ? 'good' : source === 'default' ? 'neutral' : 'info')
   const nameCell = ({ name, description }: ConfigOption) => (
     <>
-      <a href={urlWith({ option: name })}>{name}</a>
+      <a href={urlWith({ option: name })} aria-label={name}>
+        {name.split(/(?=\.)/).map(part => [<wbr key={part} />, part])}
+      </a>
       <div class="optional">
         <div class="hint truncate">{description}</div>
       </div>
@@ -80,7 +82,7 @@ function columnsOf(type: ConfigType, start: (action: Action) => void): Column<Co
   const valueCell = (row: ConfigOption) => (
     <div class="option-value">
       <Value of={row} isSecret={row.sensitive} />
-      {row.source !== 'default' && row.overridden[0] && !row.sensitive && (
+      {row.source !== 'default' && row.overridden[0] && row.overridden[0].value !== row.value && !row.sensitive && (
         <div class="hint optional">
           overrides {row.overridden[0].name !== row.name && `${row.overridden[0].name} `}
           <Value of={row.overridden[0]} isSecret={false} />

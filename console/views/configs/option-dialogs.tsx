@@ -1,7 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { ConfigOption, ConfigOutcome, ConfigType } from '#src/console/api/configs/types.js'
-import { api, Badge, Checkbox, Dialog, Facts, Notice, notify, TextField } from '../../ui/index.js'
+import { api, Badge, Checkbox, Dialog, Facts, Notice, notify, TextArea, TextField } from '../../ui/index.js'
 import { inUnits, sourceText, Value } from './setting.js'
+
+/** Their values have several lines, which a password field would join. */
+const PEM_OPTION = /ssl\.(keystore\.key|keystore\.certificate\.chain|truststore\.certificates)$/
 
 interface Props<Option> {
   resource: { readonly type: ConfigType; readonly name: string }
@@ -74,7 +77,11 @@ export function EditDialog({ resource, option, onClose }: Props<ConfigOption | n
           onChange={setName}
         />
       )}
-      {isSecret ? (
+      {PEM_OPTION.test(name.trim()) ? (
+        <div class="secret-lines">
+          <TextArea {...field} required hint="In PEM format. It is never shown again." />
+        </div>
+      ) : isSecret ? (
         <TextField {...field} required type="password" autocomplete="new-password" hint="It is never shown again." />
       ) : (
         <TextField {...field} hint={inUnits(name, value)} />

@@ -3,6 +3,7 @@ import {
   Badge,
   type Column,
   Empty,
+  Gaps,
   Loaded,
   links,
   Select,
@@ -12,7 +13,6 @@ import {
   useData,
   useParam,
 } from '../../ui/index.js'
-import { Gaps } from '../shared/gaps.js'
 import { shortList } from '../shared/lists.js'
 
 /** Old clients may commit offsets with an empty group id. */
@@ -43,7 +43,7 @@ export function GroupList({ topic }: { topic?: string }) {
     <Loaded of={listing}>
       {({ groups, gaps }) => (
         <>
-          <Gaps of={gaps} />
+          <Gaps gaps={gaps} />
           <Table
             label="Groups"
             filterLabel="Filter groups"

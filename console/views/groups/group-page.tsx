@@ -7,6 +7,7 @@ import {
   Dialog,
   Empty,
   formatNumber,
+  Gaps,
   Loaded,
   links,
   NONE,
@@ -23,7 +24,6 @@ import {
   useTab,
 } from '../../ui/index.js'
 import { ConfigTable } from '../configs/config-table.js'
-import { Gaps } from '../shared/gaps.js'
 import { partitionName, shortList } from '../shared/lists.js'
 import { GroupState, NO_NAME } from './group-list.js'
 import { MembersNotice, ResetDialog } from './reset-dialog.js'
@@ -76,7 +76,7 @@ export function GroupPage({ name }: { name: string }) {
       <Loaded of={detail}>
         {group => (
           <>
-            <Gaps of={group.gaps} />
+            <Gaps gaps={group.gaps} />
             <Stats>
               <Stat label="Lag" value={formatNumber(group.lag)} />
               <Stat label="Members" value={formatNumber(group.members.length)} />

@@ -111,8 +111,9 @@ function Preview({ group, plan, onBack, onClose }: Props & { plan: ResetPlan; on
     >
       <MembersNotice group={group} />
       <p>
-        <strong>{group.group}</strong> gets exactly these offsets. Compared with its current ones, it repeats up to{' '}
-        {formatCount(moved(-1), 'message')} and skips up to {formatNumber(moved(1))}.
+        <strong>{group.group}</strong> gets exactly these offsets.
+        {moved(-1) > 0 && ` It repeats up to ${formatCount(moved(-1), 'message')}.`}
+        {moved(1) > 0 && ` It skips up to ${formatCount(moved(1), 'message')}.`}
       </p>
       <Table
         label="New offsets"

@@ -6,6 +6,7 @@ import {
   Empty,
   formatBytes,
   formatNumber,
+  Gaps,
   Loaded,
   links,
   NONE,
@@ -16,7 +17,6 @@ import {
   Stats,
   Table,
 } from '../../ui/index.js'
-import { Gaps } from '../shared/gaps.js'
 import { BrokerState, sizeOf, useBrokers } from './brokers.js'
 
 const PROBLEMS = {
@@ -81,7 +81,7 @@ function Details({ row, gaps }: { row: BrokerRow; gaps: readonly string[] }) {
   return (
     <>
       {row.state !== 'up' && <Notice tone="warning">{PROBLEMS[row.state]}</Notice>}
-      {row.state === 'up' && row.disks === null && <Gaps of={gaps} />}
+      {row.state === 'up' && row.disks === null && <Gaps gaps={gaps} />}
       <Stats>
         <Stat label="Leaders" value={formatNumber(row.leaders)} />
         <Stat label="Replicas" value={formatNumber(row.replicas)} />

@@ -10,13 +10,13 @@ import {
   formatBytes,
   formatCount,
   formatNumber,
+  Gaps,
   Loaded,
   links,
   notify,
   Table,
   useData,
 } from '../../ui/index.js'
-import { Gaps } from '../shared/gaps.js'
 
 export const useBrokers = () => useData<BrokerListing>('/api/nodes/brokers', { pollMs: 3000 })
 
@@ -64,7 +64,7 @@ export function Brokers() {
     <Loaded of={useBrokers()}>
       {({ brokers, electable, gaps }) => (
         <>
-          <Gaps of={gaps} />
+          <Gaps gaps={gaps} />
           <Table label="Brokers" rows={brokers} rowKey={row => row.broker} columns={COLUMNS} />
           <Election count={electable} />
         </>

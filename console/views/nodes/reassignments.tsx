@@ -8,6 +8,7 @@ import {
   Empty,
   formatBytes,
   formatCount,
+  Gaps,
   Loaded,
   links,
   NONE,
@@ -16,7 +17,6 @@ import {
   Table,
   useData,
 } from '../../ui/index.js'
-import { Gaps } from '../shared/gaps.js'
 import { partitionName, shortList } from '../shared/lists.js'
 import { ReassignDialog } from './reassign-dialog.js'
 
@@ -55,7 +55,7 @@ export function Reassignments() {
     <Loaded of={listing}>
       {({ moves, gaps }) => (
         <>
-          <Gaps of={gaps} />
+          <Gaps gaps={gaps} />
           <Table
             label="Reassignments"
             filterLabel="Filter partitions"

@@ -46,7 +46,7 @@ async function optionsOfAnyBroker(survey: Survey): Promise<readonly ConfigOption
   return []
 }
 
-/** The cluster describes only the defaults that are set. A broker knows the others, and the values that they override. */
+/** The cluster describes only the defaults that are set. A broker knows the others, and what they override. */
 function withUnset(set: readonly ConfigOption[], ofBroker: readonly ConfigOption[]): ConfigOption[] {
   const options = new Map(set.map(option => [option.name, option]))
   for (const option of ofBroker) {

@@ -1,13 +1,14 @@
 import type { Client } from '../../../admin/client.js'
+import { Failure } from '../../../admin/failure.js'
 import { consumedPartitions } from '../../../admin/group-lag.js'
-import { groupOffsets } from '../../../admin/group-offsets.js'
+import { type GroupOffsets, groupOffsets } from '../../../admin/group-offsets.js'
 import { expectNoMembers } from '../../../admin/groups.js'
 import { planReset, type ResetTarget } from '../../../admin/offset-reset.js'
 import { rangesOf, within } from '../../../admin/offsets.js'
 import { getPartitions, nameOf } from '../../../admin/partitions.js'
 import { HttpError } from '../../../http/route.js'
 import { getGroup } from './describe.js'
-import type { ResetKind, ResetPlan } from './types.js'
+import type { ResetKind, ResetPlan, ResetRow } from './types.js'
 
 interface ResetQuestion {
   readonly group: string
@@ -46,7 +47,7 @@ export async function applyReset(client: Client, { group, offsets }: ResetPlan):
   expectNoMembers(found)
   const ranges = new Map((await rangesOf(client, offsets, { skipsOffline: true })).map(one => [nameOf(one), one]))
   const stored = groupOffsets(client, group, found.type)
-  const committed = new Map((await stored.read()).map(one => [nameOf(one), one.offset]))
+  const committed = await readByName(stored)
   const outdated = (reason: string) => new HttpError(409, `${reason} Nothing was reset. Preview again.`)
   for (const row of offsets) {
     const name = nameOf(row)
@@ -56,5 +57,20 @@ export async function applyReset(client: Client, { group, offsets }: ResetPlan):
     // A consumer would follow auto.offset.reset, and might skip all records.
     if (within(range, row.offset) !== row.offset) throw outdated(`${name} no longer has offset ${row.offset}.`)
   }
-  await stored.write(offsets)
+  await stored.write(offsets).catch(async error => {
+    if (!(error instanceof Failure)) throw error
+    throw new Failure(`${await effectOf(stored, offsets)} ${error.message}`, error.status, error.code)
+  })
+}
+
+/** The coordinator decides for each topic, so a reset that failed may have changed some offsets. */
+async function effectOf(stored: GroupOffsets, offsets: readonly ResetRow[]): Promise<string> {
+  const committed = await readByName(stored).catch(() => null)
+  if (committed === null) return 'Some offsets may have changed.'
+  const changed = offsets.filter(row => row.offset !== row.previous && committed.get(nameOf(row)) === row.offset)
+  return `Changed ${changed.length} of ${offsets.length} offsets.`
+}
+
+async function readByName(stored: GroupOffsets): Promise<Map<string, number>> {
+  return new Map((await stored.read()).map(one => [nameOf(one), one.offset]))
 }

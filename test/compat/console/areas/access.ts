@@ -41,7 +41,7 @@ export async function checks({ check, client, defer }: ConsoleSuite): Promise<vo
     const nameOf = (operation: string) => `${principal}: allow ${operation} on topic access-orders from any host`
     await tab.open('/access?tab=acls')
     await tab.click('Add ACL')
-    await tab.fill({ Principal: user, 'Resource name': 'access-orders', read: true, write: true, all: true })
+    await tab.fill({ Principal: `${user} `, 'Resource name': ' access-orders', read: true, write: true, all: true })
     await tab.audit('acl-dialog')
     await tab.submit('Save')
     await tab.click(`Edit ${nameOf('write')}`)

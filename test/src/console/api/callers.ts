@@ -23,6 +23,11 @@ export function callerOf(consoleUrl: string, key?: string) {
   }
 }
 
+export async function logIn(consoleUrl: string, username: string, password: string) {
+  const { key } = await callerOf(consoleUrl).ok<{ key: string }>('session', { username, password })
+  return callerOf(consoleUrl, key)
+}
+
 /** A broker for the tests of one file. `admin` and `client` may do everything, `guest` only what the rules allow. */
 export async function startGuarded(rules: readonly Omit<AclRule, 'user'>[]) {
   const password = 'secret'
@@ -42,9 +47,10 @@ sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule require
     client.close()
     return kafka.close()
   })
-  const logIn = async (username: string) => {
-    const { key } = await callerOf(kafka.consoleUrl!).ok<{ key: string }>('session', { username, password })
-    return callerOf(kafka.consoleUrl!, key)
+  return {
+    kafka,
+    client,
+    admin: await logIn(kafka.consoleUrl!, 'admin', password),
+    guest: await logIn(kafka.consoleUrl!, 'guest', password),
   }
-  return { kafka, client, admin: await logIn('admin'), guest: await logIn('guest') }
 }

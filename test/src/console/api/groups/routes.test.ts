@@ -10,6 +10,8 @@ import { startGuarded } from '../callers.js'
 const { kafka, client, admin, guest } = await startGuarded([
   { allow: 'describe', group: 'open' },
   { allow: 'describe', topic: 'jobs' },
+  { allow: 'read', group: 'partly' },
+  { allow: 'read', topic: 'readable' },
 ])
 const START_MS = Date.now() - 60_000
 const produceTen = (topic: string) =>
@@ -114,6 +116,16 @@ test('a user sees and changes only what the ACLs allow', async () => {
   )
   await guest.fails(403, /GROUP_AUTH/, 'groups/delete', { group: 'open' })
   assert.deepEqual(await stored('open'), [2, 1])
+})
+
+test('a reset that the coordinator refuses for one topic says how much it changed', async () => {
+  const group = 'partly'
+  await kafka.createTopics({ readable: 1 })
+  await produceTen('readable')
+  await Promise.all([commit(group, 'jobs', 1), commit(group, 'readable', 2)])
+  const plan = await preview({ group, to: 'latest', partitions: [0] })
+  await guest.fails(403, /^Changed 1 of 2 offsets.*TOPIC_AUTH/, 'groups/reset', plan)
+  assert.deepEqual(await stored(group), [1, 10])
 })
 
 test('without end offsets, a group shows its offsets, no lag, and the reason', async context => {

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { ConfigListing } from '#src/console/api/configs/types.js'
+import type { GroupListing } from '#src/console/api/groups/types.js'
 import type { BrokerListing, MoveListing, MovePlan, Quorum } from '#src/console/api/nodes/types.js'
 import { startCluster } from '#src/index.js'
 import { eventually } from '../../../../compat/suite.js'
-import { callerOf, startGuarded } from '../callers.js'
+import { callerOf, logIn, startGuarded } from '../callers.js'
 
 const guarded = await startGuarded([{ allow: 'describe', topic: 'jobs' }])
 
@@ -37,18 +39,21 @@ test('the routes follow a cluster that loses a node, moves partitions, recovers,
   await becomes(lostBroker, ['up', 1, 3, 0, 1])
   const fault = kafka.fault({ nodeId: lost.nodeId, disconnect: true })
   await becomes(lostBroker, ['unreachable', 1, 3, 0, undefined])
+  await becomes(async () => (await ok<GroupListing>('groups')).gaps, [`Broker ${lost.nodeId} does not respond.`])
+  await eventually(async () => assert.ok((await ok<ConfigListing>('configs?type=cluster')).options.length > 0), 60_000)
+  assert.deepEqual([await ok('access/users'), await ok('access/quotas')], [[], []])
   fault.remove()
   await lost.stop()
   await becomes(lostBroker, ['fenced', 0, 3, 3, undefined])
 
   const single = { topic: 'single', partition: 0 }
-  const stuck = { ...single, previous: [own.nodeId], replicas: [lost.nodeId] }
+  const stuck = { ...single, previous: [own.nodeId], replicas: [lost.nodeId, others[1]!.nodeId] }
   await fails(400, /INVALID_REPLICA_ASSIGNMENT/, 'nodes/reassignments', { partitions: [{ ...stuck, replicas: [9] }] })
   await fails(409, /have changed/, 'nodes/reassignments', { partitions: [{ ...stuck, previous: [9] }] })
   await ok('nodes/reassignments', { partitions: [stuck] })
   await becomes(
     async () => (await moves()).map(one => [one.waitingFor, one.copiedBytes, one.totalBytes]),
-    [[[lost.nodeId], 0, 69]],
+    [[[lost.nodeId], 69, 138]],
   )
   await fails(409, /moving already/, 'nodes/reassignments/preview', toOwn)
   await becomes(async () => (await ok<Quorum>('nodes/quorum')).nodes[lost.nodeId - 1]!.lag! > 0, true)
@@ -83,4 +88,25 @@ test('without a permission on the cluster, a user sees only the brokers', async 
     partitions: [{ ...partition, previous: [1], replicas: [1] }],
   })
   await guest.fails(403, /CLUSTER_AUTH/, 'nodes/reassignments/cancel', { partitions: [partition] })
+})
+
+test('an election needs the permission Alter on the cluster', async context => {
+  const password = 'secret'
+  const kafka = await startCluster({
+    brokers: 2,
+    console: true,
+    users: { admin: password, guest: password },
+    superUsers: ['admin'],
+    acls: [{ user: 'guest', allow: 'describe', topic: 'jobs' }],
+  })
+  context.after(() => kafka.close())
+  await kafka.createTopics({ jobs: { partitions: 1, replicationFactor: 2 } })
+  const admin = await logIn(kafka.consoleUrl!, 'admin', password)
+  const guest = await logIn(kafka.consoleUrl!, 'guest', password)
+  const plan = await admin.ok<MovePlan>('nodes/reassignments/preview', { topic: 'jobs', brokers: [1, 2] })
+  const partitions = plan.partitions.map(one => ({ ...one, replicas: [...one.previous].reverse() }))
+  await admin.ok('nodes/reassignments', { partitions })
+  await eventually(async () => assert.equal((await guest.ok<BrokerListing>('nodes/brokers')).electable, 1), 60_000)
+  await guest.fails(403, /CLUSTER_AUTH/, 'nodes/elect-leaders', {})
+  assert.deepEqual(await admin.ok('nodes/elect-leaders', {}), { elected: 1 })
 })
