@@ -29,7 +29,13 @@ const brokerModules =
   /dist\/(protocol|storage)\/|dist\/src\/(?!(admin|cli|console|control|http|metrics|registry|runners|telemetry|testing)\/|index\.|main\.|security\/(tls|sasl)\/|runtime\/node\/tls)/
 
 /** Other commands use these, too. As scripts of their own, they would make each start read more files. */
-const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|say)\.js/
+const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|say|signals)\.js/
+
+/** Small modules that each start needs, but that other scripts use too. */
+const startModules = /dist\/src\/(admin\/exposure|testing\/node-servers)\.js/
+/** The same for each embedded broker. */
+const dataModules =
+  /dist\/src\/control\/data\/(fetched-batches|operation|partitioner|place|record-input|topic-input)\.js/
 
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {
@@ -171,8 +177,9 @@ export default [
       chunkFileNames: '[name].cjs',
       codeSplitting: {
         groups: [
-          { name: 'broker', test: brokerModules },
+          { name: 'broker', test: id => brokerModules.test(id) || startModules.test(id) },
           { name: 'program', test: programModules },
+          { name: 'data', test: dataModules },
         ],
       },
       // Functions that V8 takes from its cache cannot import.
