@@ -99,8 +99,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Brok
     stop: () => {
       phase = 'stopping'
       endStart(new Error('the node was stopped before it was ready'))
-      stopping ??= running?.stop() ?? Promise.resolve()
-      void stopping.then(() => ports.onRun?.(broker))
+      stopping ??= running?.stop().finally(() => ports.onRun?.(broker)) ?? Promise.resolve()
       return stopping
     },
     abandon: () => {

@@ -61,7 +61,7 @@ function expectProtection(host: string, { name, hasSasl, tls }: LoginListener, t
   if (tls?.clientAuth === 'required') {
     throw new Error(
       `the listener ${name} knows users only by certificates, whose keys the console does not have: add a SASL ` +
-        'listener, or run `ottla console` with --command-config',
+        'listener, set http.login.listener.name, or run `ottla console` with --command-config',
     )
   }
   if (token === null && !isLoopback(host)) {

@@ -63,9 +63,11 @@ function forUsers(route: ConsoleRoute, logins: ConsoleLogins, { isReadOnly }: Co
     const user = await logins.userOf(request)
     if (user === null) throw new HttpError(401, 'Log in first.', { 'www-authenticate': 'Bearer' })
     if (isReadOnly && !isReading) throw new HttpError(403, 'This console is read-only.')
+    const context = await user.context()
     try {
-      return json(await route.handle(request, await user.context()))
+      return json(await route.handle(request, context))
     } catch (error) {
+      if (context.signal.aborted) throw new HttpError(503, 'The node has restarted, or the session has ended.')
       throw error instanceof Failure ? new HttpError(statusOf(error), error.message) : error
     }
   }

@@ -6,6 +6,9 @@ import { printable } from '../runtime/printable.js'
 import { listenerSslValues } from '../security/tls/ssl-values.js'
 import type { ServerTls } from './secure-server.js'
 
+/** Weakest first. SSL is followed by `ssl.client.auth`. */
+const PROTECTIONS = ['PLAINTEXT', 'SSL none', 'SSL requested', 'SSL required', 'SASL_PLAINTEXT', 'SASL_SSL']
+
 /** The Kafka listener whose TLS and logins the registry and the console use. */
 export interface LoginListener extends Endpoint {
   readonly hasSasl: boolean
@@ -37,7 +40,8 @@ function chosenEndpoint(config: BrokerConfig): Endpoint {
   // clients, and without users, the one for brokers is the one that this node certainly reaches.
   const rank = ({ name, securityProtocol: protocol }: Endpoint): number => {
     const isPreferred = (name === interBrokerListenerName) === (protocol === 'PLAINTEXT')
-    return Number(usesSasl(protocol)) * 4 + Number(usesTls(protocol)) * 2 + Number(isPreferred)
+    const clientAuth = protocol === 'SSL' ? ` ${listenerSslValues(config, name, protocol)['ssl.client.auth']}` : ''
+    return PROTECTIONS.indexOf(protocol + clientAuth) * 2 + Number(isPreferred)
   }
   return brokerListeners.toSorted((a, b) => rank(b) - rank(a))[0]!
 }

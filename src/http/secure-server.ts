@@ -1,6 +1,6 @@
 import type { RequestListener, Server, ServerOptions } from 'node:http'
 import { createServer } from 'node:https'
-import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { tlsOptionsOf } from '../runtime/node/tls.js'
 import type { TlsSettings } from '../runtime/ports.js'
 
@@ -23,6 +23,10 @@ export function createSecureServer(tls: ServerTls, options: ServerOptions, serve
     server.setSecureContext(tlsOptionsOf(settings))
     applied = settings
   })
-  server.on('secureConnection', (socket: Socket) => socket.unref())
+  server.on('secureConnection', (socket: TLSSocket) => {
+    socket.unref()
+    // As on the Kafka listener, a certificate may be missing but not wrong.
+    if (!socket.authorized && socket.getPeerCertificate()?.raw) socket.destroy()
+  })
   return server
 }

@@ -19,11 +19,11 @@ import { CreateDialog } from './dialogs.js'
 
 const COLUMNS: readonly Column<TopicRow>[] = [
   TOPIC,
-  { ...HEALTH, isOptional: true },
+  HEALTH,
   { title: 'Partitions', isNumeric: true, isOptional: true, value: row => row.partitions },
   { title: 'Replicas', isNumeric: true, isOptional: true, value: row => row.replicas },
   { title: 'Messages', isNumeric: true, isOptional: true, value: row => row.messages },
-  SIZE,
+  { ...SIZE, isOptional: true },
   RATE,
   LAG,
 ]
@@ -32,15 +32,15 @@ export function TopicListPage() {
   const list = useData<TopicList>('/api/topics', { pollMs: 3000 })
   const [isCreating, setCreating] = useState(false)
   const params = useParams()
+  const isChosen = (name: string) => params.get(name) === 'true'
   const rows = (list.data?.topics ?? []).filter(
-    ({ isInternal, health }) =>
-      (params.has('internal') || !isInternal) && !(params.has('unhealthy') && health === 'ok'),
+    ({ isInternal, health }) => (isChosen('internal') || !isInternal) && !(isChosen('unhealthy') && health === 'ok'),
   )
   const partitions = rows.reduce((sum, row) => sum + row.partitions, 0)
   const toggle = (name: string, label: string) => (
-    <Checkbox label={label} value={params.has(name)} onChange={isOn => setParams({ [name]: isOn, page: null })} />
+    <Checkbox label={label} value={isChosen(name)} onChange={isOn => setParams({ [name]: isOn, page: null })} />
   )
-  const empty = params.has('unhealthy') ? (
+  const empty = isChosen('unhealthy') ? (
     <Empty title="All topics are healthy" />
   ) : (
     <Empty title="No topics">Topics that you may describe appear here.</Empty>

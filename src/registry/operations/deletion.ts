@@ -87,7 +87,7 @@ export async function requireUnreferenced({ state, pace }: Call, versions: reado
 }
 
 /** References of soft-deleted versions do not count. */
-export function isReferenced(state: RegistryState, version: SchemaVersion): boolean {
+function isReferenced(state: RegistryState, version: SchemaVersion): boolean {
   for (const referrer of state.referrersOf(version)) if (!referrer.deleted) return true
   return false
 }

@@ -18,7 +18,7 @@ import {
   VERSION_PROPERTY,
   withVersion,
 } from './contract.js'
-import { batchOfTombstones, isReferenced } from './deletion.js'
+import { batchOfTombstones } from './deletion.js'
 import { errors } from './errors.js'
 import { findCandidate } from './lookup.js'
 import { configOf, modeOf, requireWritable } from './settings.js'
@@ -75,7 +75,9 @@ export async function decideRegistration(call: Call, registration: Registration)
   if (isImport !== (modeOf(state, subject) === 'IMPORT')) {
     throw errors.notPermitted(`Subject ${subject} is not in ${isImport ? 'import' : 'read-write'} mode`)
   }
-  const next = (state.versionsOf(subject).at(-1)?.version ?? 0) + 1
+  let next = (state.versionsOf(subject).at(-1)?.version ?? 0) + 1
+  // With the number of a deleted version, this one would change the meaning of the schemas that referred to it.
+  while (state.hasReferrers(subject, next)) next++
   const version = registration.version > 0 ? registration.version : next
   const candidate = await withTags(call, isImport ? registration : completed(call, registration, next))
   if (registration.version === ANY_VERSION) {
@@ -139,7 +141,7 @@ function addVersion(state: RegistryState, candidate: Candidate, version: number,
   // A soft-deleted schema that is registered again moves to the new version.
   const moved = state
     .subjectVersionsWithId(subject, id)
-    .filter(old => old.deleted && old.version < version && !isReferenced(state, old))
+    .filter(old => old.deleted && old.version < version && !state.hasReferrers(subject, old.version))
   records.push(...batchOfTombstones(moved), { type: 'SCHEMA', subject, version, value })
   return { records, result: { ...value, subject, version, digest: digestOf(value), timestamp: undefined } }
 }

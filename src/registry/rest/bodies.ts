@@ -1,4 +1,5 @@
 /** The bodies of requests. */
+
 import { COMPATIBILITY_LEVELS } from '../../config/broker-options/registry.js'
 import type { TagChange } from '../formats/format.js'
 import { ANY_ID, ANY_VERSION } from '../operations/candidate.js'
@@ -15,6 +16,7 @@ import type { Registration } from '../operations/registration.js'
 import type { Tagging } from '../operations/tagging.js'
 import { sortedSet } from '../state/content.js'
 import { LATEST } from '../state/subject.js'
+import { isTooLong } from '../state/subject-name.js'
 import {
   type CompatibilityLevel,
   type ConfigValue,
@@ -28,7 +30,7 @@ import {
 import type { Field } from './fields.js'
 
 const CONFIG_READERS: { readonly [Name in keyof ConfigValue]-?: (field: Field) => ConfigValue[Name] } = {
-  alias: field => field.string() || undefined,
+  alias: readAlias,
   normalize: field => field.boolean(),
   validateFields: field => field.boolean(),
   validateRules: field => field.boolean(),
@@ -148,4 +150,10 @@ function readTagChanges(added: Field | undefined, removed: Field | undefined): T
 
 function readStrings(field: Field | undefined): string[] | undefined {
   return field?.list().map(item => item.string())
+}
+
+function readAlias(field: Field): string | undefined {
+  const alias = field.string() ?? ''
+  if (isTooLong(alias)) throw errors.unprocessable('The alias is longer than a subject may be')
+  return alias || undefined
 }

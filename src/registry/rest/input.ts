@@ -4,7 +4,7 @@ import type { Selection } from '../operations/listing.js'
 import type { Registration } from '../operations/registration.js'
 import type { RegistryState } from '../state/registry-state.js'
 import { LATEST } from '../state/subject.js'
-import { ANY_CONTEXT, DEFAULT_CONTEXT, qualify, splitSubject } from '../state/subject-name.js'
+import { ANY_CONTEXT, DEFAULT_CONTEXT, isTooLong, qualify, splitSubject } from '../state/subject-name.js'
 import { readRegistration } from './bodies.js'
 import { Field, int32Of } from './fields.js'
 import { checkContentType } from './media-types.js'
@@ -114,7 +114,7 @@ export class Input {
 
 function isValid(scope: string): boolean {
   const { context, name } = splitSubject(scope)
-  return context !== ANY_CONTEXT && !RESERVED_NAMES.includes(name) && !/\p{Cc}/u.test(scope)
+  return context !== ANY_CONTEXT && !RESERVED_NAMES.includes(name) && !/\p{Cc}/u.test(scope) && !isTooLong(scope)
 }
 
 /** Confluent's registry treats a URL with a malformed number as unknown. */

@@ -154,6 +154,11 @@ export class RegistryState {
     return this.#referrers.get(versionKey(subject, version))
   }
 
+  /** Also counts soft-deleted referrers, whose ids can still be read. The version itself may be gone. */
+  hasReferrers(subject: string, version: number): boolean {
+    return this.#referrers.count(versionKey(subject, version)) > 0
+  }
+
   /** By subject or context. The key null stands for the whole registry. */
   get configs(): ReadonlyMap<string | null, ConfigValue> {
     return this.#configs

@@ -35,3 +35,11 @@ export function hasPrefix(subject: string, prefix: SubjectName): boolean {
   const { context, name } = splitSubject(subject)
   return (prefix.context === ANY_CONTEXT || prefix.context === context) && name.startsWith(prefix.name)
 }
+
+const SUBJECT_LENGTH_MAX = 4096
+/** Each reference of a schema repeats its context. */
+const CONTEXT_LENGTH_MAX = 255
+
+export function isTooLong(subject: string): boolean {
+  return subject.length > SUBJECT_LENGTH_MAX || contextOf(subject).length > CONTEXT_LENGTH_MAX
+}

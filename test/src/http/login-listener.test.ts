@@ -20,6 +20,7 @@ function chosen(clients: string, brokers: string, more = {}): string {
 test('the most protected listener decides how HTTP clients log in', () => {
   assert.equal(chosen('SASL_PLAINTEXT', 'SSL'), 'CLIENTS')
   assert.equal(chosen('PLAINTEXT', 'SASL_SSL'), 'BROKERS')
+  assert.equal(chosen('SSL', 'SSL', { 'listener.name.brokers.ssl.client.auth': 'required' }), 'BROKERS')
   assert.equal(chosen('SSL', 'PLAINTEXT'), 'CLIENTS')
   assert.equal(chosen('SASL_SSL', 'SASL_SSL'), 'CLIENTS')
   assert.equal(chosen('PLAINTEXT', 'PLAINTEXT'), 'BROKERS')

@@ -76,8 +76,7 @@ test('with TLS, only a certificate of the trusted authority names the user', asy
   assert.equal(await statusOf(kafka.clientCertificate('alice')), 200)
   assert.equal(await statusOf(kafka.clientCertificate('bob')), 403)
   assert.equal(await statusOf({}), 403)
-  // OpenSSL may also end the connection.
-  assert.equal(await statusOf(other.clientCertificate('alice')).catch(() => 403), 403)
+  await assert.rejects(statusOf(other.clientCertificate('alice')))
 })
 
 test('a listener that requires certificates requires them here, and close ends a handshake', async () => {

@@ -1,9 +1,10 @@
-import { topicNames } from '../../../admin/partitions.js'
+import { findTopics, topicNames } from '../../../admin/partitions.js'
 import { createPartitions, createTopic, deleteTopic, expectNotInternal, untilLed } from '../../../admin/topics.js'
 import { parseProperties } from '../../../config/properties.js'
 import { HttpError, type HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
 import { bodyOf, integer, nonEmpty, optional, queryOf, text } from '../fields.js'
+import { untilVisible } from '../waiting.js'
 import type { TopicChange, TopicDetail, TopicList } from './types.js'
 import { topicsNamed, watchesOf } from './watches.js'
 
@@ -60,6 +61,7 @@ async function remove(request: HttpRequest, context: ConsoleContext): Promise<To
   const { topic, id } = queryOf(request, { topic: nonEmpty, id: nonEmpty })
   await expectChangeable(context, topic, id)
   await deleteTopic(context.client, topic, id)
+  await untilVisible(async () => (await findTopics(context.client, [topic]))[0]?.id !== id)
   watchesOf(context).expire(topic)
   return { warning: null }
 }

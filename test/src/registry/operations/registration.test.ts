@@ -50,3 +50,22 @@ test('ids and versions do not overflow', async () => {
     assert.equal(await api.code(`POST /subjects/${subject}/versions`, { schema: avroRecord() }), 42205)
   }
 })
+
+test('a registration neither removes nor replaces what a soft-deleted schema refers to', async () => {
+  const api = new RegistryApi()
+  await api.register('part', avroRecord('f'))
+  await api.register('whole', '["null","R"]', { references: [{ name: 'R', subject: 'part', version: 1 }] })
+  for (const subject of ['whole', 'part']) await api.ok(`DELETE /subjects/${subject}`)
+  await api.register('part', avroRecord('f'))
+  assert.equal(await api.code('GET /schemas/ids/2?format=resolved'), 200)
+  for (const query of ['', '?permanent=true']) await api.ok(`DELETE /subjects/part${query}`)
+  assert.equal((await api.register('part', avroRecord('other'))).version, 2)
+})
+
+test('names are limited, and a change of tags stays in its context', async () => {
+  const api = new RegistryApi()
+  assert.equal(await api.code(`POST /subjects/${'s'.repeat(4097)}/versions`, { schema: '"int"' }), 42208)
+  assert.equal(await api.code('PUT /config/a', { alias: `:.${'c'.repeat(256)}:a` }), 422)
+  await api.register(':.c:z', '"int"')
+  assert.equal(await api.code('POST /subjects/z/versions/1/tags', {}), 40402)
+})
