@@ -15,10 +15,15 @@ import { connectTo, until } from './cluster-client.js'
 export const HEARTBEAT_TYPES = ['consumer', 'share', 'streams'] as const
 const ACCEPT = 1
 
-/** The group has the name of its type. */
-export async function heartbeatMember(address: string, type: (typeof HEARTBEAT_TYPES)[number], topic: string) {
+/** The group has the name of its type. `identity`: of a member that has joined before. */
+export async function heartbeatMember(
+  address: string,
+  type: (typeof HEARTBEAT_TYPES)[number],
+  topic: string,
+  identity = { memberId: randomBytes(16).toString('base64url'), memberEpoch: 0 },
+) {
   const peer = await connectTo(address)
-  const member = { groupId: type, memberId: randomBytes(16).toString('base64url'), memberEpoch: 0 }
+  const member = { groupId: type, ...identity }
   await peer.send(FindCoordinator, 3, { key: type })
   const { topicId } = (await peer.send(Metadata, 12, { topics: [{ name: topic }] })).topics[0]!
   let sessionEpoch = 0
