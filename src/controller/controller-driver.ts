@@ -230,7 +230,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   /** Appends records, then replays them. Up to `appendRecordsMax` records share one batch. */
   #append(controller: Controller, records: readonly MetadataRecord[]): void {
     const { log, clock, logger } = this.#parts
-    const notable = notableIn(records, controller.state.topics)
+    const notable = notableIn(records, controller.state)
     for (let at = 0; at < records.length; at += appendRecordsMax) {
       const part = records.length <= appendRecordsMax ? records : records.slice(at, at + appendRecordsMax)
       const { lastOffset } = log.append(this.#epoch, part)

@@ -1,4 +1,4 @@
-import { NO_LEADER, type TopicsImage } from '../metadata/image.js'
+import { type ClusterImage, type MetadataImage, NO_LEADER, type TopicsImage } from '../metadata/image.js'
 import { LeaderRecovery } from '../metadata/partition-state.js'
 import type { MetadataRecord, MetadataRecordValues } from '../metadata/record.js'
 import { named } from '../runtime/named.js'
@@ -24,10 +24,14 @@ const NEEDS: Readonly<Record<Need, string>> = {
 }
 
 /**
- * Log lines about records that were appended together: brokers that come and go, and partitions in trouble. `topics` is
+ * Log lines about records that were appended together: brokers that come and go, and partitions in trouble. `image` is
  * the state before these records.
  */
-export function notableIn(records: readonly MetadataRecord[], topics: TopicsImage): readonly Notable[] {
+export function notableIn(
+  records: readonly MetadataRecord[],
+  image: Pick<MetadataImage, 'topics' | 'cluster'>,
+): readonly Notable[] {
+  const { topics, cluster } = image
   const notable: Notable[] = []
   const inNeed: Record<Need, string[]> = { leaderless: [], 'last leader': [], unclean: [] }
   for (const record of records) {
@@ -41,9 +45,18 @@ export function notableIn(records: readonly MetadataRecord[], topics: TopicsImag
   }
   for (const [need, names] of Object.entries(inNeed)) {
     if (names.length === 0) continue
-    notable.push({ level: 'warn', message: NEEDS[need as Need], partitions: names.length, names: named(names) })
+    const level = need === 'leaderless' && stopsOnlyBroker(records, cluster) ? 'debug' : 'warn'
+    notable.push({ level, message: NEEDS[need as Need], partitions: names.length, names: named(names) })
   }
   return notable
+}
+
+/** Whoever stops a single broker expects its partitions to go offline. */
+function stopsOnlyBroker(records: readonly MetadataRecord[], { brokers }: ClusterImage): boolean {
+  if (brokers.size !== 1) return false
+  return records.some(
+    ({ type, value }) => type === 'BrokerRegistrationChangeRecord' && value.inControlledShutdown === 1,
+  )
 }
 
 function needOf({ topicId, partitionId, leader, leaderRecoveryState }: Change, topics: TopicsImage): Need | null {

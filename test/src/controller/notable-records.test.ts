@@ -23,6 +23,8 @@ test('the log reports state changes of brokers and offline partitions', () => {
   controller.register(1, { logDirs: [directoryOf(1), directoryOf(7)] })
   controller.heartbeat(1)
   assert.deepEqual(told(controller), ['debug broker 1 is registered', 'debug broker 1 is unfenced'])
+  controller.register(2)
+  told(controller)
   withTopic(controller, [1], [1])
   assert.deepEqual(told(controller), [])
   controller.heartbeat(1, { offlineLogDirs: [directoryOf(7)] })
@@ -32,6 +34,20 @@ test('the log reports state changes of brokers and offline partitions', () => {
   assert.deepEqual(told(controller), ['debug broker 1 starts controlled shutdown', leaderless])
   controller.heartbeat(1, { wantShutDown: true })
   assert.deepEqual(told(controller), ['info broker 1 is fenced'])
+})
+
+test('offline partitions are no warning if the only broker is stopped, but they are if it fails', () => {
+  for (const [wish, level] of [
+    [{ wantShutDown: true }, 'debug'],
+    [{ wantFence: true }, 'warn'],
+  ] as const) {
+    const controller = new TestController()
+    controller.register(1)
+    controller.heartbeat(1)
+    withTopic(controller, [1])
+    controller.heartbeat(1, wish)
+    assert.equal(told(controller).at(-1), `${level} partitions are offline: they have no leader 1 t-0`)
+  }
 })
 
 test('the election of the last known leader has its own log line', () => {

@@ -168,7 +168,7 @@ export class TestController {
   }
 
   append(records: readonly MetadataRecord[]): void {
-    this.notable.push(...notableIn(records, this.image.topics))
+    this.notable.push(...notableIn(records, this.image))
     for (const record of records) {
       this.log.push(record)
       this.follower.replay(throughTheLog(record))
