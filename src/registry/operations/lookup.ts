@@ -5,7 +5,7 @@ import { LATEST, type SchemaVersion } from '../state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, qualify } from '../state/subject-name.js'
 import type { Call } from './call.js'
 import { type Candidate, candidateOf, isEmpty, type Submission } from './candidate.js'
-import { effectiveContract, propertyOf, VERSION_PROPERTY, withoutVersion } from './contract.js'
+import { addsToContracts, effectiveContract, propertyOf, VERSION_PROPERTY, withoutVersion } from './contract.js'
 import { errors, isInvalidSchema, type RegistryError } from './errors.js'
 import { configOf } from './settings.js'
 
@@ -68,10 +68,7 @@ export async function versionBySchema(
       if (subject === submission.subject || !isInvalidSchema(error)) throw error
     })
     if (candidate === undefined) continue
-    const contract = effectiveContract(candidate, state.version(subject, LATEST), configOf(call, subject))
-    const found =
-      (await findCandidate(call, candidate, accepts)) ??
-      (await findCandidate(call, { ...candidate, ...contract }, accepts))
+    const found = (await findCandidate(call, candidate, accepts)) ?? (await findWithContract(call, candidate, accepts))
     if (found === undefined) continue
     await access.requireReadable(state, subject, [found])
     return found
@@ -95,6 +92,27 @@ export async function findCandidate(
       isSameRuleSet(candidate.ruleSet ?? {}, old.ruleSet ?? {}) &&
       matchesMetadata(candidate, old),
   )
+}
+
+/**
+ * Searches with the metadata and rules that a new version would get from the latest one and from the config. Finds
+ * nothing if those add nothing.
+ */
+export async function findWithContract(
+  call: Call,
+  candidate: Candidate,
+  accepts: (old: SchemaVersion) => boolean,
+): Promise<SchemaVersion | undefined> {
+  const latest = call.state.version(candidate.subject, LATEST)
+  const config = configOf(call, candidate.subject)
+  if (!addsToContracts(config) && latest?.metadata === undefined && latest?.ruleSet === undefined) return undefined
+  const completed = { ...candidate, ...effectiveContract(candidate, latest, config) }
+  const found = await findCandidate(call, completed, accepts)
+  if (found !== undefined || propertyOf(completed, VERSION_PROPERTY) === propertyOf(candidate, VERSION_PROPERTY)) {
+    return found
+  }
+  // An inherited version number matches only the latest version.
+  return findCandidate(call, { ...completed, metadata: withoutVersion(completed.metadata) }, accepts)
 }
 
 /** The property with the version number may be missing on either side. */

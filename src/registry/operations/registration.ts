@@ -20,7 +20,7 @@ import {
 } from './contract.js'
 import { batchOfTombstones } from './deletion.js'
 import { errors } from './errors.js'
-import { findCandidate } from './lookup.js'
+import { findCandidate, findWithContract } from './lookup.js'
 import { configOf, modeOf, requireWritable } from './settings.js'
 
 /** Ids and versions are 32-bit integers in clients. */
@@ -54,17 +54,16 @@ export async function register(call: Call, registration: Registration): Promise<
 async function findUnchanged(call: Call, registration: Registration): Promise<SchemaVersion | undefined> {
   const { subject, version, id, tagChanges, inheritsTags } = registration
   if (isEmpty(registration) || tagChanges.length > 0 || inheritsTags) return undefined
-  let candidate = await candidateOf(call, registration, false)
+  const candidate = await candidateOf(call, registration, false)
   const latest = call.state.version(subject, LATEST)
-  const config = configOf(call, subject)
-  if (id === ANY_ID && addsToContracts(config)) {
-    candidate = { ...candidate, ...effectiveContract(candidate, latest, config) }
-  }
-  return findCandidate(call, candidate, old => {
+  const accepts = (old: SchemaVersion): boolean => {
     if (old.deleted || (id !== ANY_ID && id !== old.id)) return false
     if (version === LATEST) return old === latest
     return version === ANY_VERSION || (version === old.version && id === old.id)
-  })
+  }
+  if (id !== ANY_ID) return findCandidate(call, candidate, accepts)
+  const asSent = addsToContracts(configOf(call, subject)) ? undefined : await findCandidate(call, candidate, accepts)
+  return asSent ?? findWithContract(call, candidate, accepts)
 }
 
 export async function decideRegistration(call: Call, registration: Registration): Promise<Decision<SchemaVersion>> {

@@ -69,3 +69,18 @@ test('names are limited, and a change of tags stays in its context', async () =>
   await api.register(':.c:z', '"int"')
   assert.equal(await api.code('POST /subjects/z/versions/1/tags', {}), 40402)
 })
+
+test('a serializer finds its version although the subject has a contract with a version number', async () => {
+  const ruleSet = { domainRules: [{ name: 'r', type: 'CEL' }] }
+  for (const contract of [{ metadata: { properties: { team: 'shop' } } }, { ruleSet }]) {
+    const api = new RegistryApi()
+    const first = await api.register('a', avroRecord('f'), { version: 1, ...contract })
+    assert.deepEqual(await api.register('a', avroRecord('f')), first)
+    const second = await api.register('a', avroRecord('f', 'g?'))
+    await api.ok('PUT /mode', { mode: 'READONLY' })
+    for (const { id, schema } of [first, second]) {
+      assert.equal((await api.register('a', schema)).id, id)
+      assert.equal((await api.ok('POST /subjects/a', { schema })).id, id)
+    }
+  }
+})
