@@ -15,6 +15,9 @@ const META_SCHEMA = /^https?:\/\/json-schema\.org\//
 interface Scope {
   readonly base: string
   readonly draft: Draft
+  /** The schema that `#` stands for. The base does not identify it, because files may have the same `$id`. */
+  readonly resource: Json
+  readonly file: Json
 }
 
 export class SchemaDocument {
@@ -31,11 +34,11 @@ export class SchemaDocument {
   constructor(root: Json, references: readonly ResolvedReference[]) {
     this.root = root
     const draft = draftOf(root) ?? 7
-    this.#add(root, { base: DEFAULT_BASE, draft })
+    this.#add(root, DEFAULT_BASE, draft)
     const base = this.#scopes.get(root)?.base ?? DEFAULT_BASE
     for (const { name, text } of references) {
       const json = parseJson(text, SCHEMA_SYNTAX, this.#budget)
-      this.#add(json, { base: this.#locate(name, base).url, draft: draftOf(json) ?? draft })
+      this.#add(json, this.#locate(name, base).url, draftOf(json) ?? draft)
       this.#register(name, json)
     }
     // Confluent takes a number, a string or an array for a schema that allows everything.
@@ -77,9 +80,9 @@ export class SchemaDocument {
     })
   }
 
-  #add(json: Json, scope: Scope): void {
-    this.#register(scope.base, json)
-    this.#index(json, scope)
+  #add(file: Json, base: string, draft: Draft): void {
+    this.#register(base, file)
+    this.#index(file, { base, draft, resource: file, file })
   }
 
   #register(url: string, json: Json): void {
@@ -93,7 +96,8 @@ export class SchemaDocument {
       const id = textOf(json, idKeyword(scope.draft))
       if (id !== undefined) {
         const { url, fragment } = this.#locate(id, scope.base)
-        scope = { base: url, draft: scope.draft }
+        const isResource = url !== scope.base && !(scope.draft <= 7 && json.has('$ref'))
+        scope = { ...scope, base: url, resource: isResource ? json : scope.resource }
         this.#register(url, json)
         if (fragment !== '') this.#register(`${url}#${fragment}`, json)
       }
@@ -113,7 +117,7 @@ export class SchemaDocument {
       const at = `${path}/${name}`
       if (!FORMS[form](value)) throw new FormatError(`${at}: expected ${form}, found ${excerpt(value)}`)
       if (name === '$ref' || (name === '$dynamicRef' && !schema.has('$ref'))) {
-        const target = this.#resolve(value as string, this.#scopes.get(schema)!.base)
+        const target = this.#resolve(value as string, this.#scopes.get(schema)!)
         if (target === undefined)
           throw new FormatError(`${at}: ${excerpt(value)} is neither in the schema nor in its references`)
         this.#targets.set(schema, this.#use(target, value as string))
@@ -137,14 +141,24 @@ export class SchemaDocument {
     return schema
   }
 
-  #resolve(reference: string, base: string): Json | undefined {
+  #resolve(reference: string, { base, draft, resource, file }: Scope): Json | undefined {
     const { name, url, fragment } = this.#locate(reference, base)
-    let found = this.#resources.get(url) ?? this.#resources.get(name)
+    if (name === '') {
+      // Up to draft 7, Confluent starts at the file. Generated schemas with an id on each property rely on that.
+      return this.#within(resource, fragment) ?? (draft <= 7 ? this.#within(file, fragment) : undefined)
+    }
+    const found = this.#resources.get(url) ?? this.#resources.get(name)
     if (found === undefined) return META_SCHEMA.test(url) ? true : undefined
-    if (fragment === '') return found
-    const anchored = this.#resources.get(this.#budget.text(`${this.#scopes.get(found)?.base}#${fragment}`))
+    return this.#within(found, fragment)
+  }
+
+  /** `fragment` is empty, an anchor or a JSON pointer. */
+  #within(resource: Json, fragment: string): Json | undefined {
+    if (fragment === '') return resource
+    const anchored = this.#resources.get(this.#budget.text(`${this.#scopes.get(resource)?.base}#${fragment}`))
     if (!fragment.startsWith('/')) return anchored
     this.#budget.spend(fragment.length / 8)
+    let found: Json | undefined = resource
     for (const token of fragment.slice(1).split('/')) {
       const key = percentDecoded(token).replaceAll('~1', '/').replaceAll('~0', '~')
       found = Array.isArray(found) ? found[Number.parseInt(key, 10)] : memberOf(found, key)

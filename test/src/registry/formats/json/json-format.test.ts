@@ -28,3 +28,27 @@ test('tags are added, listed and removed', () => {
   assert.equal(tagged.withTags(changes.map(change => ({ ...change, add: [], remove: change.add }))), plain.text)
   refused(() => plain.withTags([{ ...changes[1], entityPath: 'object.x' }]), /No matching path/)
 })
+
+test('a pointer stays in its own file if another file has the same $id', () => {
+  const $id = 'http://example.com/example.json'
+  for (const $schema of ['http://json-schema.org/draft-07/schema#', 'https://json-schema.org/draft/2020-12/schema']) {
+    const part = { $schema, $id, properties: { n: { $ref: '#/$defs/n' } }, $defs: { n: { type: 'integer' } } }
+    const references = [{ name: 'part.json', text: JSON.stringify(part) }]
+    for (const $defs of [{}, { n: { type: 'string' } }]) {
+      const whole = json({ $schema, $id, properties: { part: { $ref: 'part.json' } }, $defs }, { references })
+      whole.encode('{"part":{"n":1}}')
+      refused(() => whole.encode('{"part":{"n":"x"}}'), /must be integer/)
+    }
+  }
+})
+
+test('up to draft 7, a pointer below an $id also reaches the definitions of the file', () => {
+  const $ref = '#/definitions/n'
+  const definitions = { n: { type: 'integer' } }
+  const properties = { a: { $id: '/properties/a', $ref }, b: { $id: '/properties/b', items: { $ref } } }
+  const schema = json({ properties, definitions })
+  schema.encode('{"a":1,"b":[1]}')
+  for (const value of ['{"a":"x"}', '{"b":["x"]}']) refused(() => schema.encode(value), /must be integer/)
+  const $schema = 'https://json-schema.org/draft/2020-12/schema'
+  refused(() => json({ $schema, properties, definitions }), /is neither/)
+})
