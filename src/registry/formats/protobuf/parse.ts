@@ -83,7 +83,8 @@ class Parser {
     const scanner = this.#scanner
     if (scanner.accept('message')) container.messages.push(this.#message(depth))
     else if (scanner.accept('enum')) container.enums.push(this.#enum())
-    else if (scanner.accept('extend')) container.extends.push({ target: scanner.word(), fields: this.#plainFields() })
+    else if (scanner.accept('extend'))
+      container.extends.push({ target: scanner.typeName(), fields: this.#plainFields() })
     else return acceptOption(scanner, container.options)
     return true
   }
@@ -140,7 +141,7 @@ class Parser {
 
   #field(label: Field['label']): Field {
     const scanner = this.#scanner
-    let type = scanner.word()
+    let type = scanner.typeName()
     let mapKey: string | undefined
     if (type === 'map') {
       scanner.expect('<')
@@ -149,7 +150,7 @@ class Parser {
       }
       mapKey = scanner.word()
       scanner.expect(',')
-      type = scanner.word()
+      type = scanner.typeName()
       scanner.expect('>')
     }
     const { name, number } = this.#nameAndNumber()
@@ -216,7 +217,7 @@ class Parser {
 
   #parameter(): Method['input'] {
     this.#scanner.expect('(')
-    const parameter = { stream: this.#scanner.accept('stream'), type: this.#scanner.word() }
+    const parameter = { stream: this.#scanner.accept('stream'), type: this.#scanner.typeName() }
     this.#scanner.expect(')')
     return parameter
   }

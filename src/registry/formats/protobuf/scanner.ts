@@ -45,6 +45,16 @@ export class Scanner {
     return word
   }
 
+  /** The name of a type. It may have white space around its dots. */
+  typeName(): string {
+    let name = this.word()
+    while (name.endsWith('.') || this.token.startsWith('.')) {
+      name += this.word()
+      if (name.length > NAME_LENGTH_MAX) throw this.error(`a name has more than ${NAME_LENGTH_MAX} characters`)
+    }
+    return name
+  }
+
   /** The name in a declaration. */
   name(): string {
     if (/^\d/.test(this.token)) throw this.error('field and constant names cannot start with a digit')

@@ -64,6 +64,15 @@ test('types and options come from direct and indirect references', () => {
   assert.equal(parse(text, { lenient: true }).text, schema.text)
 })
 
+test('the name of a type may continue on the next line, as formatters write long names', () => {
+  const textWith = (name: string) =>
+    `package p; message A { message B {} ${name} a = 1; repeated ${name} b = 2; map<string, ${name}> c = 3; }
+    service S { rpc R (stream ${name}) returns (${name}); }`
+  for (const name of ['p.A\n    .B', 'p.A.\r\n    B', '.p // why\n .A . B']) {
+    assert.equal(proto3(textWith(name)).normalized(), proto3(textWith('p.A.B')).normalized())
+  }
+})
+
 test('each type of each built-in file can be used', () => {
   assert.equal(builtInFiles().size, 29)
   for (const [path, file] of builtInFiles()) {
