@@ -1,5 +1,5 @@
 /** Confluent stores the numbers of a schema as Java prints them. Lookups compare this text. */
-import type { JsonNumber } from './json-text.js'
+import { isReadableNumber, type JsonNumber } from './json-text.js'
 
 /** A finite number as `unscaled * 10 ** -scale`. */
 export function decimalOf(number: JsonNumber): { unscaled: bigint; scale: number } {
@@ -45,6 +45,12 @@ export function spellAsDouble(number: JsonNumber): string {
 /** In JSON schemas it is a `BigDecimal`, which keeps all digits: `1.50`, `1E+3`. */
 export function spellAsDecimal(number: JsonNumber): string {
   if (number.isInteger) return spellAsDouble(number)
+  const text = bigDecimalText(number)
+  // Java's spelling can be longer, and a stored schema must stay readable.
+  return isReadableNumber(text) ? text : number.text
+}
+
+function bigDecimalText(number: JsonNumber): string {
   const { unscaled, scale } = decimalOf(number)
   const fractionDigits = String(unscaled).length - (unscaled < 0n ? 2 : 1)
   const exponent = fractionDigits - scale

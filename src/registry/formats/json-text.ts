@@ -40,6 +40,12 @@ const LINE_COMMENT = /\/\/[^\r\n]*/y
 const NUMBER_LENGTH_MAX = 1000
 const EXCERPT_LENGTH_MAX = 500
 
+/** Whether the parser accepts the length and the exponent of this number. */
+export function isReadableNumber(text: string): boolean {
+  NUMBER.lastIndex = 0
+  return text.length <= NUMBER_LENGTH_MAX && NUMBER.exec(text)?.[0] === text
+}
+
 /** Of duplicate keys, the last value counts, at the position of the first. Texts can share a `budget`. */
 export function parseJson(text: string, syntax: JsonSyntax = {}, budget = new Budget('The JSON text')): Json {
   return new Parser(text, syntax, budget).document()

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { jsonFormat } from '#src/registry/formats/json/json-format.js'
 import { json, refused } from '../examples.js'
 
 test('an invalid schema is refused at once, or on first use if it is stored', () => {
@@ -8,6 +9,13 @@ test('an invalid schema is refused at once, or on first use if it is stored', ()
   const stored = json(schema, { lenient: true })
   assert.deepEqual([stored.text, stored.recordName, stored.fieldNames], [JSON.stringify(schema), 'T', ['a']])
   refused(() => stored.encode('{}'), /missing.json/)
+})
+
+test('a stored schema can be read again if a number is at the limits of the parser', () => {
+  for (const number of ['10e999999999', `${'1'.repeat(998)}e1`]) {
+    const { text } = jsonFormat.parse(`{"maximum":${number}}`)
+    assert.equal(jsonFormat.parse(text).text, text)
+  }
 })
 
 test('a payload only has to be JSON', () => {
