@@ -44,7 +44,7 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
   const partition = chosenPartition ?? (target === topic && isKept('key') ? String(source!.partition) : '')
   const send = async () => {
     const request: ProduceRequest = {
-      source: source && { topic, partition: source.partition, offset: source.offset },
+      source: source && { topic, partition: source.partition, offset: source.offset, timestamp: source.timestamp },
       partition: partition === '' ? undefined : Number(partition),
       key: isKept('key') ? undefined : inputOf(drafts.key),
       value: isKept('value') ? undefined : inputOf(drafts.value),

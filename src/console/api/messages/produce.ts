@@ -22,6 +22,9 @@ export async function produce(
 ): Promise<Position> {
   const topic = await existingTopic(client, name, request.partition === undefined ? [] : [request.partition])
   const source = request.source && (await recordAt(client, request.source.topic, request.source))
+  if (request.source?.timestamp !== undefined && request.source.timestamp !== source?.record.timestamp) {
+    throw new HttpError(409, 'This offset now has another message. Nothing was sent. Reload the page.')
+  }
   if (request.headers === undefined && source !== undefined && source.record.headerCount > HEADERS_MAX) {
     throw new HttpError(422, `a message with more than ${HEADERS_MAX} headers cannot be sent again`)
   }

@@ -64,8 +64,13 @@ const content = object({
   message: optional(text),
 })
 const header = object({ name: longText, value: nullable(object({ format: oneOf(PLAIN_FORMATS), text: longText })) })
+/** Producers can write any 64-bit number. */
+const timestamp: Check<number> = (value, place) => {
+  if (typeof value === 'number') return value
+  throw place.error('expected a number')
+}
 const PRODUCE = {
-  source: optional(object({ topic: nonEmpty, partition: index, offset })),
+  source: optional(object({ topic: nonEmpty, partition: index, offset, timestamp: optional(timestamp) })),
   partition: optional(index),
   key: optional(nullable(content)),
   value: optional(nullable(content)),

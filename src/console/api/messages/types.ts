@@ -97,7 +97,8 @@ export interface ContentInput {
 
 /** A part that is left out is null, or has the exact bytes of `source`. */
 export interface ProduceRequest {
-  readonly source?: (Position & { readonly topic: string }) | undefined
+  /** `timestamp` is that of the message which the user saw. A topic that is created again reuses its offsets. */
+  readonly source?: (Position & { readonly topic: string; readonly timestamp?: number | undefined }) | undefined
   readonly partition?: number | undefined
   readonly key?: ContentInput | null | undefined
   readonly value?: ContentInput | null | undefined

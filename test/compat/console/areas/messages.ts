@@ -161,6 +161,18 @@ export async function checks({ check, ottla, bootstrap, registryUrl }: ConsoleSu
     assert.deepEqual(await read('messages-out'), [sent])
   })
 
+  await check('does not resend a message that has replaced the one on the page', async tab => {
+    await create('messages-replaced')
+    await write('messages-replaced', [{ value: 'shown' }])
+    await tab.open('/messages?topic=messages-replaced&message=0-0')
+    await tab.click('Resend')
+    await ottla(['topics', 'delete', 'messages-replaced', '-y'])
+    await create('messages-replaced')
+    await write('messages-replaced', [{ value: 'other' }])
+    await tab.click('Send')
+    await tab.see('Nothing was sent')
+  })
+
   await check('writes and decodes Avro, Protobuf and JSON Schema', async tab => {
     await create('messages-typed')
     await tab.open('/messages?topic=messages-typed')

@@ -154,6 +154,17 @@ test("any bytes are produced with Kafka's partitioner, and resent unchanged", as
   for (const topic of ['produced', 'resent']) assert.deepEqual(await read(topic), await read('expected'))
 })
 
+test('a resend is refused if the offset now has another message than the one that was shown', async () => {
+  const timestamp = Date.now()
+  await kafka.produce('again', { value: 'shown', timestamp })
+  const source = { topic: 'again', partition: 0, offset: 0, timestamp }
+  await ok('POST /messages?topic=again', { source })
+  await commandsFor(kafka).ok('topics delete again -y')
+  await kafka.produce('again', { value: 'other', timestamp: timestamp + 1 })
+  await fails(409, /another message.*Nothing was sent/, 'POST /messages?topic=again', { source })
+  assert.equal(await values('again'), 'other')
+})
+
 test('bad input is explained, and writes nothing', async () => {
   await kafka.createTopics(['strict'])
   const [produce, scan] = ['POST /messages?topic=strict', 'POST /messages/scan?topic=strict']
