@@ -2,6 +2,7 @@ import { isRetriable } from '#protocol/errors.js'
 import type { RecordHeader } from '#protocol/records/record.js'
 import type { Client } from '../../../admin/client.js'
 import { Failure } from '../../../admin/failure.js'
+import { sum } from '../../../admin/lists.js'
 import { Producer } from '../../../admin/producer.js'
 import { HttpError } from '../../../http/route.js'
 import { FormatError } from '../../../registry/formats/format.js'
@@ -20,6 +21,7 @@ export async function produce(
   request: ProduceRequest,
   lookup: SchemaLookup,
 ): Promise<Position> {
+  expectParsable(request)
   const topic = await existingTopic(client, name, request.partition === undefined ? [] : [request.partition])
   const source = request.source && (await recordAt(client, request.source.topic, request.source))
   if (request.source?.timestamp !== undefined && request.source.timestamp !== source?.record.timestamp) {
@@ -50,11 +52,18 @@ export async function produce(
   return producer.lastWritten!
 }
 
+/** All parts are parsed without a pause, so they share the limit. */
+function expectParsable({ key, value, headers = [] }: ProduceRequest): void {
+  const inputs = [key, value, ...headers.map(header => header.value)]
+  if (sum(inputs.map(input => (input && input.format !== 'text' ? input.text.length : 0))) > PARSED_BYTES_MAX) {
+    throw new HttpError(413, `a message may have at most ${PARSED_BYTES_MAX} characters of JSON, hex and Base64`)
+  }
+}
+
 async function bytesOf(input: ContentInput, usualSubject: string, lookup: SchemaLookup): Promise<Uint8Array> {
   const { format, text, schemaId, subject = usualSubject } = input
   if (format === 'text') return Buffer.from(text)
   if (format === 'hex' || format === 'base64') return binaryOf(text.replace(/\s+/g, ''), format)
-  if (text.length > PARSED_BYTES_MAX) throw new FormatError(`JSON may have at most ${PARSED_BYTES_MAX} characters`)
   const json = text.replace(/^\ufeff/, '')
   if (format === 'json') {
     const problem = jsonProblem(json)

@@ -165,6 +165,17 @@ test('a resend is refused if the offset now has another message than the one tha
   assert.equal(await values('again'), 'other')
 })
 
+test('JSON, hex and Base64 of one message share a limit, which plain text does not have', async () => {
+  await kafka.createTopics({ bounded: { config: { 'max.message.bytes': 8 << 20 } } })
+  const produce = 'POST /messages?topic=bounded'
+  const headers = [text('0'.padEnd(2 << 20), 'json'), text('aa'.repeat(1 << 20), 'hex')].map(value => ({
+    name: 'h',
+    value,
+  }))
+  await ok(produce, { headers, value: text('x'.repeat(1 << 20)) })
+  await fails(413, /4194304 characters/, produce, { headers, key: text('YQ==', 'base64') })
+})
+
 test('bad input is explained, and writes nothing', async () => {
   await kafka.createTopics(['strict'])
   const [produce, scan] = ['POST /messages?topic=strict', 'POST /messages/scan?topic=strict']
