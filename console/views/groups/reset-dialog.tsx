@@ -94,6 +94,8 @@ export function ResetDialog({ group, onClose }: Props) {
 function Preview({ group, plan, onBack, onClose }: Props & { plan: ResetPlan; onBack(): void }) {
   const count = formatCount(plan.offsets.length, 'offset')
   const moved = (sign: number) => plan.offsets.reduce((sum, row) => sum + Math.max(sign * (changeOf(row) ?? 0), 0), 0)
+  const added = plan.offsets.filter(({ previous }) => previous === null)
+  const addedLag = added.reduce((sum, { lag }) => sum + lag, 0)
   const apply = async () => {
     await api('POST', '/api/groups/reset', plan)
     notify(`Reset ${count}.`)
@@ -114,6 +116,8 @@ function Preview({ group, plan, onBack, onClose }: Props & { plan: ResetPlan; on
         <strong>{group.group}</strong> gets exactly these offsets.
         {moved(-1) > 0 && ` It repeats up to ${formatCount(moved(-1), 'message')}.`}
         {moved(1) > 0 && ` It skips up to ${formatCount(moved(1), 'message')}.`}
+        {added.length > 0 &&
+          ` In ${formatCount(added.length, 'partition')} without an offset, it starts with a lag of ${formatNumber(addedLag)}.`}
       </p>
       <Table
         label="New offsets"

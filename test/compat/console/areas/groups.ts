@@ -70,4 +70,14 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
     await tab.see(`Deleted group ${group}.`)
     assert.equal(await findGroup(client, group), null)
   })
+
+  await check('a preview counts the messages of partitions without an offset separately', async tab => {
+    await ottla(['topics', 'create', 'groups-partly', '-p', '3'])
+    await ottla(['produce', 'groups-partly', '-p', '1'], 'x\n'.repeat(7))
+    await groupOffsets(client, 'groups-partly').write([{ topic: 'groups-partly', partition: 0, offset: 0 }])
+    await tab.open('/groups?group=groups-partly')
+    await tab.click('Reset offsets')
+    await tab.click('Preview')
+    await tab.see('In 2 partitions without an offset, it starts with a lag of 7.')
+  })
 }
