@@ -65,7 +65,9 @@ function QuotaDialog({ row, onClose }: EditorProps<Quota>) {
     value: typed[key] ?? String(row?.values[key] ?? ''),
     onChange: (text: string) => setTyped(old => ({ ...old, [key]: text })),
   })
-  const entity = row?.entity ?? Object.fromEntries(owner.split(' ').map(type => [type, typed[type] || null]))
+  // With a pasted space, the quota would look right and apply to nobody. Only an empty field means the default.
+  const nameOf = (type: string) => (typed[type] ? typed[type].trim() : null)
+  const entity = row?.entity ?? Object.fromEntries(owner.split(' ').map(type => [type, nameOf(type)]))
   const limits = LIMITS.filter(({ isOfIp = false }) => isOfIp === 'ip' in entity)
   const changed = limits.filter(({ key }) => field(key).value !== String(row?.values[key] ?? ''))
   const save = async () => {

@@ -59,7 +59,7 @@ export async function checks({ check, client, defer }: ConsoleSuite): Promise<vo
     const stored = async () => (await allQuotas(client)).filter(quota => quota.entity.user === user)
     await tab.open('/access?tab=quotas')
     await tab.click('Add quota')
-    await tab.fill({ 'Applies to': 'user client-id', User: user, 'Produce (bytes/s)': '1048576' })
+    await tab.fill({ 'Applies to': 'user client-id', User: `${user} `, 'Produce (bytes/s)': '1048576' })
     await tab.audit('quota-dialog')
     await tab.submit('Save')
     await tab.see('produce 1 MiB/s')
