@@ -16,6 +16,8 @@ export interface Column<Row> {
   cell?(row: Row): ComponentChildren
   /** Aligned right, with separators, and sorted in descending order first. */
   readonly isNumeric?: boolean
+  /** Long names break anywhere, so that they do not push the other columns out of view. */
+  readonly hasNames?: boolean
   /** Left out on phones. */
   readonly isOptional?: boolean
   /** A column of buttons: aligned right, and only screen readers get its title. */
@@ -71,8 +73,9 @@ function sorted<Row>(rows: readonly Row[], columns: readonly Column<Row>[], sort
   })
 }
 
-function classOf<Row>({ isNumeric, isOptional, isActions }: Column<Row>): string {
-  return [isNumeric && 'numeric', isOptional && 'optional', isActions && 'actions'].filter(Boolean).join(' ')
+function classOf<Row>({ isNumeric, hasNames, isOptional, isActions }: Column<Row>): string {
+  const classes = [isNumeric && 'numeric', hasNames && 'names', isOptional && 'optional', isActions && 'actions']
+  return classes.filter(Boolean).join(' ')
 }
 
 function cellOf<Row>(column: Column<Row>, row: Row): ComponentChildren {

@@ -15,7 +15,7 @@ const ACLS: Kind<AclRow> = {
   noun: 'ACL',
   label: 'ACLs',
   columns: [
-    { title: 'Principal', value: row => row.principal },
+    { title: 'Principal', hasNames: true, value: row => row.principal },
     {
       title: 'Rule',
       value: row => `${row.permission} ${row.operation}`,
@@ -25,7 +25,7 @@ const ACLS: Kind<AclRow> = {
         </>
       ),
     },
-    { title: 'Resource', value: resourceOf },
+    { title: 'Resource', hasNames: true, value: resourceOf },
     { title: 'Host', value: hostOf, isOptional: true },
   ],
   emptyHint: 'Only super users have access, unless allow.everyone.if.no.acl.found is true.',

@@ -23,10 +23,20 @@ const TONES: Readonly<Record<string, Tone>> = { Stable: 'good', Empty: 'neutral'
 const TYPES = [{ value: '', label: 'All types' }, 'classic', 'consumer', 'share', 'streams']
 
 const COLUMNS: readonly Column<GroupRow>[] = [
-  { title: 'Group', value: row => row.group, cell: row => <a href={links.group(row.group)}>{row.group || NO_NAME}</a> },
+  {
+    title: 'Group',
+    hasNames: true,
+    value: row => row.group,
+    cell: row => <a href={links.group(row.group)}>{row.group || NO_NAME}</a>,
+  },
   { title: 'State', value: row => row.state, cell: row => <GroupState state={row.state} /> },
   { title: 'Type', value: row => row.type, isOptional: true },
-  { title: 'Topics', value: row => shortList(row.topics, row.topics.length, row.topicCount), isOptional: true },
+  {
+    title: 'Topics',
+    hasNames: true,
+    value: row => shortList(row.topics, row.topics.length, row.topicCount),
+    isOptional: true,
+  },
   { title: 'Members', value: row => row.members, isNumeric: true, isOptional: true },
   { title: 'Lag', value: row => row.lag, isNumeric: true },
 ]

@@ -110,7 +110,12 @@ function Partitions({ group }: { group: GroupDetail }) {
   const clients = useMemo(() => clientsByPartition(group.members), [group])
   const lagMax = group.partitions.reduce((max, { lag }) => Math.max(max, lag ?? 0), 1)
   const columns: Column<GroupPartition>[] = [
-    { title: 'Topic', value: row => row.topic, cell: row => <a href={links.topic(row.topic)}>{row.topic}</a> },
+    {
+      title: 'Topic',
+      hasNames: true,
+      value: row => row.topic,
+      cell: row => <a href={links.topic(row.topic)}>{row.topic}</a>,
+    },
     { title: 'Partition', value: row => row.partition, isNumeric: true },
     { title: 'Client', value: row => shortList(clients.get(partitionName(row)) ?? [], 3), isOptional: true },
     { title: group.type === 'share' ? 'Start offset' : 'Offset', value: row => row.offset, isNumeric: true },

@@ -23,6 +23,7 @@ export const HEALTH: Column<{ health: Health }> = {
 
 export const TOPIC: Column<TopicRow> = {
   title: 'Topic',
+  hasNames: true,
   value: row => row.name,
   cell: row => <a href={links.topic(row.name)}>{row.name}</a>,
 }
@@ -46,6 +47,7 @@ export const LAG: Column<{ lag: number | null }> = { title: 'Lag', isNumeric: tr
 export const GROUP_COLUMNS: readonly Column<TopicGroup>[] = [
   {
     title: 'Group',
+    hasNames: true,
     value: row => row.group,
     cell: row => <a href={links.group(row.group)}>{row.group.trim() || '(no name)'}</a>,
   },

@@ -80,4 +80,19 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
     await tab.click('Preview')
     await tab.see('In 2 partitions without an offset, it starts with a lag of 7.')
   })
+
+  await check('long names leave room for the lag', async tab => {
+    const name = `groups-${'com.example.payments.settlement.'.repeat(3)}`
+    await ottla(['topics', 'create', name])
+    await ottla(['produce', name], 'x\n'.repeat(5000))
+    await groupOffsets(client, name).write([{ topic: name, partition: 0, offset: 0 }])
+    for (const path of ['/groups', '/']) {
+      await tab.open(path)
+      await tab.see(name)
+      const overflows = await tab.page
+        .locator('.table-scroll')
+        .evaluateAll(all => all.filter(one => one.scrollWidth > one.clientWidth).length)
+      assert.equal(overflows, 0, `a table of ${path} scrolls sideways`)
+    }
+  })
 }
