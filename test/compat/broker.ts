@@ -87,6 +87,9 @@ export async function startOttla(options: BrokerOptions): Promise<StartedBroker>
   return { bootstrap, name: 'Ottla', logFile, stop }
 }
 
+/** In a short run, the optimizing compiler and the concurrent collector cost more CPU time than they save. */
+const JAVA_OPTIONS = '-Xmx1G -XX:+UseSerialGC -XX:TieredStopAtLevel=1'
+
 /** Starts Apache Kafka on a free port with a new data directory. */
 export async function startKafka(options: BrokerOptions): Promise<StartedBroker> {
   await javaPackages()
@@ -94,7 +97,7 @@ export async function startKafka(options: BrokerOptions): Promise<StartedBroker>
   const port = await freePortOfTwo()
   const args = ['start', '--port', String(port), '--dir', data]
   for (const override of overridesOf(options, port + 1)) args.push('--set', override)
-  await runOrThrow('bash', [oracleScript, ...args], { timeoutMs: 900_000 })
+  await runOrThrow('bash', [oracleScript, ...args], { env: { KAFKA_HEAP: JAVA_OPTIONS }, timeoutMs: 900_000 })
   const pids = readdirSync(data).map(node => Number(readFileSync(join(data, node, 'pid'), 'utf8')))
   const stop = async () => {
     await run('bash', [oracleScript, 'stop', '--dir', data])
