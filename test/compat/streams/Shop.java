@@ -32,7 +32,8 @@ public class Shop {
     try (Producer<String, String> producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
       for (int customer = 0; customer < customers; customer++) {
         String region = "region-" + customer % regions;
-        producer.send(new ProducerRecord<>(prefix + "customers", null, first, "customer-" + customer, region), callback);
+        // With equal timestamps, Streams may process the first order before its customer, and the join drops it.
+        producer.send(new ProducerRecord<>(prefix + "customers", null, first - 1, "customer-" + customer, region), callback);
       }
       producer.flush();
       System.out.println("customers " + customers);
