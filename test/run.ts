@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 
 const options = process.argv.slice(2).filter(word => word.startsWith('--'))
 const patterns = process.argv
@@ -23,5 +24,7 @@ if (files.length === 0) {
   console.error(`No test file has a path with ${patterns.map(pattern => `"${pattern}"`).join(' or ')} in it.`)
   process.exit(1)
 }
-const run = spawnSync(process.execPath, ['--test', ...options, ...files], { stdio: 'inherit' })
+// By default, Node.js runs one file at a time on two cores.
+const concurrency = `--test-concurrency=${Math.max(2, availableParallelism() - 1)}`
+const run = spawnSync(process.execPath, ['--test', concurrency, ...options, ...files], { stdio: 'inherit' })
 process.exitCode = run.status ?? 1
