@@ -16,7 +16,10 @@ export const GROUPS: readonly { id: string; type: GroupType; members: readonly [
 export async function startGroups(context: PartContext): Promise<void> {
   for (const { id, type, members } of GROUPS) {
     if (type === 'share') await shareFromEarliest(context.cluster, id)
-    for (const kind of members) context.clients.join(id, kind)
+    context.clients.join(id, members[0])
+    // Kafka 4.4 can respond with UNKNOWN_SERVER_ERROR if it converts a classic group during its first rebalance.
+    if (type === 'consumer' && members[1] === 'eager') await untilStable(context.cluster, id, type, 1)
+    context.clients.join(id, members[1])
   }
   await settledMembers(context)
 }
