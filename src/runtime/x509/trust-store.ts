@@ -64,7 +64,7 @@ export class TrustStore {
    */
   verify(chain: readonly Certificate[], now: Millis): boolean {
     const peer = chain[0]!
-    const paths = this.has(peer) ? [[peer]] : this.#pathsFrom([peer], new Set(chain.slice(1, CHAIN_LENGTH_MAX)))
+    const paths = this.has(peer) ? [[peer]] : this.#pathsFrom([peer], this.#linked(chain.slice(1, CHAIN_LENGTH_MAX)))
     let refusal: unknown = null
     let isValid = false
     for (const path of paths) {
@@ -79,13 +79,25 @@ export class TrustStore {
     throw refusal ?? this.#noIssuer(chain)
   }
 
+  /**
+   * The certificates that are not in the store, but have signatures that lead into it. The search goes downwards from
+   * the store, so that it uses no key of a stranger. Such a key could be made to take a long time for each signature.
+   */
+  #linked(sent: readonly Certificate[]): Set<Certificate> {
+    const others = sent.filter(one => !this.has(one))
+    const linked = new Set(others.filter(one => this.#issuersOf(one).length > 0))
+    for (const issuer of linked) {
+      for (const one of others) if (!linked.has(one) && hasIssuer(one, issuer)) linked.add(one)
+    }
+    return new Set(others.filter(one => linked.has(one)))
+  }
+
   /** Removes each certificate from `unused` when it joins a path, so that the search ends soon for any chain. */
   *#pathsFrom(start: readonly Certificate[], unused: Set<Certificate>): Iterable<Certificate[]> {
     const last = start.at(-1)!
     for (const issuer of this.#issuersOf(last)) yield [...start, issuer]
-    const name = canonicalName(last.issuer)
     for (const issuer of unused) {
-      if (canonicalName(issuer.subject) !== name || this.has(issuer) || !isSignedBy(last, issuer)) continue
+      if (!hasIssuer(last, issuer)) continue
       unused.delete(issuer)
       yield* this.#pathsFrom([...start, issuer], unused)
     }
@@ -98,6 +110,10 @@ export class TrustStore {
     const problem = `the trust store has no issuer of the certificate ${nameOf(chain[0]!)}, whose chain leads to ${issuer}`
     return new CertificateRefusal(NO_ISSUER, problem + hint)
   }
+}
+
+function hasIssuer(certificate: Certificate, issuer: Certificate): boolean {
+  return canonicalName(issuer.subject) === canonicalName(certificate.issuer) && isSignedBy(certificate, issuer)
 }
 
 function isSignedBy(certificate: Certificate, issuer: Certificate): boolean {

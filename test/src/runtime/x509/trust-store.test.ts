@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
 import { type Certificate, readCertificate } from '#src/runtime/x509/certificate.js'
 import { childOf, readElement } from '#src/runtime/x509/der.js'
@@ -6,6 +7,7 @@ import { coversHost } from '#src/runtime/x509/host-name.js'
 import { checkPurposes } from '#src/runtime/x509/purposes.js'
 import { CertificateRefusal } from '#src/runtime/x509/refusal.js'
 import { TrustStore } from '#src/runtime/x509/trust-store.js'
+import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { explained } from '../../../compat/setups/tls/explained.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { type RecordedSetup, recordedSetups } from '../../security/tls/recorded-setups.js'
@@ -43,6 +45,17 @@ test('chains, purposes and host names are judged as Kafka judges them', () => {
     const expected = / a name that /.test(setup.name) ? null : (setup.kafka !== 'fails') !== differs
     assert.equal(accepts(setup), expected, setup.name)
   }
+})
+
+test('no signature is verified with a key that only the peer vouches for', t => {
+  const setup = setups.find(({ name }) => name === 'client: a mapped policy')!
+  const chain = chainOf(setup)
+  const other = new TrustStore([CertificateAuthority.create({ now: Date.now(), days: 1 }).certificate])
+  const verify = t.mock.method(X509Certificate.prototype, 'verify')
+  assert.throws(() => other.verify(chain, Date.now()), /has no issuer/)
+  assert.equal(verify.mock.callCount(), 0)
+  assert.ok(storeOf(setup).verify(chain, Date.now()))
+  assert.ok(verify.mock.callCount() >= chain.length)
 })
 
 test('a damaged certificate is refused with a plain error', () => {
