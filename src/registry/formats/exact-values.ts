@@ -22,21 +22,41 @@ export function scaledInteger(number: JsonNumber, scale: number, digitsMax: numb
   return BigInt(`${number.text.startsWith('-') ? '-' : ''}${digits}${'0'.repeat(zeros)}`)
 }
 
+type FloatKind = 'float' | 'double'
+
 /**
- * Why a floating-point type cannot hold a number, if it cannot. No binary type holds 0.1 exactly, so a number counts as
- * held if the stored value has all the digits that were given. A float holds 0.1, but neither 1234567.89 nor 1e39.
+ * Why a floating-point type cannot take a number, if it cannot. A number with a fraction is rounded, as in every
+ * serializer. A whole number is often an id, so it must not change. Nor may a number become zero or infinite.
  */
-export function floatProblem(number: JsonNumber, kind: 'float' | 'double'): string | undefined {
-  const stored = kind === 'float' ? Math.fround(number.value) : number.value
+export function floatProblem(number: JsonNumber, kind: FloatKind): string | undefined {
+  const stored = storedAs(kind, number)
   if (!Number.isFinite(stored)) return `the number is too large for a ${kind}`
-  const shortest = String(kind === 'float' ? shortestFloat(stored) : stored)
-  if (shortest === number.text) return undefined
+  if (keepsDigits(number, kind) || (stored !== 0 && significantPart(number.text).exponent < 0)) return undefined
+  return `a ${kind} would round the number to ${shortestText(kind, stored)}`
+}
+
+/**
+ * Whether the stored value has all the digits that were given. No binary type holds 0.1 exactly, but a float keeps its
+ * digits. It does not keep those of 1234567.89.
+ */
+export function keepsDigits(number: JsonNumber, kind: FloatKind): boolean {
+  const stored = storedAs(kind, number)
+  if (!Number.isFinite(stored)) return false
+  const shortest = shortestText(kind, stored)
+  if (shortest === number.text) return true
   const given = significantPart(number.text)
   const rounded = stored.toExponential(Math.min(Math.max(given.digits.length, 1), FLOAT_DIGITS_MAX) - 1)
-  const isHeld = [shortest, String(stored), rounded]
+  return [shortest, String(stored), rounded]
     .map(significantPart)
     .some(({ digits, exponent }) => digits === given.digits && exponent === given.exponent)
-  return isHeld ? undefined : `a ${kind} would round the number to ${shortest}`
+}
+
+function storedAs(kind: FloatKind, { value }: JsonNumber): number {
+  return kind === 'float' ? Math.fround(value) : value
+}
+
+function shortestText(kind: FloatKind, stored: number): string {
+  return String(kind === 'float' ? shortestFloat(stored) : stored)
 }
 
 /** Why UTF-8 cannot hold a text, if it cannot. Encoders would write U+FFFD instead. */

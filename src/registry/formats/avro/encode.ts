@@ -1,6 +1,6 @@
 /** JSON as an Avro payload. Accepts the output of decode.ts, Avro's JSON encoding, and unions without wrappers. */
 import { Budget } from '../budget.js'
-import { floatProblem, unicodeProblem } from '../exact-values.js'
+import { floatProblem, keepsDigits, unicodeProblem } from '../exact-values.js'
 import { FormatError } from '../format.js'
 import { type Json, JsonNumber, type JsonObject, parseJson, textOf } from '../json-text.js'
 import { decimalBytes, decimalDefaultBytes, holdsNumbers } from './decimals.js'
@@ -106,7 +106,7 @@ class Encoder {
   }
 
   #union(type: UnionType, value: Json): Mismatch | undefined {
-    this.#budget.spend(type.branches.length / 4)
+    this.#budget.spend(type.branches.length / 4 + (value instanceof JsonNumber ? value.text.length / 16 : 0))
     const start = this.#at
     let deepest: Mismatch | undefined
     for (const { index, content, wrapper } of readingsOf(type, value, this.#isInDefault)) {
@@ -184,6 +184,14 @@ function readingsOf(
   isDefault: boolean,
 ): { index: number; content: Json; wrapper?: string }[] {
   const plain = type.branches.map((_, index) => ({ index, content: value }))
+  if (value instanceof JsonNumber && !isDefault) {
+    // Branches that would round the number come last, and of those the less precise one.
+    const losses = type.branches.map(({ kind }) => {
+      if ((kind !== 'float' && kind !== 'double') || keepsDigits(value, kind)) return 0
+      return kind === 'double' ? 1 : 2
+    })
+    return plain.sort((a, b) => losses[a.index]! - losses[b.index]!)
+  }
   if (!(value instanceof Map) || value.size !== 1) return plain
   const [wrapper, content] = [...value][0]!
   let index = type.branches.findIndex(branch => branchName(branch) === wrapper)

@@ -103,10 +103,12 @@ test("a default is in Avro's encoding, and is refused if it was meant as a numbe
   assert.equal(shown(withDefault(mapOrInt, { int: 1 }), '{}'), '{"a":{"map":{"int":1}}}')
 })
 
-test('a number that a float or a double would change is refused, or takes a branch that holds it', () => {
+test('a float or a double rounds only a number with a fraction, and only if no branch keeps its digits', () => {
   for (const json of ['0.1', '0.100000001', '0.10000000149011612']) assert.equal(shown('float', json), '0.1')
   assert.equal(shown('double', '0.10000000000000001'), '0.1')
-  refused(() => shown('float', '1234567.89'), /round the number to 1234567.9/)
+  assert.equal(shown('float', '1234567.89'), '1234567.9')
+  assert.equal(shown(['null', 'float'], String(Math.PI)), '3.1415927')
+  assert.equal(shown(['float', 'double'], '3.14159265358979323846'), `{"double":${Math.PI}}`)
   refused(() => shown(['null', 'float'], '16777217'), /round the number to 16777216/)
   refused(() => shown('float', '1e39'), /too large for a float/)
   refused(() => shown('double', '1e-400'), /round the number to 0/)

@@ -74,7 +74,7 @@ test('a value that its field would change is refused with its path', () => {
   const changed = {
     i: ['1.00000000000000001', '"0x10"', '1e-400', '2147483648'],
     l: ['9007199254740990.5', '" "', '"0b11"', '9223372036854775808'],
-    f: ['16777217', '"1234567.89"', '1e-50', '1e39'],
+    f: ['16777217', '"16777217.0"', '1e-50', '1e39'],
     d: ['9007199254740993', '"1e-400"', '"0x10"'],
     raw: ['"hello you"', '"YQ=b"', '"no"'],
     e: ['1.00000000000000001'],
@@ -92,6 +92,7 @@ test('a value that its field would change is refused with its path', () => {
   assert.throws(() => schema.encode('{"b":[{"i":1,"i":2}]}'), refusal(/"i" only once/))
   assert.throws(() => schema.encode('{"b":[{"a_b":1,"aB":2}]}'), refusal(/a_b/))
   const json = roundTrip(schema, '{"b":[{"i":"1e3","l":1e18,"f":"0.1","d":-0.0,"at":"2024-02-29T01:00:00+01:00"}]}')
+  assert.equal(JSON.parse(roundTrip(schema, '{"b":[{"f":1234567.89}]}')).b[0].f, 1234567.9)
   const { i, l, f, d, at } = JSON.parse(json).b[0]
   assert.deepEqual([i, l, f, d, at], [1000, '1000000000000000000', 0.1, -0, '2024-02-29T00:00:00Z'])
 })
