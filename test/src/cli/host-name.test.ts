@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
+import { Metadata } from '#protocol/messages/metadata.js'
 import { advertisedHostName, type NameService } from '#src/cli/host-name.js'
+import { askAddress, until } from '../../support/cluster-client.js'
+import { freePort, spawnBroker } from '../../support/spawned-broker.js'
 import { nodeConfig } from '../controller/support.js'
 
 const FULL = 'kafka-0.kafka-headless.default.svc.cluster.local'
@@ -57,4 +63,27 @@ test('a name service that fails or hangs leaves the short name, with a warning',
     assert.equal(await advertisedHostName(node, line => warnings.push(line), service), 'kafka-0')
     assert.match(warnings.join(), cause)
   }
+})
+
+test('a started node tells clients the canonical name', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-host-name-'))
+  const preload = join(folder, 'pod.cjs')
+  writeFileSync(
+    preload,
+    `require('node:os').hostname = () => 'kafka-0'
+    Object.assign(require('node:dns/promises'), {
+      lookup: async () => [{ address: '127.0.1.1', family: 4 }],
+      lookupService: async () => ({ hostname: '${FULL}' }),
+    })`,
+  )
+  const port = await freePort()
+  const overrides = { 'advertised.listeners': `PLAINTEXT://:${port}` }
+  const started = spawnBroker({ port, data: join(folder, 'data'), overrides, nodeOptions: ['--require', preload] })
+  t.after(async () => {
+    await started.then(broker => broker.stop()).finally(() => rmSync(folder, { recursive: true, force: true }))
+  })
+  await started
+  const ask = () => askAddress(`127.0.0.1:${port}`, Metadata, { topics: [] })
+  const { brokers } = await until(ask, answer => answer.brokers.length > 0)
+  assert.equal(brokers[0]!.host, FULL)
 })

@@ -22,6 +22,7 @@ const SERVERS = {
 for (const [name, program] of Object.entries(SERVERS)) {
   test(`${name} reports that it drops connections at the limit of open files`, {
     skip: process.platform === 'win32',
+    timeout: 60_000,
   }, async t => {
     const script = `const say = console.log; process.stdin.resume(); ${program}; say(port)`
     const command = ['-c', 'ulimit -n 128 && exec "$@"', 'sh', process.execPath, '--input-type=module', '-e', script]
