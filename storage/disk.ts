@@ -54,6 +54,30 @@ export interface Disk {
    * null if another process holds it.
    */
   lock(path: string): Lock | null
+  /** The operations for the queue of a log directory; null if this system has none. */
+  threads?(): DiskThreads | null
+}
+
+/**
+ * The operations of `Disk` and `File` that have no asynchronous form there, off the event loop. Files are those of the
+ * same disk. The caller limits how many operations run at once, and never runs two that change the same file.
+ */
+export interface DiskThreads {
+  open(path: string, options?: OpenOptions): Promise<File>
+  append(file: File, chunks: readonly Uint8Array[]): Promise<void>
+  writeAt(file: File, position: number, data: Uint8Array): Promise<void>
+  truncate(file: File, size: number): Promise<void>
+  renameFile(file: File, to: string): Promise<void>
+  close(file: File): Promise<void>
+  rename(from: string, to: string): Promise<void>
+  /** Creates one folder. Rejects if it exists. */
+  makeDirectory(path: string): Promise<void>
+  /** The size and the last modification of a file; null if it does not exist. */
+  stat(path: string): Promise<{ readonly size: number; readonly modifiedMs: number } | null>
+  setModifiedTime(path: string, timeMs: number): Promise<void>
+  space(path: string): Promise<{ totalBytes: number; usableBytes: number }>
+  /** Reads the start of a file from the device, and not from the page cache, if the file system allows that. */
+  probe(path: string): Promise<void>
 }
 
 export interface OpenOptions {
@@ -78,6 +102,11 @@ export interface File {
   readInto(target: Uint8Array, offset: number, length: number, position: number): number
   /** Reads up to `length` bytes at `position` into a fresh buffer; shorter at the end of the file. */
   read(position: number, length: number): Buffer
+  /**
+   * Like `readInto`, but never waits for the device: it reads only as far as the system confirms that the bytes are in
+   * the page cache. Returns -1 if the system cannot tell.
+   */
+  readCached?(target: Uint8Array, offset: number, length: number, position: number): number
   /** Like `readInto`, but off the event loop. Use it for data that may have left the page cache. */
   readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number>
   /**

@@ -1,6 +1,7 @@
 import { formatPartitionMetadata, readPartitionMetadata } from './checkpoint.js'
 import { type CleanShutdown, readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './clean-shutdown.js'
 import { DirectoryCheckpoints } from './directory-checkpoints.js'
+import { type DirectoryIo, type IoMode, inlineIo } from './directory-io.js'
 import type { Disk, Lock } from './disk.js'
 import { makeDurableDirectory } from './durable-directory.js'
 import { type FolderState, folderName, markedFolderName, parseFolderName, partitionMetadataName } from './file-names.js'
@@ -24,6 +25,8 @@ export interface LogDirectoryOptions {
   readonly onRestored?: (path: string, why: string) => void
   /** Records are assumed to be in the page cache until this many bytes were appended after them. Default: 1 GiB. */
   readonly recentBytesMax?: number
+  /** Default: inline. The other modes need `disk.threads` and the monotonic time, ms. */
+  readonly io?: { readonly mode: IoMode; readonly now: () => number }
 }
 
 export interface LoadReport {
@@ -81,6 +84,7 @@ export class LogDirectory {
   readonly path: string
   /** The path that admin tools show. */
   readonly absolutePath: string
+  readonly io: DirectoryIo
   readonly #environment: LogEnvironment
   readonly #disk: Disk
   readonly #lock: Lock
@@ -99,12 +103,13 @@ export class LogDirectory {
   constructor(options: LogDirectoryOptions, lock: Lock) {
     this.path = options.path
     this.absolutePath = options.disk.absolute(options.path)
-    this.#disk = options.disk
+    this.io = inlineIo(options.disk)
+    this.#disk = this.io.disk
     this.#lock = lock
     this.#ignoresCase = ignoresCase(options.disk, options.path)
     this.#checkpoints = new DirectoryCheckpoints(options.disk, options.path)
     this.#environment = new LogEnvironment({
-      disk: options.disk,
+      io: this.io,
       path: options.path,
       recentBytesMax: options.recentBytesMax ?? recentBytesDefault,
       onFailure: error => options.onFailure?.(this, error),

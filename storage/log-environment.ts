@@ -1,4 +1,6 @@
 import type { CheckpointFile } from './checkpoint-file.js'
+import { ColdRead } from './cold-read.js'
+import type { DirectoryIo } from './directory-io.js'
 import type { Disk } from './disk.js'
 import { isDiskError } from './disk-error.js'
 import { HeaderCursor } from './header-cursor.js'
@@ -7,7 +9,7 @@ import { PageCache } from './page-cache.js'
 import { Removals } from './removals.js'
 
 export interface LogEnvironmentOptions {
-  readonly disk: Disk
+  readonly io: DirectoryIo
   /** The log directory. */
   readonly path: string
   /** See LogDirectoryOptions. */
@@ -28,6 +30,7 @@ const scratchBytes = 8192
 
 /** What the logs of one directory share: the disk, buffers, and the failure state. */
 export class LogEnvironment {
+  readonly io: DirectoryIo
   readonly disk: Disk
   readonly path: string
   readonly pages = new PageCache(indexPagesMax)
@@ -52,7 +55,8 @@ export class LogEnvironment {
   #folderSync: Promise<void> | null = null
 
   constructor(options: LogEnvironmentOptions) {
-    this.disk = options.disk
+    this.io = options.io
+    this.disk = options.io.disk
     this.path = options.path
     this.recentBytesMax = options.recentBytesMax
     this.#onFailure = options.onFailure
@@ -68,7 +72,7 @@ export class LogEnvironment {
 
   /** Takes the directory offline after a disk error, and returns the error to throw. Returns other errors unchanged. */
   fail(action: string, cause: unknown): Error {
-    if (cause instanceof LogError) return cause
+    if (cause instanceof LogError || cause instanceof ColdRead) return cause
     if (!isDiskError(cause)) return cause as Error
     if (this.#failure === null) {
       const text = `${this.path}: ${action} failed (${(cause as Error).message}); the log directory is offline`

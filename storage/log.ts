@@ -1,4 +1,5 @@
 import { Appender } from './appender.js'
+import type { DirectoryIo } from './directory-io.js'
 import type { LogConfig } from './log-config.js'
 import type { LogState } from './log-state.js'
 import type {
@@ -54,6 +55,37 @@ export class PartitionLog {
 
   get directoryPath(): string {
     return this.state.place.path
+  }
+
+  /** The I/O of the log directory. */
+  get io(): DirectoryIo {
+    return this.state.environment.io
+  }
+
+  /** Whether all appends and other changes have reached the system, so that they survive the end of this process. */
+  get isWritten(): boolean {
+    return this.state.environment.io.isWritten(this.state.place.path)
+  }
+
+  /** Resolves when the changes so far have reached the system. Rejects with KAFKA_STORAGE_ERROR. */
+  whenWritten(): Promise<void> {
+    const { environment, place } = this.state
+    return environment.guardedAsync(`writing ${place.path}`, () => environment.io.whenWritten(place.path))
+  }
+
+  /** `io.read`, but a disk error takes the directory offline, and rejects with KAFKA_STORAGE_ERROR. */
+  readWithoutBlocking<T>(read: () => T): Promise<T> {
+    const { environment, place } = this.state
+    return environment.guardedAsync(`reading ${place.path}`, () => environment.io.read(read))
+  }
+
+  /**
+   * Loads what appends and the answers to fetches need: leader epochs, producer state and the end of the active
+   * segment. Returns null if they are loaded. Otherwise it reads them off the event loop, and the promise rejects with
+   * LogError if that fails. Without this call, their first use reads them on the event loop.
+   */
+  prepare(): Promise<void> | null {
+    return null
   }
 
   get config(): LogConfig {

@@ -1,4 +1,5 @@
 import { takeFallbackNotes } from '#protocol/records/native-package.js'
+import type { IoMode } from '#storage/directory-io.js'
 import { type LogDirectory, openLogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { expectOwner, readMetaProperties } from '#storage/meta-properties.js'
@@ -34,7 +35,8 @@ export function openDirectories(
   try {
     const onRestored = (file: string, reason: string): void =>
       ports.logger.warn({ file, reason }, 'cannot read a checkpoint file: rebuilding its content from the log')
-    for (const path of paths) opened.push(openLogDirectory({ disk: ports.disk, path, onFailure, onRestored }))
+    const io = { mode: config.get('log.dir.io.mode') as IoMode, now: () => ports.clock.now() }
+    for (const path of paths) opened.push(openLogDirectory({ disk: ports.disk, path, io, onFailure, onRestored }))
     for (const note of takeFallbackNotes()) ports.logger.debug({}, note)
     for (const directory of opened) {
       const { metaProperties } = directory

@@ -50,6 +50,7 @@ export const embeddedProfile: Readonly<Record<string, string>> = {
   'group.initial.rebalance.delay.ms': '0',
   'group.streams.initial.rebalance.delay.ms': '0',
   'metadata.max.idle.interval.ms': '0',
+  'log.dir.io.mode': 'inline',
   ...noWaitingProfile,
 }
 

@@ -1,7 +1,8 @@
-import type { DirectoryEntry, Disk, File, Lock, OpenOptions } from '#storage/disk.js'
+import type { DirectoryEntry, Disk, DiskThreads, File, Lock, OpenOptions } from '#storage/disk.js'
 import { parentOf } from '#storage/durable-directory.js'
 import { WindowsDisk } from '#storage/windows-disk.js'
 import { SeededRandom } from './random.js'
+import { simThreads } from './sim-threads.js'
 import { WindowsRules } from './windows-rules.js'
 
 /** The fault of a selected I/O operation. */
@@ -116,6 +117,8 @@ export class SimDisk implements Disk {
   machine: DiskMachine | null = null
   /** The losses of the crash that this disk has survived. */
   readonly crash: CrashLosses = { lost: 0, torn: 0 }
+  /** Resolves when an operation of `threads` on the path may take effect. */
+  waitForThread: (path: string) => Promise<void> = () => Promise.resolve()
   #root = newFolder()
   #isLookedAt = false
   #faultAt = Infinity
@@ -211,6 +214,10 @@ export class SimDisk implements Disk {
     if (node.kind !== 'file') throw failure('EISDIR', path)
     if (this.isReadOnly && options.readOnly !== true) throw failure('EROFS', path)
     return new SimFile(this, node, path)
+  }
+
+  threads(): DiskThreads | null {
+    return this.windows === null ? simThreads(this, path => this.waitForThread(path)) : null
   }
 
   /** Relative paths are in one folder. */

@@ -91,6 +91,13 @@ export const logOptions = {
     importance: 'HIGH',
     acts: true,
   }),
+  'log.dir.io.mode': string(
+    'adaptive',
+    'Where the I/O of each log directory runs. queued: off the event loop. adaptive: the same, but appends run on ' +
+      'the event loop while the directory is fast. inline: on the event loop, so a slow disk stops the node; the ' +
+      'default of embedded brokers, and the only mode on Windows. Not in Kafka.',
+    { rule: oneOf(['inline', 'adaptive', 'queued']), importance: 'MEDIUM', internal: true, acts: true },
+  ),
   'cordoned.log.dirs': list('', 'Directories that receive no new partitions; * means all.', {
     rule: ANY_LIST,
     importance: 'MEDIUM',

@@ -1,0 +1,100 @@
+import type { Disk } from './disk.js'
+
+/**
+ * Where the I/O of a log directory runs (`log.dir.io.mode`):
+ *
+ *   inline     on the event loop, except for syncs and reads of old records
+ *   adaptive   in the queue of the directory, except for appends while the directory is fast
+ *   queued     always in the queue
+ */
+export type IoMode = 'inline' | 'adaptive' | 'queued'
+
+/** The kinds of operations that run off the event loop. Each has its own threads, so none waits for another kind. */
+export type IoKind = 'write' | 'read' | 'sync' | 'probe'
+
+/** What a directory is doing. Times are on the monotonic clock, in ms, and are Infinity if nothing waits. */
+export interface IoLoad {
+  /** Operations that wait or run, of all kinds. */
+  readonly operations: number
+  /** Bytes that are not written yet. */
+  readonly bytes: number
+  /** When the oldest running write began. */
+  readonly writingSince: number
+  /** When the oldest running read began. */
+  readonly readingSince: number
+  /** When the running probe began. */
+  readonly probingSince: number
+  /** When the device last completed an operation. */
+  readonly completedAt: number
+}
+
+/**
+ * The I/O of one log directory. The storage layer is synchronous, and calls `disk`. Unless the mode is inline, a call
+ * that changes something only adds an operation to a queue, and later calls see its effect as if it had happened.
+ * Operations on one folder reach the system in their order. So a crash leaves the files as an earlier crash would have
+ * left them in the inline mode, and one rule is enough for callers:
+ *
+ *   Nothing may be promised to another process, or to another directory, before `whenWritten` has resolved.
+ *
+ * That includes calls that are durable on return in the inline mode, such as `replaceFile` and `syncNow`.
+ */
+export interface DirectoryIo {
+  readonly mode: IoMode
+  /** The disk for all paths in the directory. Nothing else may change them. */
+  readonly disk: Disk
+  readonly load: IoLoad
+  /** While this is set, the adaptive mode queues appends too. An inline append that takes long sets it. */
+  isSlow: boolean
+  /** The queue is at its limit. It takes more, so callers that add much must wait for `whenRoom` first. */
+  readonly isFull: boolean
+  /** Gets the duration of each operation that ran off the event loop, and of each slow inline append. */
+  onTime: ((kind: IoKind, elapsedMs: number) => void) | null
+
+  /** Whether all operations on a folder, such as `PartitionLog.directoryPath`, have completed. */
+  isWritten(folder: string): boolean
+  /** Resolves when the operations on a folder that were added so far have completed. Rejects with a disk error. */
+  whenWritten(folder: string): Promise<void>
+  /** Whether `replaceFile`, `syncNow` or `syncDirectory` has returned for the folder but is still in the queue. */
+  owesSync(folder: string): boolean
+  /** Resolves when the queue is not full, or when the directory has failed. */
+  whenRoom(): Promise<void>
+
+  /**
+   * Runs synchronous code in which a read throws ColdRead instead of waiting for the device. The code must be safe to
+   * run again after any of its reads. Outside of this call, reads block. The inline mode never throws ColdRead.
+   */
+  withoutWaiting<T>(read: () => T): T
+  /** Repeats `withoutWaiting` until it succeeds, and loads what is missing off the event loop. */
+  read<T>(read: () => T): Promise<T>
+  /** Makes the device answer a small read. At most one probe runs at a time. Never rejects. */
+  probe(): Promise<void>
+}
+
+const done = Promise.resolve()
+const idle: IoLoad = {
+  operations: 0,
+  bytes: 0,
+  writingSince: Infinity,
+  readingSince: Infinity,
+  probingSince: Infinity,
+  completedAt: -Infinity,
+}
+
+/** The inline mode: every call has had its effect when it returns. */
+export function inlineIo(disk: Disk): DirectoryIo {
+  return {
+    mode: 'inline',
+    disk,
+    load: idle,
+    isSlow: false,
+    isFull: false,
+    onTime: null,
+    isWritten: () => true,
+    whenWritten: () => done,
+    owesSync: () => false,
+    whenRoom: () => done,
+    withoutWaiting: read => read(),
+    read: async read => read(),
+    probe: () => done,
+  }
+}

@@ -1,0 +1,29 @@
+import type { Disk, DiskThreads } from '#storage/disk.js'
+
+/** The threads of a simulated disk: each operation waits, and then takes effect at once. */
+export function simThreads(disk: Disk, wait: (path: string) => Promise<void>): DiskThreads {
+  const later = async <T>(path: string, run: () => T): Promise<T> => {
+    await wait(path)
+    return run()
+  }
+  const makeDirectory = (path: string): void => {
+    if (disk.exists(path)) throw Object.assign(new Error(`EEXIST: simulated, ${path}`), { code: 'EEXIST' })
+    disk.makeDirectory(path)
+  }
+  const stat = (path: string) =>
+    disk.exists(path) ? { size: disk.fileSize(path), modifiedMs: disk.modifiedTime(path) } : null
+  return {
+    open: (path, options) => later(path, () => disk.open(path, options)),
+    append: (file, chunks) => later(file.path, () => file.append(chunks)),
+    writeAt: (file, position, data) => later(file.path, () => file.writeAt(position, data)),
+    truncate: (file, size) => later(file.path, () => file.truncate(size)),
+    renameFile: (file, to) => later(to, () => file.rename(to)),
+    close: file => later(file.path, () => file.close()),
+    rename: (from, to) => later(to, () => disk.rename(from, to)),
+    makeDirectory: path => later(path, () => makeDirectory(path)),
+    stat: path => later(path, () => stat(path)),
+    setModifiedTime: (path, timeMs) => later(path, () => disk.setModifiedTime(path, timeMs)),
+    space: path => later(path, () => disk.space(path)),
+    probe: path => wait(path),
+  }
+}
