@@ -1,0 +1,44 @@
+/* A library for LD_PRELOAD with a mock name service and slow syncs; see calls.ts.
+ *
+ * A file in $OTTLA_SLOW_CALLS holds a delay in ms:
+ *   fsync   each fsync and fdatasync takes that long, and does nothing else
+ *   NAME    each lookup of that name fails after the delay
+ * All other names are 127.0.0.1, so no lookup leaves the process. Each delayed call adds a byte to FILE.count. */
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+/* Waits if there is a file with this name. Returns whether there is one. */
+static int delay(const char *name) {
+  char path[1024];
+  int ms = 0;
+  snprintf(path, sizeof path, "%s/%s", getenv("OTTLA_SLOW_CALLS"), name);
+  FILE *file = fopen(path, "re");
+  if (file == NULL) return 0;
+  if (fscanf(file, "%d", &ms) != 1) ms = 0;
+  fclose(file);
+
+  snprintf(path, sizeof path, "%s/%s.count", getenv("OTTLA_SLOW_CALLS"), name);
+  int count = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  if (count < 0 || write(count, ".", 1) != 1) perror(path);
+  if (count >= 0) close(count);
+
+  struct timespec left = { ms / 1000, ms % 1000 * 1000000L };
+  while (nanosleep(&left, &left) != 0) {}
+  return 1;
+}
+
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **result) {
+  __typeof__(getaddrinfo) *real = dlsym(RTLD_NEXT, "getaddrinfo");
+  struct addrinfo numeric = { .ai_flags = AI_NUMERICHOST, .ai_family = AF_INET, .ai_socktype = SOCK_STREAM };
+  (void)hints;
+  return name != NULL && delay(name) ? EAI_AGAIN : real("127.0.0.1", service, &numeric, result);
+}
+
+int fsync(int fd) { return delay("fsync") ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fsync"))(fd); }
+int fdatasync(int fd) { return delay("fsync") ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fdatasync"))(fd); }
