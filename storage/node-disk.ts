@@ -1,12 +1,16 @@
 import * as fs from 'node:fs'
-import { rm } from 'node:fs/promises'
-import type { DirectoryEntry, Disk, Lock, OpenOptions } from './disk.js'
+import type { DirectoryEntry, Disk, DiskThreads, Lock, OpenOptions } from './disk.js'
 import { isMissing } from './disk-error.js'
 import { absolutePath, parentOf } from './durable-directory.js'
-import { NodeFile, waited, writeFully } from './node-file.js'
-import { makeFolders, readWholeFile } from './node-files.js'
+import { offLoop } from './node-calls.js'
+import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
+import { type FileTable, NodeFile } from './node-file.js'
+import { makeFolders, readWholeFile, removeTree, secondsOf, spaceOf } from './node-files.js'
 import { loadFileLocks, lockFile } from './node-lock.js'
+import { Replacement } from './node-replacement.js'
+import { nodeThreads } from './node-threads.js'
 import { OpenFiles } from './open-files.js'
+import { movedError, PathSteps } from './path-steps.js'
 import { WindowsDisk } from './windows-disk.js'
 
 export interface NodeDiskOptions {
@@ -24,10 +28,8 @@ function blockThread(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 }
 
-const isWindows = process.platform === 'win32'
-
 /** Windows syncs only what is open for writing. Other systems refuse to open a folder for writing. */
-const folderAccess = isWindows ? 'r+' : 'r'
+const folderAccess = isWindows ? fs.constants.O_RDWR : fs.constants.O_RDONLY
 
 /** NTFS can sync a folder, but network shares and other file systems of Windows cannot. Kafka never tries it there. */
 function lacksFolderSync(error: unknown): boolean {
@@ -36,15 +38,24 @@ function lacksFolderSync(error: unknown): boolean {
 }
 
 class NodeDisk implements Disk {
-  readonly #open: OpenFiles
+  readonly #table: FileTable
 
   constructor(openFilesMax: number) {
-    this.#open = new OpenFiles(Math.max(8, openFilesMax))
+    // Descriptors that wait to be closed count too. On Windows none may wait, because an open file blocks renames.
+    const closingMax = isWindows ? 0 : Math.floor(openFilesMax / 16)
+    this.#table = {
+      open: new OpenFiles(Math.max(8, openFilesMax - closingMax)),
+      closer: new DescriptorCloser(closingMax),
+      steps: new PathSteps(),
+    }
+  }
+
+  threads(): DiskThreads {
+    return nodeThreads(this.#table)
   }
 
   open(path: string, options: OpenOptions = {}): NodeFile {
-    const access = options.readOnly === true ? fs.constants.O_RDONLY : fs.constants.O_RDWR
-    return new NodeFile(this.#open, path, options.create === true ? access | fs.constants.O_CREAT : access)
+    return NodeFile.open(this.#table, path, flagsOf(options))
   }
 
   exists(path: string): boolean {
@@ -78,39 +89,30 @@ class NodeDisk implements Disk {
     } finally {
       fs.closeSync(descriptor)
     }
-    fs.renameSync(temporary, path)
+    this.rename(temporary, path)
     this.syncDirectory(parentOf(path))
   }
 
   async replaceFileAsync(path: string, content: Uint8Array, isStale?: () => boolean): Promise<void> {
-    // The temporary file has another name than in `replaceFile`, which may run before this call has finished.
-    const temporary = `${path}.async.tmp`
-    const descriptor = fs.openSync(temporary, 'w', 0o644)
-    try {
-      writeFully(descriptor, content, 0, content.length, 0)
-      await waited(done => fs.fsync(descriptor, done))
-    } finally {
-      fs.closeSync(descriptor)
-    }
-    if (isStale?.() === true) {
-      fs.unlinkSync(temporary)
-      return
-    }
-    fs.renameSync(temporary, path)
-    await this.syncDirectoryAsync(parentOf(path))
+    const replacement = new Replacement(path)
+    const isReplaced = await this.#table.steps.during(replacement, () => replacement.run(content, isStale))
+    if (isReplaced) await this.syncDirectoryAsync(parentOf(path))
   }
 
   writeFile(path: string, content: Uint8Array): void {
     const temporary = `${path}.tmp`
     fs.writeFileSync(temporary, content, { mode: 0o644 })
-    fs.renameSync(temporary, path)
+    this.rename(temporary, path)
   }
 
   rename(from: string, to: string): void {
+    this.#table.steps.beforeChange(from)
+    this.#table.steps.beforeChange(to)
     fs.renameSync(from, to)
   }
 
   remove(path: string): void {
+    this.#table.steps.beforeChange(path)
     try {
       fs.unlinkSync(path)
     } catch (error) {
@@ -120,18 +122,19 @@ class NodeDisk implements Disk {
 
   async removeAsync(path: string): Promise<void> {
     try {
-      await waited(done => fs.unlink(path, done))
+      await offLoop('unlink', path)
     } catch (error) {
       if (!isMissing(error)) throw error
     }
   }
 
   removeDirectory(path: string): void {
+    this.#table.steps.beforeChange(path)
     fs.rmSync(path, { recursive: true, force: true })
   }
 
   removeDirectoryAsync(path: string): Promise<void> {
-    return rm(path, { recursive: true, force: true })
+    return removeTree(path)
   }
 
   readonly makeDirectory = makeFolders
@@ -149,14 +152,17 @@ class NodeDisk implements Disk {
   }
 
   async syncDirectoryAsync(path: string): Promise<void> {
+    let isMoved = false
+    const step = { path, beforeChange: () => (isMoved = true) }
     let descriptor: number | undefined
     try {
-      descriptor = fs.openSync(path, folderAccess)
-      await waited(done => fs.fsync(descriptor!, done))
+      descriptor = await this.#table.steps.during(step, () => offLoop('open', path, folderAccess, 0))
+      if (isMoved) throw movedError(path)
+      await offLoop('fsync', descriptor)
     } catch (error) {
       if (!lacksFolderSync(error)) throw error
     } finally {
-      if (descriptor !== undefined) fs.closeSync(descriptor)
+      if (descriptor !== undefined) await offLoop('close', descriptor)
     }
   }
 
@@ -165,14 +171,11 @@ class NodeDisk implements Disk {
   }
 
   setModifiedTime(path: string, timeMs: number): void {
-    // Add a microsecond: the system rounds down, which could yield the millisecond before.
-    const seconds = (timeMs + 0.001) / 1000
-    fs.utimesSync(path, seconds, seconds)
+    fs.utimesSync(path, secondsOf(timeMs), secondsOf(timeMs))
   }
 
   space(path: string): { totalBytes: number; usableBytes: number } {
-    const system = fs.statfsSync(path)
-    return { totalBytes: system.blocks * system.bsize, usableBytes: system.bavail * system.bsize }
+    return spaceOf(fs.statfsSync(path))
   }
 
   lock(path: string): Lock | null {

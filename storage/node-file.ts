@@ -1,29 +1,57 @@
 import * as fs from 'node:fs'
+import { offLoop } from './node-calls.js'
+import { type DescriptorCloser, isWindows, openNow, openOffLoop, writeFully, writeOffLoop } from './node-descriptors.js'
 import type { EvictableFile, OpenFiles } from './open-files.js'
+import type { PathSteps } from './path-steps.js'
 import type { SystemFile } from './windows-disk.js'
 
 const noDescriptor = -1
+
+/** What the files of one disk share. */
+export interface FileTable {
+  readonly open: OpenFiles
+  readonly closer: DescriptorCloser
+  readonly steps: PathSteps
+}
 
 /** A file of the operating system. Its descriptor may be closed between calls, and is opened again when needed. */
 export class NodeFile implements SystemFile, EvictableFile {
   path: string
   size: number
   ringIndex = -1
-  readonly #open: OpenFiles
+  readonly #table: FileTable
   readonly #flags: number
   #descriptor = noDescriptor
-  /** Calls that run in the thread pool. They need the descriptor. */
+  /** Operations that run off the event loop. They need the descriptor. */
   #busy = 0
+  /** Set while a thread opens the descriptor again. */
+  #reopening: Promise<void> | null = null
+  /** Network file systems report failed writes when a descriptor is closed. The next sync passes that on. */
+  #evictionError: unknown = null
   #isUsed = false
   #isClosed = false
 
-  constructor(open: OpenFiles, path: string, flags: number) {
-    this.#open = open
+  static open(table: FileTable, path: string, flags: number): NodeFile {
+    const descriptor = openNow(path, flags)
+    return new NodeFile(table, path, flags, descriptor, fs.fstatSync(descriptor).size)
+  }
+
+  static async openAsync(table: FileTable, path: string, flags: number): Promise<NodeFile> {
+    const descriptor = await openOffLoop(path, flags)
+    const { size } = await offLoop('fstat', descriptor).catch(async error => {
+      await offLoop('close', descriptor)
+      throw error
+    })
+    return new NodeFile(table, path, flags, descriptor, size)
+  }
+
+  private constructor(table: FileTable, path: string, flags: number, descriptor: number, size: number) {
+    this.#table = table
     this.path = path
-    this.#descriptor = fs.openSync(path, flags, 0o644)
+    this.#descriptor = descriptor
     this.#flags = flags & ~fs.constants.O_CREAT
-    this.size = fs.fstatSync(this.#descriptor).size
-    open.add(this)
+    this.size = size
+    table.open.add(this)
   }
 
   readInto(target: Uint8Array, offset: number, length: number, position: number): number {
@@ -43,17 +71,14 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const descriptor = this.#hold()
+    return this.#holding(async descriptor => {
       let done = 0
-      const step = () =>
-        fs.read(descriptor, target, offset + done, length - done, position + done, (error, count) => {
-          if (error === null && count > 0 && (done += count) < length) return step()
-          this.#unhold()
-          if (error === null) resolve(done)
-          else reject(error)
-        })
-      step()
+      while (done < length) {
+        const count = await offLoop('read', descriptor, target, offset + done, length - done, position + done)
+        if (count === 0) break
+        done += count
+      }
+      return done
     })
   }
 
@@ -80,6 +105,18 @@ export class NodeFile implements SystemFile, EvictableFile {
     this.size += length
   }
 
+  appendAsync(chunks: readonly Uint8Array[]): Promise<void> {
+    return this.#holding(async descriptor => {
+      try {
+        this.size += await writeOffLoop(descriptor, chunks, this.size)
+      } catch (error) {
+        // As in `#removeRest`, the error of the write is the one to report.
+        await offLoop('ftruncate', descriptor, this.size).catch(() => {})
+        throw error
+      }
+    })
+  }
+
   appendFrom(buffer: Uint8Array, start: number, end: number): void {
     const descriptor = this.#use()
     try {
@@ -96,32 +133,61 @@ export class NodeFile implements SystemFile, EvictableFile {
     this.size = Math.max(this.size, position + data.length)
   }
 
+  writeAtAsync(position: number, data: Uint8Array): Promise<void> {
+    return this.#holding(async descriptor => {
+      await writeOffLoop(descriptor, [data], position)
+      this.size = Math.max(this.size, position + data.length)
+    })
+  }
+
   truncate(size: number): void {
     fs.ftruncateSync(this.#use(), size)
     this.size = size
   }
 
-  async sync(): Promise<void> {
-    const descriptor = this.#hold()
-    try {
-      await waited(done => fs.fdatasync(descriptor, done))
-    } finally {
-      this.#unhold()
-    }
+  truncateAsync(size: number): Promise<void> {
+    return this.#holding(async descriptor => {
+      await offLoop('ftruncate', descriptor, size)
+      this.size = size
+    })
+  }
+
+  sync(): Promise<void> {
+    if (this.#evictionError !== null) return Promise.reject(this.#evictionError)
+    return this.#holding(descriptor => offLoop('fdatasync', descriptor))
   }
 
   syncNow(): void {
+    if (this.#evictionError !== null) throw this.#evictionError
     fs.fdatasyncSync(this.#use())
   }
 
   rename(to: string): void {
+    this.#table.steps.beforeChange(this.path)
+    this.#table.steps.beforeChange(to)
     fs.renameSync(this.path, to)
     this.path = to
   }
 
+  renameAsync(to: string): Promise<void> {
+    // The descriptor is held so that no read has to open the file while its name changes.
+    return this.#holding(async () => {
+      await offLoop('rename', this.path, to)
+      this.path = to
+    })
+  }
+
   close(): void {
+    // The caller may remove the file next.
+    if (this.#reopening !== null) this.#overtakeReopening()
     this.#isClosed = true
     if (this.#busy === 0) this.#release()
+  }
+
+  async closeAsync(): Promise<void> {
+    this.#isClosed = true
+    await this.#reopening?.catch(() => {})
+    if (this.#busy === 0) await this.#releaseAsync()
   }
 
   closeNow(): void {
@@ -135,7 +201,9 @@ export class NodeFile implements SystemFile, EvictableFile {
       this.#isUsed = false
       return false
     }
-    fs.closeSync(this.#descriptor)
+    this.#table.closer.close(this.#descriptor, error => {
+      this.#evictionError = error
+    })
     this.#descriptor = noDescriptor
     this.ringIndex = -1
     return true
@@ -145,29 +213,65 @@ export class NodeFile implements SystemFile, EvictableFile {
     this.#isUsed = true
     if (this.#descriptor === noDescriptor) {
       if (this.#isClosed) throw new Error(`${this.path} is closed`)
-      this.#descriptor = fs.openSync(this.path, this.#flags)
-      this.#open.add(this)
+      this.#adopt(openNow(this.path, this.#flags))
     }
     return this.#descriptor
   }
 
-  #hold(): number {
-    const descriptor = this.#use()
-    this.#busy++
-    return descriptor
+  #adopt(descriptor: number): void {
+    this.#descriptor = descriptor
+    this.#table.open.add(this)
   }
 
-  #unhold(): void {
-    this.#busy--
-    if (this.#isClosed && this.#busy === 0) this.#release()
+  /** Runs an operation off the event loop. The descriptor stays open until the operation has ended. */
+  async #holding<T>(run: (descriptor: number) => Promise<T>): Promise<T> {
+    if (this.#isClosed && this.#descriptor === noDescriptor) throw new Error(`${this.path} is closed`)
+    this.#busy++
+    try {
+      // Windows needs to know at any time which files are open.
+      if (this.#descriptor === noDescriptor && !isWindows) await (this.#reopening ??= this.#reopen())
+      return await run(this.#use())
+    } finally {
+      if (--this.#busy === 0 && this.#isClosed) await this.#releaseAsync()
+    }
+  }
+
+  async #reopen(): Promise<void> {
+    const step = { path: this.path, beforeChange: () => this.#overtakeReopening() }
+    try {
+      const descriptor = await this.#table.steps.during(step, () => openOffLoop(this.path, this.#flags))
+      if (this.#descriptor === noDescriptor) this.#adopt(descriptor)
+      else await offLoop('close', descriptor)
+    } catch (error) {
+      if (this.#descriptor === noDescriptor) throw error
+    } finally {
+      this.#reopening = null
+    }
+  }
+
+  /** Opens the descriptor while the path still leads to this file. What the thread opens is then discarded. */
+  #overtakeReopening(): void {
+    try {
+      if (this.#descriptor === noDescriptor) this.#adopt(openNow(this.path, this.#flags))
+    } catch {
+      // The thread meets the same error, and reports it to the operations that wait.
+    }
   }
 
   #release(): void {
-    if (this.#descriptor === noDescriptor) return
-    this.#open.remove(this)
+    if (this.#descriptor !== noDescriptor) fs.closeSync(this.#takeDescriptor())
+  }
+
+  async #releaseAsync(): Promise<void> {
+    if (isWindows) this.#release()
+    else if (this.#descriptor !== noDescriptor) await offLoop('close', this.#takeDescriptor())
+  }
+
+  #takeDescriptor(): number {
+    this.#table.open.remove(this)
     const descriptor = this.#descriptor
     this.#descriptor = noDescriptor
-    fs.closeSync(descriptor)
+    return descriptor
   }
 
   /** Removes what a failed write left behind the end, so that it is not mistaken for data. */
@@ -178,17 +282,4 @@ export class NodeFile implements SystemFile, EvictableFile {
       // Report the error of the write. Recovery truncates the rest.
     }
   }
-}
-
-/** Writes `buffer[start, end)` at `position` of the file. The system may need several calls. */
-export function writeFully(descriptor: number, buffer: Uint8Array, start: number, end: number, position: number): void {
-  let at = start
-  while (at < end) at += fs.writeSync(descriptor, buffer, at, end - at, position + at - start)
-}
-
-/** Calls a function of node:fs that reports its end through a callback. */
-export function waited(call: (done: (error: NodeJS.ErrnoException | null) => void) => void): Promise<void> {
-  return new Promise((resolve, reject) => {
-    call(error => (error === null ? resolve() : reject(error)))
-  })
 }

@@ -1,5 +1,8 @@
 import * as fs from 'node:fs'
+import type { Disk } from './disk.js'
+import { isMissing } from './disk-error.js'
 import { parentOf } from './durable-directory.js'
+import { offLoop } from './node-calls.js'
 
 /** Reads a whole file. Adds the path to errors that lack it. */
 export function readWholeFile(path: string): Buffer {
@@ -25,5 +28,32 @@ export function makeFolders(path: string): void {
     if (code !== 'ENOENT' || fs.existsSync(parentOf(path))) throw error
     makeFolders(parentOf(path))
     fs.mkdirSync(path, 0o755)
+  }
+}
+
+/** A time for `utimes`. It adds a microsecond: the system rounds down, which could yield the millisecond before. */
+export function secondsOf(timeMs: number): number {
+  return (timeMs + 0.001) / 1000
+}
+
+export function spaceOf(system: Pick<fs.StatsFs, 'blocks' | 'bavail' | 'bsize'>): ReturnType<Disk['space']> {
+  return { totalBytes: system.blocks * system.bsize, usableBytes: system.bavail * system.bsize }
+}
+
+/**
+ * Removes a file, or a folder with its content, off the event loop. It makes one call at a time. The recursive call of
+ * Node.js starts one for each file at once, which fills the thread pool.
+ */
+export async function removeTree(path: string): Promise<void> {
+  try {
+    const refusal = await offLoop('unlink', path).catch((error: NodeJS.ErrnoException) => error)
+    if (!refusal) return
+    // Linux refuses to unlink a folder with EISDIR, and other systems with EPERM.
+    if (refusal.code !== 'EISDIR' && refusal.code !== 'EPERM') throw refusal
+    if (((await offLoop('lstat', path)).mode & fs.constants.S_IFMT) !== fs.constants.S_IFDIR) throw refusal
+    for (const name of await offLoop('readdir', path)) await removeTree(`${path}/${name}`)
+    await offLoop('rmdir', path)
+  } catch (error) {
+    if (!isMissing(error)) throw error
   }
 }

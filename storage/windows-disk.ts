@@ -124,6 +124,8 @@ export class WindowsDisk implements Disk {
   readonly syncDirectoryAsync: Disk['syncDirectoryAsync'] = path => this.#system.syncDirectoryAsync(path)
   readonly modifiedTime: Disk['modifiedTime'] = path => this.#system.modifiedTime(path)
   readonly space: Disk['space'] = path => this.#system.space(path)
+  /** Files must be closed in the same step as a rename or a removal, which a queue cannot do. */
+  readonly threads = (): null => null
 
   /** Repeats an operation while another program may be blocking it. */
   #patiently<T>(run: () => T, totalMs = patienceMs): T {

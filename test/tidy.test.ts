@@ -10,7 +10,7 @@ const LONG_TEXT = /https?:|'[^']{80,}'|`[^`]{80,}`/
 
 /** Where the outside world may be touched without a port. */
 const WORLD = [
-  /^storage\/node-(disk|file|files|lock)\.ts$/,
+  /^storage\/node-[a-z-]+\.ts$/,
   /^src\/runtime\/node\//,
   /^src\/(kafka-client|doctor)\//,
   /^src\/cli\//,

@@ -49,7 +49,7 @@ export class ProvisionalFormat {
       replaceFile: (path, content) => disk.replaceFile(stored(path), content),
     }
     this.disk = new Proxy(disk, {
-      get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name).bind(target),
+      get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target),
     })
   }
 

@@ -1,4 +1,4 @@
-import type { Disk } from '#storage/disk.js'
+import type { Disk, DiskThreads } from '#storage/disk.js'
 
 /**
  * The disk of a node between its start and its end. Asynchronous operations continue after the node was killed, unlike
@@ -6,14 +6,14 @@ import type { Disk } from '#storage/disk.js'
  */
 export class RunDisk {
   readonly disk: Disk
-  readonly #underWay = new Set<Promise<void>>()
+  readonly #underWay = new Set<Promise<unknown>>()
   #isKilled = false
 
   constructor(disk: Disk) {
     this.disk = new Proxy(disk, {
       get: (target, name) => {
         const own = this.#watched(target, name)
-        return own ?? Reflect.get(target, name).bind(target)
+        return own ?? Reflect.get(target, name)?.bind(target)
       },
     })
   }
@@ -35,14 +35,34 @@ export class RunDisk {
         return (path: string) => this.#run(() => disk.removeDirectoryAsync(path))
       case 'syncDirectoryAsync':
         return (path: string) => this.#run(() => disk.syncDirectoryAsync(path))
+      case 'threads':
+        return () => this.#watchedThreads(disk.threads?.() ?? null)
       default:
         return null
     }
   }
 
+  /**
+   * After the kill, operations fail: if they seemed to succeed, the node would acknowledge records that it has not
+   * written. Only `close` still works, so that no descriptor stays open.
+   */
+  #watchedThreads(threads: DiskThreads | null): DiskThreads | null {
+    if (threads === null) return null
+    const get = (target: DiskThreads, name: keyof DiskThreads) => {
+      if (typeof target[name] !== 'function') return target[name]
+      return (...parameters: unknown[]): Promise<unknown> => {
+        if (this.#isKilled && name !== 'close') return Promise.reject(killedError())
+        return this.#track(Reflect.apply(target[name], target, parameters))
+      }
+    }
+    return new Proxy(threads, { get })
+  }
+
   #run(begin: () => Promise<void>): Promise<void> {
-    if (this.#isKilled) return Promise.resolve()
-    const step = begin()
+    return this.#isKilled ? Promise.resolve() : this.#track(begin())
+  }
+
+  #track<T>(step: Promise<T>): Promise<T> {
     this.#underWay.add(step)
     const over = (): void => {
       this.#underWay.delete(step)
@@ -50,4 +70,8 @@ export class RunDisk {
     step.then(over, over)
     return step
   }
+}
+
+function killedError(): Error {
+  return Object.assign(new Error('ECANCELED: the node was killed'), { code: 'ECANCELED' })
 }

@@ -1,7 +1,19 @@
-import type { Disk } from '#storage/disk.js'
+import type { Disk, DiskThreads, File } from '#storage/disk.js'
 
 const skip = (): void => {}
 const skipAsync = async (): Promise<void> => {}
+
+function unsyncedFile(file: File): File {
+  return Object.assign(file, { sync: skipAsync, syncNow: skip })
+}
+
+function unsyncedThreads(threads: DiskThreads | null): DiskThreads | null {
+  if (threads === null) return null
+  const own: Partial<DiskThreads> = { open: (path, options) => threads.open(path, options).then(unsyncedFile) }
+  return new Proxy(threads, {
+    get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target),
+  })
+}
 
 /** A disk that never waits for the device. Only for data that is deleted when the process ends. */
 export function unsyncedDisk(disk: Disk): Disk {
@@ -19,7 +31,8 @@ export function unsyncedDisk(disk: Disk): Disk {
     }
   }
   const own: Partial<Disk> = {
-    open: (path, options) => Object.assign(disk.open(path, options), { sync: skipAsync, syncNow: skip }),
+    open: (path, options) => unsyncedFile(disk.open(path, options)),
+    threads: () => unsyncedThreads(disk.threads?.() ?? null),
     writeFile: overwrite,
     replaceFile: overwrite,
     replaceFileAsync: async (path, content, isStale) => {
@@ -28,5 +41,5 @@ export function unsyncedDisk(disk: Disk): Disk {
     syncDirectory: skip,
     syncDirectoryAsync: skipAsync,
   }
-  return new Proxy(disk, { get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name).bind(target) })
+  return new Proxy(disk, { get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target) })
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RunDisk } from '#src/test-controls/lifecycle/run-disk.js'
-import type { Disk } from '#storage/disk.js'
+import type { Disk, File } from '#storage/disk.js'
 
 test('disk operations of a killed node end before its next start, and no new ones begin', async () => {
   const log: string[] = []
@@ -33,4 +33,23 @@ test('disk operations of a killed node end before its next start, and no new one
   finish()
   await killed
   assert.deepEqual(log, ['replaced', 'left as it was', 'synced', 'killed'])
+})
+
+test('a kill waits for the threads of the disk, and after it they only close files', async () => {
+  const log: string[] = []
+  let finish: () => void = () => {}
+  const threads = {
+    rename: () => new Promise<void>(resolve => (finish = resolve)).then(() => log.push('renamed')),
+    close: async () => log.push('closed'),
+  }
+  const run = new RunDisk({ threads: () => threads } as unknown as Disk)
+  const watched = run.disk.threads!()!
+  void watched.rename('/a', '/b')
+  const killed = run.kill().then(() => log.push('killed'))
+  await assert.rejects(watched.rename('/b', '/c'), { code: 'ECANCELED' })
+  await watched.close({} as File)
+  finish()
+  await killed
+  assert.deepEqual(log, ['closed', 'renamed', 'killed'])
+  assert.equal(new RunDisk({} as Disk).disk.threads!(), null)
 })
