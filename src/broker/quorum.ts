@@ -23,7 +23,7 @@ export function openQuorum(
   localEndpoints: () => readonly RaftEndpoint[],
   onFault: (error: Error) => void,
 ): RaftDriver {
-  const { clock, random, disk, network, logger } = ports
+  const { clock, random, network, logger } = ports
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
   const { log, recovery } = directories.metadata.openMetadataLog({
     topic: METADATA_TOPIC,
@@ -41,7 +41,6 @@ export function openQuorum(
     config: raftConfigOf(config, directories.metadata.metaProperties?.directoryId ?? '', localEndpoints),
     clusterId: directories.clusterId,
     log,
-    disk,
     clock,
     random,
     logger: logger.child({ component: 'raft' }),

@@ -18,6 +18,7 @@ import * as batch from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { buildControlBatch, type ControlRecord, controlTypeOf } from '#protocol/records/control.js'
 import { readRecords } from '#protocol/records/reader.js'
+import { ColdRead } from '#storage/cold-read.js'
 import type { Disk, File } from '#storage/disk.js'
 import type { SnapshotId } from './metadata-log.js'
 import type { MetadataRecord } from './record.js'
@@ -114,6 +115,11 @@ export class SnapshotWriter {
     this.#writeControl(control)
   }
 
+  /** The bytes that were appended to the file. */
+  get sizeInBytes(): number {
+    return this.#file.size
+  }
+
   append(record: MetadataRecord): void {
     const frame = encodeFrame(record)
     this.#frames.push(frame)
@@ -121,7 +127,10 @@ export class SnapshotWriter {
     if (this.#frameBytes >= batchBytesMin) this.#flush()
   }
 
-  /** Writes the last batch and the footer. The snapshot is durable when this resolves. */
+  /**
+   * Writes the last batch and the footer. The snapshot is durable when this resolves, or in a log directory with a
+   * queue when its folder is written.
+   */
   async finish(): Promise<void> {
     this.#end()
     await this.#file.sync()
@@ -200,6 +209,16 @@ export function openSnapshot(
   fileName = snapshotFileName(id),
 ): OpenedSnapshot {
   const path = `${directory}/${fileName}`
+  return checkedSnapshot(id, path, () => batchesOf(disk, path))
+}
+
+/** Like `openSnapshot`, for the content of the file at `path`. */
+export function openSnapshotBytes(id: SnapshotId, path: string, bytes: Buffer): OpenedSnapshot {
+  const read = (position: number, length: number): Buffer => bytes.subarray(position, position + length)
+  return checkedSnapshot(id, path, () => batchesIn({ size: bytes.length, read }))
+}
+
+function checkedSnapshot(id: SnapshotId, path: string, batches: () => Iterable<BatchAt>): OpenedSnapshot {
   const damaged = (what: string): SnapshotDamagedError => new SnapshotDamagedError(`${path}: ${what}`)
   let header: { readonly lastContainedLogTimestamp: number } | null = null
   let kraftVersion = 0
@@ -207,7 +226,7 @@ export function openSnapshot(
   let sizeInBytes = 0
   let hasFooter = false
   try {
-    for (const { buffer, position, size } of batchesOf(disk, path)) {
+    for (const { buffer, position, size } of batches()) {
       if (!batch.hasValidCrc(buffer, position))
         throw damaged(`the checksum of the batch at byte ${sizeInBytes} is wrong`)
       if (hasFooter) throw damaged(`there is a batch after the footer, at byte ${sizeInBytes}`)
@@ -243,7 +262,7 @@ export function openSnapshot(
     kraftVersion,
     voters,
     changes: kraftVersion > 0 ? [change] : [],
-    batches: () => recordsOf(disk, path),
+    batches: () => recordsOf(batches()),
   }
 }
 
@@ -259,14 +278,15 @@ export function readSnapshotTimestamp(disk: Disk, path: string): number | null {
       }
       return null
     }
-  } catch {
+  } catch (error) {
+    if (error instanceof ColdRead) throw error
     // A damaged snapshot is handled when it is opened.
   }
   return null
 }
 
-function* recordsOf(disk: Disk, path: string): Generator<readonly MetadataRecord[], void, void> {
-  for (const { buffer, position } of batchesOf(disk, path)) {
+function* recordsOf(batches: Iterable<BatchAt>): Generator<readonly MetadataRecord[], void, void> {
+  for (const { buffer, position } of batches) {
     if (!batch.isControl(buffer, position)) yield metadataRecordsOf(buffer, position)
   }
 }
@@ -308,25 +328,29 @@ interface BatchAt {
 export function* batchesOf(disk: Disk, path: string): Generator<BatchAt, void, void> {
   const file = disk.open(path, { readOnly: true })
   try {
-    let at = 0
-    let wanted = readBytes
-    while (at < file.size) {
-      const buffer = file.read(at, wanted)
-      let position = 0
-      for (;;) {
-        const size = batch.batchSizeAt(buffer, position, buffer.length)
-        if (size === 0) break
-        yield { buffer, position, size }
-        position += size
-      }
-      at += position
-      const isCut = position === 0
-      if (isCut && at + buffer.length >= file.size) throw new Error(`the file ends within the batch at position ${at}`)
-      wanted = isCut ? Math.max(readBytes, batch.sizeInBytes(buffer, 0)) : readBytes
-      if (wanted > batchBytesMax) throw new Error(`the batch at position ${at} has an invalid size of ${wanted} bytes`)
-      if (isCut && wanted <= buffer.length) throw new Error(`cannot read the batch at position ${at}`)
-    }
+    yield* batchesIn(file)
   } finally {
     file.close()
+  }
+}
+
+function* batchesIn(file: Pick<File, 'size' | 'read'>): Generator<BatchAt, void, void> {
+  let at = 0
+  let wanted = readBytes
+  while (at < file.size) {
+    const buffer = file.read(at, wanted)
+    let position = 0
+    for (;;) {
+      const size = batch.batchSizeAt(buffer, position, buffer.length)
+      if (size === 0) break
+      yield { buffer, position, size }
+      position += size
+    }
+    at += position
+    const isCut = position === 0
+    if (isCut && at + buffer.length >= file.size) throw new Error(`the file ends within the batch at position ${at}`)
+    wanted = isCut ? Math.max(readBytes, batch.sizeInBytes(buffer, 0)) : readBytes
+    if (wanted > batchBytesMax) throw new Error(`the batch at position ${at} has an invalid size of ${wanted} bytes`)
+    if (isCut && wanted <= buffer.length) throw new Error(`cannot read the batch at position ${at}`)
   }
 }

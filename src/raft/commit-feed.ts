@@ -1,4 +1,6 @@
 import * as batch from '#protocol/records/batch.js'
+import type { ReadResult } from '#storage/log-types.js'
+import { readRecordsOf } from '#storage/unblocked-read.js'
 import type { CommittedBatch, LeaderAndEpoch, MetadataLogListener } from '../metadata/metadata-log.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { metadataRecordsOf, type OpenedSnapshot } from '../metadata/snapshot-file.js'
@@ -6,6 +8,13 @@ import type { RaftLog } from './raft-log.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
 const readBytes = 1024 * 1024
+
+export interface FeedEvents {
+  /** Called once per batch, after the listeners. */
+  onBatch(batch: CommittedBatch): void
+  /** A read of cold records has ended. Call `resume`, which throws if the read or a listener failed. */
+  onLoaded(resume: () => void): void
+}
 
 interface Reading {
   readonly listener: MetadataLogListener
@@ -19,16 +28,18 @@ interface Reading {
  *
  *   snapshot (at start, or when the log starts after the listener's position) -> batches -> leader
  *
- * Batches that this node appended are kept in memory until they are delivered; others are read from the log.
+ * Batches that this node appended are kept in memory until they are delivered; others are read from the log. While
+ * cold records are read, the listeners stay behind the high watermark.
  */
 export class CommitFeed {
   readonly #log: RaftLog
   readonly #snapshots: SnapshotStore
-  /** The newest snapshot, already checked at startup. */
+  /** The newest snapshot if it is checked already: at startup, or after its installation. */
   #checked: OpenedSnapshot | null
   readonly #readings: Reading[] = []
   readonly #own = new Map<number, CommittedBatch>()
-  readonly #onBatch: (batch: CommittedBatch) => void
+  readonly #events: FeedEvents
+  #isLoading = false
   #highWatermark = -1
   #leader: LeaderAndEpoch = { leaderId: -1, epoch: 0 }
   /**
@@ -39,17 +50,11 @@ export class CommitFeed {
   #announced: LeaderAndEpoch = { leaderId: -1, epoch: 0 }
   #hasCaughtUp = false
 
-  /** `onBatch` is called once per batch, after the listeners. */
-  constructor(
-    log: RaftLog,
-    snapshots: SnapshotStore,
-    newest: OpenedSnapshot | null,
-    onBatch: (batch: CommittedBatch) => void,
-  ) {
+  constructor(log: RaftLog, snapshots: SnapshotStore, newest: OpenedSnapshot | null, events: FeedEvents) {
     this.#log = log
     this.#snapshots = snapshots
     this.#checked = newest
-    this.#onBatch = onBatch
+    this.#events = events
   }
 
   /** The leader that all listeners know. */
@@ -85,6 +90,12 @@ export class CommitFeed {
     for (const baseOffset of this.#own.keys()) if (baseOffset >= endOffset) this.#own.delete(baseOffset)
   }
 
+  /** A snapshot from the leader replaced the log, so the batches that this node had appended are gone. */
+  installed(snapshot: OpenedSnapshot): void {
+    this.#own.clear()
+    this.#checked = snapshot
+  }
+
   setLeader(leader: LeaderAndEpoch, epochStartOffset: number | null): void {
     this.#leader = leader
     this.#epochStartOffset = epochStartOffset
@@ -95,6 +106,7 @@ export class CommitFeed {
   advance(highWatermark: number): void {
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark)
     for (const reading of this.#readings) this.#catchUpBySnapshot(reading)
+    if (this.#readings.length > 0) this.#checked = null
     while (this.#deliverNext()) {
       // Each call delivers more records, until all listeners are up to date.
     }
@@ -112,7 +124,6 @@ export class CommitFeed {
     }
     const isChecked = this.#checked !== null && this.#checked.id.endOffset === latest.endOffset
     const snapshot = isChecked ? this.#checked! : this.#snapshots.open(latest)
-    this.#checked = null
     const { id, lastContainedLogTimestamp } = snapshot
     reading.listener.onSnapshot({ id, lastContainedLogTimestamp, batches: snapshot.batches() })
     reading.next = id.endOffset
@@ -120,7 +131,7 @@ export class CommitFeed {
 
   /**
    * Delivers one batch, or the batches of one read, to the listeners that are furthest behind. Returns false when all
-   * are up to date.
+   * are up to date, or wait for a read.
    */
   #deliverNext(): boolean {
     let next = Infinity
@@ -131,7 +142,33 @@ export class CommitFeed {
       this.#hand(own, next, own.lastOffset + 1)
       return true
     }
-    const found = this.#log.read(next, readBytes, this.#highWatermark, true)
+    if (this.#isLoading) return false
+    const found = readRecordsOf(this.#log, next, readBytes, this.#highWatermark)
+    if (found instanceof Promise) this.#load(next, found)
+    else this.#deliver(next, found)
+    return !this.#isLoading
+  }
+
+  #load(offset: number, reading: Promise<ReadResult | null>): void {
+    this.#isLoading = true
+    const resume = (deliver: () => void): void =>
+      this.#events.onLoaded(() => {
+        this.#isLoading = false
+        // Committed records never change, but a snapshot may have replaced them during the read.
+        if (offset >= this.#log.logStartOffset) deliver()
+        this.advance(this.#highWatermark)
+      })
+    reading.then(
+      found => resume(() => this.#deliver(offset, found)),
+      (error: unknown) =>
+        resume(() => {
+          throw error
+        }),
+    )
+  }
+
+  /** Delivers the batches that were read at the offset `next`. */
+  #deliver(next: number, found: ReadResult | null): void {
     if (found === null) throw new Error(`${this.#log.directoryPath}: cannot read the committed offset ${next}`)
     const { buffer } = found
     const before = next
@@ -145,7 +182,6 @@ export class CommitFeed {
     if (next === before && !this.#own.has(next)) {
       throw new Error(`${this.#log.directoryPath}: incomplete batch at the committed offset ${next}`)
     }
-    return true
   }
 
   #hand(committed: CommittedBatch | null, from: number, to: number): void {
@@ -155,7 +191,7 @@ export class CommitFeed {
       if (committed !== null) reading.listener.onCommitted(committed)
       else reading.listener.onControlBatch?.(to - 1)
     }
-    if (committed !== null) this.#onBatch(committed)
+    if (committed !== null) this.#events.onBatch(committed)
   }
 
   #forgetDelivered(): void {

@@ -26,7 +26,7 @@ import type { ElectionState, LogQueries, RaftStart } from './log-queries.js'
 import { LeaderProgress } from './progress.js'
 import type { FetchResult, LeaderHint, OutboundCall, OutboundResult } from './raft-calls.js'
 import type { RaftConfig } from './raft-config.js'
-import type { ControlRecord, RaftEffect } from './raft-events.js'
+import type { ControlRecord, DiskState, RaftEffect } from './raft-events.js'
 import type { Candidate, Follower, Leader, Prospective, Resigned, Role, Unattached } from './roles.js'
 import { comingElection, leaderEndpointsOf, leaderOf } from './roles.js'
 
@@ -51,6 +51,7 @@ export class RaftCore {
   #announced: { readonly leaderId: number; readonly epoch: number } | null = null
   shutdownDeadline: Millis | null = null
   isShutDown = false
+  disk: DiskState = { isStalled: false, isFull: false }
 
   constructor(config: RaftConfig, log: LogQueries, start: RaftStart, randomBelow: (bound: number) => number) {
     this.config = config
@@ -94,6 +95,14 @@ export class RaftCore {
   /** Everything below this offset is known to be committed; -1 if unknown. */
   get highWatermark(): number {
     return this.positions.highWatermark
+  }
+
+  /**
+   * Whether this node fetches without its id, because its disk is stalled. The leader does not count such a fetch, so
+   * the node can go on learning what the other voters commit. A node that can never vote promises nothing anyway.
+   */
+  get isAnonymous(): boolean {
+    return this.disk.isStalled && this.config.isController
   }
 
   get isVoter(): boolean {
@@ -321,6 +330,7 @@ export class RaftCore {
     const epochStartOffset = this.endOffset
     const progress = new LeaderProgress(this.local, voters, epochStartOffset, this.config.fetchTimeoutMs, this.#now)
     progress.setLocalEndOffset(this.syncedOffset)
+    progress.isStalled = this.disk.isStalled
     this.#enter(
       { name: 'leader', epochStartOffset, progress, parked: new Map(), pending: null, reported: new Map() },
       this.#epoch,
@@ -366,6 +376,7 @@ export class RaftCore {
       snapshot: null,
       updateVoterDeadline: this.#now + reportAfterMs,
       hasUpdatedLeader: false,
+      anonymousFetchAt: this.#now,
     }
   }
 

@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
-import type { Disk } from '#storage/disk.js'
 import { readBootstrapRecords } from '../metadata/bootstrap-records.js'
 import {
   type AppendedRange,
@@ -20,7 +19,9 @@ import { AppendBuffer } from './append-buffer.js'
 import { failureOf, type RaftChannel } from './channel.js'
 import { CommitFeed } from './commit-feed.js'
 import { CommitWaiters } from './commit-waiters.js'
+import { DiskWatch } from './disk-watch.js'
 import { LogWriter } from './log-writer.js'
+import { Outbox } from './outbox.js'
 import { writeQuorumState } from './quorum-state.js'
 import { Raft } from './raft.js'
 import type { InboundCall, LeaderPlace, OutboundResult } from './raft-calls.js'
@@ -29,6 +30,7 @@ import type { RaftEffect, RaftEvent } from './raft-events.js'
 import { logQueries, type RaftLog } from './raft-log.js'
 import { recoverMetadata } from './recover.js'
 import { Refusals } from './refusals.js'
+import { ResponseBytes } from './response-bytes.js'
 import { SnapshotReceiver } from './snapshot-receiver.js'
 import type { SnapshotStore } from './snapshot-store.js'
 import { type SnapshotLimits, Snapshotter } from './snapshotter.js'
@@ -36,13 +38,10 @@ import { storedRecords } from './stored-records.js'
 import { sendCall, type WireContext } from './wire-calls.js'
 import { type Ask, answerDescribeQuorum, type ResultWithBytes } from './wire-requests.js'
 
-const noBytes = Buffer.alloc(0)
-
 export interface RaftDriverOptions {
   readonly config: RaftConfig
   readonly clusterId: string
   readonly log: RaftLog
-  readonly disk: Disk
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger
@@ -56,8 +55,11 @@ export interface RaftDriverOptions {
 
 /**
  * Runs the raft machine on a real log. It performs the machine's effects in order, returns their results to it, and
- * delivers committed records to the listeners. Writes run on the event loop and fdatasync in the thread pool. One
- * fdatasync covers everything appended during the previous one.
+ * delivers committed records to the listeners. One fdatasync covers everything appended during the previous one.
+ *
+ * Unless the I/O mode is inline, writes wait in the queue of the directory. The machine goes on at once, and the outbox
+ * holds back its messages until the vote, truncation or snapshot before them is on disk. Listeners need not wait: they
+ * get only committed records, and hear that this node leads only after it has committed a record of its epoch.
  */
 export class RaftDriver implements MetadataLog {
   readonly #options: RaftDriverOptions
@@ -67,6 +69,9 @@ export class RaftDriver implements MetadataLog {
   readonly #writer: LogWriter
   readonly #receiver: SnapshotReceiver
   readonly #snapshotter: Snapshotter
+  readonly #bytes: ResponseBytes
+  readonly #watch: DiskWatch
+  readonly #outbox = new Outbox()
   readonly #context: WireContext
   readonly #buffer = new AppendBuffer()
   readonly #waiting = new Map<Ticket, (result: ResultWithBytes) => void>()
@@ -75,6 +80,8 @@ export class RaftDriver implements MetadataLog {
   #queue: RaftEvent[] = []
   #isStepping = false
   #nextTicket: Ticket = 1
+  /** Counts truncations and installed snapshots. */
+  #cuts = 0
   #lastHeardLeader: { readonly nodeId: number; readonly at: Millis } | null = null
   #timer: Timer | null = null
   #timerDeadline: Millis = Infinity
@@ -85,17 +92,21 @@ export class RaftDriver implements MetadataLog {
 
   /** Reads the state on disk. Throws MetadataStartError if it is inconsistent. Call `start` to join the quorum. */
   constructor(options: RaftDriverOptions) {
-    const { config, log, disk, logger, clock, random } = options
+    const { config, log, logger, clock, random } = options
     this.#options = options
     this.#context = { clusterId: options.clusterId, listenerName: config.listenerName }
-    const { snapshots, newest, start } = recoverMetadata(disk, log, logger)
+    const { snapshots, newest, start } = recoverMetadata(log, logger)
     this.#snapshots = snapshots
     this.#raft = new Raft(config, logQueries(log, snapshots), start, bound => random.below(bound))
-    this.#feed = new CommitFeed(log, snapshots, newest, batch => this.#snapshotter.noteCommitted(batch))
-    this.#writer = new LogWriter(log, this.#feed, clock)
-    this.#receiver = new SnapshotReceiver(disk, log, snapshots, logger)
+    this.#feed = new CommitFeed(log, snapshots, newest, {
+      onBatch: batch => this.#snapshotter.noteCommitted(batch),
+      onLoaded: resume => this.#resumeFeed(resume),
+    })
+    this.#watch = new DiskWatch(log, clock, config.fetchTimeoutMs / 4, state => this.#post({ type: 'disk', state }))
+    this.#writer = new LogWriter(log, this.#feed, clock, this.#watch)
+    this.#receiver = new SnapshotReceiver(log, snapshots, logger)
+    this.#bytes = new ResponseBytes(log, snapshots, logger)
     this.#snapshotter = new Snapshotter({
-      disk,
       clock,
       logger,
       log,
@@ -113,6 +124,8 @@ export class RaftDriver implements MetadataLog {
     if (this.#state === 'faulty') return
     if (this.#state !== 'new') throw new Error('the raft driver was already started')
     this.#state = 'running'
+    // The recovery may have repaired files.
+    this.#guarded(() => this.#holdUntilWritten())
     this.#post({ type: 'start' })
   }
 
@@ -188,7 +201,8 @@ export class RaftDriver implements MetadataLog {
   }
 
   bootstrapRecords(): MetadataRecord[] {
-    return readBootstrapRecords(this.#options.disk, this.#options.log.directoryPath)
+    const { io, directoryPath } = this.#options.log
+    return readBootstrapRecords(io.disk, directoryPath)
   }
 
   storedRecords(): Iterable<MetadataRecord> {
@@ -242,7 +256,8 @@ export class RaftDriver implements MetadataLog {
     if (this.#state === 'closing' || this.#state === 'closed') return
     if (this.#state === 'running') {
       this.#flush()
-      await this.#snapshotter.close()
+      // A snapshot may wait for a stalled disk, which must not delay the resignation.
+      const snapshotEnded = this.#snapshotter.close()
       await this.#drain()
       await new Promise<void>(resolve => {
         this.#onShutdown = resolve
@@ -250,6 +265,7 @@ export class RaftDriver implements MetadataLog {
         // The disk failed in the meantime and the driver has stopped.
         if (this.#state !== 'running') resolve()
       })
+      await snapshotEnded
       if (this.#state === 'running') {
         this.#state = 'closing'
         await this.#options.log.sync()
@@ -275,6 +291,7 @@ export class RaftDriver implements MetadataLog {
     this.#state = state
     this.#timer?.cancel()
     this.#flushTimer?.cancel()
+    this.#watch.close()
     void this.#snapshotter.close()
     try {
       this.#receiver.discard()
@@ -344,8 +361,24 @@ export class RaftDriver implements MetadataLog {
       if (this.#state === 'faulty' || this.#state === 'closed') return
       this.#perform(effect)
     }
+    this.#noteLeaderHighWatermark()
+  }
+
+  #noteLeaderHighWatermark(): void {
     const { leaderHighWatermark } = this.#raft
     if (leaderHighWatermark >= 0) this.#feed.noteLeaderHighWatermark(leaderHighWatermark)
+  }
+
+  /** Continues the delivery after a read. As in a step, events from the listeners wait until it has ended. */
+  #resumeFeed(resume: () => void): void {
+    this.#whileRunning(() => {
+      this.#isStepping = true
+      resume()
+      this.#waiters.committed(this.#feed.deliveredOffset)
+      this.#noteLeaderHighWatermark()
+      this.#isStepping = false
+      this.#post(null)
+    })
   }
 
   #arm(): void {
@@ -373,11 +406,32 @@ export class RaftDriver implements MetadataLog {
     }
   }
 
+  /** Runs work that follows a wait for the disk, unless the driver has stopped in the meantime. */
+  #whileRunning(work: () => void): void {
+    if (this.#state !== 'faulty' && this.#state !== 'closed') this.#guarded(work)
+  }
+
+  readonly #fail = (error: unknown): void =>
+    this.#guarded(() => {
+      throw error
+    })
+
+  /** Holds back all later messages until the changes so far are written and, if they ask for it, synced. */
+  #holdUntilWritten(): void {
+    const { log } = this.#options
+    if (log.isWritten) return
+    const release = this.#outbox.hold()
+    const written = log.whenWritten()
+    written.then(() => this.#whileRunning(release), this.#fail)
+    this.#watch.watch(written)
+  }
+
   #perform(effect: RaftEffect): void {
-    const { disk, log, logger } = this.#options
+    const { log, logger } = this.#options
     switch (effect.type) {
       case 'persistElection':
-        writeQuorumState(disk, log.directoryPath, effect.state, this.#raft.kraftVersion, this.#raft.voters)
+        writeQuorumState(log.io.disk, log.directoryPath, effect.state, this.#raft.kraftVersion, this.#raft.voters)
+        this.#holdUntilWritten()
         break
       case 'call':
         this.#call(effect)
@@ -395,7 +449,9 @@ export class RaftDriver implements MetadataLog {
         this.#writer.appendFetched(effect, this.#raft.epoch)
         break
       case 'truncate':
+        this.#cuts++
         this.#writer.truncate(effect)
+        this.#holdUntilWritten()
         break
       case 'sync':
         this.#sync(effect.token)
@@ -409,6 +465,7 @@ export class RaftDriver implements MetadataLog {
         break
       case 'writeSnapshot':
         this.#receiver.write(effect.id, effect.position, effect.handle as Buffer)
+        this.#watch.noteAppend((effect.handle as Buffer).length)
         break
       case 'installSnapshot':
         this.#install(effect.id)
@@ -422,7 +479,16 @@ export class RaftDriver implements MetadataLog {
     }
   }
 
-  #call({ nodeId, address, call, correlationId }: Extract<RaftEffect, { type: 'call' }>): void {
+  #call(effect: Extract<RaftEffect, { type: 'call' }>): void {
+    const { call, correlationId } = effect
+    const send = (): void => this.#send(effect)
+    // No majority counts the fetch of an anonymous replica or of a plain broker, so it promises nothing.
+    const isFetch = call.api === 'fetch' || call.api === 'fetchSnapshot'
+    if (isFetch && (call.replica.id < 0 || !this.#options.config.isController)) send()
+    else this.#outbox.add(send, () => this.#raft.awaits(correlationId))
+  }
+
+  #send({ nodeId, address, call, correlationId }: Extract<RaftEffect, { type: 'call' }>): void {
     const sender = this.#options.channel.to(nodeId, address, call.api)
     sendCall(sender, this.#context, call).then(
       response => {
@@ -442,36 +508,25 @@ export class RaftDriver implements MetadataLog {
   }
 
   #response(ticket: Ticket, response: OutboundResult): void {
-    const resolve = this.#waiting.get(ticket)
-    if (resolve === undefined) return
-    this.#waiting.delete(ticket)
-    resolve({ response, bytes: this.#bytesFor(response) })
-  }
-
-  /** The records or snapshot bytes of a response. */
-  #bytesFor(response: OutboundResult): Buffer {
-    const { log } = this.#options
-    if (response.api === 'fetch' && response.read !== null) {
-      return log.read(response.read.offset, response.read.bytesMax, log.logEndOffset, true)?.buffer ?? noBytes
+    const cuts = this.#cuts
+    const respond = (bytes: Buffer): void => {
+      this.#waiting.get(ticket)?.({ response, bytes })
+      this.#waiting.delete(ticket)
     }
-    if (response.api !== 'fetchSnapshot' || response.bytesMax === 0) return noBytes
-    try {
-      return this.#snapshots.read(response.id, response.position, response.bytesMax)
-    } catch (error) {
-      // The follower gets an empty response and asks again; by then there may be a newer snapshot.
-      this.#options.logger.error({ ...response.id, error: String(error) }, 'cannot read a snapshot for a follower')
-      return noBytes
+    const send = (): void => {
+      const bytes = this.#bytes.of(response, () => cuts !== this.#cuts)
+      if (bytes instanceof Promise) bytes.then(respond, this.#fail)
+      else respond(bytes)
     }
+    if (this.#waiting.has(ticket)) this.#outbox.add(send, () => this.#waiting.has(ticket))
   }
 
   #sync(token: number): void {
-    this.#options.log.sync().then(
-      () => this.#post({ type: 'synced', token }),
-      (error: unknown) =>
-        this.#guarded(() => {
-          throw error
-        }),
-    )
+    const synced = this.#options.log.sync()
+    // The only voter commits by its own sync, so the result waits for its election like a message to another voter.
+    const report = (): void => this.#post({ type: 'synced', token })
+    synced.then(() => this.#outbox.add(report, () => true), this.#fail)
+    this.#watch.watch(synced)
   }
 
   #leaderChanged({ leaderId, epoch, epochStartOffset }: Extract<RaftEffect, { type: 'leaderChanged' }>): void {
@@ -492,15 +547,16 @@ export class RaftDriver implements MetadataLog {
   }
 
   #install(id: { readonly endOffset: number; readonly epoch: number }): void {
-    const changes = this.#receiver.install(id)
+    this.#cuts++
+    const snapshot = this.#receiver.install(id)
     // Process this event first: the machine must not continue with the old log.
-    if (changes === null) {
+    if (snapshot === null) {
       this.#queue.unshift({ type: 'snapshotRejected', id })
     } else {
-      // The snapshot replaced the log, so the batches that this node had appended are gone.
-      this.#feed.truncated(0)
+      this.#holdUntilWritten()
+      this.#feed.installed(snapshot)
       this.#snapshotter.noteInstalled(id.endOffset)
-      this.#queue.unshift({ type: 'snapshotInstalled', id, changes })
+      this.#queue.unshift({ type: 'snapshotInstalled', id, changes: snapshot.changes })
     }
   }
 }

@@ -1,7 +1,7 @@
 /** Fetch and FetchSnapshot: how followers copy records and snapshots from the leader. */
 import { ErrorCode } from '#protocol/errors.js'
 import type { SnapshotId } from '../metadata/metadata-log.js'
-import { sameReplica } from '../metadata/voters.js'
+import { replicaKey, sameReplica } from '../metadata/voters.js'
 import type { Ticket } from '../runtime/machine.js'
 import type { RaftCore } from './core.js'
 import type { EpochEndOffset } from './log-queries.js'
@@ -151,7 +151,8 @@ export function handleFetchSnapshot(core: RaftCore, call: FetchSnapshotCall): Fe
 
 /** The next request to the leader: a fetch, or a part of a snapshot. */
 export function nextFetch(core: RaftCore, follower: Follower | null): FetchCall | FetchSnapshotCall {
-  const { config, epoch, local: replica } = core
+  const { config, epoch, isAnonymous } = core
+  const replica = isAnonymous ? replicaKey(-1) : core.local
   if (follower !== null && follower.snapshot !== null) {
     const { id, position } = follower.snapshot
     return { api: 'fetchSnapshot', replica, epoch, id, position, bytesMax: config.fetchSnapshotBytesMax }
@@ -163,7 +164,7 @@ export function nextFetch(core: RaftCore, follower: Follower | null): FetchCall 
     fetchOffset: core.endOffset,
     lastFetchedEpoch: core.lastEpoch,
     highWatermark: core.highWatermark,
-    waitMsMax: config.fetchWaitMsMax,
+    waitMsMax: isAnonymous ? 0 : config.fetchWaitMsMax,
     bytesMax: config.fetchBytesMax,
   }
 }
@@ -193,7 +194,11 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
     }
     follower.snapshot = { id, position: 0, size: -1 }
   } else {
-    if (!appendFetched(core, follower, response)) return false
+    // A stalled voter takes only committed records. So its log stops growing when the quorum needs it, its syncs catch
+    // up however slow they are, and it acknowledges records again.
+    const isCommitted = (batch: FetchedBatch): boolean => batch.lastOffset < response.highWatermark
+    const batches = call.replica.id < 0 ? response.batches.filter(isCommitted) : response.batches
+    if (!appendFetched(core, follower, { ...response, batches })) return false
     follower.leaderHighWatermark = Math.max(follower.leaderHighWatermark, response.highWatermark)
     advanceFollower(core)
   }
@@ -236,10 +241,15 @@ function appendFetched(core: RaftCore, follower: Follower, response: FetchedResu
   return true
 }
 
-/** The follower's high watermark: that of the leader, limited to the records that are on this node's disk. */
+/**
+ * The follower's high watermark: that of the leader, limited to the records that are on this node's disk. With a
+ * stalled disk it also covers those in memory. They are committed, so the node gets them again after a crash.
+ */
 export function advanceFollower(core: RaftCore): void {
   const role = core.role
-  if (role.name === 'follower') core.positions.raiseHighWatermark(Math.min(role.leaderHighWatermark, core.syncedOffset))
+  if (role.name !== 'follower') return
+  const held = core.disk.isStalled ? core.endOffset : core.syncedOffset
+  core.positions.raiseHighWatermark(Math.min(role.leaderHighWatermark, held))
 }
 
 export function handleFetchSnapshotResponse(

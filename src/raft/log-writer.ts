@@ -7,6 +7,7 @@ import { kraftVersionToRecord, votersToRecord } from '../metadata/voters.js'
 import type { Clock } from '../runtime/ports.js'
 import type { BufferedBatch } from './append-buffer.js'
 import type { CommitFeed } from './commit-feed.js'
+import type { DiskWatch } from './disk-watch.js'
 import type { ControlRecord, RaftEffect } from './raft-events.js'
 import type { RaftLog } from './raft-log.js'
 import type { FetchedRecords } from './wire-calls.js'
@@ -18,8 +19,10 @@ export class LogWriter {
   readonly #log: RaftLog
   readonly #feed: CommitFeed
   readonly #clock: Clock
+  readonly #watch: DiskWatch
 
-  constructor(log: RaftLog, feed: CommitFeed, clock: Clock) {
+  constructor(log: RaftLog, feed: CommitFeed, clock: Clock, watch: DiskWatch) {
+    this.#watch = watch
     this.#log = log
     this.#feed = feed
     this.#clock = clock
@@ -48,6 +51,7 @@ export class LogWriter {
     const options = { leaderEpoch, nowMs: this.#clock.wallTime(), origin: 'raft' as const }
     const info = this.#log.append(bytes, 0, bytes.length, options)
     assert(info.baseOffset === baseOffset, `the log assigned offset ${info.baseOffset} instead of ${baseOffset}`)
+    this.#watch.noteAppend(bytes.length)
   }
 
   /** Appends batches that were fetched from the leader. `epoch` is the current epoch of this node. */
@@ -56,6 +60,7 @@ export class LogWriter {
     const options = { leaderEpoch: epoch, nowMs: this.#clock.wallTime(), origin: 'replication' as const }
     this.#log.append(buffer, 0, ends[batchCount - 1]!, options)
     this.#expectEnd(endOffset)
+    this.#watch.noteAppend(ends[batchCount - 1]!)
   }
 
   truncate({ endOffset }: Effect<'truncate'>): void {

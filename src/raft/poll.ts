@@ -154,7 +154,8 @@ function pollFollower(core: RaftCore, follower: Follower): Millis {
     return Infinity
   }
   // Fetch only when the previous records are on disk: the next fetch tells the leader that they are.
-  if (core.syncedOffset < core.endOffset) return core.mayLead ? follower.fetchDeadline : Infinity
+  const isUnsynced = core.syncedOffset < core.endOffset && !core.isAnonymous
+  if (isUnsynced || core.disk.isFull) return core.mayLead ? follower.fetchDeadline : Infinity
   // A complete snapshot is being installed.
   if (follower.snapshot !== null && follower.snapshot.position === follower.snapshot.size) return Infinity
   const { leaderId } = follower
@@ -163,6 +164,10 @@ function pollFollower(core: RaftCore, follower: Follower): Millis {
     // The leader does not respond. Ask other nodes, which may know a newer leader.
     core.connections.giveUp(leaderId, core.now)
     return fetchFromAnybody(core)
+  }
+  if (core.isAnonymous) {
+    const next = fetchAnonymously(core, follower, address)
+    return core.mayLead ? Math.min(next, follower.fetchDeadline) : next
   }
   if (follower.updateVoterDeadline <= core.now && core.connections.readyAt(leaderId) <= core.now) {
     follower.updateVoterDeadline = core.now + 2 * core.config.fetchTimeoutMs
@@ -177,9 +182,23 @@ function pollFollower(core: RaftCore, follower: Follower): Millis {
 }
 
 /**
+ * Polls the leader, and returns when to do it again. A fetch that waits at the leader would delay the first
+ * acknowledgement after the disk has recovered.
+ */
+function fetchAnonymously(core: RaftCore, follower: Follower, address: Address | null): Millis {
+  if (follower.anonymousFetchAt > core.now) return follower.anonymousFetchAt
+  if (core.call(follower.leaderId, address, nextFetch(core, follower))) {
+    follower.anonymousFetchAt = core.now + core.config.fetchWaitMsMax / 5
+    return follower.anonymousFetchAt
+  }
+  return retryAt(core, follower.leaderId)
+}
+
+/**
  * Asks a voter or bootstrap server for the leader; the voters in the log may be outdated. Returns when to ask again.
  */
 function fetchFromAnybody(core: RaftCore): Millis {
+  if (core.disk.isFull) return Infinity
   const { config, history, connections } = core
   const places: { readonly nodeId: number; readonly address: Address }[] = []
   for (const voter of history.voters) {

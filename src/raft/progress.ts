@@ -41,6 +41,8 @@ export class LeaderProgress {
   #checkQuorumDeadline: Millis
   #localEndOffset = -1
   #highWatermark = -1
+  /** The leader's own disk is stalled, so only the other voters can commit records. */
+  isStalled = false
 
   constructor(local: ReplicaKey, voters: VoterSet, epochStartOffset: number, fetchTimeoutMs: Millis, now: Millis) {
     this.#local = local
@@ -115,7 +117,9 @@ export class LeaderProgress {
     replica.beginDueAt = now + this.#fetchTimeoutMs / 2
     this.#fetchedVoters.add(key.id)
     const majority = Math.floor(this.#voters.size / 2) + 1
-    if (this.#fetchedVoters.size >= (this.#isVoter(this.#local) ? majority - 1 : majority)) {
+    // A stalled leader counts itself only if no majority is possible without it. Then no other leader would do better.
+    const countsItself = this.#isVoter(this.#local) && (!this.isStalled || this.#voters.size === majority)
+    if (this.#fetchedVoters.size >= (countsItself ? majority - 1 : majority)) {
       this.#fetchedVoters.clear()
       this.#checkQuorumDeadline = now + this.#fetchTimeoutMs * checkQuorumFactor
     }

@@ -11,6 +11,14 @@ export type ControlRecord =
   | { readonly type: 'kraftVersion'; readonly kraftVersion: number }
   | { readonly type: 'voters'; readonly voters: VoterSet }
 
+/** How the queued writes of the metadata log are doing. In the I/O mode inline, both are always false. */
+export interface DiskState {
+  /** A write or a sync is overdue. */
+  readonly isStalled: boolean
+  /** The bytes that wait for their write have reached their limit. */
+  readonly isFull: boolean
+}
+
 export type RaftEvent =
   /** Always the first event. */
   | { readonly type: 'start' }
@@ -20,6 +28,7 @@ export type RaftEvent =
   | { readonly type: 'append'; readonly epoch: number; readonly recordCount: number; readonly handle: unknown }
   /** The fdatasync with this token is complete. */
   | { readonly type: 'synced'; readonly token: number }
+  | { readonly type: 'disk'; readonly state: DiskState }
   | { readonly type: 'call'; readonly ticket: Ticket; readonly call: InboundCall }
   /** The client of this request has disconnected. */
   | { readonly type: 'cancel'; readonly ticket: Ticket }
@@ -36,9 +45,12 @@ export type RaftEvent =
   /** The node is shutting down. A leader resigns first. */
   | { readonly type: 'shutdown' }
 
-/** Perform effects in order. Complete each one before the next. */
+/**
+ * Perform effects in order. Their writes may wait in a queue, but no later call or response may leave the node before
+ * `persistElection`, `truncate` and `installSnapshot` are complete. Only a fetch that promises nothing may.
+ */
 export type RaftEffect =
-  /** Replace the file `quorum-state`. It must be durable before any later effect. */
+  /** Replace the file `quorum-state` durably. */
   | { readonly type: 'persistElection'; readonly state: ElectionState }
   | {
       readonly type: 'call'

@@ -3,24 +3,8 @@ import { defaultLogConfig, type LogConfig } from '#storage/log-config.js'
 import type { LogQueries } from './log-queries.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
-/** The methods of the `__cluster_metadata-0` log that the driver uses. */
-export type RaftLog = Pick<
-  PartitionLog,
-  | 'directoryPath'
-  | 'logStartOffset'
-  | 'logEndOffset'
-  | 'latestEpoch'
-  | 'size'
-  | 'append'
-  | 'read'
-  | 'sync'
-  | 'endOffsetOf'
-  | 'epochOf'
-  | 'truncateTo'
-  | 'truncateFullyAndStartAt'
-  | 'advanceStart'
-  | 'deleteOldSegments'
->
+/** The log of `__cluster_metadata-0`. */
+export type RaftLog = PartitionLog
 
 /** Maximum batch size of the metadata log; Kafka's `internal.metadata.max.batch.size.in.bytes`. */
 export const metadataBatchBytesMax = 8 * 1024 * 1024

@@ -24,7 +24,7 @@ import type {
   OutboundResult,
 } from './raft-calls.js'
 import type { RaftConfig } from './raft-config.js'
-import type { RaftEffect, RaftEvent } from './raft-events.js'
+import type { DiskState, RaftEffect, RaftEvent } from './raft-events.js'
 import type { Follower, Role } from './roles.js'
 import {
   handleBeginQuorumEpoch,
@@ -102,6 +102,11 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     return this.#core.role.name === 'leader' && this.#core.epoch === epoch
   }
 
+  /** Whether the machine still waits for the response to a call. */
+  awaits(correlationId: number): boolean {
+    return this.#core.connections.find(correlationId) !== undefined
+  }
+
   /** The offset of the next record. */
   get endOffset(): number {
     return this.#core.endOffset
@@ -148,6 +153,9 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
         break
       case 'synced':
         this.#synced(event.token)
+        break
+      case 'disk':
+        this.#diskChanged(event.state)
         break
       case 'call':
         this.#call(event.ticket, event.call)
@@ -197,6 +205,20 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
       core.role.progress.setLocalEndOffset(core.syncedOffset)
       advanceLeader(core, core.role)
     }
+    advanceFollower(core)
+  }
+
+  #diskChanged(state: DiskState): void {
+    const core = this.#core
+    const { role, isAnonymous: wasAnonymous } = core
+    core.disk = state
+    if (role.name === 'leader') {
+      role.progress.isStalled = state.isStalled
+      // Only a resignation stops the appends, which would fill the memory.
+      if (state.isStalled && state.isFull) core.becomeResigned()
+    }
+    // The last fetch may be held back until the disk recovers, so do not wait for its response.
+    if (role.name === 'follower' && core.isAnonymous && !wasAnonymous) core.connections.reset()
     advanceFollower(core)
   }
 

@@ -1,6 +1,5 @@
 /** Loads the metadata log folder when a node starts. */
 import * as batch from '#protocol/records/batch.js'
-import type { Disk } from '#storage/disk.js'
 import { type OpenedSnapshot, SnapshotDamagedError } from '../metadata/snapshot-file.js'
 import type { QuorumChange } from '../metadata/voters.js'
 import type { Logger } from '../runtime/ports.js'
@@ -28,9 +27,9 @@ export interface Recovered {
  *
  * Throws MetadataStartError, which names the file and the remedy, if that is impossible.
  */
-export function recoverMetadata(disk: Disk, log: RaftLog, logger: Logger): Recovered {
+export function recoverMetadata(log: RaftLog, logger: Logger): Recovered {
   const directory = log.directoryPath
-  const snapshots = new SnapshotStore(disk, directory)
+  const snapshots = new SnapshotStore(log.io, directory)
   dropCovered(snapshots, log)
   const damaged: string[] = []
   checkBootstrap(snapshots, log)
@@ -56,7 +55,7 @@ export function recoverMetadata(disk: Disk, log: RaftLog, logger: Logger): Recov
     // Remove the older snapshots, because they would give a wrong start of the log.
     dropCovered(snapshots, log)
   }
-  const election = readQuorumState(disk, directory)
+  const election = readQuorumState(log.io.disk, directory)
   const changes = [
     ...(newest?.changes ?? []),
     ...changesInLog(log, Math.max(log.logStartOffset, newest?.id.endOffset ?? 0)),

@@ -82,6 +82,8 @@ export interface Follower {
   /** When to send the next UpdateRaftVoter or AddRaftVoter request, if one is needed. */
   updateVoterDeadline: Millis
   hasUpdatedLeader: boolean
+  /** The earliest time of the next fetch without an id; see `RaftCore.isAnonymous`. */
+  anonymousFetchAt: Millis
 }
 
 /** A former leader: sends EndQuorumEpoch and waits for the next epoch. */

@@ -1,3 +1,5 @@
+import { ColdRead } from '#storage/cold-read.js'
+import type { DirectoryIo } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
 import type { SnapshotId } from '../metadata/metadata-log.js'
 import {
@@ -15,6 +17,8 @@ import {
 export interface StoredSnapshot {
   readonly id: SnapshotId
   readonly sizeInBytes: number
+  /** The time of the newest record, ms since 1970; null if the header is damaged, undefined until it is read. */
+  timestamp: number | null | undefined
 }
 
 /**
@@ -22,18 +26,21 @@ export interface StoredSnapshot {
  * starts at 0.
  */
 export class SnapshotStore {
+  readonly #io: DirectoryIo
   readonly #disk: Disk
   readonly #directory: string
   #snapshots: StoredSnapshot[] = []
 
   /** Lists the folder, and removes incomplete and deleted snapshots. */
-  constructor(disk: Disk, directory: string) {
+  constructor(io: DirectoryIo, directory: string) {
+    const { disk } = io
+    this.#io = io
     this.#disk = disk
     this.#directory = directory
     for (const { name, isDirectory } of disk.list(directory)) {
       const parsed = isDirectory ? null : parseSnapshotFileName(name)
       if (parsed === null) continue
-      if (parsed.state === 'complete') this.add(parsed.id)
+      if (parsed.state === 'complete') this.add(parsed.id, disk.fileSize(this.pathOf(parsed.id)))
       else disk.remove(`${directory}/${name}`)
     }
   }
@@ -59,12 +66,9 @@ export class SnapshotStore {
   }
 
   /** Adds a complete file. */
-  add(id: SnapshotId): void {
-    const file = this.#disk.open(this.pathOf(id), { readOnly: true })
-    const sizeInBytes = file.size
-    file.close()
+  add(id: SnapshotId, sizeInBytes: number, timestamp?: number): void {
     this.#snapshots = this.#snapshots.filter(snapshot => !sameSnapshot(snapshot.id, id))
-    this.#snapshots.push({ id, sizeInBytes })
+    this.#snapshots.push({ id, sizeInBytes, timestamp })
     this.#snapshots.sort((a, b) => compareSnapshots(a.id, b.id))
   }
 
@@ -73,11 +77,28 @@ export class SnapshotStore {
     return openSnapshot(this.#disk, this.#directory, id)
   }
 
-  /** Reads up to `length` bytes of a snapshot. */
-  read(id: SnapshotId, position: number, length: number): Buffer {
-    const file = this.#disk.open(this.pathOf(id), { readOnly: true })
+  /** Reads up to `length` bytes of a snapshot. The result is a promise if they are cold. */
+  read(id: SnapshotId, position: number, length: number): Buffer | Promise<Buffer> {
     try {
-      return file.read(position, length)
+      return this.#io.withoutWaiting(() => {
+        const file = this.#disk.open(this.pathOf(id), { readOnly: true })
+        try {
+          return file.read(position, length)
+        } finally {
+          file.close()
+        }
+      })
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error
+      return this.#readCold(id, position, length)
+    }
+  }
+
+  async #readCold(id: SnapshotId, position: number, length: number): Promise<Buffer> {
+    const file = await this.#io.read(() => this.#disk.open(this.pathOf(id), { readOnly: true }))
+    try {
+      const bytes = Buffer.allocUnsafe(length)
+      return bytes.subarray(0, await file.readIntoAsync(bytes, 0, length, position))
     } finally {
       file.close()
     }
@@ -119,19 +140,26 @@ export class SnapshotStore {
 
   /**
    * The oldest snapshot to keep; null to keep all. Older ones exceed `retentionBytes` (with the log) or `retentionMs`.
-   * The newest is always kept. Negative limits mean no limit.
+   * The newest is always kept. Negative limits mean no limit. It reads the header of a snapshot from before the start
+   * once.
    */
   oldestToKeep(logBytes: number, retentionBytes: number, retentionMs: number, wallTime: number): SnapshotId | null {
     let total = logBytes + this.#snapshots.reduce((sum, snapshot) => sum + snapshot.sizeInBytes, 0)
     let keepFrom = 0
     for (; keepFrom < this.#snapshots.length - 1; keepFrom++) {
-      const { id, sizeInBytes } = this.#snapshots[keepFrom]!
+      const snapshot = this.#snapshots[keepFrom]!
       const isTooMuch = retentionBytes >= 0 && total > retentionBytes
-      const timestamp = isTooMuch || retentionMs < 0 ? null : readSnapshotTimestamp(this.#disk, this.pathOf(id))
+      const timestamp = isTooMuch || retentionMs < 0 ? null : this.#timestampOf(snapshot)
       const isTooOld = timestamp !== null && wallTime - timestamp > retentionMs
       if (!isTooMuch && !isTooOld) break
-      total -= sizeInBytes
+      total -= snapshot.sizeInBytes
     }
     return keepFrom === 0 ? null : this.#snapshots[keepFrom]!.id
+  }
+
+  #timestampOf(snapshot: StoredSnapshot): number | null {
+    if (snapshot.timestamp === undefined)
+      snapshot.timestamp = readSnapshotTimestamp(this.#disk, this.pathOf(snapshot.id))
+    return snapshot.timestamp
   }
 }

@@ -1,5 +1,5 @@
 import * as batch from '#protocol/records/batch.js'
-import type { Disk } from '#storage/disk.js'
+import { lookUp, readRecordsOf } from '#storage/unblocked-read.js'
 import type { CommittedBatch, SnapshotImage, SnapshotSource } from '../metadata/metadata-log.js'
 import { compareSnapshots, SnapshotWriter } from '../metadata/snapshot-file.js'
 import type { VoterSet } from '../metadata/voters.js'
@@ -24,7 +24,6 @@ export interface SnapshotLimits {
 }
 
 export interface SnapshotterOptions {
-  readonly disk: Disk
   readonly clock: Clock
   readonly logger: Logger
   readonly log: RaftLog
@@ -115,18 +114,19 @@ export class Snapshotter {
   }
 
   async #write(source: SnapshotSource, reason: string): Promise<void> {
-    const { clock, disk, log, snapshots, logger } = this.#options
+    const { clock, log, snapshots, logger } = this.#options
     await this.#turn()
     const image = source()
     if (image === null || this.#isClosed || !this.#isWorthIt(image)) return
     const id = { endOffset: image.offset + 1, epoch: image.epoch }
     const began = clock.now()
-    const content = {
-      id,
-      lastContainedLogTimestamp: this.#timestampAt(image.offset),
-      ...this.#options.quorumAt(id.endOffset),
-    }
-    const writer = new SnapshotWriter(disk, log.directoryPath, content, () => clock.wallTime())
+    const quorum = this.#options.quorumAt(id.endOffset)
+    const reading = readRecordsOf(log, image.offset, 1, log.logEndOffset)
+    const last = reading instanceof Promise ? await reading : reading
+    if (this.#isClosed) return
+    if (last === null) throw new Error(`cannot read the metadata log at offset ${image.offset}`)
+    const content = { id, lastContainedLogTimestamp: batch.maxTimestamp(last.buffer, 0), ...quorum }
+    const writer = new SnapshotWriter(log.io.disk, log.directoryPath, content, () => clock.wallTime())
     this.#bytesSince = 0
     this.#lastTime = began
     try {
@@ -135,11 +135,14 @@ export class Snapshotter {
         writer.append(record)
         if (++count % recordsPerTurn === 0) {
           await this.#turn()
+          // Queued writes are in memory, so do not get ahead of the disk.
+          if (!log.isWritten) await log.whenWritten()
           if (this.#isClosed) return writer.discard()
         }
       }
       await writer.finish()
-      snapshots.add(id)
+      if (!log.isWritten) await log.whenWritten()
+      snapshots.add(id, writer.sizeInBytes, content.lastContainedLogTimestamp)
       // A snapshot from the leader was installed in the meantime, and the log starts after it. Drop this older one.
       const isLate = id.endOffset < log.logStartOffset
       if (isLate) snapshots.removeDeleted(snapshots.forgetBefore(snapshots.latest!))
@@ -153,7 +156,7 @@ export class Snapshotter {
       throw error
     }
     this.#arm()
-    this.clean()
+    await this.#clean()
   }
 
   /** A snapshot must contain only committed records, and more than the newest one. */
@@ -164,21 +167,17 @@ export class Snapshotter {
     return latest === null || (compareSnapshots(id, latest) > 0 && id.endOffset > latest.endOffset)
   }
 
-  #timestampAt(offset: number): number {
-    const found = this.#options.log.read(offset, 1, this.#options.log.logEndOffset, true)
-    if (found === null) throw new Error(`cannot read the metadata log at offset ${offset}`)
-    return batch.maxTimestamp(found.buffer, 0)
-  }
-
   #turn(): Promise<void> {
     return new Promise(resolve => this.#options.clock.soon(resolve))
   }
 
   /** Removes old snapshots, and the log before the oldest remaining one. */
-  clean(): void {
+  async #clean(): Promise<void> {
     const { clock, log, snapshots, limits, logger } = this.#options
-    const oldest = snapshots.oldestToKeep(log.size, limits.retentionBytes, limits.retentionMs, clock.wallTime())
-    if (oldest === null || !log.advanceStart(oldest.endOffset)) return
+    const find = () => snapshots.oldestToKeep(log.size, limits.retentionBytes, limits.retentionMs, clock.wallTime())
+    const found = lookUp(log, find)
+    const oldest = found instanceof Promise ? await found : found
+    if (oldest === null || this.#isClosed || !log.advanceStart(oldest.endOffset)) return
     log.deleteOldSegments(clock.wallTime(), this.#options.highWatermark())
     const paths = snapshots.forgetBefore(oldest)
     logger.info(

@@ -20,6 +20,7 @@ import { metadataLogConfig } from '#src/raft/raft-log.js'
 import type { SnapshotLimits } from '#src/raft/snapshotter.js'
 import * as wire from '#src/raft/wire-requests.js'
 import type { Logger } from '#src/runtime/ports.js'
+import type { IoMode } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log.js'
 import { type LogDirectory, openLogDirectory } from '#storage/log-directory.js'
 import { SeededRandom } from '../../../support/random.js'
@@ -141,6 +142,7 @@ export interface NodeOptions {
   readonly channel?: RaftChannel
   readonly format?: Partial<FormatOptions>
   readonly segmentBytes?: number
+  readonly mode?: IoMode
   /** Seed of its random numbers; by default its id. */
   readonly seed?: number
 }
@@ -173,7 +175,11 @@ export function openNode(options: NodeOptions = {}): RaftNode {
   const faults: Error[] = []
   const ports = { disk, wallTime: () => clock.wallTime(), uuid: () => random.uuid() }
   format({ ...formatOptions({ nodeId, ignoreFormatted: true }), ...options.format }, ports)
-  const directory = openLogDirectory({ disk, path: directoryPath })
+  const directory = openLogDirectory({
+    disk,
+    path: directoryPath,
+    io: { mode: options.mode ?? 'inline', now: () => clock.now() },
+  })
   const config = metadataLogConfig(options.segmentBytes ?? 8 * 1024 * 1024, 604_800_000)
   const { log } = directory.openMetadataLog({
     topic: METADATA_TOPIC,
@@ -192,7 +198,6 @@ export function openNode(options: NodeOptions = {}): RaftNode {
     }),
     clusterId,
     log,
-    disk,
     clock,
     random,
     logger,
