@@ -118,8 +118,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'commits metadata that is not synced',
     file: 'src/raft/driver.js',
-    find: 'this.#options.log.sync().then(() => this.#post',
-    put: 'Promise.resolve().then(() => this.#post',
+    find: 'const synced = this.#options.log.sync()',
+    put: 'const synced = Promise.resolve()',
     nodes: 3,
     focus: ['--faults', 'power,isolate'],
   },
