@@ -64,6 +64,14 @@ export interface Channel {
   expectRequest?(): boolean
   /** The client is a follower: its Fetch requests have priority over those of consumers when memory is short. */
   expectReplication?(): void
+  /**
+   * Keeps `buffer`, that of the current request, valid until the returned function is called. It still counts as a
+   * request buffer, so further large requests stay in their sockets if too many are kept. Returns null if the request
+   * has no buffer of its own.
+   */
+  keepBuffer?(buffer: Buffer): (() => void) | null
+  /** Whether requests or responses of any connection have to wait for memory. */
+  readonly isMemoryShort?: boolean
 }
 
 /** The responses of one connection. They are sent in the order of the requests. */
@@ -92,6 +100,8 @@ export interface Response {
   send(chunks: readonly Uint8Array[], release?: () => void): void
   /** This request has no response (Produce with acks=0). */
   sendNothing(): void
+  /** The request has had its effects and keeps no memory any more, so later requests may start before its response. */
+  allowNext?(): void
 }
 
 /** Declares a handler of the data path. */

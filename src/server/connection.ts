@@ -149,6 +149,9 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** The largest frame that arrived whole: frames up to this size get their whole buffer at once. */
   #trustedBytes = FIRST_BYTES
   #lastFrameBytes = 0
+  /** The buffer of the request that is being handled, unless its handler has kept it, and its `#requestBytes`. */
+  #started: Buffer | null = null
+  #startedBytes = 0
 
   /** Bytes that were read and belong to requests that may not start yet. */
   #held: Buffer = NO_BYTES
@@ -190,6 +193,18 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   expectReplication(): void {
     this.#isFollower = true
+  }
+
+  keepBuffer(buffer: Buffer): (() => void) | null {
+    const requestBytes = this.#startedBytes
+    if (buffer !== this.#started || requestBytes === 0) return null
+    this.#started = null
+    return () => this.#host.releaseAfterWrites(buffer, requestBytes)
+  }
+
+  get isMemoryShort(): boolean {
+    const { budget, buffers } = this.#host
+    return buffers.isShort || budget.leftForConsumers === 0
   }
 
   /** Starts no new request for a while, and takes no buffer for one. Requests in progress continue. */
@@ -469,14 +484,16 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   #startFrame(frame: Buffer, size: number): void {
     if (size > this.#trustedBytes) this.#trustedBytes = size
-    const requestBytes = this.#requestBytes
+    this.#started = frame
+    this.#startedBytes = this.#requestBytes
     this.#requestBytes = 0
     this.#frame = null
     this.#filled = 0
     this.#frameSize = -1
     this.#lastFrameBytes = size
     this.#host.frames.onFrame(this, frame, 0, size)
-    this.#host.releaseAfterWrites(frame, requestBytes)
+    if (this.#started !== null) this.#host.releaseAfterWrites(frame, this.#startedBytes)
+    this.#started = null
   }
 
   #mayStart(buffer: Buffer, at: number, size: number): boolean {

@@ -193,13 +193,26 @@ export class ResponseQueue implements Responses {
     this.#budget.give(out.length)
   }
 
+  /** See `Response.allowNext`. */
+  allowNext(slot: Slot): void {
+    this.#free(slot)
+    if (!this.#closed) this.#events.onRoom()
+  }
+
+  #free(slot: Slot): void {
+    const { order, keptBytes } = slot
+    slot.order = 'free'
+    slot.keptBytes = 0
+    if (order === 'serial') this.pendingSerial--
+    else if (order === 'alone') this.pendingAlone--
+    this.keptBytes -= keptBytes
+    this.#budget.give(keptBytes)
+  }
+
   /** A slot has its response. */
   onSettled(slot: Slot, bytes: number): void {
     if (--this.pending > 0 && !this.#closed) this.#queued.count--
-    if (slot.order === 'serial') this.pendingSerial--
-    else if (slot.order === 'alone') this.pendingAlone--
-    this.keptBytes -= slot.keptBytes
-    this.#budget.give(slot.keptBytes)
+    this.#free(slot)
     if (this.#closed) {
       slot.release?.()
       return
@@ -298,8 +311,8 @@ function lengthOf(chunks: readonly Uint8Array[]): number {
 }
 
 class Slot implements Response {
-  readonly order: RequestOrder
-  readonly keptBytes: number
+  order: RequestOrder
+  keptBytes: number
   /** Null until there is a response. */
   chunks: readonly Uint8Array[] | null = null
   bytes = 0
@@ -336,6 +349,10 @@ class Slot implements Response {
 
   sendNothing(): void {
     this.send(NO_CHUNKS)
+  }
+
+  allowNext(): void {
+    this.#queue.allowNext(this)
   }
 
   settle(chunks: readonly Uint8Array[], bytes: number, release: (() => void) | undefined): void {

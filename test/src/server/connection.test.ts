@@ -189,6 +189,23 @@ test('a request without a response does not delay later responses', async () => 
   assert.deepEqual(answers(), [2])
 })
 
+test('a serial request can let later ones start, whose responses still follow its own', async () => {
+  const { frames, transport, answers, clock, budget } = await setting()
+  frames.isLater = true
+  frames.keptBytes = 1000
+  transport.feed(Buffer.concat([frame(SERIAL, 1), frame(FREE, 2)]))
+  frames.keptBytes = 0
+  frames.responses.get(1)!.allowNext!()
+  await clock.settle()
+  assert.deepEqual(frames.started, [1, 2])
+  assert.equal(budget.used, 0)
+  frames.answer(2)
+  frames.answer(1)
+  await clock.settle()
+  assert.deepEqual(answers(), [1, 2])
+  assert.equal(budget.used, 0)
+})
+
 test('a serial request waits for all requests before it, and all after it wait for it', async () => {
   const { frames, transport, answers, clock } = await setting()
   frames.isLater = true
