@@ -49,6 +49,9 @@ export const LOG_OPTIONS: Readonly<Record<string, string>> = {
 
 const OTTLA_PORT = Number(process.env.BENCH_OTTLA_PORT ?? 29100)
 
+/** The Node.js binary that runs Ottla. */
+export const OTTLA_NODE = process.env.BENCH_NODE ?? process.execPath
+
 /** The script that starts the Ottla of the working directory. */
 export const OTTLA_MAIN = process.env.BENCH_OTTLA_MAIN ?? commandOf('.')
 
@@ -72,7 +75,7 @@ export function ottlaOf(name: Kind['name'], main: string, port: number): Kind {
     command(directory, options) {
       const overrides = Object.entries(options).flatMap(([option, value]) => ['--override', `${option}=${value}`])
       const args = [main, 'start', '--port', String(port), '--data', join(directory, 'data'), ...overrides]
-      return { file: process.execPath, args }
+      return { file: OTTLA_NODE, args }
     },
   }
 }

@@ -1,16 +1,21 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { floorOf, type Kind, kafka, LOG_OPTIONS, ottla, type Running, removeDirectory, start } from './brokers.js'
+import { EVENT_WORKS } from './events.js'
 import { createPartitions } from './partitions.js'
 import { compileFloor, compileLoad, Measurements, printTable, type Row, row, temporaryFolder } from './table.js'
-import { fill, measure, WORKS, type Work } from './works.js'
+import { fill, isSelected, measure, RUN_IN_SECONDS, WORKS, type Work } from './works.js'
 
 /*
- * npm run bench -- [--rounds 3] [--seconds 6] [--warm 30] [--only NAME,...] [--skip-kafka] [--floor] [--alone]
+ * npm run bench -- [--rounds 3] [--seconds 6] [--warm 60] [--run-in 3] [--only NAME,...] [--except NAME,...]
+ *                  [--skip-kafka] [--floor] [--alone]
  *
  * Compares a broker of Ottla with one of Apache Kafka. Both are warm, and each work runs on one after the other.
  *
- * --only    rows whose name contains one of the words; besides the works of works.ts there are `start` and `partitions`
+ * --warm    seconds of load before the rounds, shared by all works
+ * --run-in  seconds of the same work before each measurement and warm-up; see works.ts
+ * --only    rows whose name contains one of the words: the works of works.ts and events.ts, `start` and `partitions`
+ * --except  leaves out the rows whose name contains one of the words
  * --floor   also measures the C program in floor.c, which can only produce and fetch
  * --alone   runs one broker at a time: each round starts it, warms it up and stops it
  */
@@ -24,6 +29,7 @@ interface Setting {
   readonly rounds: number
   readonly seconds: number
   readonly warmSeconds: number
+  readonly runInSeconds: number
   readonly kinds: readonly Kind[]
   readonly folder: string
   readonly load: string
@@ -37,14 +43,15 @@ export async function brokerBench(args: readonly string[]): Promise<void> {
     options: {
       rounds: { type: 'string', default: '3' },
       seconds: { type: 'string', default: '6' },
-      warm: { type: 'string', default: '30' },
+      warm: { type: 'string', default: '60' },
+      'run-in': { type: 'string', default: String(RUN_IN_SECONDS) },
+      except: { type: 'string', default: '' },
       only: { type: 'string', default: '' },
       'skip-kafka': { type: 'boolean', default: false },
       floor: { type: 'boolean', default: false },
       alone: { type: 'boolean', default: false },
     },
   })
-  const only = values.only === '' ? [] : values.only.split(',')
   const folder = temporaryFolder()
   try {
     const floor = values.floor ? [floorOf(compileFloor(folder))] : []
@@ -52,12 +59,12 @@ export async function brokerBench(args: readonly string[]): Promise<void> {
       rounds: Number(values.rounds),
       seconds: Number(values.seconds),
       warmSeconds: Number(values.warm),
+      runInSeconds: Number(values['run-in']),
       kinds: [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...floor],
       folder,
       load: compileLoad(folder),
       isAlone: values.alone,
-      isWanted: name =>
-        (only.length === 0 || only.some(word => name.includes(word))) && !(values.floor && !isOfFloor(name)),
+      isWanted: name => isSelected(name, values) && !(values.floor && !isOfFloor(name)),
     }
     console.log(`medians of ${values.rounds} rounds of ${values.seconds} s, after ${values.warm} s of warm-up\n`)
     printTable([...(await loadRows(setting)), ...(await startRows(setting)), ...(await partitionRows(setting))])
@@ -72,7 +79,7 @@ function isOfFloor(name: string): boolean {
 }
 
 async function loadRows(setting: Setting): Promise<Row[]> {
-  const works = WORKS.filter(work => setting.isWanted(work.name))
+  const works = [...WORKS, ...EVENT_WORKS].filter(work => setting.isWanted(work.name))
   if (works.length === 0) return []
   const measured = new Measurements()
   if (setting.isAlone) await measureAlone(setting, works, measured)
@@ -81,16 +88,16 @@ async function loadRows(setting: Setting): Promise<Row[]> {
 }
 
 async function measureTogether(setting: Setting, works: readonly Work[], measured: Measurements): Promise<void> {
-  const { rounds, seconds, warmSeconds, kinds, folder, load } = setting
+  const { rounds, seconds, runInSeconds, kinds, folder, load } = setting
   const brokers: Running[] = []
   try {
     for (const kind of kinds) brokers.push(await start(kind, join(folder, `load-${kind.name}`)))
-    for (const broker of brokers) await warmUp(load, broker, works, warmSeconds / works.length)
+    for (const broker of brokers) await warmUp(setting, broker, works)
     for (let round = 0; round < rounds; round++) {
       for (const work of works) {
-        for (const broker of brokers) {
+        for (const broker of round % 2 === 0 ? brokers : [...brokers].reverse()) {
           if (work.fillMib !== undefined && round === 0) await fill(load, broker, work.topic, work.fillMib)
-          measured.add(work, broker.kind.name, await measure(load, broker, work, seconds))
+          measured.add(work, broker.kind.name, await measure(load, broker, work, seconds, runInSeconds))
         }
       }
     }
@@ -101,16 +108,16 @@ async function measureTogether(setting: Setting, works: readonly Work[], measure
 
 /** Runs one broker at a time, so that the idle one takes no CPU time. */
 async function measureAlone(setting: Setting, works: readonly Work[], measured: Measurements): Promise<void> {
-  const { rounds, seconds, warmSeconds, kinds, folder, load } = setting
+  const { rounds, seconds, runInSeconds, kinds, folder, load } = setting
   for (let round = 0; round < rounds; round++) {
     for (const kind of kinds) {
       const directory = join(folder, `alone-${kind.name}`)
       const broker = await start(kind, directory)
       try {
-        await warmUp(load, broker, works, warmSeconds / works.length)
+        await warmUp(setting, broker, works)
         for (const work of works) {
           if (work.fillMib !== undefined) await fill(load, broker, work.topic, work.fillMib)
-          measured.add(work, kind.name, await measure(load, broker, work, seconds))
+          measured.add(work, kind.name, await measure(load, broker, work, seconds, runInSeconds))
         }
       } finally {
         await broker.stop()
@@ -121,10 +128,12 @@ async function measureAlone(setting: Setting, works: readonly Work[], measured: 
 }
 
 /** Kafka's just-in-time compiler needs about half a minute of load. */
-async function warmUp(load: string, broker: Running, works: readonly Work[], each: number): Promise<void> {
+async function warmUp(setting: Setting, broker: Running, works: readonly Work[]): Promise<void> {
+  const { load, warmSeconds, runInSeconds } = setting
   for (const work of works) {
+    await work.prepare?.(load, broker)
     if (work.fillMib !== undefined) await fill(load, broker, work.topic, 64)
-    await measure(load, broker, work, each)
+    await measure(load, broker, work, warmSeconds / works.length, runInSeconds)
   }
 }
 

@@ -8,9 +8,21 @@ const TOPICS_OF_A_REQUEST = 100
 const EXISTS: ReadonlySet<number> = new Set([ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS])
 
 /** Creates topics with `partitions` partitions each. Calls `onCreated` with the number of topics created so far. */
-export async function createPartitions(
+export function createPartitions(
   port: number,
   topics: number,
+  partitions: number,
+  replicationFactor = 1,
+  onCreated: (topics: number) => void = () => {},
+): Promise<void> {
+  const names = Array.from({ length: topics }, (_, index) => `partitions-${index}`)
+  return createTopics(port, names, partitions, replicationFactor, onCreated)
+}
+
+/** Like `createPartitions`, for topics with the given names. */
+export async function createTopics(
+  port: number,
+  names: readonly string[],
   partitions: number,
   replicationFactor = 1,
   onCreated: (topics: number) => void = () => {},
@@ -23,12 +35,12 @@ export async function createPartitions(
     requestTimeoutMs: 120_000,
   })
   try {
-    for (let from = 0; from < topics; from += TOPICS_OF_A_REQUEST) {
-      const count = Math.min(TOPICS_OF_A_REQUEST, topics - from)
+    for (let from = 0; from < names.length; from += TOPICS_OF_A_REQUEST) {
+      const some = names.slice(from, from + TOPICS_OF_A_REQUEST)
       const response = await peer.send(CreateTopics, 7, {
         timeoutMs: 120_000,
-        topics: Array.from({ length: count }, (_, index) => ({
-          name: `partitions-${from + index}`,
+        topics: some.map(name => ({
+          name,
           numPartitions: partitions,
           replicationFactor,
           assignments: [],
@@ -38,7 +50,7 @@ export async function createPartitions(
       // If a controller fails, the broker sends the request to the next one, where the topics may already exist.
       const failed = response.topics.find(({ errorCode }) => !EXISTS.has(errorCode))
       if (failed !== undefined) throw new Error(`${failed.name}: ${failed.errorCode} ${failed.errorMessage}`)
-      onCreated(from + count)
+      onCreated(from + some.length)
     }
   } finally {
     peer.close()

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import type { Running } from './brokers.js'
 
@@ -12,6 +13,7 @@ export interface LoadResult {
   readonly seconds: number
   readonly mib_s: number
   readonly req_s: number
+  readonly rec_s: number
   readonly p50_ms: number
   readonly p99_ms: number
   readonly p999_ms: number
@@ -38,6 +40,8 @@ export interface Work {
   readonly figures: readonly Figure[]
   /** Writes this much to the topic first, so that there is something to read. */
   readonly fillMib?: number
+  /** Creates the files and topics of the work. It is called once per broker, before the warm-up. */
+  prepare?(load: string, broker: Measurable): Promise<void>
 }
 
 const mibPerCpuSecond = (m: Measured) => (m.mib_s * m.seconds) / m.cpuSeconds
@@ -107,7 +111,29 @@ export const WORKS: readonly Work[] = [
  * free memory within a second, and using it again costs fourteen times as much (3,400 us instead of 250 for each MiB of
  * page cache). The run-in lasts until the log reuses its own memory: see the delay in LOG_OPTIONS.
  */
-const RUN_IN_SECONDS = 3
+export const RUN_IN_SECONDS = 3
+
+/** Runs the load generator for at most `seconds`. It runs in its own folder, where `--file` finds batches. */
+export async function runLoad(
+  load: string,
+  broker: Measurable,
+  topic: string,
+  args: readonly string[],
+  seconds: number,
+): Promise<LoadResult> {
+  const all = [...args, '--port', String(broker.kind.port), '--topic', topic, '--seconds', String(seconds)]
+  const { stdout } = await run(load, all, { cwd: dirname(load), timeout: Math.ceil(seconds + 60) * 1000 })
+  return JSON.parse(stdout) as LoadResult
+}
+
+/** Whether the options `--only` and `--except`, which are lists of words, select the row with this name. */
+export function isSelected(
+  name: string,
+  { only, except }: { readonly only: string; readonly except: string },
+): boolean {
+  const isNamedIn = (words: string) => words.split(',').some(word => name.includes(word))
+  return isNamedIn(only) && (except === '' || !isNamedIn(except))
+}
 
 /** Runs one work against a running broker. */
 export async function measure(
@@ -117,16 +143,13 @@ export async function measure(
   seconds: number,
   runInSeconds = RUN_IN_SECONDS,
 ): Promise<Measured> {
-  const port = String(broker.kind.port)
-  const args = [...work.args, '--port', port, '--topic', work.topic]
-  const runFor = async (time: number) =>
-    (await run(load, [...args, '--seconds', String(time)], { timeout: Math.ceil(time + 60) * 1000 })).stdout
+  const runFor = (time: number) => runLoad(load, broker, work.topic, work.args, time)
   if (runInSeconds > 0) await runFor(runInSeconds)
   const before = broker.cpuSeconds()
   const results: LoadResult[] = []
   let elapsed = 0
   do {
-    const result = JSON.parse(await runFor(seconds)) as LoadResult
+    const result = await runFor(seconds)
     results.push(result)
     elapsed += result.seconds
   } while (work.fillMib !== undefined && elapsed < seconds && results.length < REPEATS_MAX)
@@ -143,6 +166,7 @@ function combined(results: readonly LoadResult[]): LoadResult {
     seconds,
     mib_s: rate(result => result.mib_s),
     req_s: rate(result => result.req_s),
+    rec_s: rate(result => result.rec_s),
     p50_ms: middle(result => result.p50_ms),
     p99_ms: middle(result => result.p99_ms),
     p999_ms: middle(result => result.p999_ms),
@@ -158,5 +182,5 @@ export function median(values: readonly number[]): number {
 /** Writes `mib` MiB in 64 KiB batches. */
 export async function fill(load: string, broker: Measurable, topic: string, mib: number): Promise<void> {
   const args = ['produce', '--conns', '1', '--depth', '4', '--batch', '65536', '--record', '1024', '--mib', String(mib)]
-  await run(load, [...args, '--port', String(broker.kind.port), '--topic', topic, '--seconds', '120'])
+  await runLoad(load, broker, topic, args, 120)
 }

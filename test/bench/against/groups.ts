@@ -13,7 +13,8 @@ import { CLUSTER_WORKS } from '../cluster/main.js'
 import { type Name, portsOf, startNodes } from '../cluster/nodes.js'
 import { untilAll } from '../cluster/partition-probe.js'
 import { createTopic } from '../cluster/producer.js'
-import { fill, type Measurable, type Measured, measure, median, WORKS, type Work } from '../works.js'
+import { EVENT_WORKS } from '../events.js'
+import { type Figure, fill, type Measurable, type Measured, measure, median, WORKS, type Work } from '../works.js'
 import type { Results, Row } from './results.js'
 
 /** Rows that are measured on the same processes. */
@@ -89,9 +90,14 @@ export function startGroup({ folder, earlierMain }: Setting): Group {
 }
 
 /** One broker, acks=1. */
-export function brokerGroup(setting: Setting): Group {
+export function brokerGroup(setting: Setting, works = WORKS): Group {
   const kinds: Sides<Kind> = { now: ottla, before: earlierOttla(setting.earlierMain) }
-  return loadGroup(setting, WORKS, async (side, directory) => start(kinds[side], directory, OPTIONS))
+  return loadGroup(setting, works, async (side, directory) => start(kinds[side], directory, OPTIONS))
+}
+
+/** One broker with JSON events. Java must be installed, because its client builds the batches. */
+export function eventGroup(setting: Setting): Group {
+  return brokerGroup(setting, EVENT_WORKS)
 }
 
 /** Three nodes, acks=all. */
@@ -128,6 +134,7 @@ function loadGroup(
         for (const side of new Set(order)) brokers.set(side, await startOne(side, join(folder, `load-${side}`)))
         for (const work of chosen) {
           for (const broker of brokers.values()) {
+            await work.prepare?.(load, broker)
             if (work.fillMib !== undefined) await fill(load, broker, work.topic, FILL_MIB)
             await measure(load, broker, work, WARM_SECONDS, 0)
           }
@@ -143,14 +150,20 @@ function loadGroup(
   }
 }
 
+/** The figure in which the versions are compared. */
+function comparedOf(work: Work): Omit<Row, 'name'> & Pick<Figure, 'of'> {
+  if (isLatency(work)) return { unit: 'ms (p50)', better: 'lower', of: m => m.p50_ms }
+  if (!EVENT_WORKS.includes(work)) return { unit: 'MiB/s', better: 'higher', of: m => m.mib_s }
+  const { name, unit, of } = work.figures[0]!
+  return { unit: `${unit} ${name}`, better: 'higher', of }
+}
+
 function addTo(results: Results, work: Work, measured: Sides<readonly Measured[]>): void {
-  const row: Row = isLatency(work)
-    ? { name: work.name, unit: 'ms (p50)', better: 'lower' }
-    : { name: work.name, unit: 'MiB/s', better: 'higher' }
+  const { of, ...row } = comparedOf(work)
   const pairOf = (of: (m: Measured) => number) => ({ now: measured.now.map(of), before: measured.before.map(of) })
   results.add(
-    row,
-    pairOf(m => (isLatency(work) ? m.p50_ms : m.mib_s)),
+    { name: work.name, ...row },
+    pairOf(of),
     pairOf(m => (m.req_s * m.seconds) / m.cpuSeconds),
   )
 }

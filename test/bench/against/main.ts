@@ -1,16 +1,18 @@
 import { parseArgs } from 'node:util'
 import { removeDirectory } from '../brokers.js'
 import { compileLoad, temporaryFolder } from '../table.js'
+import { isSelected } from '../works.js'
 import { buildCommit } from './build.js'
-import { brokerGroup, clusterGroup, type Group, type Setting, startGroup } from './groups.js'
+import { brokerGroup, clusterGroup, eventGroup, type Group, type Setting, startGroup } from './groups.js'
 import { Results } from './results.js'
 
 /*
- * npm run bench -- --against REV [--rounds 5] [--seconds 1.5] [--minutes 18] [--only NAME,...]
+ * npm run bench -- --against REV [--rounds 5] [--seconds 1.5] [--minutes 18] [--only NAME,...] [--except NAME,...]
  *
  * Builds the commit REV and compares it with the build in the working directory. Every round starts new processes of
  * both and measures each row four times: one version, the other one twice, and the first one again. Rows near the limit
- * get more rounds until the minutes are over. --only selects rows whose name contains one of the words.
+ * get more rounds until the minutes are over. --only selects rows whose name contains one of the words, and
+ * --except leaves them out.
  */
 const LEGEND = `
 ratio: the median of all rounds; above 1, this version is better.
@@ -37,6 +39,7 @@ export async function compareWithCommit(args: readonly string[]): Promise<void> 
       rounds: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '1.5' },
       minutes: { type: 'string', default: '18' },
+      except: { type: 'string', default: '' },
       only: { type: 'string', default: '' },
     },
   })
@@ -51,7 +54,8 @@ export async function compareWithCommit(args: readonly string[]): Promise<void> 
       seconds: Number(values.seconds),
     }
     const results = new Results()
-    const chosen = choose([startGroup(setting), brokerGroup(setting), clusterGroup(setting)], values.only.split(','))
+    const groups = [startGroup, brokerGroup, eventGroup, clusterGroup].map(groupOf => groupOf(setting))
+    const chosen = choose(groups, row => isSelected(row, values))
     await measureAll(chosen, results, Number(values.rounds), deadline)
     console.log(results.table(earlier.name))
     console.log(LEGEND)
@@ -60,8 +64,7 @@ export async function compareWithCommit(args: readonly string[]): Promise<void> 
   }
 }
 
-function choose(groups: readonly Group[], words: readonly string[]): readonly Chosen[] {
-  const isWanted = (row: string) => words.some(word => row.includes(word))
+function choose(groups: readonly Group[], isWanted: (row: string) => boolean): readonly Chosen[] {
   const chosen = groups.map(group => ({ group, rows: group.rows.filter(isWanted), lastMs: 0 }))
   if (chosen.every(({ rows }) => rows.length === 0)) {
     throw new Error(`--only: no row has such a name; there are ${groups.flatMap(({ rows }) => rows).join('; ')}`)

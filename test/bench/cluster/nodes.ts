@@ -6,6 +6,7 @@ import {
   kafkaClasspath,
   LOG_OPTIONS,
   OTTLA_MAIN,
+  OTTLA_NODE,
   type Running,
   spawnBroker,
 } from '../brokers.js'
@@ -51,7 +52,7 @@ export function startNodes(
 ): Cluster {
   return startAll(name, folder, node => {
     const file = writeProperties(name, node, folder, options)
-    if (name !== 'Kafka') return { file: process.execPath, args: [main, 'start', file] }
+    if (name !== 'Kafka') return { file: OTTLA_NODE, args: [main, 'start', file] }
     formatKafka(file)
     return { file: 'java', args: ['-Xmx1G', '-cp', kafkaClasspath(), 'kafka.Kafka', file] }
   })

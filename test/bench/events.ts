@@ -1,0 +1,72 @@
+import { execFileSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { kafkaClasspath } from './brokers.js'
+import { createTopics } from './partitions.js'
+import { type Figure, type Measurable, perCpu, rate, runLoad, type Work } from './works.js'
+
+/*
+ * Works that resemble real traffic: JSON events with a key, about 270 bytes per record, in batches of the Java client.
+ */
+const PARTITIONS = 100
+/** The fetches go round this much data, 2 MiB per partition. It is larger than the caches of the processor. */
+const FETCHED_MIB = 200
+
+const recordsPerCpuSecond: Figure = {
+  name: 'per CPU second',
+  unit: '1,000 records',
+  of: measured => (measured.rec_s * measured.seconds) / measured.cpuSeconds / 1000,
+}
+
+/** Writes the batches of `name`, such as `lz4-1000`, next to the load generator, unless they are there. */
+function writeBatches(load: string, name: string): void {
+  const folder = dirname(load)
+  if (existsSync(join(folder, name))) return
+  execFileSync('java', ['-cp', kafkaClasspath(), 'test/bench/EventBatches.java', folder, name], { stdio: 'pipe' })
+}
+
+/** A topic that exists is left as it is. */
+async function createWideTopic(load: string, broker: Measurable, topic: string): Promise<void> {
+  await createTopics(broker.kind.port, [topic], PARTITIONS)
+  await runLoad(load, broker, topic, ['ready'], 60)
+}
+
+function produce(name: string, batches: string, args: readonly string[], topic = 'bench'): Work {
+  return {
+    name: `events: ${name}`,
+    topic,
+    args: ['produce', '--file', batches, ...args],
+    figures: [recordsPerCpuSecond],
+    async prepare(load, broker) {
+      writeBatches(load, batches)
+      if (topic !== 'bench') await createWideTopic(load, broker, topic)
+    },
+  }
+}
+
+function batchesOf(codec: string, records: number): Work {
+  const name = `${codec === 'none' ? 'uncompressed' : codec}, batches of ${records.toLocaleString('en')}`
+  return produce(name, `${codec}-${records}`, ['--depth', '4'])
+}
+
+const wideFetch: Work = {
+  name: `events: fetch ${PARTITIONS} partitions, 256 KiB each`,
+  topic: 'wide-fill',
+  args: ['fetch-all', '--fetch-max', String(256 * 1024)],
+  figures: [perCpu, rate],
+  async prepare(load, broker) {
+    writeBatches(load, 'none-60')
+    await createWideTopic(load, broker, this.topic)
+    const args = ['produce', '--file', 'none-60', '--spread', String(PARTITIONS), '--depth', '1']
+    await runLoad(load, broker, this.topic, [...args, '--mib', String(FETCHED_MIB)], 120)
+  },
+}
+
+/** One broker, acks=1. The first figure of each work counts. */
+export const EVENT_WORKS: readonly Work[] = [
+  ...['lz4', 'snappy', 'zstd', 'gzip'].map(codec => batchesOf(codec, 1000)),
+  ...['none', 'lz4', 'zstd'].map(codec => batchesOf(codec, 60)),
+  produce(`${PARTITIONS} partitions per request, 4 records each`, 'none-4', ['--spread', String(PARTITIONS)], 'wide'),
+  produce('100 producers, one record per request', 'none-1', ['--conns', '100', '--depth', '1'], 'wide'),
+  wideFetch,
+]
