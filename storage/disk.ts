@@ -107,6 +107,14 @@ export interface File {
    * the page cache. Returns -1 if the system cannot tell.
    */
   readCached?(target: Uint8Array, offset: number, length: number, position: number): number
+  /** Whether `readCached` would read all of these bytes now; null if the system cannot tell. */
+  isCached?(position: number, length: number): boolean | null
+  /**
+   * Sends bytes from the page cache to the descriptor of a socket, without copying them and without waiting. Returns
+   * how many it sent: 0 if they are not cached, if the socket is full, and after any error. The socket refers to the
+   * pages until its peer has read them, so the bytes must not be overwritten.
+   */
+  sendCached?(socket: number, position: number, length: number): number
   /** Like `readInto`, but off the event loop. Use it for data that may have left the page cache. */
   readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number>
   /**

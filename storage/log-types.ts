@@ -65,7 +65,7 @@ export interface ReadLocation {
   length: number
   /** The base offset of the first batch. It may be below the requested offset. */
   firstBatchOffset: number
-  /** The slice is probably in the page cache, so read it on the event loop. */
+  /** The slice is in the page cache, so read it on the event loop. Where the system cannot tell, this is a guess. */
   isRecent: boolean
 }
 

@@ -1,6 +1,8 @@
 import * as fs from 'node:fs'
+import { CachedPages } from './node-cached-pages.js'
 import { offLoop } from './node-calls.js'
 import { type DescriptorCloser, isWindows, openNow, openOffLoop, writeFully, writeOffLoop } from './node-descriptors.js'
+import { loadLinuxCalls } from './node-linux-calls.js'
 import type { EvictableFile, OpenFiles } from './open-files.js'
 import type { PathSteps } from './path-steps.js'
 import type { SystemFile } from './windows-disk.js'
@@ -21,6 +23,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   ringIndex = -1
   readonly #table: FileTable
   readonly #flags: number
+  readonly #cached = new CachedPages()
   #descriptor = noDescriptor
   /** Operations that run off the event loop. They need the descriptor. */
   #busy = 0
@@ -70,6 +73,31 @@ export class NodeFile implements SystemFile, EvictableFile {
     return target.subarray(0, this.readInto(target, 0, target.length, position))
   }
 
+  isCached(position: number, length: number): boolean | null {
+    // Opening the descriptor again may wait for the device.
+    if (this.#descriptor === noDescriptor) return false
+    return this.#cached.has(this.#use(), this.size, position, length)
+  }
+
+  readCached(target: Uint8Array, offset: number, length: number, position: number): number {
+    const isCached = this.isCached(position, length)
+    if (isCached !== true) return isCached === null ? -1 : 0
+    const wanted = Math.min(length, this.size - position)
+    let done = 0
+    while (done < wanted) {
+      const count = this.#cached.read(this.#descriptor, target, offset + done, wanted - done, position + done)
+      if (count === 0) break
+      done += count
+    }
+    return done
+  }
+
+  sendCached(socket: number, position: number, length: number): number {
+    const calls = loadLinuxCalls()
+    if (calls === null || this.isCached(position, length) !== true) return 0
+    return Math.max(0, calls.sendFile(socket, this.#descriptor, position, length))
+  }
+
   readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     return this.#holding(async descriptor => {
       let done = 0
@@ -102,13 +130,13 @@ export class NodeFile implements SystemFile, EvictableFile {
       this.#removeRest(descriptor)
       throw error
     }
-    this.size += length
+    this.#grow(length)
   }
 
   appendAsync(chunks: readonly Uint8Array[]): Promise<void> {
     return this.#holding(async descriptor => {
       try {
-        this.size += await writeOffLoop(descriptor, chunks, this.size)
+        this.#grow(await writeOffLoop(descriptor, chunks, this.size))
       } catch (error) {
         // As in `#removeRest`, the error of the write is the one to report.
         await offLoop('ftruncate', descriptor, this.size).catch(() => {})
@@ -125,7 +153,7 @@ export class NodeFile implements SystemFile, EvictableFile {
       this.#removeRest(descriptor)
       throw error
     }
-    this.size += end - start
+    this.#grow(end - start)
   }
 
   writeAt(position: number, data: Uint8Array): void {
@@ -207,6 +235,11 @@ export class NodeFile implements SystemFile, EvictableFile {
     this.#descriptor = noDescriptor
     this.ringIndex = -1
     return true
+  }
+
+  #grow(appendedBytes: number): void {
+    this.#cached.onAppend(this.size)
+    this.size += appendedBytes
   }
 
   #use(): number {

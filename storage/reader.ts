@@ -1,4 +1,5 @@
 import type { Appender } from './appender.js'
+import { ColdRead } from './cold-read.js'
 import { isMissing } from './disk-error.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
@@ -23,6 +24,23 @@ export class Reader {
 
   /** See PartitionLog.locate. */
   locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
+    if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, into)) return false
+    into.isRecent = this.#isCached(into)
+    return true
+  }
+
+  /** Asks the system, and estimates only if that cannot tell. */
+  #isCached({ segment, position, length }: ReadLocation): boolean {
+    try {
+      const isCached = segment!.file.isCached?.(position, length) ?? null
+      return isCached ?? this.#state.environment.isCached(segment!.appendMark - segment!.size + position)
+    } catch (error) {
+      if (error instanceof ColdRead) return false
+      throw this.#failed(error, segment)
+    }
+  }
+
+  #locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
     const state = this.#state
     if (offset < state.logStartOffset || offset > state.logEndOffset) throw outOfRange(state, offset)
     into.segment = null
@@ -38,7 +56,7 @@ export class Reader {
   }
 
   #locateIn(offset: number, maxBytes: number, limit: number, minOneBatch: boolean, into: ReadLocation): boolean {
-    const { segments, environment } = this.#state
+    const { segments } = this.#state
     const found = this.#found
     let index = Math.max(0, this.#state.segmentIndexOf(offset))
     while (!this.#find(segments[index]!, offset, found)) {
@@ -56,7 +74,6 @@ export class Reader {
     into.position = position
     into.length = length
     into.firstBatchOffset = baseOffset
-    into.isRecent = environment.isCached(segment.appendMark - segment.size + position)
     return true
   }
 
@@ -111,7 +128,7 @@ export class Reader {
 
   read(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean): ReadResult | null {
     const location = readLocation()
-    if (!this.locate(offset, maxBytes, maxOffset, minOneBatch, location)) return null
+    if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, location)) return null
     const buffer = Buffer.allocUnsafe(location.length)
     const length = this.readInto(location, buffer, 0)
     return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }
@@ -124,7 +141,7 @@ export class Reader {
     minOneBatch: boolean,
   ): Promise<ReadResult | null> {
     const location = readLocation()
-    if (!this.locate(offset, maxBytes, maxOffset, minOneBatch, location)) return null
+    if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, location)) return null
     const buffer = Buffer.allocUnsafe(location.length)
     const length = await this.readIntoAsync(location, buffer, 0)
     return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }

@@ -1,0 +1,124 @@
+import { readSync } from 'node:fs'
+import { constants } from 'node:os'
+import { type LinuxCalls, loadedLinuxCalls, loadLinuxCalls } from './node-linux-calls.js'
+
+/** Appended bytes count as cached for one to two of these periods. */
+const FRESH_MS = 1000
+/** An answer of the system stays valid this long. */
+const CONFIRMED_MS = 200
+/** A sequential reader has this much confirmed at once, because each question costs about 10 microseconds. */
+const WINDOW_BYTES = 1 << 20
+/** Pages behind a range are sampled at distances that double, from the first to the second of these. */
+const AHEAD_BYTES_MIN = 128 << 10
+const AHEAD_BYTES_MAX = 16 << 20
+/** A position behind the end of every file. */
+const BEHIND_END = 2 ** 40
+
+/** The answer of mincore, one byte per page. */
+const pages = new Uint8Array(new ArrayBuffer(1024))
+
+/**
+ * Knows which bytes of one open file can be read without waiting for the device.
+ *
+ * A read with RWF_NOWAIT is not enough for that. It does not wait for the bytes, but it starts the kernel's read-ahead
+ * on the calling thread, which waits for the blocks that map the file, and for room in the queue of the device. That
+ * happens on a miss, and also on a hit near the end of what was read ahead before. So mincore must first confirm the
+ * range and some pages behind it. RWF_NOWAIT then covers pages that were evicted since.
+ *
+ * Bytes that were just appended need no confirmation. So a node whose readers keep up never loads the native package.
+ */
+export class CachedPages {
+  /** The bytes from this position on were appended since `#freshAt`. */
+  #freshFrom = 0
+  #freshAt = -Infinity
+  /** The range that the system confirmed at `#confirmedAt`. */
+  #confirmedFrom = 0
+  #confirmedUntil = -1
+  #confirmedAt = -Infinity
+  /** Null until it is known. Among others, tmpfs and overlayfs refuse the flag. */
+  #hasNoWait: boolean | null = null
+
+  /** Call this for each append, with the size of the file before it. */
+  onAppend(position: number): void {
+    const now = uptimeMs()
+    if (now - this.#freshAt < FRESH_MS && position >= this.#freshFrom) return
+    this.#freshFrom = position
+    this.#freshAt = now
+  }
+
+  /** See File.isCached. `size` is that of the file. */
+  has(descriptor: number, size: number, position: number, length: number): boolean | null {
+    const end = Math.min(position + length, size)
+    if (end <= position) return true
+    const now = uptimeMs()
+    if (position >= this.#freshFrom && now - this.#freshAt < 2 * FRESH_MS) return true
+    const continues = position >= this.#confirmedFrom && position <= this.#confirmedUntil
+    if (continues && end <= this.#confirmedUntil && now - this.#confirmedAt < CONFIRMED_MS) return true
+    const calls = loadLinuxCalls()
+    if (calls === null) return null
+    const until = continues && end > this.#confirmedUntil ? Math.min(size, Math.max(end, position + WINDOW_BYTES)) : end
+    const isResident = areResident(calls, descriptor, size, position, until)
+    if (isResident !== true) {
+      this.#confirmedUntil = -1
+      // A file system without RWF_NOWAIT may have a cache of its own, as ZFS does, which mincore does not see.
+      return isResident === false && this.#takesNoWait(calls, descriptor) ? false : null
+    }
+    this.#confirmedFrom = position
+    this.#confirmedUntil = until
+    this.#confirmedAt = now
+    return true
+  }
+
+  /** Reads bytes for which `has` returned true, with one call. Returns 0 if the first of them has left the cache. */
+  read(descriptor: number, target: Uint8Array, offset: number, length: number, position: number): number {
+    const calls = loadedLinuxCalls()
+    if (calls === null || !this.#takesNoWait(calls, descriptor)) {
+      return readSync(descriptor, target, offset, length, position)
+    }
+    const count = calls.readNoWait(descriptor, target, offset, length, position)
+    if (count > 0) return count
+    // After an error other than EAGAIN, the read on a thread meets the same error and reports it.
+    this.#confirmedAt = -Infinity
+    this.#freshAt = -Infinity
+    return 0
+  }
+
+  /** Tries the flag with a read behind the end of the file, which needs no device. */
+  #takesNoWait(calls: LinuxCalls, descriptor: number): boolean {
+    if (this.#hasNoWait === null) {
+      const result = calls.readNoWait(descriptor, pages, 0, 1, BEHIND_END)
+      this.#hasNoWait = result >= 0 || result === -constants.errno.EAGAIN
+    }
+    return this.#hasNoWait
+  }
+}
+
+/** Whether the pages of `[position, end)` and the samples behind them are resident; null if the system cannot tell. */
+function areResident(calls: LinuxCalls, descriptor: number, size: number, position: number, end: number) {
+  const { pageBytes } = calls
+  const start = position - (position % pageBytes)
+  const mappedBytes = Math.min(size, end + AHEAD_BYTES_MAX) - start
+  const address = calls.map(descriptor, start, mappedBytes)
+  if (address < 0) return null
+  try {
+    const step = pages.length * pageBytes
+    for (let from = 0; from < end - start; from += step) {
+      const length = Math.min(step, end - start - from)
+      if (calls.findResident(address + from, length, pages) < 0) return null
+      for (let page = 0; page * pageBytes < length; page++) if ((pages[page]! & 1) === 0) return false
+    }
+    for (let ahead = AHEAD_BYTES_MIN, sample = end - start - 1; sample < mappedBytes - 1; ahead *= 2) {
+      sample = Math.min(end - start + ahead, mappedBytes - 1)
+      if (calls.findResident(address + sample - (sample % pageBytes), 1, pages) < 0) return null
+      if ((pages[0]! & 1) === 0) return false
+    }
+    return true
+  } finally {
+    calls.unmap(address, mappedBytes)
+  }
+}
+
+/** Test libraries replace the other monotonic clocks with fakes that stand still. */
+function uptimeMs(): number {
+  return process.uptime() * 1000
+}

@@ -1,0 +1,111 @@
+import { createRequire } from 'node:module'
+import { constants } from 'node:os'
+import { noteFallback, requireTested } from '#protocol/records/native-package.js'
+
+/*
+ * System calls of Linux that Node.js does not offer, made through the foreign function interface Koffi. Only its
+ * package with the binary is installed, because the package `koffi` runs a script on install.
+ */
+
+/** The versions of `@koromix/koffi-linux-*` that may be loaded. */
+export const callPackageVersions: readonly string[] = ['3.3.6']
+
+/** The number of preadv2 on each supported processor. Older versions of musl have no function for it. */
+const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 }
+
+const RWF_NOWAIT = 8
+const PROT_NONE = 0
+const MAP_SHARED = 1
+const MSG_DONTWAIT = 0x40
+const MSG_NOSIGNAL = 0x4000
+const MSG_MORE = 0x8000
+
+/** Each call returns what the system returns, or the negative error number. */
+export interface LinuxCalls {
+  readonly pageBytes: number
+  /** preadv2 with RWF_NOWAIT: reads only as far as the bytes are in the page cache. */
+  readNoWait(descriptor: number, target: Uint8Array, offset: number, length: number, position: number): number
+  /** Maps a part of a file without access to it, and returns the address. `position` is the start of a page. */
+  map(descriptor: number, position: number, length: number): number
+  unmap(address: number, length: number): void
+  /** mincore: sets the lowest bit of one byte of `pages` for each mapped page that can be read without waiting. */
+  findResident(address: number, length: number, pages: Uint8Array): number
+  sendFile(socket: number, descriptor: number, position: number, length: number): number
+  /** Sends bytes, and tells the system that more will follow at once, so that they share a packet. */
+  sendMore(socket: number, bytes: Uint8Array): number
+}
+
+type Call = (...values: (number | Uint8Array | BigUint64Array)[]) => number | bigint
+
+interface Koffi {
+  load(path: null): { func(declaration: string): Call }
+  address(bytes: Uint8Array): bigint
+  errno(): number
+}
+
+let loaded: LinuxCalls | null | undefined
+
+/** Loads the native package at the first call; null where it cannot be used. */
+export function loadLinuxCalls(): LinuxCalls | null {
+  if (loaded !== undefined) return loaded
+  try {
+    loaded = requireLinuxCalls(createRequire(import.meta.url), process)
+  } catch (error) {
+    noteFallback('records are copied to sockets, and the content of the page cache is estimated', error)
+    loaded = null
+  }
+  return loaded
+}
+
+/** Like `loadLinuxCalls`, but null until something has called that. */
+export function loadedLinuxCalls(): LinuxCalls | null {
+  return loaded ?? null
+}
+
+/** Throws if the package is not there, or is not tested on this system. */
+export function requireLinuxCalls(
+  require: (id: string) => unknown,
+  { platform, arch, versions }: { platform: string; arch: string; versions: Record<string, string | undefined> },
+): LinuxCalls {
+  const preadv2Number = preadv2Numbers[arch]
+  if (platform !== 'linux' || preadv2Number === undefined) throw new Error(`no system calls on ${platform}-${arch}`)
+  // Bun and Deno end the process when a native package calls a function that they lack.
+  if (versions.bun !== undefined || versions.deno !== undefined) throw new Error('system calls need Node.js')
+  const name = `@koromix/koffi-linux-${arch}`
+  return callsOf(requireTested(require, name, name, callPackageVersions) as Koffi, preadv2Number)
+}
+
+function callsOf(koffi: Koffi, preadv2Number: number): LinuxCalls {
+  const libc = koffi.load(null)
+  const preadv2 = libc.func('long syscall(long, long, const void *, long, long, long, long)')
+  const mmap = libc.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)')
+  const munmap = libc.func('int munmap(intptr_t, size_t)')
+  const mincore = libc.func('int mincore(intptr_t, size_t, void *)')
+  const sendfile = libc.func('long sendfile(int, int, void *, size_t)')
+  const send = libc.func('long send(int, const void *, size_t, int)')
+  const pageBytes = Number(libc.func('int getpagesize()')())
+  /** A `struct iovec`, or the position for sendfile. */
+  const words = new BigUint64Array(new ArrayBuffer(16))
+  const checked = (result: number | bigint): number => (result === -1 ? -koffi.errno() : Number(result))
+  return {
+    pageBytes,
+    readNoWait(descriptor, target, offset, length, position) {
+      // The system writes to a bare address, so nothing else checks these bounds.
+      if (!(offset >= 0 && length >= 0 && offset + length <= target.length && position >= 0)) {
+        throw new RangeError(`cannot read ${length} bytes at ${position} to offset ${offset} of ${target.length} bytes`)
+      }
+      words[0] = koffi.address(target) + BigInt(offset)
+      words[1] = BigInt(length)
+      return checked(preadv2(preadv2Number, descriptor, words, 1, position, 0, RWF_NOWAIT))
+    },
+    map: (descriptor, position, length) => checked(mmap(0, length, PROT_NONE, MAP_SHARED, descriptor, position)),
+    unmap: (address, length) => void munmap(address, length),
+    findResident: (address, length, pages) =>
+      length > pages.length * pageBytes ? -constants.errno.EINVAL : checked(mincore(address, length, pages)),
+    sendFile(socket, descriptor, position, length) {
+      words[0] = BigInt(position)
+      return checked(sendfile(socket, descriptor, words, length))
+    },
+    sendMore: (socket, bytes) => checked(send(socket, bytes, bytes.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE)),
+  }
+}
