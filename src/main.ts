@@ -6,8 +6,21 @@ import { CompiledScripts } from './cli/compiled-scripts.js'
 /** The exit status of Node.js if nothing is left that could end a top-level `await`. */
 const UNFINISHED = 13
 
+/**
+ * The threads of the pool of Node.js for a node: enough for the queues of two stalled log directories, beside name
+ * lookups, crypto and zlib.
+ */
+const POOL_THREADS = '64'
+const NODE_COMMANDS = ['start', 'docker-start']
+
 /** A function, because the bundled command is CommonJS: the loader of ES modules takes 6 ms of a start. */
 async function main(): Promise<void> {
+  // The size counts only before the pool starts. The loader of ES modules has started the pool of this process, but
+  // the nodes of `cluster` inherit the variable.
+  const command = process.argv[2] ?? ''
+  if (command === 'cluster' || (NODE_COMMANDS.includes(command) && import.meta.url.endsWith('.cjs'))) {
+    process.env.UV_THREADPOOL_SIZE ??= POOL_THREADS
+  }
   const scripts = new CompiledScripts(dirname(fileURLToPath(import.meta.url)))
   // Sources that were not bundled have no script.
   const program = (

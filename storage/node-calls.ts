@@ -1,4 +1,8 @@
 import fs from 'node:fs'
+import { type Call, CallLanes } from './call-lanes.js'
+import { type NamedCall, NodeCallWorker } from './node-call-worker.js'
+import { afterDelay } from './node-delay.js'
+import { poolShares } from './node-pool-shares.js'
 
 /** The calls of `node:fs` that run off the event loop, with the arguments and results of their synchronous forms. */
 interface Calls {
@@ -21,13 +25,116 @@ interface Calls {
   rmdir(path: string): void
 }
 
-/** Runs one system call off the event loop. */
+/** A lane gets a worker when it has not moved for one or two of these intervals. */
+const checkIntervalMs = 15
+/** After a worker could not start, for example at the limit of threads, none is started for this time. */
+const startPauseMs = 10_000
+const metadataFolder = '/__cluster_metadata-0'
+
+/* The thread pool and the descriptors belong to the process, so all disks share this state. */
+let lanes: CallLanes<FileCall> | undefined
+let workers: 'unwanted' | 'allowed' | 'paused' = 'unwanted'
+const directories = new Set<string>()
+const pathsByDescriptor: string[] = []
+
+/** Runs one system call off the event loop. A read or a write may be shorter than asked for. */
 export function offLoop<Name extends keyof Calls>(
   name: Name,
   ...parameters: Parameters<Calls[Name]>
 ): Promise<ReturnType<Calls[Name]>> {
   return new Promise((resolve, reject) => {
-    const done = (error: unknown, result: ReturnType<Calls[Name]>): void => (error ? reject(error) : resolve(result))
-    Reflect.apply(fs[name], fs, [...parameters, done])
+    lanes ??= new CallLanes({ poolShare: poolShares().files, later, startWorker })
+    lanes.run(new FileCall(name, parameters, resolve as (result: unknown) => void, reject), laneOf)
   })
+}
+
+/** Lets calls overflow to worker threads from now on. On Deno, threads do not share descriptors. */
+export function allowWorkers(): void {
+  if (workers === 'unwanted' && process.versions.deno === undefined) workers = 'allowed'
+}
+
+/** Gives the calls for a log directory their own lanes, until the returned function is called. */
+export function addLanes(directory: string): () => void {
+  directories.add(directory)
+  return () => void directories.delete(directory)
+}
+
+/** Notes the path of a new descriptor, which decides the lane of its calls. Returns the descriptor. */
+export function opened(descriptor: number, path: string): number {
+  pathsByDescriptor[descriptor] = path
+  return descriptor
+}
+
+class FileCall implements Call, NamedCall {
+  readonly name: keyof Calls
+  readonly parameters: readonly unknown[]
+  readonly #resolve: (result: unknown) => void
+  readonly #reject: (error: unknown) => void
+
+  constructor(
+    name: keyof Calls,
+    parameters: readonly unknown[],
+    resolve: (result: unknown) => void,
+    reject: (error: unknown) => void,
+  ) {
+    this.name = name
+    this.parameters = parameters
+    this.#resolve = resolve
+    this.#reject = reject
+  }
+
+  inPool(done: () => void): void {
+    const end = (error: unknown, result?: unknown): void => {
+      done()
+      this.settle(error, result)
+    }
+    try {
+      Reflect.apply(fs[this.name], fs, [...this.parameters, end])
+    } catch (error) {
+      end(error)
+    }
+  }
+
+  settle(error: unknown, result?: unknown): void {
+    if (error) this.#reject(error)
+    else this.#resolve(this.name === 'open' ? opened(result as number, this.parameters[0] as string) : result)
+  }
+}
+
+/** Each log directory, and the metadata log in it, has one lane for reads, one for syncs and one for all else. */
+function laneOf({ name, parameters: [file] }: FileCall): string {
+  const path = typeof file === 'number' ? (pathsByDescriptor[file] ?? '') : (file as string)
+  let place = ''
+  for (const directory of directories) {
+    if (directory.length > place.length && (path === directory || path.startsWith(`${directory}/`))) place = directory
+  }
+  if (path.startsWith(metadataFolder, place.length)) place += metadataFolder
+  return `${name === 'read' ? name : name.endsWith('sync') ? 'sync' : 'other'} ${place}`
+}
+
+function later(check: () => void): void {
+  afterDelay(checkIntervalMs, check)
+}
+
+function startWorker(): boolean {
+  if (workers !== 'allowed') return false
+  try {
+    const worker: NodeCallWorker = new NodeCallWorker({
+      onReady: () => lanes!.addWorker(worker),
+      onEnd: wasReady => {
+        if (wasReady) return lanes!.removeWorker(worker)
+        lanes!.workerFailed()
+        pauseWorkers()
+      },
+    })
+    return true
+  } catch {
+    pauseWorkers()
+    return false
+  }
+}
+
+function pauseWorkers(): void {
+  workers = 'paused'
+  afterDelay(startPauseMs, () => (workers = 'allowed'))
 }

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
 import type { OpenOptions } from './disk.js'
-import { offLoop } from './node-calls.js'
+import { offLoop, opened } from './node-calls.js'
 
 export const isWindows = process.platform === 'win32'
 
@@ -14,10 +14,10 @@ export function flagsOf(options: OpenOptions): number {
 
 export function openNow(path: string, flags: number): number {
   try {
-    return fs.openSync(path, flags | noAccessTime, 0o644)
+    return opened(fs.openSync(path, flags | noAccessTime, 0o644), path)
   } catch (error) {
     if (!needsAccessTime(error)) throw error
-    return fs.openSync(path, flags, 0o644)
+    return opened(fs.openSync(path, flags, 0o644), path)
   }
 }
 

@@ -2,7 +2,7 @@ import * as fs from 'node:fs'
 import type { DirectoryEntry, Disk, DiskThreads, Lock, OpenOptions } from './disk.js'
 import { isMissing } from './disk-error.js'
 import { absolutePath, parentOf } from './durable-directory.js'
-import { offLoop } from './node-calls.js'
+import { addLanes, allowWorkers, offLoop } from './node-calls.js'
 import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
 import { makeFolders, readWholeFile, removeTree, secondsOf, spaceOf } from './node-files.js'
@@ -51,6 +51,7 @@ class NodeDisk implements Disk {
   }
 
   threads(): DiskThreads {
+    allowWorkers()
     return nodeThreads(this.#table)
   }
 
@@ -179,6 +180,15 @@ class NodeDisk implements Disk {
   }
 
   lock(path: string): Lock | null {
-    return lockFile(path, loadFileLocks())
+    const lock = lockFile(path, loadFileLocks())
+    if (lock === null) return null
+    // A log directory is locked for as long as it is in use.
+    const removeLanes = addLanes(parentOf(path))
+    return {
+      release: () => {
+        removeLanes()
+        lock.release()
+      },
+    }
   }
 }

@@ -48,8 +48,7 @@ export async function removeTree(path: string): Promise<void> {
   try {
     const refusal = await offLoop('unlink', path).catch((error: NodeJS.ErrnoException) => error)
     if (!refusal) return
-    // Linux refuses to unlink a folder with EISDIR, and other systems with EPERM.
-    if (refusal.code !== 'EISDIR' && refusal.code !== 'EPERM') throw refusal
+    // Systems and runtimes refuse to unlink a folder with different errors.
     if (((await offLoop('lstat', path)).mode & fs.constants.S_IFMT) !== fs.constants.S_IFDIR) throw refusal
     for (const name of await offLoop('readdir', path)) await removeTree(`${path}/${name}`)
     await offLoop('rmdir', path)

@@ -1,0 +1,149 @@
+/** One system call that waits for a thread. */
+export interface Call {
+  /** Runs the call in the thread pool of the runtime, and calls `done` before it passes on the result. */
+  inPool(done: () => void): void
+}
+
+/** A thread outside of the pool. It runs one call at a time. */
+export interface CallWorker<C> {
+  /** `hasEnded` tells that the worker has ended during the call. */
+  run(call: C, done: (hasEnded: boolean) => void): void
+}
+
+export interface LaneHost {
+  /** How many calls may be in the pool. */
+  readonly poolShare: number
+  /** Calls `check` after a few milliseconds. */
+  later(check: () => void): void
+  /** Starts a worker, which reports with `addWorker` or `workerFailed`. Returns false if workers are not allowed. */
+  startWorker(): boolean
+}
+
+interface Lane<C> {
+  readonly name: string
+  readonly waiting: C[]
+  inWorkers: number
+  /** Whether the lane is new, or one of its calls got a thread, since the last check. */
+  hasMoved: boolean
+}
+
+const workersPerLane = 2
+
+/**
+ * Shares threads between lanes, such as the reads of one log directory, so that no lane waits for another one.
+ *
+ * Calls run in a part of the runtime's thread pool. When that part is full they wait here, and the lanes take turns. A
+ * call that hangs keeps its thread, so a stalled device soon holds the whole part. A lane that has stopped moving
+ * therefore gets a worker thread. Each lane can hold only two workers, which bounds their number and their memory.
+ */
+export class CallLanes<C extends Call> {
+  readonly #host: LaneHost
+  /** The lanes with calls that wait or run in workers. The one that was served last is at the end. */
+  readonly #lanes = new Map<string, Lane<C>>()
+  readonly #idle: CallWorker<C>[] = []
+  #inPool = 0
+  #starting = 0
+  #isCheckDue = false
+
+  constructor(host: LaneHost) {
+    this.#host = host
+  }
+
+  /** `laneOf` is only called if the call has to wait. */
+  run(call: C, laneOf: (call: C) => string): void {
+    if (this.#inPool < this.#host.poolShare) {
+      this.#runInPool(call)
+      return
+    }
+    const name = laneOf(call)
+    const lane = this.#lanes.get(name) ?? { name, waiting: [], inWorkers: 0, hasMoved: true }
+    this.#lanes.set(name, lane)
+    lane.waiting.push(call)
+    this.#dispatch()
+    this.#checkLater()
+  }
+
+  addWorker(worker: CallWorker<C>): void {
+    this.#starting--
+    this.#idle.push(worker)
+    this.#dispatch()
+  }
+
+  workerFailed(): void {
+    this.#starting--
+  }
+
+  /** Takes an idle worker out of use. */
+  removeWorker(worker: CallWorker<C>): void {
+    const index = this.#idle.indexOf(worker)
+    if (index >= 0) this.#idle.splice(index, 1)
+  }
+
+  #runInPool(call: C): void {
+    this.#inPool++
+    call.inPool(() => {
+      this.#inPool--
+      this.#dispatch()
+    })
+  }
+
+  #runInWorker(lane: Lane<C>): void {
+    // The worker that was used last is taken first, so that the others expire.
+    const worker = this.#idle.pop()!
+    lane.inWorkers++
+    worker.run(this.#take(lane), hasEnded => {
+      lane.inWorkers--
+      if (lane.inWorkers === 0 && lane.waiting.length === 0) this.#lanes.delete(lane.name)
+      if (!hasEnded) this.#idle.push(worker)
+      this.#dispatch()
+    })
+  }
+
+  #dispatch(): void {
+    while (this.#inPool < this.#host.poolShare) {
+      const lane = this.#next(Infinity)
+      if (lane === null) return
+      this.#runInPool(this.#take(lane))
+    }
+    while (this.#idle.length > 0) {
+      const lane = this.#next(workersPerLane)
+      if (lane === null) return
+      this.#runInWorker(lane)
+    }
+  }
+
+  /** Of the lanes that wait and hold less than `workersMax` workers, returns the first that holds the fewest. */
+  #next(workersMax: number): Lane<C> | null {
+    let best: Lane<C> | null = null
+    for (const lane of this.#lanes.values()) {
+      if (lane.waiting.length > 0 && lane.inWorkers < (best?.inWorkers ?? workersMax)) best = lane
+    }
+    return best
+  }
+
+  #take(lane: Lane<C>): C {
+    const call = lane.waiting.shift()!
+    lane.hasMoved = true
+    this.#lanes.delete(lane.name)
+    if (lane.waiting.length > 0 || lane.inWorkers > 0) this.#lanes.set(lane.name, lane)
+    return call
+  }
+
+  #checkLater(): void {
+    if (this.#isCheckDue) return
+    this.#isCheckDue = true
+    this.#host.later(() => this.#check())
+  }
+
+  #check(): void {
+    this.#isCheckDue = false
+    let stuck = 0
+    for (const lane of this.#lanes.values()) {
+      if (lane.waiting.length === 0) continue
+      if (!lane.hasMoved && lane.inWorkers < workersPerLane) stuck++
+      lane.hasMoved = false
+      this.#checkLater()
+    }
+    while (this.#starting < stuck && this.#host.startWorker()) this.#starting++
+  }
+}

@@ -1,0 +1,133 @@
+import { Worker } from 'node:worker_threads'
+import type { CallWorker } from './call-lanes.js'
+import { afterDelay } from './node-delay.js'
+
+/** A call of `node:fs`, by the name and the parameters of its asynchronous form. */
+export interface NamedCall {
+  readonly name: string
+  readonly parameters: readonly unknown[]
+  settle(error: unknown, result?: unknown): void
+}
+
+export interface WorkerEvents {
+  onReady(): void
+  /** The worker takes no more calls. `wasReady` is false if it could not start. */
+  onEnd(wasReady: boolean): void
+}
+
+interface Answer {
+  readonly result?: unknown
+  readonly bytes?: Uint8Array
+  readonly error?: { readonly message: string }
+}
+
+/** A message to another thread copies its bytes, so a call reads or writes at most this many. Callers repeat it. */
+const copyBytesMax = 1024 * 1024
+const idleMs = 30_000
+
+const script = `
+const fs = require('node:fs')
+const { parentPort } = require('node:worker_threads')
+function answer(name, parameters) {
+  if (name === 'read' && parameters[1] === null) {
+    const bytes = new Uint8Array(parameters[3])
+    return { bytes, result: fs.readSync(parameters[0], bytes, 0, bytes.length, parameters[4]) }
+  }
+  const result = fs[name + 'Sync'](...parameters)
+  if (!name.includes('stat')) return { result }
+  const { size, mtimeMs, mode, blocks, bavail, bsize } = result
+  return { result: { size, mtimeMs, mode, blocks, bavail, bsize } }
+}
+parentPort.on('message', ([name, parameters]) => {
+  try {
+    const answered = answer(name, parameters)
+    parentPort.postMessage(answered, answered.bytes ? [answered.bytes.buffer] : [])
+  } catch (error) {
+    parentPort.postMessage({ error: { ...error, code: error.code, message: error.message } })
+  }
+})
+parentPort.postMessage({})
+`
+
+/** A worker thread that makes synchronous system calls. It ends when it has been idle for a while. */
+export class NodeCallWorker implements CallWorker<NamedCall> {
+  readonly #worker: Worker
+  readonly #events: WorkerEvents
+  #running: { readonly call: NamedCall; readonly done: (hasEnded: boolean) => void } | null = null
+  #state: 'starting' | 'ready' | 'ended' = 'starting'
+  /** Whether the worker has answered since the last check for its expiry. */
+  #isUsed = false
+
+  constructor(events: WorkerEvents) {
+    this.#events = events
+    // Descriptors must outlive the worker that opened them. The preloaded modules of the process are of no use here.
+    const resourceLimits = { maxYoungGenerationSizeMb: 1 }
+    this.#worker = new Worker(script, { eval: true, trackUnmanagedFds: false, execArgv: [], env: {}, resourceLimits })
+    this.#worker.on('message', (answer: Answer) => this.#onAnswer(answer))
+    this.#worker.on('error', error => this.#end(error))
+    this.#worker.on('exit', () => this.#end(null))
+  }
+
+  run(call: NamedCall, done: (hasEnded: boolean) => void): void {
+    this.#running = { call, done }
+    this.#worker.ref()
+    const [descriptor, data, ...rest] = call.parameters
+    if (call.name === 'writev') {
+      const bytes = startOf(data as readonly Uint8Array[])
+      this.#worker.postMessage([call.name, [descriptor, [bytes], ...rest]], [bytes.buffer as ArrayBuffer])
+    } else if (call.name === 'read' && !((data as Uint8Array).buffer instanceof SharedArrayBuffer)) {
+      this.#worker.postMessage([call.name, [descriptor, null, 0, Math.min(rest[1] as number, copyBytesMax), rest[2]]])
+    } else {
+      this.#worker.postMessage([call.name, call.parameters])
+    }
+  }
+
+  #onAnswer({ result, bytes, error }: Answer): void {
+    this.#worker.unref()
+    this.#isUsed = true
+    if (this.#running === null) {
+      this.#state = 'ready'
+      this.#endIfIdle()
+      this.#events.onReady()
+      return
+    }
+    const { call, done } = this.#running
+    this.#running = null
+    const [, target, offset] = call.parameters as [number, Uint8Array, number]
+    if (bytes !== undefined) target.set(bytes.subarray(0, result as number), offset)
+    done(false)
+    call.settle(error && Object.assign(new Error(error.message), error), result)
+  }
+
+  #endIfIdle(): void {
+    if (this.#state === 'ended') return
+    if (this.#isUsed || this.#running !== null) afterDelay(idleMs, () => this.#endIfIdle())
+    else this.#end(null)
+    this.#isUsed = false
+  }
+
+  #end(cause: unknown): void {
+    if (this.#state === 'ended') return
+    const wasReady = this.#state === 'ready'
+    this.#state = 'ended'
+    void this.#worker.terminate()
+    // Nobody knows whether the call has had its effect, so it fails like a broken device.
+    this.#running?.call.settle(
+      Object.assign(new Error('EIO: a thread for files has ended', { cause }), { code: 'EIO' }),
+    )
+    this.#events.onEnd(wasReady)
+    this.#running?.done(true)
+  }
+}
+
+function startOf(chunks: readonly Uint8Array[]): Uint8Array {
+  const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
+  const bytes = new Uint8Array(Math.min(length, copyBytesMax))
+  let at = 0
+  for (const chunk of chunks) {
+    const part = chunk.subarray(0, bytes.length - at)
+    bytes.set(part, at)
+    at += part.length
+  }
+  return bytes
+}
