@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises'
 import { readFileSync } from 'node:fs'
 import { parseProperties } from '../../config/properties.js'
 import { decodeText } from '../../config/text-file.js'
@@ -7,6 +6,7 @@ import type { Client } from '../../doctor/client.js'
 import { examine } from '../../doctor/examine.js'
 import { accessOfFile } from '../../kafka-client/dial-security.js'
 import { parseDuration } from '../../runtime/duration.js'
+import { allAddressesOf } from '../../runtime/node/name-lookups.js'
 import { printable } from '../../runtime/printable.js'
 import { say } from '../say.js'
 import { reportJson, reportText } from './report.js'
@@ -60,7 +60,7 @@ export async function clientOf(path: string | undefined): Promise<Client> {
   return {
     security,
     options: file?.ok ? file.properties : new Map(),
-    resolve: async host => (await lookup(host, { all: true })).map(({ address }) => address),
+    resolve: async host => (await allAddressesOf(host)).map(({ address }) => address),
     wallTime: Date.now,
   }
 }

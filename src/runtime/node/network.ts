@@ -11,6 +11,7 @@ import type {
 } from '../ports.js'
 import { AskingPace, BusyPoll } from './busy-poll.js'
 import { watchDescriptors } from './descriptor-watch.js'
+import { allAddressesOf, connectionLookup } from './name-lookups.js'
 import { now, soon, startTimer } from './real-time.js'
 
 /**
@@ -128,8 +129,7 @@ async function bindAddress(host: string): Promise<string> {
   // Most nodes start with this name. `isIP` and `lookup` take 10 ms when they first see something else than IPv4.
   if (host === 'localhost') return '127.0.0.1'
   if (host === '' || net.isIP(host) !== 0) return host
-  const { lookup } = await import('node:dns/promises')
-  const addresses = await lookup(host, { all: true })
+  const addresses = await allAddressesOf(host)
   return (addresses.find(({ family }) => family === 4) ?? addresses[0]!).address
 }
 
@@ -154,15 +154,14 @@ function openConnection(options: ConnectOptions, shared: Shared): Promise<Connec
     const usesData = process.versions.deno !== undefined
     const socket = new net.Socket((usesData ? {} : { onread }) as unknown as net.SocketConstructorOpts)
     const fail = (why: string, cause?: unknown): void => {
+      cancelTimeout()
       socket.destroy()
       reject(new Error(`cannot connect to ${host}:${port}: ${why}`, { cause }))
     }
     const cancelTimeout = startTimer(timeoutMs, () => fail(`no response within ${timeoutMs} ms`))
-    socket.once('error', error => {
-      cancelTimeout()
-      fail(reason(error), error)
-    })
-    socket.connect({ host, port, noDelay: true, keepAlive: true }, () => {
+    socket.once('error', error => fail(reason(error), error))
+    const lookup = connectionLookup({ isWaiting: () => connection === null && !socket.destroyed, abort: fail })
+    socket.connect({ host, port, lookup, noDelay: true, keepAlive: true }, () => {
       cancelTimeout()
       socket.removeAllListeners('error')
       socket.pause()

@@ -1,6 +1,8 @@
+import type { ClientRequest } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Web, WebRequest, WebResponse } from '../../security/sasl/ports.js'
 import type { TlsSettings } from '../ports.js'
+import { connectionLookup } from './name-lookups.js'
 import { pause } from './pause.js'
 import { startTimer } from './real-time.js'
 
@@ -11,6 +13,10 @@ export function createNodeWeb(): Web {
   return { request, pause }
 }
 
+function isConnecting(socket: Socket | null): boolean {
+  return socket?.connecting === true && !socket.destroyed
+}
+
 /** A request may have credentials, so it gets its socket only after the server is verified. */
 async function connectTls({ url, signal, connectTimeoutMs }: WebRequest, settings: TlsSettings): Promise<Socket> {
   const { connectVerified, tlsOptionsOf } = await import('./tls.js')
@@ -19,8 +25,13 @@ async function connectTls({ url, signal, connectTimeoutMs }: WebRequest, setting
   signal.throwIfAborted()
   let stopWaiting = (): void => {}
   return new Promise<Socket>((resolve, reject) => {
-    const options = { ...tlsOptionsOf(settings), ...address }
-    const socket = connectVerified(options, new PeerVerifier(settings), () => resolve(socket)).on('error', reject)
+    const lookup = connectionLookup({
+      isWaiting: () => isConnecting(socket),
+      abort: why => socket.destroy(new Error(why)),
+    })
+    const options = { ...tlsOptionsOf(settings), ...address, lookup }
+    const socket: Socket = connectVerified(options, new PeerVerifier(settings), () => resolve(socket))
+    socket.on('error', reject)
     const abort = () => socket.destroy(new Error('the request was aborted'))
     const cancelTimer = startTimer(connectTimeoutMs, () =>
       socket.destroy(new Error(`no connection within ${connectTimeoutMs} ms`)),
@@ -41,7 +52,15 @@ async function request(asked: WebRequest): Promise<WebResponse> {
   let cancelTimer = (): void => {}
   return new Promise<WebResponse>((resolve, reject) => {
     const { method = body === null ? 'GET' : 'POST' } = asked
-    const sent = client.request(url, { ...transport, rejectUnauthorized: true, method, headers, signal })
+    const lookup = connectionLookup({ isWaiting: () => isConnecting(sent.socket), abort: why => fail(new Error(why)) })
+    const sent: ClientRequest = client.request(url, {
+      ...transport,
+      lookup,
+      rejectUnauthorized: true,
+      method,
+      headers,
+      signal,
+    })
     const fail = (error: Error): void => {
       reject(error)
       sent.destroy()

@@ -1,0 +1,114 @@
+import type { Clock, Millis } from './ports.js'
+
+/** Finds the addresses of a host name, at least one. Rejects with the code ENOTFOUND if the name does not exist. */
+export type NameLookup = (host: string) => Promise<readonly string[]>
+
+/** An attempt to connect to a host. */
+export interface Attempt {
+  isWaiting(): boolean
+  /** The attempt waits for addresses that the host no longer has. */
+  abort(reason: string): void
+}
+
+/** A name with known addresses waits for its lookup until the lookup has run for this time. */
+const PATIENCE_MS: Millis = 100
+/** While an attempt waits for addresses that are not confirmed, a failed lookup is repeated after this time. */
+const REPEAT_MS: Millis = 500
+const NAMES_MAX = 1024
+
+interface Lookup {
+  readonly startedAt: Millis
+  readonly result: Promise<readonly string[]>
+}
+
+interface Name {
+  /** The result of the last lookup that succeeded; null if there was none, or if the name has ceased to exist. */
+  known: readonly string[] | null
+  lookup: Lookup | null
+}
+
+/**
+ * The addresses of host names, for new connections.
+ *
+ * Every use of a name asks the name service, so a changed address is followed at once. But only one lookup per name
+ * runs at a time, however often a dead peer is tried again. If the name service is slow or fails, the last good
+ * addresses are used. They are forgotten when it answers that the name does not exist, because a container platform
+ * gives the address to another host then.
+ */
+export class HostAddresses {
+  readonly #clock: Clock
+  readonly #lookUp: NameLookup
+  /** The name that was used last is at the end. */
+  readonly #names = new Map<string, Name>()
+
+  constructor(clock: Clock, lookUp: NameLookup) {
+    this.#clock = clock
+    this.#lookUp = lookUp
+  }
+
+  /** Rejects with the error of the lookup, unless there are last good addresses. */
+  of(host: string, attempt?: Attempt): Promise<readonly string[]> {
+    const name = this.#use(host)
+    const { startedAt, result } = (name.lookup ??= this.#start(host, name))
+    const { known } = name
+    if (known === null) return result
+    return new Promise((resolve, reject) => {
+      let isLate = false
+      const timer = this.#clock.at(startedAt + PATIENCE_MS, () => {
+        isLate = true
+        resolve(known)
+      })
+      if (attempt !== undefined) this.#confirm(host, result, known, attempt, () => isLate)
+      result.then(resolve, error => (isUnknown(error) ? reject(error) : resolve(known))).finally(() => timer.cancel())
+    })
+  }
+
+  /**
+   * Aborts an attempt if the addresses that it uses turn out to be old. Otherwise it would wait for its timeout,
+   * because an address without a host does not answer. `isInUse` tells whether the attempt has them already.
+   */
+  #confirm(host: string, result: Lookup['result'], used: readonly string[], attempt: Attempt, isInUse = () => true) {
+    const onFound = (found: readonly string[]): void => {
+      if (!isInUse() || !attempt.isWaiting() || found.some(address => used.includes(address))) return
+      attempt.abort('the address of the host has changed')
+    }
+    const repeat = (): void => {
+      if (!attempt.isWaiting()) return
+      const name = this.#use(host)
+      this.#confirm(host, (name.lookup ??= this.#start(host, name)).result, used, attempt)
+    }
+    result.then(onFound, error => {
+      if (isUnknown(error)) onFound([])
+      else this.#clock.at(this.#clock.now() + REPEAT_MS, repeat)
+    })
+  }
+
+  #use(host: string): Name {
+    const name = this.#names.get(host) ?? { known: null, lookup: null }
+    this.#names.delete(host)
+    // A name stays while its lookup runs, so that no second one starts.
+    for (const [oldest, { lookup }] of this.#names) {
+      if (this.#names.size < NAMES_MAX) break
+      if (lookup === null) this.#names.delete(oldest)
+    }
+    this.#names.set(host, name)
+    return name
+  }
+
+  #start(host: string, name: Name): Lookup {
+    const onFound = (found: readonly string[]): readonly string[] => {
+      name.lookup = null
+      return (name.known = found)
+    }
+    const onError = (error: unknown): never => {
+      name.lookup = null
+      if (isUnknown(error)) name.known = null
+      throw error
+    }
+    return { startedAt: this.#clock.now(), result: this.#lookUp(host).then(onFound, onError) }
+  }
+}
+
+function isUnknown(error: unknown): boolean {
+  return (error as { readonly code?: unknown }).code === 'ENOTFOUND'
+}
