@@ -25,6 +25,7 @@ import { registryMain } from './registry/main.js'
 import { registryNodesMain } from './registry-nodes/main.js'
 import { securityMain } from './security/main.js'
 import { setupsMain } from './setups/main.js'
+import { slowMain } from './slow/main.js'
 import { streamsMain } from './streams/main.js'
 import type { CheckResult, Suite } from './suite.js'
 import { confluentSuite } from './suites/confluent.js'
@@ -72,6 +73,7 @@ npm run compat -- processors  copies topics with Spark and Flink while they and 
 npm run compat -- readme      tests the commands and quick-starts in the README
 npm run compat -- security    tests TLS, SASL, ACLs and quotas with clients, tools and clusters
 npm run compat -- setups      compares what Ottla and Apache Kafka do with TLS stores, JAAS files and OAuth key sets
+npm run compat -- slow        measures how long clients wait beside slow disks, slow lookups and large batches
 npm run compat -- streams     tests a Kafka Streams application while nodes fail
 npm run compat -- tools       tests Kafka's tools for clusters with three nodes of Ottla
 npm run compat -- upstream    runs the clients' own test suites and compares the results with Apache Kafka
@@ -217,6 +219,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   'registry-nodes': registryNodesMain,
   security: securityMain,
   setups: setupsMain,
+  slow: slowMain,
   streams: streamsMain,
   tools: toolsMain,
   upstream: upstreamMain,

@@ -1,0 +1,43 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { batchPositions, isControl, lastOffset, partitionLeaderEpoch } from '#protocol/records/batch.js'
+import { readRecords } from '#protocol/records/reader.js'
+import { decodeFrame } from '#src/metadata/record-frame.js'
+import type { SlowNode } from './node.js'
+
+const FENCE = 1
+
+/** What the metadata log says about a period. */
+export interface Unrest {
+  /** The ids of the brokers that were fenced. */
+  readonly fenced: readonly number[]
+  /** How many quorum leaders were elected. */
+  readonly elections: number
+}
+
+function readLog(node: SlowNode): Buffer {
+  const folder = join(node.directories[0]!, '__cluster_metadata-0')
+  const segments = readdirSync(folder).filter(name => name.endsWith('.log'))
+  return Buffer.concat(segments.sort().map(name => readFileSync(join(folder, name))))
+}
+
+/** Begins a period in the metadata log of a node whose disk is healthy. The result tells what has happened since. */
+export function watchMetadataLog(node: SlowNode): () => Unrest {
+  const before = readLog(node)
+  const last = [...batchPositions(before)].at(-1)!
+  return () => {
+    const log = readLog(node)
+    const epochs = new Set([partitionLeaderEpoch(before, last)])
+    const fenced = new Set<number>()
+    for (const position of batchPositions(log)) {
+      if (lastOffset(log, position) <= lastOffset(before, last)) continue
+      epochs.add(partitionLeaderEpoch(log, position))
+      for (const { value } of isControl(log, position) ? [] : readRecords(log, position)) {
+        const { type, value: record } = decodeFrame(Buffer.from(value!))
+        if (type === 'FenceBrokerRecord') fenced.add(record.id)
+        if (type === 'BrokerRegistrationChangeRecord' && record.fenced === FENCE) fenced.add(record.brokerId)
+      }
+    }
+    return { fenced: [...fenced], elections: epochs.size - 1 }
+  }
+}

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { ErrorCode } from '#protocol/errors.js'
+import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { Produce } from '#protocol/messages/produce.js'
+import { buildBatch } from '#protocol/records/build.js'
+import type { Peer } from '#src/peers/peer.js'
+import { askAddress } from '../../support/cluster-client.js'
+import { eventually } from '../suite.js'
+import { SETTLE_MS, type SlowCluster } from './cluster.js'
+
+export interface TopicPlan {
+  readonly name: string
+  /** The replicas of each partition. The first one leads. */
+  readonly replicas: readonly (readonly number[])[]
+  /** The index of the log directory for all replicas of a partition. Default: the first. */
+  readonly directoryOf?: (partition: number) => number
+  readonly configs?: Readonly<Record<string, string>>
+}
+
+export function range(count: number): number[] {
+  return Array.from({ length: count }, (_, index) => index)
+}
+
+/** Creates a topic, and resolves when its replicas are where the plan wants them. */
+export async function createTopic(cluster: SlowCluster, plan: TopicPlan): Promise<void> {
+  const { name, replicas } = plan
+  const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
+  const configs = Object.entries(plan.configs ?? {}).map(([name, value]) => ({ name, value }))
+  const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
+  const created = (await cluster.client.ask(CreateTopics, 5, { topics, timeoutMs: 60_000 })).topics[0]
+  assert.equal(created?.errorCode, ErrorCode.NONE, `CreateTopics of ${name}: ${created?.errorMessage}`)
+  await cluster.settle()
+  await eventually(() => place(cluster, plan), SETTLE_MS)
+}
+
+/** Throws while a replica is missing or in another directory, and asks its node to move it. */
+async function place({ nodes }: SlowCluster, { name, replicas, directoryOf = () => 0 }: TopicPlan): Promise<void> {
+  for (const { id, address, directories } of nodes) {
+    const { results } = await askAddress(address, DescribeLogDirs, { topics: null })
+    for (const [index, path] of directories.entries()) {
+      const found = results.find(({ logDir }) => logDir === path)?.topics.find(topic => topic.name === name)
+      const present = new Set(found?.partitions.filter(one => !one.isFutureKey).map(one => one.partitionIndex))
+      const partitions = range(replicas.length).filter(
+        partition => replicas[partition]!.includes(id) && directoryOf(partition) === index && !present.has(partition),
+      )
+      if (partitions.length === 0) continue
+      await askAddress(address, AlterReplicaLogDirs, { dirs: [{ path, topics: [{ name, partitions }] }] })
+      throw new Error(`partitions ${partitions} of ${name} are not in ${path}`)
+    }
+  }
+}
+
+/** A batch of equal records. */
+export function batchOf(count: number, valueBytes: number, timestamp = Date.now()): Buffer {
+  const record = { key: null, value: Buffer.alloc(valueBytes, 'slow'), timestamp }
+  return buildBatch({ records: range(count).map(() => record) })
+}
+
+/** Sends the same batch to partitions in one request with acks=all. Returns the first base offset, or throws. */
+export async function produce(peer: Peer, name: string, partitions: readonly number[], batch: Buffer): Promise<number> {
+  const topicData = [{ name, partitionData: partitions.map(index => ({ index, records: batch })) }]
+  const { responses } = await peer.send(Produce, 9, { transactionalId: null, acks: -1, timeoutMs: 60_000, topicData })
+  const results = responses[0]?.partitionResponses ?? []
+  assert.equal(results.length, partitions.length)
+  for (const { index, errorCode } of results) {
+    if (errorCode !== ErrorCode.NONE) throw new Error(`Produce to ${name}-${index} returned ${errorCode}`)
+  }
+  return results[0]!.baseOffset
+}

@@ -1,0 +1,122 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { ErrorCode } from '#protocol/errors.js'
+import { Fetch } from '#protocol/messages/fetch.js'
+import { batchPositions } from '#protocol/records/batch.js'
+import { readRecords } from '#protocol/records/reader.js'
+import { GapMeter } from '../../chaos/gaps.js'
+import { compatDirectory } from '../broker.js'
+import { pythonPackages } from '../cache.js'
+import { compileJava, kafkaClasspath, startJava } from '../java.js'
+import { Program } from '../program.js'
+import { eventually } from '../suite.js'
+import { versions } from '../versions.js'
+import { SETTLE_MS, type SlowCluster } from './cluster.js'
+import { range } from './topics.js'
+
+export const CLIENTS = ['Java', 'librdkafka'] as const
+type Client = (typeof CLIENTS)[number]
+const VALUE_BYTES = 1000
+const PAUSE_MS = 40
+
+/**
+ * Two real producers with default settings, which include acks=all. Each sends a numbered record to every partition of a
+ * topic, pauses, and repeats that. For each acknowledgement it prints `TIME PARTITION OFFSET KEY`, and anything else if
+ * it gives up a record.
+ */
+export class Writers {
+  readonly #cluster: SlowCluster
+  readonly #topic: string
+  readonly #meter = new GapMeter()
+  readonly #programs: Program[] = []
+  /** The offsets and keys of acknowledged records, by partition. */
+  readonly #acknowledged: (readonly [number, string])[][]
+  readonly #failures: string[] = []
+
+  private constructor(cluster: SlowCluster, topic: string, partitions: number) {
+    this.#cluster = cluster
+    this.#topic = topic
+    this.#acknowledged = range(partitions).map(() => [])
+  }
+
+  /** Runs the body while the producers write. */
+  static async run(cluster: SlowCluster, topic: string, partitions: number, body: (writers: Writers) => Promise<void>) {
+    const folder = join(compatDirectory, 'slow')
+    const classpath = await compileJava('slow', [join(folder, 'Writer.java')], await kafkaClasspath())
+    const python = await pythonPackages('confluent', { 'confluent-kafka': versions.confluentKafka })
+    const writers = new Writers(cluster, topic, partitions)
+    const args = [cluster.client.addresses, topic, partitions, VALUE_BYTES, PAUSE_MS].map(String)
+    const script = [python, '-B', join(folder, 'writer.py'), ...args]
+    writers.#programs.push(
+      startJava('slow-java', classpath, ['Writer', ...args], line => writers.#hear('Java', line)),
+      new Program('slow-librdkafka', script, line => writers.#hear('librdkafka', line)),
+    )
+    try {
+      await writers.untilAcknowledged()
+      await body(writers)
+    } finally {
+      await Promise.all(writers.#programs.map(program => program.ended(0)))
+    }
+  }
+
+  /** Resolves when each client has got a new acknowledgement for each partition. */
+  async untilAcknowledged(): Promise<void> {
+    const since = Date.now()
+    const names = CLIENTS.flatMap(client => this.#acknowledged.map((_, partition) => `${client} ${partition}`))
+    await eventually(async () => {
+      for (const program of this.#programs) program.assertRunning()
+      const silent = names.filter(name => this.#meter.lastOf(name) < since)
+      assert.equal(silent.length, 0, `no acknowledgements for ${silent.join(', ')}`)
+    }, SETTLE_MS)
+  }
+
+  /** The longest time between two acknowledgements for one of the partitions, in a period of `Date.now()`. */
+  longestGapMs(client: Client, partitions: readonly number[], from: number, to: number): number {
+    const names = partitions.map(partition => `${client} ${partition}`)
+    return this.#meter.longest(names, from, to)
+  }
+
+  /** Throws unless the leaders have every acknowledged record at its offset. Returns how many there are. */
+  async readBack(): Promise<number> {
+    assert.deepEqual(this.#failures.slice(0, 3), [], 'a producer gave up')
+    let count = 0
+    for (const [partition, growing] of this.#acknowledged.entries()) {
+      const acknowledged = [...growing]
+      const keys = await eventually(() => this.#readKeys(partition), SETTLE_MS)
+      for (const [offset, key] of acknowledged) {
+        const lost = `${key} was acknowledged at offset ${offset} of partition ${partition}, where ${keys[offset]} is`
+        if (keys[offset] !== key) throw new Error(lost)
+      }
+      count += acknowledged.length
+    }
+    return count
+  }
+
+  async #readKeys(partition: number): Promise<string[]> {
+    const [{ client }, topic] = [this.#cluster, this.#topic]
+    client.forget()
+    const peer = await client.leader(topic, partition)
+    const keys: string[] = []
+    for (let end = Infinity; keys.length < end; ) {
+      const topics = [{ topic, partitions: [{ partition, fetchOffset: keys.length, partitionMaxBytes: 8 << 20 }] }]
+      const data = (await peer.send(Fetch, 11, { maxWaitMs: 500, minBytes: 1, topics })).responses[0]!.partitions[0]!
+      assert.equal(data.errorCode, ErrorCode.NONE, `Fetch of ${topic}-${partition} returned ${data.errorCode}`)
+      end = Math.min(end, data.highWatermark)
+      const records = Buffer.from(data.records ?? [])
+      for (const position of batchPositions(records)) {
+        for (const { offset, key } of readRecords(records, position)) keys[offset] = Buffer.from(key!).toString()
+      }
+    }
+    return keys
+  }
+
+  #hear(client: Client, line: string): void {
+    const [, time, partition, offset, key] = /^(\d+) (\d+) (\d+) (\S+)$/.exec(line) ?? []
+    if (key === undefined) {
+      this.#failures.push(line)
+      return
+    }
+    this.#meter.acknowledged(`${client} ${partition}`, Number(time))
+    this.#acknowledged[Number(partition)]!.push([Number(offset), key])
+  }
+}
