@@ -278,6 +278,11 @@ export class LogDirectory {
     this.#guarded(`syncing ${this.path}`, () => this.#disk.syncDirectory(this.path))
   }
 
+  /** Bytes appended to all logs since the directory was opened. */
+  get bytesAppended(): number {
+    return this.#environment.bytesAppended
+  }
+
   /** Files and folders that wait for their removal. */
   get removals(): Removals {
     return this.#environment.removals

@@ -17,6 +17,9 @@ import { registryFeatures } from '../metadata/registry-topics.js'
 import { registeredFeatures } from '../metadata/supported-features.js'
 import type { ControllerChannel, LocalRequests } from '../peers/controller-channel.js'
 import type { Forwarder } from '../peers/forwarder.js'
+import type { ClusterLink } from '../replication/cluster-link.js'
+import type { DirectoryWatches } from '../replication/health/directory-watches.js'
+import { Standings } from '../replication/health/standings.js'
 import { ReplicaManager } from '../replication/replica-manager.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
@@ -51,6 +54,7 @@ export interface BrokerRoleParts {
   readonly ports: BrokerPorts
   readonly identity: NodeIdentity
   readonly directories: NodeDirectories
+  readonly watches: DirectoryWatches
   readonly clusterId: string
   readonly incarnationId: string
   readonly publisher: MetadataPublisher
@@ -60,7 +64,7 @@ export interface BrokerRoleParts {
   readonly budget: MemoryBudget
   /** For registration and heartbeats. */
   readonly lifecycleChannel: ControllerChannel
-  /** For AlterPartition and AssignReplicasToDirs. */
+  /** For AlterPartition, AssignReplicasToDirs and ElectLeaders. */
   readonly replicationChannel: ControllerChannel
   /** For other requests. */
   readonly controllerChannel: ControllerChannel
@@ -295,6 +299,7 @@ export class BrokerRole {
       ...ports,
       nodeId: config.node.nodeId,
       directories: directories.data,
+      watches: this.#parts.watches,
       logger: logger.child({ component: 'replicas' }),
       turn,
       pool,
@@ -308,12 +313,24 @@ export class BrokerRole {
         controller: replicationChannel,
         brokerEpoch: () => this.lifecycle.epoch,
         interBrokerListener: config.node.interBrokerListenerName,
+        stalls: this.#makeStalls(),
       },
       onLeadership: (partition, isLeader) => {
         this.#coordinators.onLeadership(partition, isLeader)
         this.shareState.onLeadership(partition, isLeader)
       },
     })
+  }
+
+  #makeStalls(): ClusterLink['stalls'] {
+    const { config, directories, watches } = this.#parts
+    if (config.get('log.dir.stall.timeout.ms') === 0) return undefined
+    const standings = new Standings({
+      ...directories,
+      stalledAt: directory => watches.stalledAt(directory),
+      sessionTimeoutMs: config.get('broker.session.timeout.ms'),
+    })
+    return { standings, withdraw: isWithdrawn => this.lifecycle.setWithdrawn(isWithdrawn) }
   }
 
   #makeLifecycle(): BrokerLifecycle {

@@ -2,6 +2,7 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
 import type { RaftDriver } from '../raft/driver.js'
+import type { DirectoryWatches } from '../replication/health/directory-watches.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Network } from '../runtime/ports.js'
@@ -29,6 +30,7 @@ export interface NodeParts {
   readonly authorizer: Authorizer | null
   readonly publisher: MetadataPublisher
   readonly directories: NodeDirectories
+  readonly watches: DirectoryWatches
   readonly quorum: RaftDriver
   /** Null without the role `broker`. */
   readonly broker: BrokerRole | null

@@ -15,6 +15,8 @@ import { type ControllerPlace, QuorumControllerChannel } from '../peers/controll
 import { Forwarder } from '../peers/forwarder.js'
 import { PeerError } from '../peers/peer.js'
 import type { RaftDriver } from '../raft/driver.js'
+import { awaitClose } from '../replication/health/closing-directory.js'
+import { DirectoryWatches } from '../replication/health/directory-watches.js'
 import type { RequestContext } from '../request/request-context.js'
 import { BufferPool } from '../runtime/buffer-pool.js'
 import { MemoryBudget } from '../runtime/memory-budget.js'
@@ -58,6 +60,7 @@ export class Node {
   readonly #identity: NodeIdentity
   readonly #fail: (error: Error) => void
   readonly #directories: NodeDirectories
+  readonly #watches: DirectoryWatches
   readonly #publisher: MetadataPublisher
   readonly #authorizer: Authorizer | null
   readonly #dynamic: DynamicConfig
@@ -94,6 +97,7 @@ export class Node {
     expectNoTieredLogs(config.node, ports.disk)
     this.#directories = openDirectories(config, ports, (directory, error) => this.#onDirectoryFailure(directory, error))
     this.clusterId = this.#directories.clusterId
+    this.#watches = this.#makeWatches()
     this.#publisher = new MetadataPublisher(fail, { waitsToCatchUp: true })
     this.#authorizer = createAuthorizer(config, this.#publisher, ports)
     this.#dynamic = new DynamicConfig(config, ports.logger, () => this.#onOptions())
@@ -127,6 +131,7 @@ export class Node {
   async start(): Promise<void> {
     // Load zstd during the start, so that the first batch does not wait for it. Embedded brokers load it when needed.
     const zstd = areCompressionsAtHand() ? null : loadCompression('zstd').catch(error => this.#warnOfZstd(error))
+    this.#watches.start()
     await this.#security.open({ image: this.#image, stored: () => this.#quorum })
     await this.#overrides.update(this.#config)
     this.#server.updateLimits(closedLimitsOf(this.#config, this.#overrides))
@@ -200,7 +205,8 @@ export class Node {
     this.#broker?.closeCoordinators()
     this.#controller?.close()
     try {
-      await this.#quorum.close()
+      const hasLeft = await this.#watches.unlessStalled(this.#directories.metadata, this.#quorum.close())
+      if (!hasLeft) this.#quorum.abandon()
     } catch (error) {
       logger.error({ err: error }, 'cannot leave the metadata quorum cleanly')
     }
@@ -210,10 +216,12 @@ export class Node {
     this.#publisher.close()
     await this.#broker?.closeReplicas()
     await this.#closeDirectories()
+    this.#watches.close()
   }
 
   abandon(): void {
     this.#closeOwnRequests()
+    this.#watches.close()
     this.#quorum.abandon()
     for (const channel of this.#channels) channel.close()
     void this.#server.close()
@@ -229,11 +237,8 @@ export class Node {
     const { data, all } = this.#directories
     for (const directory of all) {
       if (this.#broker !== null && data.includes(directory)) continue
-      try {
-        await directory.close(-1, log => log.logEndOffset)
-      } catch (error) {
-        this.#ports.logger.error({ err: error, directory: directory.path }, 'a log directory was not closed cleanly')
-      }
+      const closing = directory.close(-1, log => log.logEndOffset)
+      await awaitClose(directory, closing, { watches: this.#watches, logger: this.#ports.logger })
     }
   }
 
@@ -269,6 +274,16 @@ export class Node {
     if (failed === metadata) fail('the directory of the metadata log failed')
     else if (data.every(directory => directory.offline !== null)) fail('all log directories failed')
     this.#broker?.onDirectoryFailure(failed, error)
+  }
+
+  #makeWatches(): DirectoryWatches {
+    return new DirectoryWatches({
+      directories: this.#directories.all,
+      clock: this.#ports.clock,
+      logger: this.#ports.logger.child({ component: 'disks' }),
+      stallTimeoutMs: this.#config.get('log.dir.stall.timeout.ms'),
+      onStallChange: () => this.#broker?.replicas.cluster?.handOver?.checkSoon(),
+    })
   }
 
   #makeController(incarnationId: string): ControllerRole | null {
@@ -360,6 +375,7 @@ export class Node {
       ports: { ...this.#ports, network: this.#security.toBrokers },
       identity: this.#identity,
       directories: this.#directories,
+      watches: this.#watches,
       clusterId: this.clusterId,
       incarnationId,
       publisher: this.#publisher,
@@ -443,6 +459,7 @@ export class Node {
       ports: this.#ports,
       publisher: this.#publisher,
       directories: this.#directories,
+      watches: this.#watches,
       quorum: this.#quorum,
       broker: this.#broker,
       controller: this.#controller,
@@ -463,6 +480,7 @@ export class Node {
       quotas: this.#quotas,
       rates: this.#rates,
       writeGathered: () => this.#broker?.replicas.appends.write(),
+      isMetadataOutdated: () => this.#broker?.replicas.cluster?.handOver?.isMetadataOutdated === true,
       services: this.#services,
     })
   }

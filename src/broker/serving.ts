@@ -34,6 +34,7 @@ export interface ServingParts {
   readonly quotas: ClientQuotas
   readonly rates: ConnectionRates
   readonly writeGathered: () => void
+  readonly isMetadataOutdated: () => boolean
 }
 
 /**
@@ -64,6 +65,7 @@ export function openServer(parts: ServingParts): Pick<NodeParts, 'server' | 'dis
     unstableVersions: config.get('unstable.api.versions.enable'),
     quotas: parts.quotas,
     writeGathered: parts.writeGathered,
+    isMetadataOutdated: parts.isMetadataOutdated,
   })
   const limits = closedLimitsOf(config, parts.overrides)
   const server = new Server({

@@ -3,11 +3,11 @@ import type {
   AssignReplicasToDirsRequest,
   AssignReplicasToDirsResponse,
 } from '#protocol/messages/assign-replicas-to-dirs.js'
-import { isOnlineDirectory } from '../metadata/directory-id.js'
-import type { TopicImage } from '../metadata/image.js'
+import { DirectoryId, isOnlineDirectory } from '../metadata/directory-id.js'
+import type { PartitionImage, TopicImage } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
 import type { MetadataRecord } from '../metadata/record.js'
-import { isActiveBroker } from './cluster-view.js'
+import { hasOnlineReplica, isActiveBroker } from './cluster-view.js'
 import type { Command, ControllerContext } from './command.js'
 import { type SequentialChanges, sequentialChanges } from './partition-changer.js'
 import { checkBrokerEpoch } from './register-broker.js'
@@ -15,6 +15,9 @@ import { checkBrokerEpoch } from './register-broker.js'
 /**
  * Stores in which log directory each replica of a broker is. A replica in a directory that is not online leaves its
  * ISR; the records for that follow those of all assignments.
+ *
+ * A broker assigns a replica to LOST to hand it over, which Kafka's brokers never do. That is refused for the last
+ * replica that could lead, because several brokers may decide at the same time. (Kafka's controller accepts it.)
  */
 export function assignReplicasToDirs(request: AssignReplicasToDirsRequest): Command<AssignReplicasToDirsResponse> {
   return context => {
@@ -65,6 +68,7 @@ class Assigner {
     const partition = this.#changes.partition(topic, partitionId)
     if (partition === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     if (!partition.replicas.includes(this.#brokerId)) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (directory === DirectoryId.LOST && this.#isLast(partition)) return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
     const directories = new Map([[this.#brokerId, directory]])
     const record = this.#changes.change(topic, partitionId, { target: { directories }, election: 'online' })
     if (record !== null) this.#records.push(record)
@@ -74,6 +78,13 @@ class Assigner {
       this.#offline.set(key, { topic, partitionId })
     }
     return ErrorCode.NONE
+  }
+
+  #isLast(partition: PartitionImage): boolean {
+    const { cluster } = this.#context.image
+    const canTakeOver = (id: number): boolean =>
+      id !== this.#brokerId && isActiveBroker(cluster, id) && hasOnlineReplica(cluster, partition, id)
+    return partition.isr.includes(this.#brokerId) && !partition.isr.some(canTakeOver)
   }
 
   /** The records of all assignments, then those that remove offline replicas from their ISRs. */

@@ -53,6 +53,7 @@ export class BrokerLifecycle {
   #otherEpoch = -1
   #isReady = false
   #wantsStop = false
+  #isWithdrawn = false
   #offlineDirectories: readonly string[] = []
   #cordonedDirectories: readonly string[] = []
   #inFlight = false
@@ -110,6 +111,12 @@ export class BrokerLifecycle {
   /** Reports log directories that must not get new replicas (`cordoned.log.dirs`). */
   setCordonedDirectories(ids: readonly string[]): void {
     this.#cordonedDirectories = ids
+    this.#sendSoon()
+  }
+
+  /** Asks the controller to fence this broker while it cannot serve. */
+  setWithdrawn(isWithdrawn: boolean): void {
+    this.#isWithdrawn = isWithdrawn
     this.#sendSoon()
   }
 
@@ -246,12 +253,13 @@ export class BrokerLifecycle {
 
   async #heartbeat(): Promise<Millis> {
     const { controller, metadataOffset, heartbeatIntervalMs } = this.#parts
-    const wantsUnfence = this.#isReady && !this.#wantsStop
+    const wantFence = !this.#isReady || this.#isWithdrawn
+    const wantsUnfence = !wantFence && !this.#wantsStop
     const response = await controller.heartbeat({
       brokerId: this.#parts.registration().brokerId,
       brokerEpoch: this.#epoch,
       currentMetadataOffset: metadataOffset(),
-      wantFence: !this.#isReady,
+      wantFence,
       wantShutDown: this.#wantsStop,
       offlineLogDirs: [...this.#offlineDirectories],
       cordonedLogDirs: [...this.#cordonedDirectories],

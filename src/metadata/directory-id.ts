@@ -6,7 +6,7 @@ export const DirectoryId = {
   MIGRATING: ZERO_UUID,
   /** The broker has several directories and has not reported which one it chose. */
   UNASSIGNED: 'AAAAAAAAAAAAAAAAAAAAAQ',
-  /** The directory is offline. */
+  /** The directory is offline, or the broker has handed the replica over because its directory is stalled. */
   LOST: 'AAAAAAAAAAAAAAAAAAAAAg',
 } as const
 

@@ -1,5 +1,7 @@
+import type { LogDirectory } from '#storage/log-directory.js'
 import type { ControllerChannel } from '../peers/controller-channel.js'
 import type { Network } from '../runtime/ports.js'
+import type { Standings } from './health/standings.js'
 
 /**
  * What replication needs to reach other brokers and the controller. The addresses of the brokers come with the metadata
@@ -8,10 +10,18 @@ import type { Network } from '../runtime/ports.js'
 export interface ClusterLink {
   /** For connections to leaders, one per leader and fetcher. */
   readonly network: Network
-  /** For AlterPartition and AssignReplicasToDirs. */
+  /** For AlterPartition, AssignReplicasToDirs and ElectLeaders. */
   readonly controller: ControllerChannel
   /** The epoch of this broker's registration. It is -1 before the registration, and then nothing is fetched. */
   readonly brokerEpoch: () => number
   /** The listener of other brokers to connect to (`inter.broker.listener.name`), in capitals. */
   readonly interBrokerListener: string
+  /** Without it, the replicas of a stalled log directory are not handed over. */
+  readonly stalls?:
+    | {
+        readonly standings: Standings<LogDirectory>
+        /** Sets whether the broker asks to be fenced. */
+        readonly withdraw: (isWithdrawn: boolean) => void
+      }
+    | undefined
 }

@@ -9,8 +9,12 @@ import type { Turn } from '../runtime/turn.js'
 import type { ClusterLink } from './cluster-link.js'
 import { DirectoryReporter } from './directory-reporter.js'
 import { FetcherManager } from './follower/fetcher-manager.js'
+import { HandOver, type HandOverActions } from './health/hand-over.js'
+import { electPreferred } from './health/preferred-elections.js'
+import type { Standings } from './health/standings.js'
 import { IsrManager } from './isr-manager.js'
 import type { Partition } from './partition.js'
+import { guard } from './replica-placement.js'
 import type { ReplicationConfig } from './replication-config.js'
 import { ReplicationQuota } from './replication-quota.js'
 import type { TopicIndex } from './topic-index.js'
@@ -26,13 +30,25 @@ export interface ClusterReplicationParts {
   readonly config: ReplicationConfig
   readonly topics: TopicIndex
   readonly image: () => MetadataImage | null
+  readonly partitions: () => Iterable<Partition>
+  /** This broker stopped leading a partition before its metadata said so. */
+  readonly onResigned: (partition: Partition) => void
+}
+
+/** The new directory of a moving replica, which the controller has not confirmed yet or must be told again. */
+interface Announcement {
+  readonly directory: LogDirectory
+  done: (() => void) | undefined
 }
 
 /** Replication with other brokers: fetching as a follower, ISR changes as a leader, and directory assignments. */
 export class ClusterReplication {
   readonly fetchers: FetcherManager
   readonly isrManager: IsrManager
+  /** Null if this broker keeps the replicas of stalled directories. */
+  readonly handOver: HandOver | null
   readonly #reporter: DirectoryReporter
+  readonly #announcements = new WeakMap<Partition, Announcement>()
   readonly #nodeId: number
   readonly #image: () => MetadataImage | null
 
@@ -65,17 +81,71 @@ export class ClusterReplication {
     const onSettled = (): void => turn.request()
     this.isrManager = new IsrManager({ nodeId, brokerEpoch, controller, clock, logger, onSettled })
     this.#reporter = new DirectoryReporter({ nodeId, brokerEpoch, controller, clock, logger })
+    const { stalls } = cluster
+    this.handOver = stalls === undefined ? null : this.#makeHandOver(parts, stalls.standings, stalls.withdraw)
+  }
+
+  #makeHandOver(
+    parts: ClusterReplicationParts,
+    standings: Standings<LogDirectory>,
+    withdraw: HandOverActions['withdraw'],
+  ): HandOver {
+    const { clock, logger, turn, cluster, onResigned } = parts
+    const actions: HandOverActions = {
+      mark: ({ topic, index }, done) =>
+        this.#reporter.report({ topicId: topic.id, partition: index, directoryId: DirectoryId.LOST }, done),
+      unmark: (partition, done) => {
+        const announced = this.#announcements.get(partition)
+        const isMoving = announced !== undefined && announced.directory === partition.future?.directory
+        this.#report(partition, isMoving ? announced : { directory: partition.directory, done: undefined }, done)
+      },
+      elect: partitions => void electPreferred({ controller: cluster.controller, clock, logger }, partitions),
+      stopFetching: partition => this.fetchers.stop(partition),
+      resumeFetching: partitions => this.follow(partitions, this.#image()!),
+      resign: partition => {
+        guard(() => partition.resign())
+        onResigned(partition)
+        turn.request()
+      },
+      withdraw,
+    }
+    return new HandOver({ ...parts, standings, actions })
+  }
+
+  /** Makes replicas fetch from their current leader, except those that must not rejoin the ISR yet. */
+  follow(partitions: readonly Partition[], image: MetadataImage): void {
+    // A replica that has resigned still has this broker as its leader.
+    const waits = (partition: Partition): boolean =>
+      this.handOver?.isPaused(partition) === true || (partition.leaderId === this.#nodeId && !partition.isLeader)
+    this.fetchers.update(
+      partitions.filter(partition => !waits(partition)),
+      image,
+    )
   }
 
   /**
    * Tells the controller which log directory a replica is in. Calls `done` when the controller knows, or at once if the
-   * metadata version has no directory assignments.
+   * metadata version has no directory assignments. A replica that is handed over is reported when it returns.
    */
-  reportDirectory({ topic, index }: Partition, directory: LogDirectory, done?: () => void): void {
-    const directoryId = directory.metaProperties?.directoryId ?? null
+  reportDirectory(partition: Partition, directory: LogDirectory, done?: () => void): void {
+    const announcement = { directory, done }
+    if (done !== undefined) this.#announcements.set(partition, announcement)
+    if (this.handOver?.isAway(partition) !== true) this.#report(partition, announcement)
+  }
+
+  /** `onEnd` is also called if the report is refused or replaced. */
+  #report({ topic, index }: Partition, announcement: Announcement, onEnd?: () => void): void {
+    const end = (isKnown: boolean): void => {
+      const { done } = announcement
+      onEnd?.()
+      if (!isKnown) return
+      announcement.done = undefined
+      done?.()
+    }
+    const directoryId = announcement.directory.metaProperties?.directoryId ?? null
     const isTold = metadataAllows(this.#image()?.features.metadataVersion ?? 0, 'directoryAssignment')
-    if (directoryId === null || !isTold) done?.()
-    else this.#reporter.report({ topicId: topic.id, partition: index, directoryId }, done)
+    if (directoryId === null || !isTold) end(true)
+    else this.#reporter.report({ topicId: topic.id, partition: index, directoryId }, end)
   }
 
   /**
@@ -90,6 +160,7 @@ export class ClusterReplication {
   }
 
   close(): void {
+    this.handOver?.close()
     this.fetchers.close()
     this.isrManager.close()
     this.#reporter.close()

@@ -24,7 +24,7 @@ export type AssignmentEffect =
   | { readonly type: 'send'; readonly request: Omit<AssignReplicasToDirsRequest, 'brokerId' | 'brokerEpoch'> }
   /** The controller knows the directory. */
   | { readonly type: 'settled'; readonly assignment: DirectoryAssignment }
-  /** The assignment is obsolete: the replica moved again or was removed. */
+  /** The assignment is obsolete: the replica moved again, was removed, or cannot be handed over. */
   | { readonly type: 'dropped'; readonly assignment: DirectoryAssignment }
   /** The controller refused the whole request. */
   | { readonly type: 'report'; readonly errorCode: number }
@@ -119,12 +119,13 @@ export class DirectoryAssignments implements Machine<AssignmentEvent, Assignment
   }
 }
 
-/** Error codes that end an assignment: the controller knows it, or the replica does not exist any more. */
+/** Error codes that end an assignment: the controller knows it, the replica is gone, or it must not be LOST. */
 const SETTLED: ReadonlySet<number> = new Set([
   ErrorCode.NONE,
   ErrorCode.UNKNOWN_TOPIC_ID,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
 ])
 
 function requestOf(

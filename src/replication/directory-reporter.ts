@@ -16,7 +16,7 @@ export interface DirectoryReporterParts {
 export class DirectoryReporter {
   readonly #parts: DirectoryReporterParts
   readonly #machine = new DirectoryAssignments()
-  readonly #callbacks = new Map<DirectoryAssignment, () => void>()
+  readonly #callbacks = new Map<DirectoryAssignment, (isKnown: boolean) => void>()
   #timer: Timer | null = null
   #isClosed = false
 
@@ -25,10 +25,10 @@ export class DirectoryReporter {
   }
 
   /**
-   * Reports the directory of a replica. Calls `done` when the controller knows it, and never if the replica moves
-   * again.
+   * Reports the directory of a replica. Calls `done` with true when the controller knows it, and with false if the
+   * controller refuses it for good or another report replaces it.
    */
-  report(assignment: DirectoryAssignment, done?: () => void): void {
+  report(assignment: DirectoryAssignment, done?: (isKnown: boolean) => void): void {
     if (done !== undefined) this.#callbacks.set(assignment, done)
     this.#run({ type: 'assign', assignment })
   }
@@ -64,15 +64,13 @@ export class DirectoryReporter {
           )
           break
         }
-        case 'settled': {
+        case 'settled':
+        case 'dropped': {
           const done = this.#callbacks.get(effect.assignment)
           this.#callbacks.delete(effect.assignment)
-          done?.()
+          done?.(effect.type === 'settled')
           break
         }
-        case 'dropped':
-          this.#callbacks.delete(effect.assignment)
-          break
         case 'failed': {
           const { assignment, errorCode } = effect
           const code = errorCode === null ? null : errorName(errorCode as ErrorCode)

@@ -1,3 +1,4 @@
+import { DirectoryId } from '../metadata/directory-id.js'
 import type { PartitionImage } from '../metadata/image.js'
 import type { Millis } from '../runtime/ports.js'
 import type { BrokerView } from './broker-view.js'
@@ -18,7 +19,8 @@ export interface FollowerState {
 }
 
 /** The metadata that the leader of a partition uses. */
-export type LedPartition = Pick<PartitionImage, 'replicas' | 'isr' | 'leaderEpoch' | 'partitionEpoch'>
+export type LedPartition = Pick<PartitionImage, 'replicas' | 'isr' | 'leaderEpoch' | 'partitionEpoch'> &
+  Partial<Pick<PartitionImage, 'directories'>>
 
 export interface LeaderOptions {
   readonly nodeId: number
@@ -48,6 +50,8 @@ export class LeaderState {
   readonly #lagMsMax: Millis
   readonly #brokers: BrokerView
   #replicas: readonly number[]
+  /** The log directories of the replicas, in the same order. */
+  #directories: readonly string[] | undefined
   #minInsyncReplicas: number
   readonly #followers = new Map<number, FollowerState>()
 
@@ -57,6 +61,7 @@ export class LeaderState {
     this.#lagMsMax = options.lagMsMax
     this.#brokers = options.brokers
     this.#replicas = image.replicas
+    this.#directories = image.directories
     this.isr = new IsrState(image.isr, image.leaderEpoch, image.partitionEpoch)
     this.#minInsyncReplicas = options.minInsyncReplicas
     this.#alignFollowers(now)
@@ -65,6 +70,7 @@ export class LeaderState {
   /** Applies a change of replicas or ISR in the same leader epoch. */
   update(image: LedPartition, now: Millis): void {
     this.#replicas = image.replicas
+    this.#directories = image.directories
     this.isr.learn(image.isr, image.leaderEpoch, image.partitionEpoch)
     this.#alignFollowers(now)
   }
@@ -187,10 +193,11 @@ export class LeaderState {
 
   /**
    * Whether the controller would accept the follower in the ISR: unfenced, and not registered again since its last
-   * fetch.
+   * fetch. A follower that was handed over (see HandOver) is not eligible either, so no record waits for it.
    */
   #isEligible(id: number, { brokerEpoch }: FollowerState): boolean {
     if (brokerEpoch === null || !this.#brokers.isActive(id)) return false
+    if (this.#directories?.[this.#replicas.indexOf(id)] === DirectoryId.LOST) return false
     return brokerEpoch === -1 || brokerEpoch === this.#brokers.liveEpochOf(id)
   }
 

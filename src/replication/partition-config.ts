@@ -7,6 +7,7 @@ import type { ThrottledReplicas } from './replication-quota.js'
 /** The options of a topic that replication uses. */
 export interface PartitionConfig extends LogConfig {
   readonly minInsyncReplicas: number
+  readonly uncleanLeaderElectionEnable?: boolean
   readonly schemaValidation?: SchemaValidation | null
   /** `leader.replication.throttled.replicas` and `follower.…`; null or missing if there are none. */
   readonly leaderThrottledReplicas?: ThrottledReplicas | null

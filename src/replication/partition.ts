@@ -129,6 +129,8 @@ export class Partition {
   /** Whether the log's epoch history contains the epoch in which this broker leads. */
   #isEpochAssigned = true
   #conditional: ConditionalAppends | null = null
+  /** The last leader epoch that `resign` ended. */
+  #resignedEpoch = -1
 
   constructor(
     host: PartitionHost,
@@ -176,7 +178,7 @@ export class Partition {
     if (image.partitionEpoch < this.partitionEpoch) return
     expectSuccession(this, image)
     const isNewEpoch = image.leaderEpoch !== this.leaderEpoch
-    const leads = image.leader === this.#host.nodeId
+    const leads = image.leader === this.#host.nodeId && image.leaderEpoch !== this.#resignedEpoch
     // Gathered records have offsets and the old epoch already, so write them before the epoch ends.
     if (isNewEpoch || !leads) this.log.writeGathered()
     this.leaderId = image.leader
@@ -223,6 +225,13 @@ export class Partition {
     // Only a leader promises that records are synced.
     this.#progress.require(0)
     if (wasLeader || isNewEpoch) this.#failWaiters(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  /** Stops leading in this epoch, which the controller has ended, before the metadata says so. Throws LogError. */
+  resign(): void {
+    this.#resignedEpoch = this.leaderEpoch
+    this.#follow(false)
+    this.log.writeGathered()
   }
 
   /** Applies the controller's response to an ISR change that this leader proposed. */

@@ -22,6 +22,8 @@ import type { FetchParameters } from './fetch/fetch-parameters.js'
 import type { FetchPartition } from './fetch/fetch-partition.js'
 import { FetchSessions } from './fetch/fetch-session.js'
 import { FutureReplicas } from './future-replicas.js'
+import { awaitClose } from './health/closing-directory.js'
+import type { DirectoryWatches } from './health/directory-watches.js'
 import { Housekeeping } from './housekeeping.js'
 import type { LeaderHint } from './leader-hint.js'
 import type { Partition, PartitionHost } from './partition.js'
@@ -57,6 +59,8 @@ export interface ReplicaManagerOptions {
   readonly verifier?: PartitionVerifier
   /** Checks Produce and Fetch requests. Without it, all are allowed. */
   readonly authorizer?: Authorizer | null
+  /** Without it, all directories count as healthy. */
+  readonly watches?: Pick<DirectoryWatches, 'stateOf' | 'unlessStalled'>
   /** Connects to the other brokers and the controller; null or missing without other brokers. */
   readonly cluster?: ClusterLink | null
   /** This broker became leader of a partition, also again in a new epoch, or stopped being leader. */
@@ -116,8 +120,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.housekeeping = new Housekeeping(clock, logger)
     this.cleaner = new BackgroundCleaner(this, options)
     this.#placement = new ReplicaPlacement(options)
-    const image = (): MetadataImage | null => this.#image
-    this.#cluster = cluster === null ? null : new ClusterReplication({ ...options, cluster, topics, image })
+    this.#cluster = cluster === null ? null : this.#createClusterReplication(cluster)
     this.futures = new FutureReplicas({
       clock,
       logger,
@@ -142,6 +145,20 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     })
     turn.add('write', () => this.appends.write())
     turn.add('wake', () => this.#wake())
+  }
+
+  #createClusterReplication(cluster: ClusterLink): ClusterReplication {
+    return new ClusterReplication({
+      ...this.#options,
+      cluster,
+      topics: this.topics,
+      image: () => this.#image,
+      partitions: () => this.onlinePartitions(),
+      onResigned: partition => {
+        this.#deletions.onMoved(partition)
+        this.#options.onLeadership?.(partition, false)
+      },
+    })
   }
 
   #createProduceHandler(): ProduceHandler {
@@ -413,11 +430,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.halt()
     this.appends.write()
     for (const directory of this.directories) {
-      try {
-        await directory.close(brokerEpoch, log => this.highWatermarkOf(log))
-      } catch (error) {
-        this.#options.logger.error({ err: error, directory: directory.path }, 'a log directory was not closed cleanly')
-      }
+      const closing = directory.close(brokerEpoch, log => this.highWatermarkOf(log))
+      await awaitClose(directory, closing, this.#options)
     }
   }
 }

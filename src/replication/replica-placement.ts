@@ -4,12 +4,14 @@ import { LogError } from '#storage/log-error.js'
 import { DirectoryId } from '../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import type { Clock, Logger } from '../runtime/ports.js'
+import type { DirectoryWatches } from './health/directory-watches.js'
 
 export interface PlacementParts {
   readonly nodeId: number
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
   readonly logger: Logger
+  readonly watches?: Pick<DirectoryWatches, 'stateOf'>
 }
 
 export interface PlacedReplica {
@@ -102,8 +104,8 @@ export class ReplicaPlacement {
 
   /**
    * Returns the directory that has the log, otherwise the one that the metadata names, otherwise the one with the
-   * fewest replicas. Returns null if that directory is offline. Returns null too if an offline directory may have the
-   * log, because an empty log must not replace it. Throws LogError.
+   * fewest replicas, if possible one that is not stalled. Returns null if that directory is offline. Returns null too
+   * if an offline directory may have the log, because an empty log must not replace it. Throws LogError.
    */
   directoryFor(replica: PlacedReplica): LogDirectory | null {
     const { topic, index, assigned } = replica
@@ -116,10 +118,12 @@ export class ReplicaPlacement {
       this.#takeFuture(wanted, replica)
       return wanted
     }
-    if (assigned === DirectoryId.LOST) return null
-    if (replica.isExpected && online.length < this.#parts.directories.length) return null
+    // A replica that was handed over has no folder if the broker ended before its stalled directory created one.
+    const mayExist = replica.isExpected || assigned === DirectoryId.LOST
+    if (mayExist && online.length < this.#parts.directories.length) return null
+    const working = online.filter(directory => this.#parts.watches?.stateOf(directory) !== 'stalled')
     let best: LogDirectory | null = null
-    for (const directory of online) {
+    for (const directory of working.length > 0 ? working : online) {
       if (best === null || this.countOf(directory) < this.countOf(best)) best = directory
     }
     return best

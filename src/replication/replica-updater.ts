@@ -81,7 +81,7 @@ export class ReplicaUpdater {
     const { cluster, deletions } = this.#parts
     const changed = [...this.#changed]
     this.#changed.clear()
-    cluster?.fetchers.update(changed, image)
+    cluster?.follow(changed, image)
     for (const partition of changed) deletions.onMoved(partition)
   }
 
@@ -173,7 +173,8 @@ export class ReplicaUpdater {
       placement.count(directory, 1)
       futures.resumeIn(placement.online(), partition)
       // The controller may not know the directory of the replica, or may have another one on record.
-      if (directory.metaProperties?.directoryId !== assigned) cluster?.reportDirectory(partition, directory)
+      if (assigned === DirectoryId.LOST && cluster?.handOver != null) cluster.handOver.adopt(partition)
+      else if (directory.metaProperties?.directoryId !== assigned) cluster?.reportDirectory(partition, directory)
       return partition
     } catch (error) {
       if (!(error instanceof LogError)) throw error

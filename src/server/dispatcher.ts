@@ -19,6 +19,8 @@ import { type ApiCounters, newCounters } from './request-metrics.js'
 import type { ResponseObserver } from './response-queue.js'
 
 const PRODUCE_KEY = 0
+const METADATA_KEY = 3
+const FIND_COORDINATOR_KEY = 10
 const API_VERSIONS_KEY = 18
 const ADD_PARTITIONS_TO_TXN_KEY = 24
 const WRITE_TXN_MARKERS_KEY = 27
@@ -52,6 +54,11 @@ export interface DispatcherOptions<Services> {
    * effects of earlier ones on its connection.
    */
   readonly writeGathered: () => void
+  /**
+   * While this is true, a request for leaders or coordinators closes its connection. Clients then ask another broker,
+   * whereas after an error they may ask this one for ever.
+   */
+  readonly isMetadataOutdated?: () => boolean
 }
 
 /** A served API with its metrics. */
@@ -77,6 +84,7 @@ export class Dispatcher<Services> implements FrameHandler {
   readonly #entries: Record<ListenerKind, (Entry<Services> | undefined)[]>
   readonly #request = new CurrentRequest()
   readonly #writeGathered: () => void
+  readonly #isMetadataOutdated: (() => boolean) | undefined
   readonly #turn: Turn
   readonly #quotas: ClientQuotas | null
   /** When the current turn began, the number of that turn, and the APIs that had responses in it. */
@@ -90,6 +98,7 @@ export class Dispatcher<Services> implements FrameHandler {
     this.#logger = options.logger
     this.#runner = new RequestRunner(options.logger)
     this.#writeGathered = options.writeGathered
+    this.#isMetadataOutdated = options.isMetadataOutdated
     this.#turn = options.turn
     this.#quotas = options.quotas ?? null
     const entries = (kind: ListenerKind): (Entry<Services> | undefined)[] =>
@@ -204,6 +213,7 @@ export class Dispatcher<Services> implements FrameHandler {
     const before = responses.totalBytes
     if (entry.api.key !== PRODUCE_KEY) this.#writeGathered()
     if ('handleRaw' in handler) this.#runRaw(entry, handler, request)
+    else if (namesLeaders(entry) && this.#isMetadataOutdated?.() === true) request.channel.closeAfterResponses()
     else this.#runDecoded(entry, request)
     // Later responses are counted by `onResponse`.
     const bytes = responses.totalBytes - before
@@ -326,6 +336,10 @@ export class Dispatcher<Services> implements FrameHandler {
     const fields = { err: error, api: entry.api.name, version, client: channel.clientAddress }
     this.#logger.error(fields, `unexpected error in ${entry.api.name}`)
   }
+}
+
+function namesLeaders({ api }: Pick<ServedApi<unknown>, 'api'>): boolean {
+  return api.key === METADATA_KEY || api.key === FIND_COORDINATOR_KEY
 }
 
 /** Requests that no quota delays, because the transactions of all clients wait for them. */

@@ -98,6 +98,12 @@ export const logOptions = {
       'default of embedded brokers, and the only mode on Windows. Not in Kafka.',
     { rule: oneOf(['inline', 'adaptive', 'queued']), importance: 'MEDIUM', internal: true, acts: true },
   ),
+  'log.dir.stall.timeout.ms': int(
+    2000,
+    'Time without progress after which a log directory is stalled, and hands its replicas over to other brokers. ' +
+      'With 0, a stall is only reported. Stalls are not noticed if log.dir.io.mode is inline. Not in Kafka.',
+    { rule: atLeast(0), importance: 'MEDIUM', internal: true, acts: true },
+  ),
   'cordoned.log.dirs': list('', 'Directories that receive no new partitions; * means all.', {
     rule: ANY_LIST,
     importance: 'MEDIUM',

@@ -1,0 +1,132 @@
+import type { IoKind } from '#storage/directory-io.js'
+import type { LogDirectory } from '#storage/log-directory.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import { DirectoryHealth, type DirectoryState } from './directory-health.js'
+import { IoTimes } from './io-times.js'
+
+export type WatchedDirectory = Pick<LogDirectory, 'path' | 'io' | 'offline' | 'isClosed' | 'bytesAppended'>
+
+export interface DirectoryWatchParts {
+  readonly directory: WatchedDirectory
+  readonly clock: Clock
+  readonly logger: Logger
+  /** The directory is stalled after this long without progress. */
+  readonly limitMs: Millis
+  /** The directory has stalled, or its stall has ended. */
+  readonly onStallChange: () => void
+}
+
+/** A slow directory is logged once in this time. */
+const SLOW_LOG_MS: Millis = 600_000
+/** Stalls are logged once in this time. */
+const STALL_LOG_MS: Millis = 10_000
+
+/** Runs DirectoryHealth for one log directory: probes it, sets `io.isSlow`, and keeps its figures. */
+export class DirectoryWatch {
+  readonly times: Readonly<Record<IoKind, IoTimes>> = {
+    write: new IoTimes(),
+    read: new IoTimes(),
+    sync: new IoTimes(),
+    probe: new IoTimes(),
+  }
+  state: DirectoryState = 'healthy'
+  /** When the state became `stalled`; Infinity in other states. */
+  stalledAt: Millis = Infinity
+  stalls = 0
+  readonly #parts: DirectoryWatchParts
+  readonly #health: DirectoryHealth
+  #timer: Timer | null = null
+  #bytesAppended = 0
+  /** The value that this watch gave `io.isSlow`. If it differs, an append has blocked. */
+  #isSlow = false
+  #slowLoggedAt: Millis = -Infinity
+  #stallLoggedAt: Millis = -Infinity
+
+  constructor(parts: DirectoryWatchParts) {
+    this.#parts = parts
+    this.#health = new DirectoryHealth(parts.limitMs, parts.clock.now())
+  }
+
+  /** The longest wait of a running operation. */
+  get waitMs(): Millis {
+    return this.#health.waitMs
+  }
+
+  start(): void {
+    this.#parts.directory.io.onTime = (kind, elapsedMs) => this.#onTime(kind, elapsedMs)
+    this.#tick()
+  }
+
+  close(): void {
+    this.#timer?.cancel()
+    this.#timer = null
+    this.#parts.directory.io.onTime = null
+  }
+
+  #onTime(kind: IoKind, elapsedMs: Millis): void {
+    const { directory, clock } = this.#parts
+    this.times[kind].add(elapsedMs)
+    if (directory.io.isSlow && !this.#isSlow) this.#health.onBlocked(elapsedMs)
+    if (this.#health.onCompleted(kind, clock.now())) {
+      void directory.io.probe()
+      this.#arm()
+    }
+    this.#steer()
+  }
+
+  #tick(): void {
+    const { directory, clock } = this.#parts
+    if (directory.offline !== null || directory.isClosed) {
+      this.close()
+      // A failed directory is not stalled: it has its own state, and the controller knows it.
+      this.#enter('healthy', false)
+      return
+    }
+    const { io, bytesAppended } = directory
+    if (io.isSlow && !this.#isSlow) this.#health.onBlocked(0)
+    const probes = this.#health.tick(io.load, bytesAppended !== this.#bytesAppended, clock.now())
+    this.#bytesAppended = bytesAppended
+    this.#steer()
+    this.#arm()
+    if (probes) void io.probe()
+    this.#enter(this.#health.state, true)
+  }
+
+  #steer(): void {
+    this.#isSlow = this.#health.queuesAppends
+    this.#parts.directory.io.isSlow = this.#isSlow
+  }
+
+  #arm(): void {
+    this.#timer?.cancel()
+    this.#timer = this.#parts.clock.at(this.#health.deadline, () => this.#tick())
+  }
+
+  #enter(state: DirectoryState, logs: boolean): void {
+    const before = this.state
+    if (state === before) return
+    const now = this.#parts.clock.now()
+    if (logs) this.#log(state, now)
+    this.state = state
+    this.stalledAt = state === 'stalled' ? now : Infinity
+    if (state === 'stalled') this.stalls++
+    if (state === 'stalled' || before === 'stalled') this.#parts.onStallChange()
+  }
+
+  #log(next: DirectoryState, now: Millis): void {
+    const { directory, logger } = this.#parts
+    const { operations, bytes } = directory.io.load
+    const fields = { directory: directory.path, waitMs: Math.round(this.waitMs), operations, bytes }
+    if (this.state === 'stalled') {
+      if (this.#stallLoggedAt !== this.stalledAt) return
+      const stalledMs = Math.round(now - this.stalledAt)
+      logger.info({ directory: directory.path, stalledMs }, 'a stalled log directory responds again')
+    } else if (next === 'stalled' && now - this.#stallLoggedAt >= STALL_LOG_MS) {
+      this.#stallLoggedAt = now
+      logger.warn(fields, 'a log directory has stalled: its disk does not respond')
+    } else if (next === 'slow' && now - this.#slowLoggedAt >= SLOW_LOG_MS) {
+      this.#slowLoggedAt = now
+      logger.info(fields, 'a log directory is slow')
+    }
+  }
+}

@@ -1,0 +1,75 @@
+import type { LogDirectory } from '#storage/log-directory.js'
+import { pauseUntil } from '../../runtime/pause.js'
+import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+import type { DirectoryState } from './directory-health.js'
+import { DirectoryWatch } from './directory-watch.js'
+
+export interface DirectoryWatchesParts {
+  /** All directories of the node, also that of the metadata log. */
+  readonly directories: readonly LogDirectory[]
+  readonly clock: Clock
+  readonly logger: Logger
+  /** `log.dir.stall.timeout.ms` */
+  readonly stallTimeoutMs: Millis
+  /** A directory has stalled, or its stall has ended. */
+  readonly onStallChange: () => void
+}
+
+/** Stalls are still reported if `log.dir.stall.timeout.ms` is 0, after this time. */
+const REPORTED_STALL_MS: Millis = 2000
+/** A stopping node gives up a directory that has been stalled for this long. */
+const STOP_STALL_MS: Millis = 3000
+const STOP_CHECK_MS: Millis = 100
+
+/** The watches of a node. A directory in the inline mode has none, and always counts as healthy. */
+export class DirectoryWatches {
+  readonly #watches = new Map<LogDirectory, DirectoryWatch>()
+  readonly #clock: Clock
+
+  constructor({ directories, stallTimeoutMs, ...parts }: DirectoryWatchesParts) {
+    this.#clock = parts.clock
+    const limitMs = stallTimeoutMs || REPORTED_STALL_MS
+    for (const directory of directories) {
+      if (directory.io.mode === 'inline') continue
+      this.#watches.set(directory, new DirectoryWatch({ ...parts, directory, limitMs }))
+    }
+  }
+
+  start(): void {
+    for (const watch of this.#watches.values()) watch.start()
+  }
+
+  close(): void {
+    for (const watch of this.#watches.values()) watch.close()
+  }
+
+  of(directory: LogDirectory): DirectoryWatch | undefined {
+    return this.#watches.get(directory)
+  }
+
+  stateOf(directory: LogDirectory): DirectoryState {
+    return this.of(directory)?.state ?? 'healthy'
+  }
+
+  /** When the directory stalled; Infinity if it is not stalled. */
+  stalledAt(directory: LogDirectory): Millis {
+    return this.of(directory)?.stalledAt ?? Infinity
+  }
+
+  /**
+   * Waits for a step of the shutdown that needs a directory, unless that stays stalled. Resolves with whether the step
+   * has ended, and rejects if it fails before.
+   */
+  async unlessStalled(directory: LogDirectory, step: Promise<unknown>): Promise<boolean> {
+    let hasEnded = !this.#watches.has(directory)
+    const end = (): void => void (hasEnded = true)
+    const ended = step.then(end, end)
+    while (!hasEnded) {
+      const now = this.#clock.now()
+      await pauseUntil(this.#clock, now + STOP_CHECK_MS, ended)
+      if (!hasEnded && now - this.stalledAt(directory) >= STOP_STALL_MS) return false
+    }
+    await step
+    return true
+  }
+}

@@ -1,0 +1,250 @@
+import type { LogDirectory } from '#storage/log-directory.js'
+import { isActiveBroker } from '../../controller/cluster-view.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import { metadataAllows } from '../../metadata/metadata-version.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { Partition } from '../partition.js'
+import { isAwaited, isMarked, mayLeave, mustReturn, type ReplicaView } from './hand-over-rules.js'
+import type { Standings } from './standings.js'
+
+/** What HandOver does to the replicas and tells the controller. */
+export interface HandOverActions {
+  /** Assigns the replica to the directory LOST. Calls back with whether the controller has done that. */
+  mark(partition: Partition, done: (isAccepted: boolean) => void): void
+  /** Assigns the replica to its real directory. Calls back when the controller knows it. */
+  unmark(partition: Partition, done: () => void): void
+  /** Asks the controller to elect the preferred leaders. */
+  elect(partitions: readonly Partition[]): void
+  stopFetching(partition: Partition): void
+  resumeFetching(partitions: readonly Partition[]): void
+  /** Stops leading in the current epoch, without waiting for the metadata. */
+  resign(partition: Partition): void
+  /** Sets whether the broker asks to be fenced. */
+  withdraw(isWithdrawn: boolean): void
+}
+
+export interface HandOverParts {
+  readonly nodeId: number
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly standings: Standings<LogDirectory>
+  readonly image: () => MetadataImage | null
+  readonly partitions: () => Iterable<Partition>
+  readonly actions: HandOverActions
+}
+
+/**
+ *   leaving --accepted--> away --recovered, or needed--> returning --confirmed--> back --in the ISR--> (forgotten)
+ *      '-------------------refused-------------------------^
+ */
+type Stage = 'leaving' | 'away' | 'returning' | 'back'
+
+interface Absence {
+  stage: Stage
+  /** The partition epoch on which the last request was based. Each epoch causes at most one request. */
+  askedInEpoch: number
+  /** The replica gave up a leadership, which it takes back. */
+  hasLed: boolean
+  isPaused: boolean
+}
+
+/** How often the replicas are compared with the metadata while a directory is out, or a replica is not back. */
+const CHECK_MS: Millis = 200
+
+/**
+ * Hands the replicas of a stalled log directory over to other brokers, and takes them back.
+ *
+ * It uses only Kafka's protocol. A replica that is assigned to the directory LOST (AssignReplicasToDirs) loses its
+ * leadership and leaves the ISR. Once it has its real directory again, the leader adds it to the ISR, and ElectLeaders
+ * returns the leadership. Nothing is stored: after a restart, the broker reports the real directories as always.
+ */
+export class HandOver {
+  readonly #parts: HandOverParts
+  readonly #absences = new Map<Partition, Absence>()
+  /** The leader epochs that ended before the metadata of this broker showed it. */
+  readonly #resigned = new Map<Partition, number>()
+  #isWithdrawn = false
+  #timer: Timer | null = null
+  #checkAt: Millis = Infinity
+  #isClosed = false
+
+  constructor(parts: HandOverParts) {
+    this.#parts = parts
+  }
+
+  /** Whether this broker knows that its metadata names the wrong leaders, and cannot update it. */
+  get isMetadataOutdated(): boolean {
+    return this.#resigned.size > 0 || (this.#isWithdrawn && this.#parts.standings.isMetadataStalled)
+  }
+
+  /** Whether the controller has, or is about to get, LOST as the directory of the replica. */
+  isAway(partition: Partition): boolean {
+    const stage = this.#absences.get(partition)?.stage
+    return stage === 'leaving' || stage === 'away'
+  }
+
+  isPaused(partition: Partition): boolean {
+    return this.#absences.get(partition)?.isPaused === true
+  }
+
+  /** How many replicas of a directory are handed over. */
+  countIn(directory: LogDirectory): number {
+    let count = 0
+    for (const [partition, { stage }] of this.#absences) {
+      if (stage === 'away' && partition.directory === directory) count++
+    }
+    return count
+  }
+
+  /** Takes back a replica that an earlier process of this broker handed over. */
+  adopt(partition: Partition): void {
+    this.#absences.set(partition, { stage: 'away', askedInEpoch: -1, hasLed: false, isPaused: false })
+    this.checkSoon()
+  }
+
+  /** Call this when a directory has stalled or recovered. */
+  checkSoon(): void {
+    this.#checkBy(this.#parts.clock.now())
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  #checkBy(at: Millis): void {
+    if (this.#isClosed || at >= this.#checkAt) return
+    this.#timer?.cancel()
+    this.#checkAt = at
+    this.#timer = this.#parts.clock.at(at, () => {
+      this.#checkAt = Infinity
+      this.#check()
+    })
+  }
+
+  #check(): void {
+    const { clock, standings } = this.#parts
+    standings.update(clock.now())
+    const image = this.#parts.image()
+    if (image !== null && metadataAllows(image.features.metadataVersion, 'directoryAssignment')) this.#checkAll(image)
+    if (standings.isChanging || this.#absences.size + this.#resigned.size > 0) this.#checkBy(clock.now() + CHECK_MS)
+  }
+
+  #checkAll(metadata: MetadataImage): void {
+    const { nodeId, standings, actions, logger } = this.#parts
+    for (const partition of this.#absences.keys()) {
+      if (partition.isRemoved || partition.isOffline) this.#absences.delete(partition)
+    }
+    for (const [partition, epoch] of this.#resigned) {
+      if (partition.isRemoved || partition.leaderEpoch > epoch) this.#resigned.delete(partition)
+    }
+    const round: Round = { left: 0, returned: 0, staying: 0, electing: [], resuming: [] }
+    for (const partition of standings.isChanging ? this.#parts.partitions() : [...this.#absences.keys()]) {
+      const image = metadata.topics.partitionById(partition.topic.id, partition.index)
+      if (image === undefined || !image.replicas.includes(nodeId)) continue
+      this.#checkOne(partition, { nodeId, cluster: metadata.cluster, image, config: partition.config }, round)
+      if (this.#absences.get(partition)?.stage !== 'away') round.staying++
+    }
+    if (round.resuming.length > 0) actions.resumeFetching(round.resuming)
+    if (round.electing.length > 0) actions.elect(round.electing)
+    if (round.left > 0) logger.warn({ replicas: round.left }, 'handing over replicas because of a stalled directory')
+    if (round.returned > 0) logger.info({ replicas: round.returned }, 'taking back replicas that were handed over')
+    const hasOthers = [...metadata.cluster.brokers.keys()].some(
+      id => id !== nodeId && isActiveBroker(metadata.cluster, id),
+    )
+    // The controller has confirmed for every replica that it is not the last one, so fencing takes nothing away.
+    this.#setWithdrawn(standings.cannotServe && round.staying === 0 && hasOthers)
+  }
+
+  #checkOne(partition: Partition, view: ReplicaView, round: Round): void {
+    const { standings } = this.#parts
+    const standing = standings.of(partition.directory)
+    const absence = this.#absences.get(partition)
+    const { partitionEpoch, isr } = view.image
+    const canLeave = standing === 'out' && absence?.askedInEpoch !== partitionEpoch
+    const leaves = canLeave && mayLeave(view, standings.cannotServe)
+    if (absence === undefined || absence.stage === 'back') {
+      if (leaves) this.#leave(partition, view, round)
+      else if (absence !== undefined) this.#settle(partition, absence, view, round)
+    } else if (absence.stage === 'away') {
+      const isInMetadata = isMarked(view) || partitionEpoch > absence.askedInEpoch
+      if (isInMetadata && mustReturn(view, standing)) {
+        round.returned++
+        this.#return(partition, absence)
+      } else if (leaves && isMarked(view) && isr.includes(view.nodeId)) {
+        // Kafka's leaders add a marked replica to the ISR if it still fetches.
+        this.#leave(partition, view, round)
+      } else if (partition.isLeader && standings.isMetadataStalled) this.#resign(partition)
+    }
+    if (absence !== undefined) this.#pause(partition, absence, standing === 'out' && isMarked(view), round)
+  }
+
+  #leave(partition: Partition, { image, nodeId }: ReplicaView, round: Round): void {
+    const absence = this.#absences.get(partition) ?? { stage: 'back', askedInEpoch: -1, hasLed: false, isPaused: false }
+    this.#absences.set(partition, absence)
+    absence.stage = 'leaving'
+    absence.askedInEpoch = image.partitionEpoch
+    absence.hasLed ||= image.leader === nodeId
+    round.left++
+    this.#parts.actions.mark(partition, isAccepted => {
+      if (isAccepted) absence.stage = 'away'
+      else this.#return(partition, absence)
+      this.checkSoon()
+    })
+  }
+
+  #return(partition: Partition, absence: Absence): void {
+    absence.stage = 'returning'
+    this.#parts.actions.unmark(partition, () => {
+      absence.stage = 'back'
+    })
+  }
+
+  /** Completes the return of a replica that has its real directory again. */
+  #settle(partition: Partition, absence: Absence, view: ReplicaView, round: Round): void {
+    const { nodeId, image } = view
+    if (isMarked(view)) return
+    if (isAwaited(view)) {
+      // The controller elects by the directories before an assignment, so only a second one makes the replica leader.
+      if (absence.askedInEpoch !== image.partitionEpoch) this.#return(partition, absence)
+      absence.askedInEpoch = image.partitionEpoch
+      return
+    }
+    if (this.#parts.standings.of(partition.directory) !== 'in') return
+    const wantsToLead = absence.hasLed && image.replicas[0] === nodeId && image.leader !== nodeId
+    if (wantsToLead && !image.isr.includes(nodeId)) return
+    if (wantsToLead) round.electing.push(partition)
+    this.#absences.delete(partition)
+  }
+
+  #pause(partition: Partition, absence: Absence, isPaused: boolean, round: Round): void {
+    if (absence.isPaused === isPaused) return
+    absence.isPaused = isPaused
+    if (isPaused) this.#parts.actions.stopFetching(partition)
+    else round.resuming.push(partition)
+  }
+
+  /** The controller has moved the leadership, but this broker cannot store the metadata that says so. */
+  #resign(partition: Partition): void {
+    this.#resigned.set(partition, partition.leaderEpoch)
+    this.#parts.actions.resign(partition)
+  }
+
+  #setWithdrawn(isWithdrawn: boolean): void {
+    if (isWithdrawn === this.#isWithdrawn) return
+    this.#isWithdrawn = isWithdrawn
+    const { logger, actions } = this.#parts
+    if (isWithdrawn) logger.warn({}, 'this broker cannot serve with its stalled directories: asking to be fenced')
+    actions.withdraw(isWithdrawn)
+  }
+}
+
+/** What one check has done, or does at its end for many replicas at once. */
+interface Round {
+  left: number
+  returned: number
+  /** Replicas that are not handed over. */
+  staying: number
+  readonly electing: Partition[]
+  readonly resuming: Partition[]
+}

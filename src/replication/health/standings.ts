@@ -1,0 +1,76 @@
+import type { Millis } from '../../runtime/ports.js'
+
+/**
+ * What the replicas of a log directory should do:
+ * - out: leave their ISRs, because the directory cannot serve them;
+ * - held: stay away for a while, because the directory may stall again;
+ * - in: serve.
+ */
+export type Standing = 'out' | 'held' | 'in'
+
+export interface StandingsParts<Directory> {
+  /** The directories of `log.dirs`. */
+  readonly data: readonly Directory[]
+  readonly metadata: Directory
+  /** When a directory stalled; Infinity if it is not stalled. */
+  readonly stalledAt: (directory: Directory) => Millis
+  /** `broker.session.timeout.ms` */
+  readonly sessionTimeoutMs: Millis
+}
+
+/** The hold time doubles with each stall, until the directory has served for FORGIVEN_MS. */
+const HOLD_MS_MIN: Millis = 5000
+const HOLD_MS_MAX: Millis = 300_000
+const FORGIVEN_MS: Millis = 600_000
+
+interface Hold {
+  ms: Millis
+  /** Infinity while the directory is out. */
+  until: Millis
+}
+
+/** Decides which log directories of a broker should serve, from their stalls. */
+export class Standings<Directory extends { readonly offline: Error | null }> {
+  /** The metadata directory, or every other one, has been stalled for a whole session. */
+  cannotServe = false
+  readonly #parts: StandingsParts<Directory>
+  readonly #holds = new Map<Directory, Hold>()
+  #now: Millis = 0
+
+  constructor(parts: StandingsParts<Directory>) {
+    this.#parts = parts
+  }
+
+  get isMetadataStalled(): boolean {
+    return this.#parts.stalledAt(this.#parts.metadata) !== Infinity
+  }
+
+  /** Whether a standing may change without another stall. */
+  get isChanging(): boolean {
+    return this.isMetadataStalled || this.#parts.data.some(directory => this.of(directory) !== 'in')
+  }
+
+  of(directory: Directory): Standing {
+    const until = this.#holds.get(directory)?.until ?? -Infinity
+    if (until === Infinity) return 'out'
+    return this.#now < until ? 'held' : 'in'
+  }
+
+  update(now: Millis): void {
+    const { data, metadata, stalledAt, sessionTimeoutMs } = this.#parts
+    this.#now = now
+    const isLong = (directory: Directory): boolean => now - stalledAt(directory) >= sessionTimeoutMs
+    const online = data.filter(({ offline }) => offline === null)
+    this.cannotServe = isLong(metadata) || (online.length > 0 && online.every(isLong))
+    for (const directory of data) {
+      const hold = this.#holds.get(directory)
+      const isOut = this.cannotServe || stalledAt(directory) !== Infinity
+      if (isOut === (hold?.until === Infinity)) continue
+      if (isOut) {
+        const isRepeated = hold !== undefined && now - hold.until < FORGIVEN_MS
+        const ms = isRepeated ? Math.min(hold.ms * 2, HOLD_MS_MAX) : HOLD_MS_MIN
+        this.#holds.set(directory, { ms, until: Infinity })
+      } else hold!.until = now + hold!.ms
+    }
+  }
+}
