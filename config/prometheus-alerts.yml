@@ -104,6 +104,28 @@ groups:
           description: >-
             The node's log names the directory and the error. Free, repair or replace the disk, then restart the node.
 
+      - alert: OttlaLogDirectoryStalled
+        expr: ottla_log_directory_state == 2 or increase(ottla_log_directory_stalls_total[5m]) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $labels.directory }} on {{ $labels.instance }} is stalled, or was in the last five minutes.
+          description: >-
+            Check the volume and the kernel log of the machine. Other brokers take over the partitions that have another
+            in-sync replica, and hand them back when the disk has recovered. A restart does not help.
+
+      - alert: OttlaLogDirectorySlow
+        expr: avg_over_time(ottla_log_directory_state[10m]) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.directory }} on {{ $labels.instance }} is slow most of the time.
+          description: >-
+            ottla_log_directory_io_seconds_bucket shows which operations wait. Give the volume more throughput and IOPS, move
+            partitions to other disks, or throttle reassignments and consumers of old records.
+
       - alert: OttlaDiskAlmostFull
         expr: ottla_log_directory_free_bytes / ottla_log_directory_capacity_bytes < 0.1
         for: 5m

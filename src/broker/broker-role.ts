@@ -17,6 +17,7 @@ import { registryFeatures } from '../metadata/registry-topics.js'
 import { registeredFeatures } from '../metadata/supported-features.js'
 import type { ControllerChannel, LocalRequests } from '../peers/controller-channel.js'
 import type { Forwarder } from '../peers/forwarder.js'
+import type { RaftDriver } from '../raft/driver.js'
 import type { ClusterLink } from '../replication/cluster-link.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
 import { Standings } from '../replication/health/standings.js'
@@ -58,6 +59,7 @@ export interface BrokerRoleParts {
   readonly clusterId: string
   readonly incarnationId: string
   readonly publisher: MetadataPublisher
+  readonly quorum: Pick<RaftDriver, 'waitsForDisk'>
   readonly dynamic: DynamicConfig
   readonly turn: Turn
   readonly pool: BufferPool
@@ -181,6 +183,7 @@ export class BrokerRole {
       topicMaker: this.#topicMaker,
       producerIds: this.#producerIds,
       replicas: this.replicas,
+      watches: this.#parts.watches,
       groups: this.groups,
       consumerGroups: this.#consumerGroups,
       streamsTopics: new StreamsTopics(this.#topicMaker, ports.clock),
@@ -323,11 +326,12 @@ export class BrokerRole {
   }
 
   #makeStalls(): ClusterLink['stalls'] {
-    const { config, directories, watches } = this.#parts
+    const { config, directories, watches, quorum } = this.#parts
     if (config.get('log.dir.stall.timeout.ms') === 0) return undefined
     const standings = new Standings({
       ...directories,
       stalledAt: directory => watches.stalledAt(directory),
+      metadataWaitsForDisk: () => quorum.waitsForDisk,
       sessionTimeoutMs: config.get('broker.session.timeout.ms'),
     })
     return { standings, withdraw: isWithdrawn => this.lifecycle.setWithdrawn(isWithdrawn) }

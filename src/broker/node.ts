@@ -379,6 +379,7 @@ export class Node {
       clusterId: this.clusterId,
       incarnationId,
       publisher: this.#publisher,
+      quorum: this.#quorum,
       dynamic: this.#dynamic,
       turn: this.#turn,
       pool: this.#pool,

@@ -1,5 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
+import { healthOf, type ToldHealth } from '../replication/health/health-tag.js'
+import { counted } from '../runtime/counted.js'
 import { type Finding, Skipped } from './finding.js'
 
 const MIB = 1048576
@@ -9,7 +11,8 @@ const FREE_BYTES_MIN = 5120 * MIB
 
 export function* diskFindings(nodeId: number, { results }: DescribeLogDirsResponse): Generator<Finding> {
   if (results.length === 0) throw new Skipped('needs the permission Describe on the cluster')
-  for (const { errorCode, logDir, totalBytes = -1, usableBytes = -1 } of results) {
+  for (const result of results) {
+    const { errorCode, logDir, totalBytes = -1, usableBytes = -1 } = result
     const subject = `The log directory ${logDir} of broker ${nodeId}`
     if (errorCode !== ErrorCode.NONE) {
       yield {
@@ -26,6 +29,27 @@ export function* diskFindings(nodeId: number, { results }: DescribeLogDirsRespon
         fix: 'Enlarge the disk. To delete old records instead, set on the largest topics:',
         settings: { 'retention.bytes': '<bytes to keep in each partition>' },
       }
+    }
+    const health = healthOf(result)
+    if (health !== null) yield* healthFindings(subject, health)
+  }
+}
+
+function* healthFindings(subject: string, { state, handedOver }: ToldHealth): Generator<Finding> {
+  const away = handedOver === 0 ? '' : ` It has handed over ${counted(handedOver, 'replica')}.`
+  if (state === 'stalled') {
+    yield {
+      id: 'disk-stalled',
+      severity: 'error',
+      problem: `${subject} is stalled: its disk does not respond.${away}`,
+      fix: 'Check the volume and the kernel log of that machine. The replicas return by themselves when the disk does.',
+    }
+  } else if (state === 'slow' || handedOver > 0) {
+    yield {
+      id: 'disk-slow',
+      severity: 'warning',
+      problem: `${subject} ${state === 'slow' ? 'is slow' : 'has recovered from a stall'}.${away}`,
+      fix: 'If this lasts, give the volume more throughput and IOPS, or move partitions to other disks.',
     }
   }
 }

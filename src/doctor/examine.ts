@@ -4,6 +4,7 @@ import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { ConfigMap } from '../config/layers.js'
 import { addressText } from '../kafka-client/address-text.js'
 import { UnsupportedVersionError } from '../peers/versioned-peer.js'
+import { ASK_FOR_HEALTH } from '../replication/health/health-tag.js'
 import { counted } from '../runtime/counted.js'
 import { keepProcessAlive, startTimer } from '../runtime/node/real-time.js'
 import type { Millis } from '../runtime/ports.js'
@@ -160,7 +161,8 @@ class Examination {
   async disks(): Promise<string> {
     const reached = this.#brokers.filter(({ link }) => link !== null)
     if (reached.length === 0) throw new Skipped('no broker was reached')
-    const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, { topics: [] })))
+    const request = { topics: [], ...ASK_FOR_HEALTH }
+    const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, request)))
     for (const [index, { nodeId }] of reached.entries()) this.findings.push(...diskFindings(nodeId, responses[index]!))
     return `log directories of ${counted(reached.length, 'broker')}`
   }

@@ -30,6 +30,8 @@ export const FINDING_IDS = [
   'client-options',
   'disk-offline',
   'disk-full',
+  'disk-stalled',
+  'disk-slow',
   'no-controller',
   'voter-behind',
   'clock',

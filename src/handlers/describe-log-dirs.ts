@@ -3,12 +3,15 @@ import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages
 import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
+import type { DirectoryWatches } from '../replication/health/directory-watches.js'
+import { asksForHealth, healthFields } from '../replication/health/health-tag.js'
 import type { Partition } from '../replication/partition.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { clusterHandler } from '../request/handler.js'
 
 export interface DescribeLogDirsServices {
   readonly replicas: ReplicaManager
+  readonly watches?: Pick<DirectoryWatches, 'stateOf'>
 }
 
 interface DescribedPartition {
@@ -22,15 +25,22 @@ interface DescribedPartition {
  * DescribeLogDirs 1-5.
  * Behaviour: returns the log directories of this broker by absolute path, with all replicas or the requested ones. A
  *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory.
+ *            On request, a tagged field says whether a directory is slow or stalled (not in Kafka).
  * Needs:     DESCRIBE on the cluster.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
  */
 export const describeLogDirs = clusterHandler(
   DescribeLogDirs,
   'DESCRIBE',
-  ({ replicas }: DescribeLogDirsServices, { topics }) => {
-    const isWanted = filterOf(topics)
-    return { results: replicas.directories.map(directory => describe(replicas, directory, isWanted)) }
+  ({ replicas, watches }: DescribeLogDirsServices, request) => {
+    const isWanted = filterOf(request.topics)
+    const results = replicas.directories.map(directory => {
+      const result = describe(replicas, directory, isWanted)
+      if (watches === undefined || !asksForHealth(request)) return result
+      const handedOver = replicas.cluster?.handOver?.countIn(directory) ?? 0
+      return { ...result, ...healthFields({ state: watches.stateOf(directory), handedOver }) }
+    })
+    return { results }
   },
 )
 

@@ -3,7 +3,7 @@ import type { NodeParts } from '../broker/node-parts.js'
 
 /** Why a node is not ready. Anybody can read it, so it has no names, paths or addresses. */
 export interface Reason {
-  readonly code: 'starting' | 'stopping' | 'failed' | 'no-controller' | 'fenced'
+  readonly code: 'starting' | 'stopping' | 'failed' | 'no-controller' | 'fenced' | 'disk-stalled'
   readonly message: string
 }
 
@@ -16,6 +16,10 @@ const NO_CONTROLLER: Reason = {
 const FENCED: Reason = {
   code: 'fenced',
   message: 'the controller has fenced this broker: check its load and its connection to the controller',
+}
+const DISK_STALLED: Reason = {
+  code: 'disk-stalled',
+  message: 'a log directory has stalled: check its disk, which the log and the metrics of this node name',
 }
 
 /** Decides whether a node is alive and ready. */
@@ -53,6 +57,7 @@ export class Health {
     if (!isServing) reasons.push(starting(stepOf(parts)))
     else if (!this.hasStarted) reasons.push(starting('applying the seed'))
     else if (state !== undefined && parts.image().cluster.broker(nodeId)?.fenced !== false) reasons.push(FENCED)
+    if (parts.watches.isAnyStalled) reasons.push(DISK_STALLED)
     // Nodes that are only brokers serve their partitions without a controller, so they must not all become unready.
     if (broker.activeControllerId === -1 && (!isServing || parts.controller !== null)) reasons.push(NO_CONTROLLER)
     return reasons

@@ -1,6 +1,7 @@
 /**
- * All metrics. Those that end with `_total` are counters, the others gauges. Names with `kafka_` are those of the JMX
- * exporter's example rules for Kafka, or of kafka_exporter for groups.
+ * All metrics. Those that end with `_total` are counters, and those that end with `_seconds_bucket`, `_seconds_sum` and
+ * `_seconds_count` form a histogram. The others are gauges. Names with `kafka_` are those of the JMX exporter's example
+ * rules for Kafka, or of kafka_exporter for groups.
  */
 export const METRICS = {
   // The node
@@ -55,6 +56,19 @@ export const METRICS = {
   kafka_log_logmanager_offlinelogdirectorycount: metric('Failed log directories.'),
   ottla_log_directory_capacity_bytes: metric('Size of the file system.', 'directory'),
   ottla_log_directory_free_bytes: metric('Usable space on the file system.', 'directory'),
+  ottla_log_directory_state: metric('0 healthy, 1 slow, 2 stalled.', 'directory'),
+  ottla_log_directory_stalls_total: metric('Times that the directory stalled.', 'directory'),
+  ottla_log_directory_handed_over_replicas: metric('Replicas that left their ISR because of a stall.', 'directory'),
+  ottla_log_directory_queue_operations: metric('Operations that wait or run.', 'directory'),
+  ottla_log_directory_queue_bytes: metric('Bytes that are not written yet.', 'directory'),
+  ottla_log_directory_io_seconds_bucket: metric(
+    'Duration of operations off the event loop: write, read, sync, probe.',
+    'directory',
+    'kind',
+    'le',
+  ),
+  ottla_log_directory_io_seconds_sum: metric('Sum of these durations.', 'directory', 'kind'),
+  ottla_log_directory_io_seconds_count: metric('Number of these operations.', 'directory', 'kind'),
 
   // Traffic
   kafka_server_brokertopicmetrics_messagesin_total: metric('Records appended as leader.', 'topic'),
@@ -151,7 +165,12 @@ export function definitionOf(metric: MetricName | Metric): Metric {
 export type Steps = Generator<void, void, void>
 
 export function isCounter(name: string): boolean {
-  return name.endsWith('_total')
+  return name.endsWith('_total') || histogramOf(name) !== undefined
+}
+
+/** The histogram of which a metric is a part. */
+export function histogramOf(name: string): string | undefined {
+  return name.startsWith('ottla_') ? /^(.*_seconds)_(?:bucket|sum|count)$/.exec(name)?.[1] : undefined
 }
 
 function metric(help: string, ...labels: readonly string[]) {

@@ -1,7 +1,7 @@
 import type { NodeParts } from '../broker/node-parts.js'
 import type { LifecycleState } from '../metadata/broker-lifecycle.js'
 import type { Report } from './catalog.js'
-import { labelOf } from './label.js'
+import { reportDisks } from './disk-metrics.js'
 
 /** The numbers of Kafka's BrokerState. */
 const BROKER_STATES: Readonly<Record<LifecycleState, number>> = {
@@ -35,19 +35,4 @@ export function reportNode(parts: NodeParts, report: Report): void {
   report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.written, 'written')
   report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.failed, 'failed')
   report('ottla_client_metrics_dropped_total', broker.telemetry.metrics?.dropped ?? 0)
-}
-
-function reportDisks({ directories, ports }: NodeParts, report: Report): void {
-  const online = directories.all.filter(({ offline }) => offline === null)
-  report('kafka_log_logmanager_offlinelogdirectorycount', directories.all.length - online.length)
-  for (const { path, absolutePath } of online) {
-    try {
-      // This does not call LogDirectory.space, because a failure there would take the directory offline.
-      const { totalBytes, usableBytes } = ports.disk.space(path)
-      report('ottla_log_directory_capacity_bytes', totalBytes, labelOf(absolutePath))
-      report('ottla_log_directory_free_bytes', usableBytes, labelOf(absolutePath))
-    } catch (error) {
-      ports.logger.debug({ err: error, directory: path }, 'cannot read the free space')
-    }
-  }
 }

@@ -1,4 +1,4 @@
-import { definitionOf, isCounter, type SeriesTarget } from './catalog.js'
+import { definitionOf, histogramOf, isCounter, type SeriesTarget } from './catalog.js'
 
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 /** Text becomes bytes in pieces of this length, so that no step is long and the heap stays small. */
@@ -10,10 +10,13 @@ export class PrometheusText {
 
   readonly report: SeriesTarget = (metric, value, ...labels) => {
     const { name, help, labels: names } = definitionOf(metric)
-    let text = this.#metrics.get(name)
+    const histogram = histogramOf(name)
+    const family = histogram ?? name
+    let text = this.#metrics.get(family)
     if (text === undefined) {
-      text = { pieces: [], rest: `# HELP ${name} ${help}\n# TYPE ${name} ${isCounter(name) ? 'counter' : 'gauge'}\n` }
-      this.#metrics.set(name, text)
+      const type = histogram !== undefined ? 'histogram' : isCounter(name) ? 'counter' : 'gauge'
+      text = { pieces: [], rest: `# HELP ${family} ${help}\n# TYPE ${family} ${type}\n` }
+      this.#metrics.set(family, text)
     }
     const pairs = labels.map((label, i) => `${names[i]}="${escaped(label)}"`)
     text.rest += pairs.length === 0 ? `${name} ${value}\n` : `${name}{${pairs.join(',')}} ${value}\n`

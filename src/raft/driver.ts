@@ -153,6 +153,11 @@ export class RaftDriver implements MetadataLog {
     return this.#lastHeardLeader
   }
 
+  /** Whether this node learns no metadata before its disk has caught up. */
+  get waitsForDisk(): boolean {
+    return this.#raft.waitsForDisk
+  }
+
   /** Whether most voters refuse connections. Nothing can be committed until some of them are back. */
   get isMajorityGone(): boolean {
     return this.#refusals.isMajorityGone(this.#raft.voters)

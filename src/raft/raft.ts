@@ -102,6 +102,13 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     return this.#core.role.name === 'leader' && this.#core.epoch === epoch
   }
 
+  /** Whether this node takes no records from the leader before its disk has caught up. */
+  get waitsForDisk(): boolean {
+    const { role, disk } = this.#core
+    const snapshot = role.name === 'follower' ? role.snapshot : null
+    return disk.isFull || (snapshot !== null && snapshot.position === snapshot.size)
+  }
+
   /** Whether the machine still waits for the response to a call. */
   awaits(correlationId: number): boolean {
     return this.#core.connections.find(correlationId) !== undefined

@@ -5,7 +5,8 @@ import type { Millis } from '../../runtime/ports.js'
  *   healthy --an operation waits for SLOW_MS--> slow --no progress within the limit--> stalled
  *      ^-------none did for RECOVERY_MS--------'  ^------------operations complete-------'
  */
-export type DirectoryState = 'healthy' | 'slow' | 'stalled'
+export const DIRECTORY_STATES = ['healthy', 'slow', 'stalled'] as const
+export type DirectoryState = (typeof DIRECTORY_STATES)[number]
 
 /** The time between two ticks while the directory is in use, and while it is idle. */
 const TICK_MS: Millis = 50

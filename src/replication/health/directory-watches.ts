@@ -21,7 +21,7 @@ const REPORTED_STALL_MS: Millis = 2000
 const STOP_STALL_MS: Millis = 3000
 const STOP_CHECK_MS: Millis = 100
 
-/** The watches of a node. A directory in the inline mode has none, and always counts as healthy. */
+/** The watches of a node. That of a directory in the inline mode does not run, so the directory counts as healthy. */
 export class DirectoryWatches {
   readonly #watches = new Map<LogDirectory, DirectoryWatch>()
   readonly #clock: Clock
@@ -30,30 +30,33 @@ export class DirectoryWatches {
     this.#clock = parts.clock
     const limitMs = stallTimeoutMs || REPORTED_STALL_MS
     for (const directory of directories) {
-      if (directory.io.mode === 'inline') continue
       this.#watches.set(directory, new DirectoryWatch({ ...parts, directory, limitMs }))
     }
   }
 
   start(): void {
-    for (const watch of this.#watches.values()) watch.start()
+    for (const [{ io }, watch] of this.#watches) if (io.mode !== 'inline') watch.start()
   }
 
   close(): void {
     for (const watch of this.#watches.values()) watch.close()
   }
 
-  of(directory: LogDirectory): DirectoryWatch | undefined {
-    return this.#watches.get(directory)
+  get isAnyStalled(): boolean {
+    return [...this.#watches.values()].some(({ state }) => state === 'stalled')
+  }
+
+  of(directory: LogDirectory): DirectoryWatch {
+    return this.#watches.get(directory)!
   }
 
   stateOf(directory: LogDirectory): DirectoryState {
-    return this.of(directory)?.state ?? 'healthy'
+    return this.of(directory).state
   }
 
   /** When the directory stalled; Infinity if it is not stalled. */
   stalledAt(directory: LogDirectory): Millis {
-    return this.of(directory)?.stalledAt ?? Infinity
+    return this.of(directory).stalledAt
   }
 
   /**
@@ -61,7 +64,7 @@ export class DirectoryWatches {
    * has ended, and rejects if it fails before.
    */
   async unlessStalled(directory: LogDirectory, step: Promise<unknown>): Promise<boolean> {
-    let hasEnded = !this.#watches.has(directory)
+    let hasEnded = directory.io.mode === 'inline'
     const end = (): void => void (hasEnded = true)
     const ended = step.then(end, end)
     while (!hasEnded) {

@@ -43,6 +43,8 @@ interface Absence {
   stage: Stage
   /** The partition epoch on which the last request was based. Each epoch causes at most one request. */
   askedInEpoch: number
+  /** When the controller accepted that the replica leaves. */
+  leftAt: Millis
   /** The replica gave up a leadership, which it takes back. */
   hasLed: boolean
   isPaused: boolean
@@ -50,6 +52,8 @@ interface Absence {
 
 /** How often the replicas are compared with the metadata while a directory is out, or a replica is not back. */
 const CHECK_MS: Millis = 200
+/** How long a replica waits for the metadata that ends the leadership which it gave up. */
+const RESIGN_MS: Millis = 1000
 
 /**
  * Hands the replicas of a stalled log directory over to other brokers, and takes them back.
@@ -74,7 +78,7 @@ export class HandOver {
 
   /** Whether this broker knows that its metadata names the wrong leaders, and cannot update it. */
   get isMetadataOutdated(): boolean {
-    return this.#resigned.size > 0 || (this.#isWithdrawn && this.#parts.standings.isMetadataStalled)
+    return this.#resigned.size > 0 || (this.#isWithdrawn && this.#parts.standings.isMetadataStuck)
   }
 
   /** Whether the controller has, or is about to get, LOST as the directory of the replica. */
@@ -98,7 +102,7 @@ export class HandOver {
 
   /** Takes back a replica that an earlier process of this broker handed over. */
   adopt(partition: Partition): void {
-    this.#absences.set(partition, { stage: 'away', askedInEpoch: -1, hasLed: false, isPaused: false })
+    this.#absences.set(partition, newAbsence('away'))
     this.checkSoon()
   }
 
@@ -157,7 +161,7 @@ export class HandOver {
   }
 
   #checkOne(partition: Partition, view: ReplicaView, round: Round): void {
-    const { standings } = this.#parts
+    const { standings, clock } = this.#parts
     const standing = standings.of(partition.directory)
     const absence = this.#absences.get(partition)
     const { partitionEpoch, isr } = view.image
@@ -174,19 +178,20 @@ export class HandOver {
       } else if (leaves && isMarked(view) && isr.includes(view.nodeId)) {
         // Kafka's leaders add a marked replica to the ISR if it still fetches.
         this.#leave(partition, view, round)
-      } else if (partition.isLeader && standings.isMetadataStalled) this.#resign(partition)
+      } else if (partition.isLeader && clock.now() - absence.leftAt >= RESIGN_MS) this.#resign(partition)
     }
     if (absence !== undefined) this.#pause(partition, absence, standing === 'out' && isMarked(view), round)
   }
 
   #leave(partition: Partition, { image, nodeId }: ReplicaView, round: Round): void {
-    const absence = this.#absences.get(partition) ?? { stage: 'back', askedInEpoch: -1, hasLed: false, isPaused: false }
+    const absence = this.#absences.get(partition) ?? newAbsence('back')
     this.#absences.set(partition, absence)
     absence.stage = 'leaving'
     absence.askedInEpoch = image.partitionEpoch
     absence.hasLed ||= image.leader === nodeId
     round.left++
     this.#parts.actions.mark(partition, isAccepted => {
+      absence.leftAt = this.#parts.clock.now()
       if (isAccepted) absence.stage = 'away'
       else this.#return(partition, absence)
       this.checkSoon()
@@ -224,7 +229,7 @@ export class HandOver {
     else round.resuming.push(partition)
   }
 
-  /** The controller has moved the leadership, but this broker cannot store the metadata that says so. */
+  /** The controller has moved the leadership, but the metadata that says so does not arrive. */
   #resign(partition: Partition): void {
     this.#resigned.set(partition, partition.leaderEpoch)
     this.#parts.actions.resign(partition)
@@ -237,6 +242,10 @@ export class HandOver {
     if (isWithdrawn) logger.warn({}, 'this broker cannot serve with its stalled directories: asking to be fenced')
     actions.withdraw(isWithdrawn)
   }
+}
+
+function newAbsence(stage: Stage): Absence {
+  return { stage, askedInEpoch: -1, leftAt: Infinity, hasLed: false, isPaused: false }
 }
 
 /** What one check has done, or does at its end for many replicas at once. */

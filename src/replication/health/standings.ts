@@ -14,6 +14,8 @@ export interface StandingsParts<Directory> {
   readonly metadata: Directory
   /** When a directory stalled; Infinity if it is not stalled. */
   readonly stalledAt: (directory: Directory) => Millis
+  /** Whether the node learns no metadata before its disk has caught up. Until then, it applies it from memory. */
+  readonly metadataWaitsForDisk: () => boolean
   /** `broker.session.timeout.ms` */
   readonly sessionTimeoutMs: Millis
 }
@@ -31,7 +33,7 @@ interface Hold {
 
 /** Decides which log directories of a broker should serve, from their stalls. */
 export class Standings<Directory extends { readonly offline: Error | null }> {
-  /** The metadata directory, or every other one, has been stalled for a whole session. */
+  /** For a whole session, all directories have been stalled, or that of the metadata log, which takes no more. */
   cannotServe = false
   readonly #parts: StandingsParts<Directory>
   readonly #holds = new Map<Directory, Hold>()
@@ -41,13 +43,18 @@ export class Standings<Directory extends { readonly offline: Error | null }> {
     this.#parts = parts
   }
 
-  get isMetadataStalled(): boolean {
+  /** The metadata of this node stands still because of its disk. */
+  get isMetadataStuck(): boolean {
+    return this.#isMetadataStalled && this.#parts.metadataWaitsForDisk()
+  }
+
+  get #isMetadataStalled(): boolean {
     return this.#parts.stalledAt(this.#parts.metadata) !== Infinity
   }
 
   /** Whether a standing may change without another stall. */
   get isChanging(): boolean {
-    return this.isMetadataStalled || this.#parts.data.some(directory => this.of(directory) !== 'in')
+    return this.#isMetadataStalled || this.#parts.data.some(directory => this.of(directory) !== 'in')
   }
 
   of(directory: Directory): Standing {
@@ -61,7 +68,7 @@ export class Standings<Directory extends { readonly offline: Error | null }> {
     this.#now = now
     const isLong = (directory: Directory): boolean => now - stalledAt(directory) >= sessionTimeoutMs
     const online = data.filter(({ offline }) => offline === null)
-    this.cannotServe = isLong(metadata) || (online.length > 0 && online.every(isLong))
+    this.cannotServe = (this.isMetadataStuck && isLong(metadata)) || (online.length > 0 && online.every(isLong))
     for (const directory of data) {
       const hold = this.#holds.get(directory)
       const isOut = this.cannotServe || stalledAt(directory) !== Infinity

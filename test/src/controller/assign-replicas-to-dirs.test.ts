@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
 import { assignReplicasToDirs } from '#src/controller/assign-replicas-to-dirs.js'
 import { createTopics } from '#src/controller/create-topics.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
@@ -41,6 +42,13 @@ test('a replica in an offline directory loses its leadership', () => {
   assert.deepEqual(assign(controller, 1, DirectoryId.LOST), [0, 2])
   const { leader, isr } = controller.image.topics.partition('t', 0)!
   assert.deepEqual([leader, isr], [2, [2]])
+})
+
+test('the last replica that could lead cannot be handed over', () => {
+  const controller = ready()
+  assign(controller, 1, DirectoryId.LOST)
+  assert.deepEqual(assign(controller, 2, DirectoryId.LOST), [ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE, 0])
+  assert.equal(controller.image.topics.partition('t', 0)!.leader, 2)
 })
 
 test('unknown partitions and replicas of other brokers are refused', () => {

@@ -10,6 +10,7 @@ test('the reasons follow the life of a node', async () => {
   const parts = {
     broker: { lifecycle },
     controller: null as object | null,
+    watches: { isAnyStalled: false },
     image: () => ({ cluster: { broker: () => registration } }),
   }
   let fail = (): void => {}
@@ -27,6 +28,9 @@ test('the reasons follow the life of a node', async () => {
   assert.match(health.whyNotReady()[0]!.message, /applying the seed/)
   health.onStarted()
   assert.deepEqual(codes(), [], 'a node that is only a broker needs no controller')
+  parts.watches.isAnyStalled = true
+  assert.deepEqual([codes(), health.whyNotAlive()], [['disk-stalled'], []])
+  parts.watches.isAnyStalled = false
   parts.controller = {}
   registration.fenced = true
   assert.deepEqual(codes(), ['fenced', 'no-controller'])

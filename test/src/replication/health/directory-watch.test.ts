@@ -1,0 +1,190 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { DirectoryWatch } from '#src/replication/health/directory-watch.js'
+import type { Clock } from '#src/runtime/ports.js'
+import { type DirectoryIo, type IoKind, inlineIo } from '#storage/directory-io.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { SimDisk } from '../../../support/sim-disk.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
+
+/** A watch on a directory whose operations take as long as the test says. */
+async function watched() {
+  const clock = new VirtualClock()
+  const logger = keepingLogger()
+  const running = new Set<{ kind: IoKind; since: number; end: () => void }>()
+  const since = (kind: IoKind) => Math.min(...[...running].filter(one => one.kind === kind).map(one => one.since))
+  const device = { probeMs: 1, probes: 0, timersLateMs: 0 }
+  const run = (kind: IoKind, ms: number, then = () => {}): void => {
+    const end = (): void => {
+      if (!running.delete(operation)) return
+      io.onTime?.(kind, clock.now() - operation.since)
+      then()
+    }
+    const operation = { kind, since: clock.now(), end }
+    running.add(operation)
+    clock.at(clock.now() + ms, end)
+  }
+  const io: DirectoryIo = {
+    ...inlineIo(new SimDisk()),
+    get load() {
+      const times = { writingSince: since('write'), readingSince: since('read'), probingSince: since('probe') }
+      return { operations: running.size, bytes: 0, completedAt: 0, ...times }
+    },
+    probe: async () => {
+      if (since('probe') !== Infinity) return
+      device.probes++
+      run('probe', device.probeMs)
+    },
+  }
+  const directory = { path: '/data', io, offline: null as Error | null, isClosed: false, bytesAppended: 0 }
+  const timers: Clock = {
+    now: () => clock.now(),
+    wallTime: () => clock.wallTime(),
+    soon: wake => clock.soon(wake),
+    at: (deadline, wake) => clock.at(deadline + device.timersLateMs, wake),
+  }
+  const changes: string[] = []
+  const onStallChange = () => changes.push(watch.state)
+  const watch = new DirectoryWatch({ directory, clock: timers, logger, limitMs: 2000, onStallChange })
+  const repeat = (kind: IoKind, ms: number): void => run(kind, ms, () => repeat(kind, ms))
+  const append = (): void => {
+    directory.bytesAppended++
+    clock.at(clock.now() + 20, append)
+  }
+  const recover = (): void => {
+    device.probeMs = 1
+    for (const { end } of [...running]) end()
+  }
+  watch.start()
+  await clock.advance(10)
+  /** Starts steady appends, of which the first is queued. */
+  const use = async (): Promise<void> => {
+    append()
+    run('write', 1)
+    await clock.advance(500)
+  }
+  return { clock, logger, device, directory, io, watch, changes, run, repeat, recover, use }
+}
+
+test('an idle directory is probed once a second, and queues appends until a fresh probe is answered', async () => {
+  const { clock, device, io, run } = await watched()
+  await clock.advance(5000)
+  assert.deepEqual([device.probes, io.isSlow], [6, true])
+  run('write', 1)
+  await clock.advance(1)
+  assert.deepEqual([device.probes, io.isSlow], [7, true])
+  await clock.advance(1)
+  assert.equal(io.isSlow, false)
+  await clock.advance(300)
+  assert.equal(io.isSlow, true)
+})
+
+test('a device that stands still makes appends queue within 150 ms, is stalled at the limit, and recovers', async () => {
+  const { clock, logger, device, io, watch, changes, recover, use } = await watched()
+  await use()
+  assert.deepEqual([io.isSlow, watch.state], [false, 'healthy'])
+  device.probeMs = Infinity
+  await clock.advance(150)
+  assert.equal(io.isSlow, true)
+  await clock.advance(1800)
+  assert.equal(watch.state, 'slow')
+  await clock.advance(150)
+  assert.equal(watch.state, 'stalled')
+  recover()
+  await clock.advance(1000)
+  assert.equal(watch.state, 'stalled')
+  await clock.advance(1000)
+  assert.deepEqual([io.isSlow, watch.state], [true, 'slow'])
+  await clock.advance(4000)
+  assert.deepEqual([io.isSlow, watch.state, changes], [false, 'healthy', ['stalled', 'slow']])
+  assert.deepEqual(
+    logger.lines.map(({ level }) => level),
+    ['info', 'warn', 'info'],
+  )
+})
+
+test('a device that answers one probe in three seconds stays stalled', async () => {
+  const { clock, device, changes, use } = await watched()
+  await use()
+  device.probeMs = 3000
+  await clock.advance(30_000)
+  assert.deepEqual(changes, ['stalled'])
+})
+
+test('writes to the page cache do not hide a stall', async () => {
+  for (const [hasStuckWrite, ms] of [
+    [true, 2100],
+    [false, 4100],
+  ] as const) {
+    const { clock, device, watch, run, repeat, use } = await watched()
+    await use()
+    device.probeMs = Infinity
+    repeat('write', 10)
+    if (hasStuckWrite) run('write', Infinity)
+    await clock.advance(ms - 200)
+    assert.equal(watch.state, 'slow')
+    await clock.advance(200)
+    assert.equal(watch.state, 'stalled')
+  }
+})
+
+test('a frozen file system that answers probes is stalled at twice the limit', async () => {
+  const { clock, watch, run, use } = await watched()
+  await use()
+  run('write', Infinity)
+  await clock.advance(3900)
+  assert.equal(watch.state, 'slow')
+  await clock.advance(200)
+  assert.equal(watch.state, 'stalled')
+})
+
+test('a saturated device is only slow, also if writes and syncs take seconds', async () => {
+  for (const [probeMs, syncMs] of [
+    [300, 20_000],
+    [5, 3000],
+  ] as const) {
+    const { clock, logger, device, watch, changes, repeat, use } = await watched()
+    await use()
+    device.probeMs = probeMs
+    repeat('write', 8000)
+    repeat('sync', syncMs)
+    await clock.advance(20_000)
+    assert.deepEqual([watch.state, changes, logger.lines.length], ['slow', [], 1])
+  }
+})
+
+test('a busy or frozen event loop does not look like a slow disk, and does not hide a stalled one', async () => {
+  const { clock, device, watch, logger, io, use } = await watched()
+  await use()
+  for (const turnMs of [300, 10_000]) {
+    // A probe needs a turn of the loop for each of its three steps.
+    device.timersLateMs = turnMs
+    device.probeMs = 3.5 * turnMs
+    await clock.advance(8 * turnMs)
+    assert.deepEqual([watch.state, logger.lines, io.isSlow], ['healthy', [], false])
+  }
+  device.timersLateMs = 300
+  device.probeMs = Infinity
+  await clock.advance(50_000)
+  assert.equal(watch.state, 'stalled')
+})
+
+test('appends stay queued for a second after one has blocked', async () => {
+  const { clock, io, watch, use } = await watched()
+  await use()
+  io.isSlow = true
+  io.onTime!('write', 60)
+  await clock.advance(900)
+  assert.deepEqual([io.isSlow, watch.state], [true, 'healthy'])
+  await clock.advance(200)
+  assert.equal(io.isSlow, false)
+})
+
+test('the watch of a directory that fails ends, and with it the stall', async () => {
+  const { clock, device, directory, changes, io } = await watched()
+  device.probeMs = Infinity
+  await clock.advance(4000)
+  directory.offline = new Error('failed')
+  await clock.advance(100)
+  assert.deepEqual([changes, io.onTime], [['stalled', 'healthy'], null])
+})

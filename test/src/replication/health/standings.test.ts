@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Standings } from '#src/replication/health/standings.js'
+
+function setUp() {
+  const make = () => ({ offline: null as Error | null, stalledAt: Infinity })
+  const [one, two, metadata] = [make(), make(), make()]
+  const quorum = { waitsForDisk: false }
+  const standings = new Standings({
+    data: [one, two],
+    metadata,
+    stalledAt: ({ stalledAt }) => stalledAt,
+    metadataWaitsForDisk: () => quorum.waitsForDisk,
+    sessionTimeoutMs: 9000,
+  })
+  const at = (now: number) => {
+    standings.update(now)
+    return [standings.of(one), standings.of(two), standings.cannotServe]
+  }
+  return { one, two, metadata, quorum, at }
+}
+
+test('the hold time doubles with each stall up to five minutes, and starts anew after ten calm minutes', () => {
+  const { one, at } = setUp()
+  let now = 0
+  const holdSeconds = (): number => {
+    one.stalledAt = now
+    assert.deepEqual(at(now), ['out', 'in', false])
+    one.stalledAt = Infinity
+    const from = now
+    while (at(now)[0] === 'held') now += 1000
+    return (now - from) / 1000
+  }
+  assert.deepEqual(Array.from({ length: 8 }, holdSeconds), [5, 10, 20, 40, 80, 160, 300, 300])
+  now += 600_000
+  assert.equal(holdSeconds(), 5)
+})
+
+test('a broker cannot serve when all its working directories have been stalled for a session', () => {
+  const { one, two, at } = setUp()
+  one.stalledAt = 0
+  assert.deepEqual(at(60_000), ['out', 'in', false])
+  two.stalledAt = 60_000
+  assert.deepEqual(at(68_000), ['out', 'out', false])
+  assert.deepEqual(at(69_000), ['out', 'out', true])
+  two.stalledAt = Infinity
+  two.offline = new Error('failed')
+  assert.equal(at(70_000)[2], true)
+})
+
+test('a stalled metadata directory matters only when the node can learn no more metadata', () => {
+  const { metadata, quorum, at } = setUp()
+  metadata.stalledAt = 0
+  assert.deepEqual(at(60_000), ['in', 'in', false])
+  quorum.waitsForDisk = true
+  assert.deepEqual(at(61_000), ['out', 'out', true])
+})
