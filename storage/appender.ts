@@ -40,6 +40,7 @@ export class Appender {
     batchCount: 0,
     isDuplicate: false,
     needsSync: false,
+    isQueued: false,
   }
   readonly #buffers: Buffer[] = []
   readonly #starts: number[] = []
@@ -52,6 +53,8 @@ export class Appender {
   #epochsBefore: EpochEntry[] | null = null
   #epoch = noEpoch
   #isReady = false
+  /** The next write only adds the staged batches to the queue of the directory. */
+  #isQueued = false
 
   constructor(state: LogState, syncer: Syncer) {
     this.#state = state
@@ -241,6 +244,8 @@ export class Appender {
   }
 
   #add(buffer: Buffer, start: number, end: number, stagedEnd: number, nowMs: number): void {
+    // Responses are composed before the write, so it has to be decided now whether they can be sent right after it.
+    if (this.#bytes === 0) this.#isQueued = this.#state.active.file.reserveInline?.() === false
     this.#buffers.push(buffer)
     this.#starts.push(start)
     this.#ends.push(end)
@@ -297,6 +302,7 @@ export class Appender {
     info.batchCount = batches
     info.isDuplicate = false
     info.needsSync = this.#stagedEnd - state.recoveryPoint >= state.config.flushMessages
+    info.isQueued = this.#isQueued && bytes > 0
     return info
   }
 

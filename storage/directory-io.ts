@@ -54,6 +54,8 @@ export interface DirectoryIo {
   isWritten(folder: string): boolean
   /** Resolves when the operations on a folder that were added so far have completed. Rejects with a disk error. */
   whenWritten(folder: string): Promise<void>
+  /** The same for all folders. */
+  whenAllWritten(): Promise<void>
   /** Whether `replaceFile`, `syncNow` or `syncDirectory` has returned for the folder but is still in the queue. */
   owesSync(folder: string): boolean
   /** Resolves when the queue is not full, or when the directory has failed. */
@@ -64,10 +66,14 @@ export interface DirectoryIo {
    * run again after any of its reads. Outside of this call, reads block. The inline mode never throws ColdRead.
    */
   withoutWaiting<T>(read: () => T): T
+  /** Lets code that must not be interrupted wait for the device, even inside `withoutWaiting`. */
+  blocking<T>(read: () => T): T
   /** Repeats `withoutWaiting` until it succeeds, and loads what is missing off the event loop. */
   read<T>(read: () => T): Promise<T>
   /** Makes the device answer a small read. At most one probe runs at a time. Never rejects. */
   probe(): Promise<void>
+  /** Drops the operations that have not started, as a crash would, and closes all files. */
+  abandon(): void
 }
 
 const done = Promise.resolve()
@@ -91,10 +97,13 @@ export function inlineIo(disk: Disk): DirectoryIo {
     onTime: null,
     isWritten: () => true,
     whenWritten: () => done,
+    whenAllWritten: () => done,
     owesSync: () => false,
     whenRoom: () => done,
     withoutWaiting: read => read(),
+    blocking: read => read(),
     read: async read => read(),
     probe: () => done,
+    abandon: () => {},
   }
 }

@@ -98,6 +98,8 @@ export interface File {
   readonly path: string
   /** The size of the file in bytes. The handle keeps track of it, because it is the only writer. */
   readonly size: number
+  /** The descriptor was closed to stay below the limit of open files, so the next call has to open the file again. */
+  readonly isEvicted?: boolean
   /** Reads up to `length` bytes at `position` into `target` at `offset`, and returns the number of bytes read. */
   readInto(target: Uint8Array, offset: number, length: number, position: number): number
   /** Reads up to `length` bytes at `position` into a fresh buffer; shorter at the end of the file. */
@@ -122,6 +124,11 @@ export interface File {
    * size if the system allows it.
    */
   append(chunks: readonly Uint8Array[]): void
+  /**
+   * For files whose appends go through a queue. Returns true if the next append will have reached the system when it
+   * returns. Nothing else may change the file before that append.
+   */
+  reserveInline?(): boolean
   /** Like `append` for the bytes `buffer[start, end)`, so that the caller need not create a view. */
   appendFrom(buffer: Uint8Array, start: number, end: number): void
   /** Overwrites bytes inside the file (indexes, never log data). */

@@ -185,8 +185,17 @@ export class IndexFile {
   #load(): void {
     this.#disown()
     this.#stored = Math.floor(Math.max(0, this.#home.disk.fileSize(this.#path)) / this.entryBytes)
-    if (this.#stored === 0 || !this.#isZero(this.#stored - 1)) return
-    // The file has entries followed by zeros. Search for the first entry that is all zeros.
+    try {
+      if (this.#stored > 0 && this.#isZero(this.#stored - 1)) this.#skipZeros()
+    } catch (error) {
+      // After a ColdRead, the next use starts again.
+      this.#stored = -1
+      throw error
+    }
+  }
+
+  /** The file has entries followed by zeros. Searches for the first entry that is all zeros. */
+  #skipZeros(): void {
     let low = 0
     let high = this.#stored - 1
     while (low < high) {

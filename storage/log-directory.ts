@@ -13,6 +13,7 @@ import { loadLog, newSegment, runToEnd } from './log-loader.js'
 import { LogState } from './log-state.js'
 import type { CreateLogOptions, RecoveryReport } from './log-types.js'
 import { type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.js'
+import { QueuedIo } from './queue/queued-io.js'
 import type { Removals } from './removals.js'
 
 export interface LogDirectoryOptions {
@@ -25,8 +26,8 @@ export interface LogDirectoryOptions {
   readonly onRestored?: (path: string, why: string) => void
   /** Records are assumed to be in the page cache until this many bytes were appended after them. Default: 1 GiB. */
   readonly recentBytesMax?: number
-  /** Default: inline. The other modes need `disk.threads` and the monotonic time, ms. */
-  readonly io?: { readonly mode: IoMode; readonly now: () => number }
+  /** The default mode is inline, and so is the mode on a disk without `threads`. The times are in ms. */
+  readonly io?: { readonly mode: IoMode; readonly now: () => number; readonly wallTime: () => number }
 }
 
 export interface LoadReport {
@@ -87,6 +88,8 @@ export class LogDirectory {
   readonly io: DirectoryIo
   readonly #environment: LogEnvironment
   readonly #disk: Disk
+  /** The disk without the queue. */
+  readonly #system: Disk
   readonly #lock: Lock
   readonly #ignoresCase: boolean
   readonly #logs = new Map<string, PartitionLog>()
@@ -103,11 +106,14 @@ export class LogDirectory {
   constructor(options: LogDirectoryOptions, lock: Lock) {
     this.path = options.path
     this.absolutePath = options.disk.absolute(options.path)
-    this.io = inlineIo(options.disk)
-    this.#disk = this.io.disk
+    this.#metaProperties = readMetaProperties(options.disk, options.path)
+    this.#cleanShutdown = readCleanShutdown(options.disk, options.path)
     this.#lock = lock
     this.#ignoresCase = ignoresCase(options.disk, options.path)
-    this.#checkpoints = new DirectoryCheckpoints(options.disk, options.path)
+    this.io = this.#openIo(options)
+    this.#disk = this.io.disk
+    this.#system = options.disk
+    this.#checkpoints = new DirectoryCheckpoints(this.#disk, options.path)
     this.#environment = new LogEnvironment({
       io: this.io,
       path: options.path,
@@ -117,8 +123,26 @@ export class LogDirectory {
       checkpointRecoveryPoints: () => this.#checkpoints.writeRecoveryPoints(this.#logs),
       cleanerOffsets: this.#checkpoints.cleanerOffsets,
     })
-    this.#metaProperties = readMetaProperties(options.disk, options.path)
-    this.#cleanShutdown = readCleanShutdown(options.disk, options.path)
+  }
+
+  #openIo({ disk, path, io }: LogDirectoryOptions): DirectoryIo {
+    if (io === undefined || io.mode === 'inline') return inlineIo(disk)
+    const threads = disk.threads?.() ?? null
+    if (threads === null) return inlineIo(disk)
+    return new QueuedIo({
+      ...io,
+      mode: io.mode,
+      system: disk,
+      threads,
+      path,
+      metadataFolder: folderName(metadataTopic, 0),
+      ignoresCase: this.#ignoresCase,
+      onFailure: error => {
+        // Errors that are not those of a disk are bugs, and end the process.
+        const failure = this.#environment.fail('a write', error)
+        if (!(failure instanceof LogError)) throw failure
+      },
+    })
   }
 
   get metaProperties(): MetaProperties | null {
@@ -145,8 +169,9 @@ export class LogDirectory {
     return this.#cleanShutdown?.brokerEpoch ?? -1
   }
 
+  /** Waits for the device, so call it before the node runs. */
   writeMetaProperties(properties: MetaProperties): void {
-    this.#guarded('writing meta.properties', () => writeMetaProperties(this.#disk, this.path, properties))
+    this.#guarded('writing meta.properties', () => writeMetaProperties(this.#system, this.path, properties))
     this.#metaProperties = { ...properties, version: 1 }
   }
 
@@ -342,6 +367,7 @@ export class LogDirectory {
       this.checkpoint()
       await this.checkpointHighWatermarks(highWatermarkOf)
       this.#guarded('writing the clean-shutdown marker', () => writeCleanShutdown(this.#disk, this.path, brokerEpoch))
+      await this.#whenWritten()
     } finally {
       this.abandon()
     }
@@ -352,6 +378,7 @@ export class LogDirectory {
     if (this.#isClosed) return
     this.#isClosed = true
     for (const log of this.#all()) log.release()
+    this.io.abandon()
     this.#lock.release()
   }
 
@@ -368,6 +395,11 @@ export class LogDirectory {
     }
     await Promise.all(Array.from({ length: closingMax }, worker))
     await this.#environment.syncNames()
+    await this.#whenWritten()
+  }
+
+  #whenWritten(): Promise<void> {
+    return this.#environment.guardedAsync(`closing ${this.path}`, () => this.io.whenAllWritten())
   }
 
   #guarded<T>(action: string, run: () => T): T {
@@ -446,7 +478,7 @@ export class LogDirectory {
       isClean: false,
     })
     this.#writeTopicId(state, options.topicId)
-    this.#environment.namesChanged()
+    state.folderChanged()
     return new PartitionLog(state)
   }
 
@@ -479,7 +511,7 @@ export class LogDirectory {
     this.#disk.rename(from, to)
     place.path = to
     this.removals.follow(from, to)
-    this.#environment.namesChanged()
+    log.state.folderChanged()
   }
 
   #freeName(topic: string, partition: number, folderState: FolderState, nowMs: number): string {

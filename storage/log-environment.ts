@@ -106,19 +106,18 @@ export class LogEnvironment {
     }
   }
 
-  /** Some changes of folder names are not on the device. */
-  get areNamesDirty(): boolean {
-    return this.#nameChanges !== this.#nameChangesSynced
+  /** Whether the changes of folder names up to the one with this number are on the device. */
+  areNamesSynced(changes: number): boolean {
+    return changes <= this.#nameChangesSynced
   }
 
-  /** Call this after a partition folder was created or renamed. */
-  namesChanged(): void {
-    this.#nameChanges++
+  /** Call this after a partition folder was created or renamed. Returns the number of the change. */
+  namesChanged(): number {
+    return ++this.#nameChanges
   }
 
-  /** Syncs all changes of folder names that were made before the call. */
-  async syncNames(): Promise<void> {
-    const changes = this.#nameChanges
+  /** Syncs the changes of folder names up to the one with this number, by default all. */
+  async syncNames(changes = this.#nameChanges): Promise<void> {
     while (this.#nameChangesSynced < changes) await (this.#folderSync ??= this.#syncFolderOnce())
   }
 

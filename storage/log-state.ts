@@ -61,6 +61,8 @@ export class LogState {
   /** Counts changes of file names in the folder, and those that are on the device. */
   #nameChanges = 0
   #nameChangesSynced = 0
+  /** The number that the directory gave to the last change of the folder's name. */
+  #folderChange = 0
   /** The recovery point in the checkpoint file. It must be lowered before the log is truncated below it. */
   checkpointedRecoveryPoint: number
   /** Snapshot files that are not synced yet. */
@@ -99,6 +101,20 @@ export class LogState {
   /** Call this after a file of the folder was created, renamed or removed. */
   namesChanged(): void {
     this.#nameChanges++
+  }
+
+  /** Call this after the folder itself was created or renamed. */
+  folderChanged(): void {
+    this.#folderChange = this.environment.namesChanged()
+  }
+
+  /** The name of the folder is not on the device. The names of other folders do not matter to this log. */
+  get isFolderDirty(): boolean {
+    return !this.environment.areNamesSynced(this.#folderChange)
+  }
+
+  syncFolder(): Promise<void> {
+    return this.environment.syncNames(this.#folderChange)
   }
 
   /** Syncs the file names. */
@@ -258,7 +274,7 @@ export class LogState {
    */
   distrust(): void {
     this.namesChanged()
-    this.environment.namesChanged()
+    this.folderChanged()
     this.isMetadataDurable = this.topicId === null
     this.unsyncedSnapshots = [...this.snapshots]
     this.#areEpochsDurable = false

@@ -52,6 +52,8 @@ export interface AppendInfo {
   isDuplicate: boolean
   /** `flush.messages` requires a `sync()` before the response. */
   needsSync: boolean
+  /** The batches go through the queue of the directory, so the response must wait for `whenWritten()`. */
+  isQueued: boolean
 }
 
 /**

@@ -13,6 +13,7 @@ import type {
   ReadResult,
   TimestampOffset,
 } from './log-types.js'
+import { Preparer } from './preparer.js'
 import { outOfRange, Reader } from './reader.js'
 import { deleteOldSegments, moveStart } from './retention.js'
 import { Syncer } from './syncer.js'
@@ -32,12 +33,14 @@ export class PartitionLog {
   readonly #appender: Appender
   readonly #syncer: Syncer
   readonly #reader: Reader
+  readonly #preparer: Preparer
 
   constructor(state: LogState) {
     this.state = state
     this.#syncer = new Syncer(state)
     this.#appender = new Appender(state, this.#syncer)
     this.#reader = new Reader(state, this.#appender)
+    this.#preparer = new Preparer(state)
   }
 
   get topic(): string {
@@ -85,7 +88,17 @@ export class PartitionLog {
    * LogError if that fails. Without this call, their first use reads them on the event loop.
    */
   prepare(): Promise<void> | null {
-    return null
+    return this.#preparer.prepare()
+  }
+
+  /** Like `prepare`, but loads only the leader epochs. */
+  prepareEpochs(): Promise<void> | null {
+    return this.#preparer.prepareEpochs()
+  }
+
+  /** Like `prepare`, for what `truncateTo(offset)` reads. */
+  prepareTruncation(offset: number): Promise<void> | null {
+    return this.#preparer.prepareTruncation(offset)
   }
 
   get config(): LogConfig {
@@ -133,6 +146,12 @@ export class PartitionLog {
     // An empty log has no epochs. Do not look for the file: a node may have thousands of empty logs.
     if (!state.areEpochsLoaded && state.logEndOffset === 0) return -1
     return state.epochs.latestEpoch
+  }
+
+  /** Whether `latestEpoch` and `endOffsetOf` need no read that `prepareEpochs` could spare them. */
+  get areEpochsLoaded(): boolean {
+    const { areEpochsLoaded, logEndOffset, environment } = this.state
+    return areEpochsLoaded || logEndOffset === 0 || environment.io.mode === 'inline'
   }
 
   /** Why the directory is offline; null while it works. */

@@ -57,6 +57,10 @@ export class NodeFile implements SystemFile, EvictableFile {
     table.open.add(this)
   }
 
+  get isEvicted(): boolean {
+    return this.#descriptor === noDescriptor
+  }
+
   readInto(target: Uint8Array, offset: number, length: number, position: number): number {
     const descriptor = this.#use()
     let done = 0

@@ -124,6 +124,21 @@ export class Segment implements IndexHome {
     this.#maxTimestamp = -1
   }
 
+  /** Reads all that an append needs to know about the segment. Can be repeated after a ColdRead. */
+  loadEnds(): void {
+    void [this.file.size, this.offsetIndex.count, this.timeIndex.lastTimestamp, this.maxTimestamp, this.firstTimestamp]
+  }
+
+  /** Reads all that a truncation to `offset` will read, so that it finds it cached. */
+  loadCut(offset: number): void {
+    if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
+    this.offsetIndex.slotOf(offset - 1)
+    if (this.#hasAbortedIndex) this.aborted.isSound()
+    const kept = this.timeIndex.countBelow(offset)
+    const cursor = this.#cursorAt(kept === 0 ? 0 : this.offsetIndex.lookup(this.timeIndex.offsetAt(kept - 1)))
+    while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset);
+  }
+
   /** Whether the indexes can store `lastOffset` relative to the base offset. */
   canHold(lastOffset: number): boolean {
     return lastOffset - this.baseOffset <= relativeOffsetMax
@@ -221,7 +236,7 @@ export class Segment implements IndexHome {
       cursor.stepBack()
       return cursor
     }
-    this.rebuildIndexes(defaultIndexIntervalBytes)
+    this.#environment.io.blocking(() => this.rebuildIndexes(defaultIndexIntervalBytes))
     return this.#cursorAt(this.offsetIndex.lookup(offset))
   }
 
@@ -416,8 +431,8 @@ export class Segment implements IndexHome {
   /** Reads the greatest timestamp from the last entry of the time index, which sealing has added. */
   #loadMaxTimestamp(): void {
     const count = this.timeIndex.count
-    this.#maxTimestamp = count === 0 ? -1 : this.timeIndex.timestampAt(count - 1)
     this.#maxTimestampOffset = count === 0 ? this.baseOffset : this.timeIndex.offsetAt(count - 1)
+    this.#maxTimestamp = count === 0 ? -1 : this.timeIndex.timestampAt(count - 1)
   }
 
   /** Computes the greatest timestamp after a truncation. The time index may end before the last batches. */

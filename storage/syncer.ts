@@ -33,7 +33,8 @@ export class Syncer {
     const state = this.#state
     if (state.environment.failure !== null) return Promise.reject(state.environment.offlineError())
     if (state.isClosed) return Promise.reject(closedError(state))
-    if (state.recoveryPoint >= state.logEndOffset && !this.#isRunning && !this.#hasUnsyncedFiles()) return done
+    const isSynced = state.recoveryPoint >= state.logEndOffset && !this.#hasUnsyncedFiles()
+    if (isSynced && !this.#isRunning && state.environment.io.isWritten(state.place.path)) return done
     return this.#isRunning ? this.#wait() : this.#run(true)
   }
 
@@ -114,6 +115,8 @@ export class Syncer {
       .filter(segment => isWhole || segment !== active || active.isTruncationUnsynced)
     const waiting = segments.map(segment => segment.sync(segment !== active))
     waiting.push(this.#syncSmallFiles())
+    // A segment counts as synced from the moment at which `syncNow` has put its sync into the queue.
+    waiting.push(state.environment.io.whenWritten(state.place.path))
     await Promise.all(waiting)
     // Sync names after contents, so that each name stands for a complete file. Sync epochs after names, so that no
     // removed batch returns without its epoch.
@@ -127,8 +130,8 @@ export class Syncer {
   }
 
   #hasUnsyncedFiles(): boolean {
-    const { environment, areNamesDirty, isMetadataDurable, unsyncedSnapshots } = this.#state
-    return areNamesDirty || environment.areNamesDirty || !isMetadataDurable || unsyncedSnapshots.length > 0
+    const { areNamesDirty, isFolderDirty, isMetadataDurable, unsyncedSnapshots } = this.#state
+    return areNamesDirty || isFolderDirty || !isMetadataDurable || unsyncedSnapshots.length > 0
   }
 
   async #syncSmallFiles(): Promise<void> {
@@ -159,7 +162,7 @@ export class Syncer {
   async #syncNames(): Promise<void> {
     const state = this.#state
     if (state.areNamesDirty) await state.syncNames()
-    await state.environment.syncNames()
+    await state.syncFolder()
   }
 }
 

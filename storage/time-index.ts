@@ -15,6 +15,9 @@ const entryBytes = 12
 export class TimeIndex {
   readonly file: IndexFile
   readonly #baseOffset: number
+  /** The timestamp of the last entry, valid while the index has `#lastCount` entries. */
+  #lastTimestamp = -1
+  #lastCount = 0
 
   constructor(home: IndexHome, baseOffset: number) {
     this.file = new IndexFile(home, timeIndexSuffix, entryBytes)
@@ -30,12 +33,23 @@ export class TimeIndex {
     return this.file.count >= Math.floor(bytesMax / entryBytes) - 1
   }
 
+  /** The timestamp of the last entry; -1 if there is none. It is remembered, so that appends need no read. */
+  get lastTimestamp(): number {
+    const { count } = this.file
+    if (count !== this.#lastCount) {
+      this.#lastTimestamp = count === 0 ? -1 : this.timestampAt(count - 1)
+      this.#lastCount = count
+    }
+    return this.#lastTimestamp
+  }
+
   /** Adds an entry if the timestamp is greater than the last one. */
   maybeAppend(timestamp: number, lastOffset: number): void {
-    const count = this.file.count
-    if (timestamp <= (count === 0 ? -1 : this.timestampAt(count - 1))) return
+    if (timestamp <= this.lastTimestamp) return
     const file = this.file
     file.push()
+    this.#lastTimestamp = timestamp
+    this.#lastCount = file.count
     writeInt64(file.buffer, file.at, timestamp)
     writeInt32(file.buffer, file.at + 8, lastOffset - this.#baseOffset)
   }
@@ -62,6 +76,11 @@ export class TimeIndex {
 
   /** Removes the entries of batches whose last offset is at least `offset`. */
   truncateTo(offset: number): void {
+    this.file.truncate(this.countBelow(offset))
+  }
+
+  /** The number of entries whose offset is below `offset`. */
+  countBelow(offset: number): number {
     let low = 0
     let high = this.file.count
     while (low < high) {
@@ -69,7 +88,7 @@ export class TimeIndex {
       if (this.offsetAt(middle) < offset) low = middle + 1
       else high = middle
     }
-    this.file.truncate(low)
+    return low
   }
 
   /** How many entries are valid: they must ascend and be below `endOffset`. */

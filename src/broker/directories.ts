@@ -30,12 +30,14 @@ export function openDirectories(
 ): NodeDirectories {
   const { node } = config
   const paths = [...new Set([...node.logDirs, node.metadataLogDir])]
+  const mode = ioModeOf(config, ports)
   const clusterId = formatIfNew(config, ports, paths)
   const opened: LogDirectory[] = []
   try {
     const onRestored = (file: string, reason: string): void =>
       ports.logger.warn({ file, reason }, 'cannot read a checkpoint file: rebuilding its content from the log')
-    const io = { mode: config.get('log.dir.io.mode') as IoMode, now: () => ports.clock.now() }
+    const { clock } = ports
+    const io = { mode, now: () => clock.now(), wallTime: () => clock.wallTime() }
     for (const path of paths) opened.push(openLogDirectory({ disk: ports.disk, path, io, onFailure, onRestored }))
     for (const note of takeFallbackNotes()) ports.logger.debug({}, note)
     for (const directory of opened) {
@@ -55,6 +57,15 @@ export function openDirectories(
   }
   const of = (path: string) => opened.find(directory => directory.path === path)!
   return { clusterId, data: node.logDirs.map(of), metadata: of(node.metadataLogDir), all: opened }
+}
+
+/** Windows has no queues. The default gives way there, but a mode that somebody has asked for is refused. */
+function ioModeOf(config: BrokerConfig, { disk }: BrokerPorts): IoMode {
+  const mode = config.get('log.dir.io.mode') as IoMode
+  if (mode === 'inline' || (disk.threads?.() ?? null) !== null) return mode
+  if (!config.staticConfig.has('log.dir.io.mode')) return 'inline'
+  const text = `log.dir.io.mode=${mode} is not available on Windows. Remove the option, or set it to inline.`
+  throw new LogError('KAFKA_STORAGE_ERROR', text)
 }
 
 /** Writes meta.properties into new directories, and the bootstrap snapshot of a single node. Returns the cluster id. */

@@ -47,7 +47,7 @@ export interface PartitionHost {
   markWaking(partition: Partition): void
   /** The high watermark moved: the next checkpoint includes it. */
   markHighWatermarkMoved(partition: Partition): void
-  /** A sync failed that no caller waits for. */
+  /** A sync or a queued write failed that no caller waits for. */
   onSyncFailure(partition: Partition, log: PartitionLog, error: unknown): void
 }
 
@@ -74,9 +74,10 @@ const validated: ValidatedBatch = newValidatedBatch()
  * A replica of a partition on this broker: its log, its role as leader or follower, and the requests that wait for it.
  *
  *   log start        high watermark      counted end      log end
- *   |----- committed ------|------ not yet ---|-- not synced --|
+ *   |----- committed ------|------ not yet ---|-- not stored --|
  *
- * The counted end is the log end, unless `flush.messages` requires a sync first (see SyncProgress).
+ * The counted end is the log end, unless records are still in the queue of the log directory, or `flush.messages`
+ * requires a sync first (see SyncProgress).
  */
 export class Partition {
   readonly topic: HostedTopic
@@ -122,6 +123,9 @@ export class Partition {
   readonly #progress = new SyncProgress()
   /** Gathered records require a sync once they are written. */
   #wantsSync = false
+  /** The same for records that go through the queue of the directory: they count once the system has them. */
+  readonly #queued = new SyncProgress()
+  #wantsWritten = false
 
   readonly #commits = new OffsetWaiters()
   readonly #syncs = new OffsetWaiters()
@@ -212,6 +216,10 @@ export class Partition {
       brokers: this.#host.brokers,
       now,
     })
+    if (!this.log.isWritten) {
+      this.#queued.require(this.log.logEndOffset)
+      this.#awaitWritten()
+    }
     if (!this.log.needsSync) return
     // Records from a killed process, or from the time as a follower, may not be on the device yet.
     this.#progress.require(this.log.logEndOffset)
@@ -224,6 +232,7 @@ export class Partition {
     this.leaderEpochStartOffset = -1
     // Only a leader promises that records are synced.
     this.#progress.require(0)
+    this.#queued.require(0)
     if (wasLeader || isNewEpoch) this.#failWaiters(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
@@ -253,8 +262,8 @@ export class Partition {
    */
   get logWithEpoch(): PartitionLog {
     if (!this.#isEpochAssigned) {
-      this.#isEpochAssigned = true
       if (this.leader !== null) this.log.assignEpoch(this.leaderEpoch)
+      this.#isEpochAssigned = true
     }
     return this.log
   }
@@ -342,6 +351,7 @@ export class Partition {
   #afterTruncation(): void {
     const { logStartOffset, logEndOffset } = this.log
     this.#progress.truncate(logEndOffset)
+    this.#queued.truncate(logEndOffset)
     const highWatermark = Math.min(Math.max(this.highWatermark, logStartOffset), logEndOffset)
     if (highWatermark !== this.highWatermark) {
       this.highWatermark = highWatermark
@@ -433,11 +443,7 @@ export class Partition {
       options,
     )
     if (!info.isDuplicate) {
-      this.#count(info)
-      if (info.needsSync) {
-        this.#progress.require(info.lastOffset + 1)
-        this.#wantsSync = true
-      }
+      this.#onStaged(info)
       if (!this.isGathered) this.#host.markGathered(this)
     }
     return info
@@ -481,19 +487,23 @@ export class Partition {
       verification,
     }
     const info = this.logWithEpoch.append(batch, 0, batch.length, options)
-    this.#count(info)
-    if (info.needsSync) {
-      this.#progress.require(info.lastOffset + 1)
-      this.#wantsSync = true
-    }
+    this.#onStaged(info)
     this.#onWritten()
     return info
   }
 
-  #count({ baseOffset, lastOffset, byteCount }: AppendInfo): void {
+  #onStaged({ baseOffset, lastOffset, byteCount, needsSync, isQueued }: AppendInfo): void {
     const { traffic } = this.topic
     traffic.recordsIn += lastOffset - baseOffset + 1
     traffic.bytesIn += byteCount
+    if (needsSync) {
+      this.#progress.require(lastOffset + 1)
+      this.#wantsSync = true
+    }
+    if (isQueued) {
+      this.#queued.require(lastOffset + 1)
+      this.#wantsWritten = true
+    }
   }
 
   /** Writes the gathered batches. Throws LogError, and then the directory is offline. */
@@ -507,8 +517,25 @@ export class Partition {
       this.#wantsSync = false
       this.#sync()
     }
-    this.advanceHighWatermark()
-    this.#wakeLater()
+    if (this.#wantsWritten) {
+      this.#wantsWritten = false
+      this.#awaitWritten()
+    }
+    this.#onStored()
+  }
+
+  #awaitWritten(): void {
+    const { log } = this
+    const endOffset = log.logEndOffset
+    const { truncations } = this.#queued
+    log.whenWritten().then(
+      () => {
+        if (truncations !== this.#queued.truncations) return
+        this.#queued.advance(endOffset)
+        this.#onStored()
+      },
+      error => this.#host.onSyncFailure(this, log, error),
+    )
   }
 
   /** PartitionLog.sync combines calls: appends that arrive during a sync share the next one. */
@@ -525,28 +552,38 @@ export class Partition {
   }
 
   #advanceSynced(endOffset: number): void {
-    this.#syncs.advance(this.#progress.advance(endOffset))
+    this.#progress.advance(endOffset)
+    this.#onStored()
+  }
+
+  #onStored(): void {
+    if (this.#syncs.size > 0) this.#syncs.advance(this.#countedEnd(0))
     this.advanceHighWatermark()
     this.#wakeLater()
   }
 
-  /* ---- High watermark, and the requests that wait for it ---- */
-
-  /** Whether records before `endOffset` count as soon as they are written, without a sync. */
-  isSynced(endOffset: number): boolean {
-    return this.#progress.isSynced(endOffset)
+  /** The end of the records that count, but at least `lowest`. */
+  #countedEnd(lowest: number): number {
+    return this.#queued.countedEnd(this.#progress.countedEnd(this.log.logEndOffset, lowest), lowest)
   }
 
-  /** Whether written records are committed at once: there is no other replica, and no sync is required. */
+  /* ---- High watermark, and the requests that wait for it ---- */
+
+  /** Whether records before `endOffset` count at the end of this turn, without waiting for the queue or a sync. */
+  isSynced(endOffset: number): boolean {
+    return this.#progress.isSynced(endOffset) && this.#queued.isSynced(endOffset)
+  }
+
+  /** Whether written records are committed at once: there is no other replica, and nothing to wait for. */
   get commitsAtOnce(): boolean {
-    return this.leader!.isAlone && this.#progress.isComplete
+    return this.leader!.isAlone && this.#progress.isComplete && this.#queued.isComplete
   }
 
   /** Recalculates the high watermark of a leader. */
   advanceHighWatermark(): void {
     const { leader } = this
     if (leader === null || this.isOffline) return
-    const countedEnd = this.#progress.countedEnd(this.log.logEndOffset, this.highWatermark)
+    const countedEnd = this.#countedEnd(this.highWatermark)
     this.#setHighWatermark(leader.highWatermark(this.highWatermark, countedEnd, this.#host.now()))
   }
 
@@ -567,7 +604,7 @@ export class Partition {
     else this.#commits.add(waiter)
   }
 
-  /** Calls the waiter when its records are on the device, at once if `flush.messages` does not ask for that. */
+  /** Calls the waiter when its records are written, and also synced if `flush.messages` asks for that. */
   whenSynced(waiter: OffsetWaiter): void {
     if (this.isSynced(waiter.endOffset)) waiter.onReached()
     else if (this.leader === null || this.isOffline) waiter.onLost(this.#lossCode)

@@ -4,7 +4,8 @@
  *   |---- synced ----|-- written, must be synced --|-- written --|
  *                synced end                   required end    log end
  *
- * Without `flush.messages` the required end stays 0, and everything that is written counts.
+ * Without `flush.messages` the required end stays 0, and everything that is written counts. A second instance
+ * tracks in the same way which records have left the queue of the log directory.
  */
 export class SyncProgress {
   /** End of the last append that counts only once it is synced. */
@@ -38,10 +39,8 @@ export class SyncProgress {
     this.#requiredEnd = endOffset
   }
 
-  /** Returns the synced end, which never decreases here. */
-  advance(endOffset: number): number {
+  advance(endOffset: number): void {
     this.#syncedEnd = Math.max(this.#syncedEnd, endOffset)
-    return this.#syncedEnd
   }
 
   truncate(logEndOffset: number): void {

@@ -37,6 +37,13 @@ export interface Applied {
   readonly failures: readonly ApplyFailure[]
   /** Replicas whose new records count only after a sync. The event `synced` follows. */
   readonly syncing: readonly FollowerFetchState[]
+  /** Replicas whose new records are in the queue of their log directory. The event `synced` follows. */
+  readonly writing?: readonly FollowerFetchState[]
+  /**
+   * Replicas whose log was not changed, because its directory is full or has to be read first. The event `synced`
+   * follows, and the next fetch asks for the same records again.
+   */
+  readonly deferred?: readonly FollowerFetchState[]
 }
 
 export type FetcherEvent =
@@ -73,7 +80,7 @@ export type FetcherEffect =
   | { readonly type: 'truncate'; readonly state: FollowerFetchState; readonly offset: number }
   /** Deletes all records; the log continues at the offset. */
   | { readonly type: 'restart'; readonly state: FollowerFetchState; readonly offset: number }
-  /** Syncs the log. The event `synced` has the result. */
+  /** Waits until the log can be fetched for, and syncs it if necessary. The event `synced` has the result. */
   | { readonly type: 'sync'; readonly state: FollowerFetchState }
   | { readonly type: 'log'; readonly state: FollowerFetchState | null; readonly message: string; readonly code: number }
 
@@ -98,6 +105,11 @@ const INTERRUPT_MS: Millis = 100
  */
 const SYNC_WAIT_MS_MIN: Millis = 1
 const SYNC_WAIT_MS_MAX: Millis = 16
+/**
+ * How long the next fetch waits for queued writes. They usually take microseconds, and a fetch without their partitions
+ * would be wasted.
+ */
+const WRITE_WAIT_MS: Millis = 3
 /** Pause of throttled replicas while the quota is exceeded. */
 const THROTTLE_MS: Millis = 100
 
@@ -121,6 +133,9 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   /** Replicas whose logs are being synced. Fetches do not contain them. */
   readonly #syncing = new Set<FollowerFetchState>()
   #syncWaitMs: Millis = SYNC_WAIT_MS_MIN
+  /** Those of them for which the next fetch waits, and until when. */
+  readonly #writing = new Set<FollowerFetchState>()
+  #writingUntil: Millis = 0
   #link: 'none' | 'connecting' | 'open' = 'none'
   #connectAt: Millis = 0
   #connectBackoffMs: Millis = BACKOFF_MS_MIN
@@ -153,6 +168,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     if (this.#link === 'none') return this.#connectAt
     if (this.#link === 'connecting') return Infinity
     let deadline = Math.min(this.#delayedUntil, this.#interruptAt)
+    if (this.#writing.size > 0) deadline = Math.min(deadline, this.#writingUntil)
     const responseMsMax = this.#options.responseMsMax()
     if (this.#isFetching) deadline = Math.min(deadline, this.#sentAt + responseMsMax)
     if (this.#lookups > 0) deadline = Math.min(deadline, this.#lookupAt + responseMsMax)
@@ -197,7 +213,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
         this.#applied(event, now)
         break
       case 'synced':
-        this.#synced(event.state, event.succeeded)
+        this.#synced(event.state, event.succeeded, effects)
         break
       case 'tick':
         this.#tick(effects, now)
@@ -214,14 +230,21 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     this.#states.set(replica, state)
     this.#session.add(state)
     this.#markDirty(state)
-    // Without epochs the log cannot be compared with the leader's, so keep only committed records.
-    if (state.lastFetchedEpoch === -1 && replica.highWatermark < state.fetchOffset) {
-      this.#change(effects, { type: 'truncate', state, offset: replica.highWatermark })
-    }
-    // The first fetch tells the leader which records the follower has, so they must be synced.
-    if (!replica.needsSync) return
+    if (replica.isReady !== false) this.#begin(state, effects)
+    // The first fetch tells the leader which records the follower has, so they must be written and synced.
+    if (state.hasBegun && !replica.needsSync) return
     this.#awaitSync(state)
     effects.push({ type: 'sync', state })
+  }
+
+  #begin(state: FollowerFetchState, effects: FetcherEffect[]): void {
+    const { highWatermark } = state.replica
+    state.hasBegun = true
+    state.refresh()
+    // Without epochs the log cannot be compared with the leader's, so keep only committed records.
+    if (state.lastFetchedEpoch === -1 && highWatermark < state.fetchOffset) {
+      this.#change(effects, { type: 'truncate', state, offset: highWatermark })
+    }
   }
 
   #awaitSync(state: FollowerFetchState): void {
@@ -238,6 +261,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     this.#session.remove(state)
     this.#delayed.delete(state)
     this.#syncing.delete(state)
+    this.#writing.delete(state)
   }
 
   #touch(replica: FollowerReplica): void {
@@ -401,8 +425,9 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     }
   }
 
-  #applied({ failures, syncing }: Applied, now: Millis): void {
+  #applied({ failures, syncing, writing = [], deferred = [] }: Applied, now: Millis): void {
     this.#isApplying = false
+    for (const state of deferred) state.expectsRecords = false
     for (const { state } of failures) state.expectsRecords = false
     for (const state of this.#touched) {
       if (state.isOver) continue
@@ -419,18 +444,26 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       if (kind === 'broken') this.#fail(state)
       else this.#delay(state, now)
     }
-    for (const state of syncing) {
-      if (!state.isOver && state.stage === 'fetching') this.#awaitSync(state)
+    for (const states of [syncing, writing, deferred]) {
+      for (const state of states) {
+        if (state.isOver || state.stage !== 'fetching') continue
+        this.#awaitSync(state)
+        if (states !== writing) continue
+        this.#writing.add(state)
+        this.#writingUntil = now + WRITE_WAIT_MS
+      }
     }
   }
 
   /** The next fetch tells the leader that the follower has the synced records. */
-  #synced(state: FollowerFetchState, succeeded: boolean): void {
+  #synced(state: FollowerFetchState, succeeded: boolean, effects: FetcherEffect[]): void {
     this.#syncing.delete(state)
+    this.#writing.delete(state)
     if (state.isOver || state.stage !== 'syncing') return
     state.stage = succeeded ? 'fetching' : 'failed'
-    state.refresh()
     this.#markDirty(state)
+    if (state.hasBegun) state.refresh()
+    else if (succeeded) this.#begin(state, effects)
   }
 
   /** Adds an effect that changes a log. The log end offset is read again after that. */
@@ -474,7 +507,8 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       this.#link = 'connecting'
       effects.push({ type: 'connect' })
     }
-    if (this.#link !== 'open' || this.#isFetching) return
+    if (this.#writing.size > 0 && now >= this.#writingUntil) this.#writing.clear()
+    if (this.#link !== 'open' || this.#isFetching || this.#writing.size > 0) return
     const dirty = this.#dirty
     this.#dirty = []
     for (const state of dirty) {

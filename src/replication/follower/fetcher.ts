@@ -3,6 +3,7 @@ import { ErrorCode, errorName } from '#protocol/errors.js'
 import { decodeResponse, encodeRequest } from '#protocol/frame.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { ProtocolError } from '#protocol/protocol-error.js'
+import type { PartitionLog } from '#storage/log.js'
 import { LogError } from '#storage/log-error.js'
 import type { PeerNetwork } from '../../peers/reachability.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
@@ -15,6 +16,7 @@ import type { ReplicationQuota } from '../replication-quota.js'
 import type { TopicIndex } from '../topic-index.js'
 import {
   type ApplyFailure,
+  type FetchedPart,
   type FetcherEffect,
   type FetcherEvent,
   FetcherMachine,
@@ -73,6 +75,17 @@ type Request =
       readonly state: FollowerFetchState
       readonly kind: OffsetKind
     }
+
+type Change = Extract<FetcherEffect, { readonly type: 'append' | 'truncate' | 'restart' }>
+
+/** The event `applied` while it is being filled. */
+interface Outcomes {
+  readonly type: 'applied'
+  readonly failures: ApplyFailure[]
+  readonly syncing: FollowerFetchState[]
+  readonly writing: FollowerFetchState[]
+  readonly deferred: FollowerFetchState[]
+}
 
 /** Runs a FetcherMachine: connects to the leader and changes the logs of its followers. */
 export class Fetcher {
@@ -146,17 +159,15 @@ export class Fetcher {
   #step(event: FetcherEvent): void {
     const { clock } = this.#parts
     const effects = this.#machine.step(event, clock.now())
-    const failures: ApplyFailure[] = []
-    const syncing: FollowerFetchState[] = []
-    let changes = 0
+    let applied: Outcomes | null = null
     for (const effect of effects) {
       if (effect.type === 'append' || effect.type === 'truncate' || effect.type === 'restart') {
-        changes++
-        this.#change(effect, failures, syncing)
+        applied ??= { type: 'applied', failures: [], syncing: [], writing: [], deferred: [] }
+        this.#change(effect, applied)
       } else this.#perform(effect)
     }
     // Handle this before other events, so that the next fetch is sent at once.
-    if (changes > 0 && !this.#isClosed) this.#step({ type: 'applied', failures, syncing })
+    if (applied !== null && !this.#isClosed) this.#step(applied)
   }
 
   #perform(effect: FetcherEffect): void {
@@ -192,19 +203,21 @@ export class Fetcher {
     }
   }
 
-  #change(
-    effect: FetcherEffect & { state: FollowerFetchState },
-    failures: ApplyFailure[],
-    syncing: FollowerFetchState[],
-  ): void {
+  #change(effect: Change, outcomes: Outcomes): void {
     const { state } = effect
     if (state.isOver) return
     const { partition } = state.replica as FollowerPartition
     const { logger } = this.#parts
     try {
+      const obstacle = obstacleOf(effect, partition.log)
+      if (obstacle !== null) {
+        outcomes.deferred.push(state)
+        this.#continueAfter(state, obstacle)
+        return
+      }
       switch (effect.type) {
         case 'append':
-          if (this.#append(effect.state, effect.part)) syncing.push(state)
+          this.#append(effect.state, effect.part, outcomes)
           break
         case 'truncate':
           if (effect.offset < partition.log.logEndOffset) {
@@ -227,24 +240,35 @@ export class Fetcher {
       // A failed log directory was already logged when it went offline.
       if (code !== 'KAFKA_STORAGE_ERROR')
         logger.error({ err: error, partition: partition.name }, 'a follower cannot apply the response of its leader')
-      failures.push({ state, kind: isCorrupt ? 'corrupt' : 'broken' })
+      outcomes.failures.push({ state, kind: isCorrupt ? 'corrupt' : 'broken' })
     }
   }
 
-  /** Returns true if the records must be synced before they count. */
-  #append(state: FollowerFetchState, part: Parameters<typeof appendFetched>[2]): boolean {
+  #append(state: FollowerFetchState, part: FetchedPart, outcomes: Outcomes): void {
     const { clock, quota } = this.#parts
     const { partition, isThrottled } = state.replica as FollowerPartition
+    const { log } = partition
+    const endOffset = log.logEndOffset
     if (isThrottled && part.records !== null) quota.record(part.records.length, clock.now())
-    if (!appendFetched(partition, state.leaderEpoch, part, clock.wallTime())) return false
-    this.#sync(state)
-    return true
+    if (appendFetched(partition, state.leaderEpoch, part, clock.wallTime())) {
+      outcomes.syncing.push(state)
+      this.#continueAfter(state, log.sync())
+    } else if (log.logEndOffset !== endOffset && !log.isWritten) {
+      outcomes.writing.push(state)
+      this.#continueAfter(state, log.whenWritten())
+    }
   }
 
   #sync(state: FollowerFetchState): void {
+    const { log } = (state.replica as FollowerPartition).partition
+    const stored = log.needsSync ? log.sync() : log.whenWritten()
+    this.#continueAfter(state, log.areEpochsLoaded ? stored : Promise.all([stored, log.prepareEpochs()]))
+  }
+
+  #continueAfter(state: FollowerFetchState, wait: Promise<unknown>): void {
     const { partition } = state.replica as FollowerPartition
     const { log } = partition
-    log.sync().then(
+    wait.then(
       () => this.run({ type: 'synced', state, succeeded: true }),
       // A failed sync counts as a success if the log was replaced by its copy in another directory. The copy has the
       // same records, synced if necessary.
@@ -376,6 +400,20 @@ export class Fetcher {
       if (this.#machine.deadline <= this.#parts.clock.now()) this.run({ type: 'tick' })
       else this.#watch()
     })
+  }
+}
+
+/** What must happen before the log can be changed without blocking and within the limit of its queue, if anything. */
+function obstacleOf(change: Change, log: PartitionLog): Promise<void> | null {
+  switch (change.type) {
+    case 'append':
+      if (change.part.records === null || change.part.records.length === 0) return null
+      return log.io.isFull ? log.io.whenRoom() : log.prepare()
+    case 'truncate':
+      // The leader does not ask for the truncation of a log without epochs, so it would not be repeated.
+      return log.latestEpoch === -1 ? null : log.prepareTruncation(change.offset)
+    case 'restart':
+      return null
   }
 }
 

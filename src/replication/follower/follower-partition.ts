@@ -44,6 +44,11 @@ export class FollowerPartition implements FollowerReplica {
     return this.partition.log.needsSync
   }
 
+  get isReady(): boolean {
+    const { log } = this.partition
+    return log.isWritten && log.areEpochsLoaded
+  }
+
   get isThrottled(): boolean {
     return this.partition.config.followerThrottledReplicas?.has(this.partition.index, this.#nodeId) === true
   }

@@ -12,13 +12,15 @@ export interface FollowerReplica extends FollowerEpochs {
   readonly latestEpoch: number
   /** The latest records count only after a sync (`flush.messages`). */
   readonly needsSync: boolean
+  /** False while the epochs of the log are not loaded, or its records are in the queue of the log directory. */
+  readonly isReady?: boolean
   /** The replica is in `follower.replication.throttled.replicas`. */
   readonly isThrottled: boolean
 }
 
 /**
  * - fetching: the replica is in the fetch session, unless it is delayed;
- * - syncing: its records count only after a sync (`flush.messages`);
+ * - syncing: its records count only after a write or a sync (`flush.messages`), or its log directory is busy;
  * - resetting: its log end offset is out of the leader's range, and ListOffsets is pending;
  * - failed: nothing is fetched until the metadata contains a new leader or epoch.
  */
@@ -29,6 +31,8 @@ export class FollowerFetchState {
   readonly replica: FollowerReplica
   readonly leaderEpoch: number
   stage: FollowerFetchStage = 'fetching'
+  /** The offsets and the epoch below were read from the log. */
+  hasBegun = false
   fetchOffset = 0
   logStartOffset = 0
   lastFetchedEpoch = -1
@@ -54,7 +58,6 @@ export class FollowerFetchState {
   constructor(replica: FollowerReplica, leaderEpoch: number) {
     this.replica = replica
     this.leaderEpoch = leaderEpoch
-    this.refresh()
   }
 
   /** Reads the current offsets and epoch of the log. */

@@ -178,7 +178,7 @@ export function openNode(options: NodeOptions = {}): RaftNode {
   const directory = openLogDirectory({
     disk,
     path: directoryPath,
-    io: { mode: options.mode ?? 'inline', now: () => clock.now() },
+    io: { mode: options.mode ?? 'inline', now: () => clock.now(), wallTime: () => disk.nowMs },
   })
   const config = metadataLogConfig(options.segmentBytes ?? 8 * 1024 * 1024, 604_800_000)
   const { log } = directory.openMetadataLog({

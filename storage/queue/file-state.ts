@@ -1,0 +1,284 @@
+import { strict as assert } from 'node:assert'
+import { isMissing } from '../disk-error.js'
+import { deletedSuffix, logSuffix } from '../file-names.js'
+import type { QueueContext } from './queue-context.js'
+import { StoredFile } from './stored-file.js'
+import type { StoredName } from './stored-name.js'
+import type { Lane, Operation } from './write-queue.js'
+
+/** Appended bytes that are in the queue. A truncation lowers `length`, but the operation still writes all bytes. */
+interface Piece {
+  readonly position: number
+  readonly bytes: Buffer
+  length: number
+}
+
+/** One system call writes at most this many pieces. */
+const piecesMax = 512
+
+/**
+ * A file of a queued directory, as its callers see it. All handles of the file share this.
+ *
+ *   |------ stored: in the file of the system ------|-- piece --|-- piece --|
+ *   0                                          stored.size                 size
+ *
+ * Each change updates this view at once, and adds the operation that makes it real to the lane of the folder.
+ */
+export class FileState {
+  /** The name that callers see. */
+  name: string
+  readonly stored: StoredFile
+  readonly #context: QueueContext
+  readonly #lane: Lane
+  #pieces: Piece[] = []
+  /** The last append in the queue. It takes further pieces until it starts. */
+  #append: (Operation & { readonly pieces: Piece[] }) | null = null
+  /** Operations in the queue. */
+  #changes = 0
+  #isInlineReserved = false
+
+  constructor(context: QueueContext, lane: Lane, folder: StoredName, name: string, isStored: boolean) {
+    this.#context = context
+    this.#lane = lane
+    this.name = name
+    this.stored = new StoredFile(context, lane, folder, isStored ? name : null)
+  }
+
+  /** May throw ColdRead. */
+  get size(): number {
+    const last = this.#pieces[this.#pieces.length - 1]
+    if (last !== undefined) return last.position + last.length
+    if (this.stored.size < 0) this.stored.measure()
+    return this.stored.size
+  }
+
+  /** May throw ColdRead. */
+  get modifiedMs(): number {
+    const { stored } = this
+    const isChanging = this.#pieces.length > 0 || stored.name.name === null
+    return isChanging && Number.isNaN(stored.modifiedMs) ? this.#context.wallTime() : stored.modifiedTime()
+  }
+
+  /* ---- Reads ---- */
+
+  /** May throw ColdRead. With `isCachedOnly` it ends where it would have to wait. */
+  read(target: Uint8Array, offset: number, wanted: number, position: number, isCachedOnly = false): number {
+    const { stored } = this
+    const length = Math.max(0, Math.min(wanted, this.size - position))
+    const storedBytes = Math.min(length, stored.size - position)
+    if (storedBytes > 0) {
+      const count = isCachedOnly
+        ? stored.readCached(target, offset, storedBytes, position)
+        : stored.read(target, offset, storedBytes, position)
+      if (count < storedBytes) return count
+    }
+    if (storedBytes < length) this.#copyPieces(target, offset, length, position)
+    return length
+  }
+
+  async readAsync(target: Uint8Array, offset: number, wanted: number, position: number): Promise<number> {
+    const { stored } = this
+    if (stored.size < 0) return stored.readAsync(target, offset, wanted, position)
+    const length = Math.max(0, Math.min(wanted, this.size - position))
+    const storedBytes = Math.min(length, stored.size - position)
+    // Copy the pieces first, because they may be written and dropped during the read.
+    this.#copyPieces(target, offset, length, position)
+    if (storedBytes <= 0) return length
+    const count = await stored.readAsync(target, offset, storedBytes, position)
+    return count < storedBytes ? count : length
+  }
+
+  #copyPieces(target: Uint8Array, offset: number, length: number, position: number): void {
+    const pieces = this.#pieces
+    // Readers usually want the newest bytes.
+    for (let index = pieces.length - 1; index >= 0; index--) {
+      const piece = pieces[index]!
+      const from = Math.max(position, piece.position)
+      const to = Math.min(position + length, piece.position + piece.length)
+      if (from < to) piece.bytes.copy(target, offset + from - position, from - piece.position, to - piece.position)
+      if (piece.position <= position) return
+    }
+  }
+
+  /* ---- Changes ---- */
+
+  /** Creates the file. It takes the name from `replaced`. */
+  create(replaced: FileState | undefined): void {
+    const { name } = this
+    this.#change('write', () => {
+      replaced?.stored.name.lose()
+      return this.stored.create(name)
+    })
+  }
+
+  /** See File.reserveInline. */
+  reserveInline(): boolean {
+    const { isFast, queue } = this.#context
+    this.#isInlineReserved = isFast && queue.isClear(this.#lane) && this.stored.file !== null
+    return this.#isInlineReserved
+  }
+
+  append(chunks: readonly Uint8Array[]): void {
+    if (!this.#isInlineReserved) {
+      this.#queueAppend(chunks)
+      return
+    }
+    const startedAt = this.#beginInline()
+    const file = this.stored.openNow()
+    file.append(chunks)
+    this.#endInline(file.size, startedAt)
+  }
+
+  appendFrom(buffer: Uint8Array, start: number, end: number): void {
+    if (!this.#isInlineReserved) {
+      this.#queueAppend([buffer.subarray(start, end)])
+      return
+    }
+    const startedAt = this.#beginInline()
+    const file = this.stored.openNow()
+    file.appendFrom(buffer, start, end)
+    this.#endInline(file.size, startedAt)
+  }
+
+  #beginInline(): number {
+    this.#isInlineReserved = false
+    assert(this.#changes === 0, 'a file was changed between the reservation of an append and the append')
+    if (this.stored.size < 0) this.stored.measure()
+    return this.#context.now()
+  }
+
+  #endInline(size: number, startedAt: number): void {
+    const endedAt = this.#context.now()
+    this.stored.grow(size - this.stored.size, endedAt)
+    this.#context.onInlineAppend(startedAt, endedAt)
+  }
+
+  #queueAppend(chunks: readonly Uint8Array[]): void {
+    // The caller reuses its buffers, so the queue needs a copy.
+    const bytes = Buffer.concat(chunks)
+    if (bytes.length === 0) return
+    const piece: Piece = { position: this.size, bytes, length: bytes.length }
+    const last = this.#append
+    const { queue } = this.#context
+    if (last !== null && last.pieces.length < piecesMax && queue.tryExtend(this.#lane, last, bytes.length)) {
+      last.pieces.push(piece)
+    } else {
+      const pieces = [piece]
+      const operation = { ...this.#operation('write', () => this.#write(pieces)), pieces }
+      this.#add(operation, bytes.length)
+      this.#append = operation
+    }
+    this.#pieces.push(piece)
+    this.stored.modifiedMs = Number.NaN
+  }
+
+  async #write(pieces: readonly Piece[]): Promise<void> {
+    const { threads, now } = this.#context
+    if (this.#append?.pieces === pieces) this.#append = null
+    await this.stored.use(file => {
+      // Nothing may be written behind a gap, or behind bytes that this process does not know.
+      if (file.size !== pieces[0]!.position) {
+        const text = `EIO: the file has ${file.size} bytes instead of ${pieces[0]!.position}, '${file.path}'`
+        throw Object.assign(new Error(text), { code: 'EIO' })
+      }
+      return threads.append(
+        file,
+        pieces.map(({ bytes }) => bytes),
+      )
+    })
+    const kept = pieces.filter(({ length }) => length > 0)
+    this.#pieces.splice(0, kept.length)
+    const { modifiedMs } = this.stored
+    for (const { length } of kept) this.stored.grow(length, now())
+    // A time that was set after these appends still applies.
+    this.stored.modifiedMs = modifiedMs
+  }
+
+  truncate(size: number): void {
+    const before = this.size
+    if (size > before) {
+      this.#queueAppend([Buffer.alloc(size - before)])
+      return
+    }
+    this.#change('write', () => this.stored.use(file => this.#context.threads.truncate(file, size)))
+    for (const piece of this.#pieces) piece.length = Math.max(0, Math.min(piece.length, size - piece.position))
+    this.#pieces = this.#pieces.filter(({ length }) => length > 0)
+    this.stored.shrink(size)
+    this.stored.modifiedMs = Number.NaN
+  }
+
+  /** Adds a sync that the later operations of the folder wait for. */
+  syncInOrder(): void {
+    this.#change('sync', () => this.stored.use(file => file.sync()))
+  }
+
+  /** Syncs what was changed before the call. Later operations do not wait for it. */
+  async sync(): Promise<void> {
+    const { stored } = this
+    stored.hold()
+    try {
+      await this.#context.queue.whenWritten(this.#lane)
+      await this.#lane.shares.sync.run(() => stored.use(file => file.sync()))
+    } catch (error) {
+      // A file that this process has removed needs no sync.
+      if (!isMissing(error) || stored.name.name !== null || this.#context.queue.failure !== null) throw error
+    } finally {
+      stored.release()
+    }
+  }
+
+  /** Renames the file within its folder. It takes the name from `replaced`. */
+  rename(to: string, replaced: FileState | undefined): void {
+    const { name } = this.stored
+    // An index or a snapshot that is on its way out may have been removed by hand.
+    const mayBeMissing = to.endsWith(deletedSuffix) && !to.endsWith(logSuffix + deletedSuffix)
+    this.#change('write', async () => {
+      replaced?.stored.name.lose()
+      await name.move(to, () =>
+        this.#context.threads.rename(name.path, name.pathOf(to)).catch(error => {
+          if (!mayBeMissing || !isMissing(error)) throw error
+        }),
+      )
+      this.stored.closeDescriptor()
+    })
+    this.name = to
+  }
+
+  remove(): void {
+    this.#change('write', () => this.removeStored())
+  }
+
+  removeStored(): Promise<void> {
+    const { name } = this.stored
+    return name.move(null, () => this.#context.system.removeAsync(name.path))
+  }
+
+  setModifiedTime(timeMs: number): void {
+    this.#change('write', () => this.#context.threads.setModifiedTime(this.stored.name.path, timeMs))
+    this.stored.modifiedMs = timeMs
+  }
+
+  #change(kind: Operation['kind'], run: () => Promise<void>): void {
+    this.#add(this.#operation(kind, run), 0)
+  }
+
+  #add(operation: Operation, bytes: number): void {
+    this.#context.queue.add(this.#lane, operation, bytes)
+    this.#changes++
+    this.stored.hold()
+  }
+
+  #operation(kind: Operation['kind'], run: () => Promise<void>): Operation {
+    return {
+      kind,
+      run: async () => {
+        try {
+          await run()
+        } finally {
+          this.#changes--
+          this.stored.release()
+        }
+      },
+    }
+  }
+}

@@ -1,0 +1,100 @@
+import type { DirectoryEntry } from '../disk.js'
+import { FileState } from './file-state.js'
+import type { QueueContext } from './queue-context.js'
+import { StoredName } from './stored-name.js'
+import type { Lane } from './write-queue.js'
+
+/** What all folders of a directory need to know. */
+export interface FolderRules {
+  readonly context: QueueContext
+  /** Names that differ only in case are the same file. */
+  readonly ignoresCase: boolean
+  /** Creates the lane for a folder of this name. */
+  newLane(name: string): Lane
+}
+
+export type Entry = FileState | FolderState
+
+/**
+ * A folder of a queued directory, as its callers see it. It is listed once, while the directory is loaded, and from
+ * then on its names are kept in memory. Asking the system whether a name exists would be wrong while operations are in
+ * the queue. It would also block, because a stalled operation holds the lock of its folder.
+ */
+export class FolderState {
+  /** The name that callers see. */
+  name: string
+  readonly stored: StoredName
+  readonly lane: Lane
+  readonly #rules: FolderRules
+  /** A file that was only listed is kept as its name, because a directory may have a million files. */
+  #entries: Map<string, Entry | string> | null
+
+  constructor(rules: FolderRules, parent: StoredName | null, name: string, isStored: boolean) {
+    this.#rules = rules
+    this.name = name
+    this.stored = new StoredName(parent, isStored ? name : null)
+    this.lane = rules.newLane(name)
+    this.#entries = isStored ? null : new Map()
+  }
+
+  has(name: string): boolean {
+    return this.#listed.has(this.#keyOf(name))
+  }
+
+  get(name: string): Entry | undefined {
+    const entry = this.#listed.get(this.#keyOf(name))
+    if (typeof entry !== 'string') return entry
+    return this.add(new FileState(this.#rules.context, this.lane, this.stored, entry, true))
+  }
+
+  /** The folder of this name; undefined if there is none. */
+  folder(name: string): FolderState | undefined {
+    const entry = this.#listed.get(this.#keyOf(name))
+    if (typeof entry !== 'string') return entry instanceof FolderState ? entry : undefined
+    // A listing does not show whether a symbolic link leads to a folder. Listing the link throws if it does not.
+    const linked = new FolderState(this.#rules, this.stored, entry, true)
+    linked.list()
+    return this.add(linked)
+  }
+
+  add<T extends Entry>(entry: T): T {
+    this.#listed.set(this.#keyOf(entry.name), entry)
+    return entry
+  }
+
+  delete(name: string): void {
+    this.#listed.delete(this.#keyOf(name))
+  }
+
+  list(): DirectoryEntry[] {
+    const entries = [...this.#listed.values()].map(entry =>
+      typeof entry === 'string'
+        ? { name: entry, isDirectory: false }
+        : { name: entry.name, isDirectory: entry instanceof FolderState },
+    )
+    return entries.sort((left, right) => (left.name < right.name ? -1 : 1))
+  }
+
+  /** Closes the descriptors of all files in and below the folder. */
+  closeDescriptors(): void {
+    for (const entry of this.#entries?.values() ?? []) {
+      if (entry instanceof FolderState) entry.closeDescriptors()
+      else if (entry instanceof FileState) entry.stored.closeDescriptor()
+    }
+  }
+
+  get #listed(): Map<string, Entry | string> {
+    return (this.#entries ??= new Map(
+      this.stored
+        .useNow(path => this.#rules.context.system.list(path))
+        .map(({ name, isDirectory }) => [
+          this.#keyOf(name),
+          isDirectory ? new FolderState(this.#rules, this.stored, name, true) : name,
+        ]),
+    ))
+  }
+
+  #keyOf(name: string): string {
+    return this.#rules.ignoresCase ? name.toLowerCase() : name
+  }
+}

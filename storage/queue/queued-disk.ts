@@ -1,0 +1,292 @@
+import { strict as assert } from 'node:assert'
+import type { DirectoryEntry, Disk, File, Lock, OpenOptions } from '../disk.js'
+import { FileState } from './file-state.js'
+import { type FolderRules, FolderState } from './folder-state.js'
+import { missingError, type QueueContext, systemError } from './queue-context.js'
+import { QueuedFile } from './queued-file.js'
+
+type Space = ReturnType<Disk['space']>
+
+/**
+ * The disk of one log directory whose changes go through a queue: see DirectoryIo. Each call updates the names and
+ * contents in memory, so that later calls see its effect, and adds its operations to the lane of their folder.
+ */
+export class QueuedDisk implements Disk {
+  readonly root: FolderState
+  readonly #path: string
+  readonly #rules: FolderRules
+  readonly #context: QueueContext
+  #space: Space | null = null
+  #measuring: Promise<void> | null = null
+
+  constructor(path: string, rules: FolderRules) {
+    this.#path = path
+    this.#rules = rules
+    this.#context = rules.context
+    this.root = new FolderState(rules, null, path, true)
+  }
+
+  /** The folder at `path`; undefined if there is none. */
+  folderAt(path: string): FolderState | undefined {
+    if (path === this.#path) return this.root
+    return this.#parentOf(path)?.folder(nameOf(path))
+  }
+
+  /* ---- Reads ---- */
+
+  open(path: string, options: OpenOptions = {}): File {
+    const isNew = options.create === true && !this.exists(path)
+    return new QueuedFile(this, isNew ? this.#create(path) : this.#file(path), path)
+  }
+
+  exists(path: string): boolean {
+    return path === this.#path || this.#parentOf(path)?.has(nameOf(path)) === true
+  }
+
+  absolute(path: string): string {
+    return this.#context.system.absolute(path)
+  }
+
+  fileSize(path: string): number {
+    return this.exists(path) ? this.#file(path).size : -1
+  }
+
+  list(path: string): readonly DirectoryEntry[] {
+    return this.#folder(path).list()
+  }
+
+  readFile(path: string): Buffer {
+    const file = this.open(path)
+    try {
+      return file.read(0, file.size)
+    } finally {
+      file.close()
+    }
+  }
+
+  modifiedTime(path: string): number {
+    return this.#file(path).modifiedMs
+  }
+
+  /** Asks the system only while the directory is fast. Otherwise it returns the last answer, and gets a new one. */
+  space(path: string): Space {
+    if (this.#space === null || this.#context.isFast) return (this.#space = this.#context.system.space(path))
+    this.measureSpace()
+    return this.#space
+  }
+
+  /** Gets the free space off the event loop. */
+  measureSpace(): void {
+    const measure = async (): Promise<void> => {
+      this.#space = await this.#context.threads.space(this.#path)
+    }
+    // After an error, the next call asks on the event loop and reports it.
+    this.#measuring ??= this.root.lane.shares.read
+      .run(measure)
+      .catch(() => {
+        this.#space = null
+      })
+      .finally(() => {
+        this.#measuring = null
+      })
+  }
+
+  lock(path: string): Lock | null {
+    return this.#context.system.lock(path)
+  }
+
+  /* ---- Changes of files ---- */
+
+  writeFile(path: string, content: Uint8Array): void {
+    this.#write(`${path}.tmp`, content)
+    this.rename(`${path}.tmp`, path)
+  }
+
+  replaceFile(path: string, content: Uint8Array): void {
+    const folder = this.#folder(folderOf(path))
+    this.#durably(folder, () => {
+      this.#write(`${path}.tmp`, content).syncInOrder()
+      this.rename(`${path}.tmp`, path)
+      this.#syncInOrder(folder)
+    })
+  }
+
+  async replaceFileAsync(path: string, content: Uint8Array, isStale?: () => boolean): Promise<void> {
+    const folder = this.#folder(folderOf(path))
+    const temporary = `${path}.async.tmp`
+    // A checkpoint describes the logs as their callers see them, so it must not get ahead of their lanes.
+    const earlier = folder === this.root ? this.#context.queue.whenAllWritten() : null
+    await this.#write(temporary, content).sync()
+    await earlier
+    if (this.folderAt(folderOf(path)) !== folder) throw missingError(temporary)
+    if (isStale?.() === true) {
+      this.remove(temporary)
+      return
+    }
+    this.rename(temporary, path)
+    await this.#sync(folder)
+  }
+
+  rename(from: string, to: string): void {
+    assert(folderOf(from) === folderOf(to), `${from} cannot be renamed to another folder`)
+    const folder = this.#folder(folderOf(from))
+    const entry = folder.get(nameOf(from))
+    if (entry === undefined) throw missingError(from)
+    const replaced = folder.get(nameOf(to))
+    if (replaced === entry) return
+    if (replaced instanceof FolderState) throw systemError('EEXIST', 'file already exists', to)
+    if (entry instanceof FileState) entry.rename(nameOf(to), replaced)
+    else this.#renameFolder(folder, entry, nameOf(to))
+    folder.delete(nameOf(from))
+    folder.add(entry)
+  }
+
+  remove(path: string): void {
+    if (!this.exists(path)) return
+    this.#file(path).remove()
+    this.#parentOf(path)!.delete(nameOf(path))
+  }
+
+  async removeAsync(path: string): Promise<void> {
+    if (!this.exists(path)) return
+    const folder = this.#parentOf(path)!
+    const file = this.#file(path)
+    folder.delete(nameOf(path))
+    await this.#context.queue.whenWritten(folder.lane)
+    await folder.lane.shares.sync.run(async () => {
+      // A new file may have taken the name in the meantime. Its creation or rename has replaced this file then.
+      if (!folder.has(file.name) && folder.stored.name !== null) await file.removeStored()
+    })
+  }
+
+  setModifiedTime(path: string, timeMs: number): void {
+    this.#file(path).setModifiedTime(timeMs)
+  }
+
+  #create(path: string): FileState {
+    const folder = this.#folder(folderOf(path))
+    const replaced = this.exists(path) ? this.#file(path) : undefined
+    const file = new FileState(this.#context, folder.lane, folder.stored, nameOf(path), false)
+    file.create(replaced)
+    return folder.add(file)
+  }
+
+  #write(path: string, content: Uint8Array): FileState {
+    const file = this.#create(path)
+    file.append([content])
+    return file
+  }
+
+  /* ---- Changes of folders ---- */
+
+  makeDirectory(path: string): void {
+    if (this.folderAt(path) !== undefined) return
+    this.makeDirectory(folderOf(path))
+    const { queue, threads } = this.#context
+    const parent = this.#folder(folderOf(path))
+    const name = nameOf(path)
+    const folder = new FolderState(this.#rules, parent.stored, name, false)
+    const run = () => folder.stored.move(name, () => threads.makeDirectory(folder.stored.pathOf(name)))
+    queue.add(parent.lane, { kind: 'write', run })
+    queue.after(folder.lane, parent.lane)
+    parent.add(folder)
+  }
+
+  /** The rename runs in the lane of the parent, while the lane of the folder stands still. */
+  #renameFolder(parent: FolderState, folder: FolderState, to: string): void {
+    const { queue, threads } = this.#context
+    const { stored } = folder
+    const run = async (): Promise<void> => {
+      await stored.move(to, () => threads.rename(stored.path, stored.pathOf(to)))
+      folder.closeDescriptors()
+    }
+    queue.after(parent.lane, folder.lane)
+    queue.add(parent.lane, { kind: 'write', run })
+    queue.after(folder.lane, parent.lane)
+    folder.name = to
+  }
+
+  removeDirectory(path: string): void {
+    const folder = this.folderAt(path)
+    if (folder === undefined) return
+    const parent = this.#parentOf(path)!
+    this.#context.queue.after(parent.lane, folder.lane)
+    this.#context.queue.add(parent.lane, { kind: 'sync', run: () => this.#removeStored(folder) })
+    parent.delete(folder.name)
+  }
+
+  async removeDirectoryAsync(path: string): Promise<void> {
+    const folder = this.folderAt(path)
+    if (folder === undefined) return
+    await this.#context.queue.whenWritten(folder.lane)
+    await folder.lane.shares.sync.run(() => this.#removeStored(folder))
+    // The name stays taken until now, so that no new folder is created while the old one is being removed.
+    this.#parentOf(path)?.delete(folder.name)
+  }
+
+  #removeStored({ stored }: FolderState): Promise<void> {
+    if (stored.name === null) return Promise.resolve()
+    const { path } = stored
+    // Readers do not wait for the removal, which may take long. They find their files missing.
+    stored.lose()
+    return this.#context.system.removeDirectoryAsync(path)
+  }
+
+  syncDirectory(path: string): void {
+    const folder = this.#folder(path)
+    this.#durably(folder, () => this.#syncInOrder(folder))
+  }
+
+  async syncDirectoryAsync(path: string): Promise<void> {
+    return this.#sync(this.#folder(path))
+  }
+
+  #syncInOrder(folder: FolderState): void {
+    const { queue, system } = this.#context
+    queue.add(folder.lane, { kind: 'sync', run: () => system.syncDirectoryAsync(folder.stored.path) })
+  }
+
+  async #sync(folder: FolderState): Promise<void> {
+    const { queue, system } = this.#context
+    await queue.whenWritten(folder.lane)
+    await folder.lane.shares.sync.run(() => folder.stored.use(path => system.syncDirectoryAsync(path)))
+  }
+
+  /**
+   * Adds operations that the caller takes to be durable before its next step. In the root, that step may concern any
+   * log, so they are a barrier.
+   */
+  #durably(folder: FolderState, add: () => void): void {
+    if (folder === this.root) this.#context.queue.barrier(folder.lane, add)
+    else add()
+  }
+
+  /* ---- Paths ---- */
+
+  #parentOf(path: string): FolderState | undefined {
+    assert(path.length > this.#path.length && path.startsWith(this.#path), `${path} is not in ${this.#path}`)
+    return this.folderAt(folderOf(path))
+  }
+
+  #folder(path: string): FolderState {
+    const folder = this.folderAt(path)
+    if (folder === undefined) throw missingError(path)
+    return folder
+  }
+
+  #file(path: string): FileState {
+    const entry = this.#parentOf(path)?.get(nameOf(path))
+    if (entry === undefined) throw missingError(path)
+    if (entry instanceof FolderState) throw systemError('EISDIR', 'illegal operation on a directory', path)
+    return entry
+  }
+}
+
+/** The storage layer joins names with a slash on every system. */
+function folderOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/'))
+}
+
+function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1)
+}

@@ -1,0 +1,201 @@
+import { ColdRead } from '../cold-read.js'
+import type { DirectoryIo, IoKind, IoLoad } from '../directory-io.js'
+import type { Disk, DiskThreads } from '../disk.js'
+import { metaPropertiesName } from '../meta-properties.js'
+import { Permits } from './permits.js'
+import { type QueueContext, systemError } from './queue-context.js'
+import { QueuedDisk } from './queued-disk.js'
+import { ReadCache } from './read-cache.js'
+import { ThreadShare, type ThreadShares } from './thread-share.js'
+import { Lane, WriteQueue } from './write-queue.js'
+
+export interface QueuedIoOptions {
+  readonly mode: 'adaptive' | 'queued'
+  readonly system: Disk
+  readonly threads: DiskThreads
+  /** The log directory. */
+  readonly path: string
+  /** The name of the folder that gets threads of its own. */
+  readonly metadataFolder: string
+  readonly ignoresCase: boolean
+  readonly now: () => number
+  readonly wallTime: () => number
+  /** An operation in the queue has failed. */
+  readonly onFailure: (error: Error) => void
+}
+
+/** How many operations run at once. A cloud volume needs several reads in flight to reach its bandwidth. */
+const dataThreads = { write: 4, read: 8, sync: 4 }
+const metadataThreads = { write: 1, read: 1, sync: 2 }
+
+/** An append on the event loop that takes this long marks the directory as slow. */
+const slowAppendMs = 50
+/** How many calls of `read` may be loading at once. More would evict each other's blocks from the cache. */
+const readersMax = 32
+/** After this many loads, `read` assumes that the code needs more than the cache holds, and lets it block. */
+const loadsMax = 256
+/** The cache is emptied when it has had no new block for this long. */
+const cacheIdleMs = 10_000
+
+const done = Promise.resolve()
+
+/** The modes adaptive and queued: see DirectoryIo. */
+export class QueuedIo implements DirectoryIo, QueueContext {
+  readonly mode: 'adaptive' | 'queued'
+  readonly disk: QueuedDisk
+  readonly system: Disk
+  readonly threads: DiskThreads
+  readonly queue: WriteQueue
+  readonly cache = new ReadCache()
+  readonly now: () => number
+  readonly wallTime: () => number
+  isSlow = false
+  mustNotWait = false
+  onTime: DirectoryIo['onTime'] = null
+  readonly #path: string
+  readonly #data: ThreadShares
+  readonly #metadata: ThreadShares
+  readonly #prober: ThreadShare
+  readonly #readers = new Permits(readersMax)
+  #probe: Promise<void> | null = null
+  #completedAt = -Infinity
+  #readAt = -Infinity
+
+  constructor(options: QueuedIoOptions) {
+    this.mode = options.mode
+    this.system = options.system
+    this.threads = options.threads
+    this.now = options.now
+    this.wallTime = options.wallTime
+    this.#path = options.path
+    this.queue = new WriteQueue(options.onFailure)
+    this.#data = this.#newShares(dataThreads)
+    this.#metadata = this.#newShares(metadataThreads)
+    this.#prober = this.#newShare('probe', 1)
+    this.disk = new QueuedDisk(options.path, {
+      context: this,
+      ignoresCase: options.ignoresCase,
+      newLane: name => (name === options.metadataFolder ? new Lane(this.#metadata, true) : new Lane(this.#data, false)),
+    })
+    this.disk.measureSpace()
+  }
+
+  #newShares({ write, read, sync }: typeof dataThreads): ThreadShares {
+    return {
+      write: this.#newShare('write', write),
+      read: this.#newShare('read', read),
+      sync: this.#newShare('sync', sync),
+    }
+  }
+
+  #newShare(kind: IoKind, threads: number): ThreadShare {
+    return new ThreadShare(threads, this.now, startedAt => {
+      this.#completedAt = this.now()
+      if (kind === 'read') this.#readAt = this.#completedAt
+      this.onTime?.(kind, this.#completedAt - startedAt)
+    })
+  }
+
+  get load(): IoLoad {
+    const data = this.#data
+    const metadata = this.#metadata
+    return {
+      operations: this.queue.operations + data.read.size + data.sync.size + metadata.read.size + metadata.sync.size,
+      bytes: this.queue.bytes,
+      writingSince: Math.min(data.write.busySince, metadata.write.busySince),
+      readingSince: Math.min(data.read.busySince, metadata.read.busySince),
+      probingSince: this.#prober.busySince,
+      completedAt: this.#completedAt,
+    }
+  }
+
+  get isFast(): boolean {
+    return this.mode === 'adaptive' && !this.isSlow
+  }
+
+  get isFull(): boolean {
+    return this.queue.isFull
+  }
+
+  onInlineAppend(startedAt: number, endedAt: number): void {
+    if (endedAt - startedAt < slowAppendMs) return
+    this.isSlow = true
+    this.onTime?.('write', endedAt - startedAt)
+  }
+
+  isWritten(folder: string): boolean {
+    if (this.queue.isEmpty) return true
+    return this.queue.failure === null && (this.disk.folderAt(folder)?.lane.first ?? null) === null
+  }
+
+  whenWritten(folder: string): Promise<void> {
+    if (this.queue.isEmpty) return done
+    return this.queue.whenWritten((this.disk.folderAt(folder) ?? this.disk.root).lane)
+  }
+
+  async whenAllWritten(): Promise<void> {
+    await this.queue.whenAllWritten(true)
+  }
+
+  owesSync(folder: string): boolean {
+    return !this.queue.isEmpty && (this.disk.folderAt(folder)?.lane.syncs ?? 0) > 0
+  }
+
+  whenRoom(): Promise<void> {
+    return this.queue.whenRoom()
+  }
+
+  withoutWaiting<T>(read: () => T): T {
+    return this.#runWith(true, read)
+  }
+
+  blocking<T>(read: () => T): T {
+    return this.#runWith(false, read)
+  }
+
+  #runWith<T>(mustNotWait: boolean, read: () => T): T {
+    const before = this.mustNotWait
+    this.mustNotWait = mustNotWait
+    try {
+      return read()
+    } finally {
+      this.mustNotWait = before
+    }
+  }
+
+  async read<T>(read: () => T): Promise<T> {
+    try {
+      return this.withoutWaiting(read)
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error
+    }
+    return this.#readers.run(async () => {
+      for (let loads = 0; loads < loadsMax; loads++) {
+        try {
+          return this.withoutWaiting(read)
+        } catch (error) {
+          if (!(error instanceof ColdRead)) throw error
+          await error.load()
+        }
+      }
+      return this.blocking(read)
+    })
+  }
+
+  probe(): Promise<void> {
+    if (this.now() - this.#readAt > cacheIdleMs) this.cache.clear()
+    return (this.#probe ??= this.#prober
+      .run(() => this.threads.probe(`${this.#path}/${metaPropertiesName}`))
+      // A failing device is not a slow one. The next read or write of a log reports it.
+      .catch(() => {})
+      .finally(() => {
+        this.#probe = null
+      }))
+  }
+
+  abandon(): void {
+    this.queue.stop(systemError('EBADF', 'the log directory is closed', this.#path))
+    this.disk.root.closeDescriptors()
+    this.cache.clear()
+  }
+}

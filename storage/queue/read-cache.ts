@@ -1,0 +1,39 @@
+/** Bytes of a file that were read off the event loop. */
+export interface Block {
+  /** The blocks of the same file. */
+  readonly siblings: Block[]
+  readonly position: number
+  readonly bytes: Buffer
+}
+
+const bytesMax = 4 * 1024 * 1024
+
+/**
+ * Holds what was loaded after a ColdRead, so that the next attempt finds it whatever the page cache does. The oldest
+ * blocks leave first. The newest block always stays, even if it is larger than the limit.
+ */
+export class ReadCache {
+  readonly #blocks = new Set<Block>()
+  #bytes = 0
+
+  add(block: Block): void {
+    for (const old of this.#blocks) {
+      if (this.#bytes + block.bytes.length <= bytesMax) break
+      this.#remove(old)
+    }
+    this.#blocks.add(block)
+    block.siblings.push(block)
+    this.#bytes += block.bytes.length
+  }
+
+  /** Removes the blocks of one file, or all blocks. */
+  clear(blocks: Iterable<Block> = this.#blocks): void {
+    for (const block of [...blocks]) this.#remove(block)
+  }
+
+  #remove(block: Block): void {
+    this.#blocks.delete(block)
+    block.siblings.splice(block.siblings.indexOf(block), 1)
+    this.#bytes -= block.bytes.length
+  }
+}

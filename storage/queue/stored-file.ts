@@ -1,0 +1,213 @@
+import { ColdRead } from '../cold-read.js'
+import type { File } from '../disk.js'
+import { missingError, type QueueContext } from './queue-context.js'
+import type { Block } from './read-cache.js'
+import { StoredName } from './stored-name.js'
+import type { Lane } from './write-queue.js'
+
+/** A cold read loads at least this much. A scan doubles it with each load, up to the maximum. */
+const blockBytesMin = 16 * 1024
+const blockBytesMax = 1024 * 1024
+const pageBytes = 4096
+/**
+ * Where the system cannot confirm that bytes are cached, they count as cached for one to four of these periods after
+ * they were written. Linux keeps written pages for 30 s before it even starts to write them back.
+ */
+const recentMs = 5000
+
+/** The part of a file that has reached the system: its descriptor, and reads of it that do not wait by accident. */
+export class StoredFile {
+  readonly name: StoredName
+  /** The bytes before this position are in the file of the system and stay there; -1 while that is not known. */
+  size: number
+  /** The last modification, ms since 1970; NaN while it is not known. */
+  modifiedMs = Number.NaN
+  readonly #context: QueueContext
+  readonly #lane: Lane
+  #file: File | null = null
+  #opening: Promise<File> | null = null
+  /** Handles and operations. The descriptor is closed when there are none. */
+  #users = 0
+  #blocks: Block[] | null = null
+  #truncations = 0
+  /** The period of the last append began at this time and position, and the period before it at `#recentFrom`. */
+  #periodAt = -Infinity
+  #periodFrom = 0
+  #recentFrom = 0
+
+  /** `name` is null for a file that the queue has yet to create. */
+  constructor(context: QueueContext, lane: Lane, folder: StoredName, name: string | null) {
+    this.#context = context
+    this.#lane = lane
+    this.name = new StoredName(folder, name)
+    this.size = name === null ? 0 : -1
+  }
+
+  /** The open file; null if opening it would need a system call. */
+  get file(): File | null {
+    if (this.#file?.isEvicted === true) this.closeDescriptor()
+    return this.#file
+  }
+
+  hold(): void {
+    this.#users++
+  }
+
+  release(): void {
+    if (--this.#users === 0) this.closeDescriptor()
+  }
+
+  /** Closes the descriptor when its running operations have ended. The next use opens the file again. */
+  closeDescriptor(): void {
+    const file = this.#file
+    this.#file = null
+    if (file !== null) this.#close(file)
+  }
+
+  /** Closing may wait for the device too. Its errors mean nothing, because writes and syncs have reported theirs. */
+  readonly #close = (file: File): void => {
+    this.#lane.shares.sync.run(() => this.#context.threads.close(file)).catch(() => {})
+  }
+
+  /** Creates the file under `name`, or empties the file that has the name. */
+  async create(name: string): Promise<void> {
+    const { threads } = this.#context
+    const file = await threads.open(this.name.pathOf(name), { create: true })
+    this.name.name = name
+    this.#file = file
+    if (file.size > 0) await threads.truncate(file, 0)
+  }
+
+  /** Calls `use` with the open file. The caller has a thread, and holds the file. */
+  async use<T>(use: (file: File) => Promise<T>): Promise<T> {
+    let { file } = this
+    while (file === null) {
+      await (this.#opening ??= this.#open())
+      file = this.file
+    }
+    return use(file)
+  }
+
+  async #open(): Promise<File> {
+    try {
+      const file = await this.name.use(path => this.#context.threads.open(path), this.#close)
+      // A blocking read may have opened the file in the meantime.
+      if (this.#file === null) this.#file = file
+      else this.#close(file)
+      return file
+    } finally {
+      this.#opening = null
+    }
+  }
+
+  /** Opens the file on the event loop, if it is not open. */
+  openNow(): File {
+    return this.file ?? (this.#file = this.name.useNow(path => this.#context.system.open(path)))
+  }
+
+  /** Notes that `bytes` were appended at `nowMs`. */
+  grow(bytes: number, nowMs: number): void {
+    if (nowMs - this.#periodAt > recentMs) {
+      this.#recentFrom = nowMs - this.#periodAt < 2 * recentMs ? this.#periodFrom : this.size
+      this.#periodFrom = this.size
+      this.#periodAt = nowMs
+    }
+    this.size += bytes
+    this.modifiedMs = Number.NaN
+  }
+
+  /** Notes that the bytes from `size` on will be removed or replaced. */
+  shrink(size: number): void {
+    this.size = Math.min(this.size, size)
+    this.#truncations++
+    this.#periodFrom = Math.min(this.#periodFrom, size)
+    if (this.#blocks !== null) this.#context.cache.clear(this.#blocks)
+  }
+
+  /** Makes `size` known. May throw ColdRead. */
+  measure(): void {
+    if (this.#context.mustNotWait) throw new ColdRead(this.name.path, () => this.#stat())
+    this.size = this.name.useNow(path => {
+      const size = this.#context.system.fileSize(path)
+      if (size < 0) throw missingError(path)
+      return size
+    })
+  }
+
+  /** Returns the last modification. May throw ColdRead. */
+  modifiedTime(): number {
+    if (!Number.isNaN(this.modifiedMs)) return this.modifiedMs
+    if (this.#context.mustNotWait) throw new ColdRead(this.name.path, () => this.#stat())
+    return this.name.useNow(path => this.#context.system.modifiedTime(path))
+  }
+
+  async #stat(): Promise<void> {
+    const status = await this.#lane.shares.read.run(() => this.name.use(path => this.#context.threads.stat(path)))
+    if (status === null) throw missingError(this.name.path)
+    if (this.size < 0) this.size = status.size
+    this.modifiedMs = status.modifiedMs
+  }
+
+  /** Reads bytes below `size`. May throw ColdRead. */
+  read(target: Uint8Array, offset: number, length: number, position: number): number {
+    if (this.#context.mustNotWait) {
+      if (this.readCached(target, offset, length, position) === length) return length
+      throw new ColdRead(this.name.path, () => this.#load(position, length))
+    }
+    if (this.#copyBlock(target, offset, length, position)) return length
+    return this.openNow().readInto(target, offset, length, position)
+  }
+
+  /** Reads bytes below `size` as far as that does not wait for the device. */
+  readCached(target: Uint8Array, offset: number, length: number, position: number): number {
+    if (this.#copyBlock(target, offset, length, position)) return length
+    const { file } = this
+    if (file === null) return 0
+    const count = file.readCached?.(target, offset, length, position) ?? -1
+    if (count !== -1) return count
+    const isRecent = position >= this.#recentFrom && this.#context.now() - this.#periodAt < 2 * recentMs
+    return isRecent ? file.readInto(target, offset, length, position) : 0
+  }
+
+  /** Reads bytes below `size` off the event loop. */
+  async readAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
+    this.hold()
+    try {
+      return await this.#lane.shares.read.run(() =>
+        this.use(file => file.readIntoAsync(target, offset, length, position)),
+      )
+    } finally {
+      this.release()
+    }
+  }
+
+  #copyBlock(target: Uint8Array, offset: number, length: number, position: number): boolean {
+    if (this.#blocks === null) return false
+    for (const block of this.#blocks) {
+      const from = position - block.position
+      if (from < 0 || from + length > block.bytes.length) continue
+      block.bytes.copy(target, offset, from, from + length)
+      return true
+    }
+    return false
+  }
+
+  async #load(wantedAt: number, wanted: number): Promise<void> {
+    const siblings = (this.#blocks ??= [])
+    const position = wantedAt - (wantedAt % pageBytes)
+    const last = siblings[siblings.length - 1]
+    const isScan = last !== undefined && position > last.position && position < last.position + 2 * last.bytes.length
+    const ahead = isScan ? Math.min(blockBytesMax, 2 * last.bytes.length) : blockBytesMin
+    const length = Math.min(Math.max(wantedAt + wanted - position, ahead), this.size - position)
+    if (length <= 0) return
+    const truncations = this.#truncations
+    const bytes = Buffer.allocUnsafeSlow(length)
+    const count = await this.readAsync(bytes, 0, length, position)
+    if (truncations !== this.#truncations) return
+    if (count < length) {
+      const text = `EIO: another program has shortened the file to ${position + count} bytes, '${this.name.path}'`
+      throw Object.assign(new Error(text), { code: 'EIO' })
+    }
+    this.#context.cache.add({ siblings, position, bytes })
+  }
+}

@@ -1,0 +1,97 @@
+import { isMissing } from '../disk-error.js'
+import { missingError } from './queue-context.js'
+
+/**
+ * The name that a file or folder has on the disk now. It lags behind the name that callers see while a rename is in the
+ * queue. Reads do not go through the queue, so they use this class to find the file while it may be renamed.
+ */
+export class StoredName {
+  /** Null before the file is created, and after it is removed. */
+  name: string | null
+  readonly #parent: StoredName | null
+  /** The rename that is running. Until it has ended, the file may have either name. */
+  #move: { readonly to: string | null; readonly ended: Promise<unknown> } | null = null
+  #moves = 0
+
+  /** The name of a root is its path. */
+  constructor(parent: StoredName | null, name: string | null) {
+    this.#parent = parent
+    this.name = name
+  }
+
+  /** Throws ENOENT if the file or its folder is not on the disk. */
+  get path(): string {
+    if (this.name === null) throw missingError(`a removed file of ${this.#parent?.name}`)
+    return this.pathOf(this.name)
+  }
+
+  /** The path of another name in the same folder. */
+  pathOf(name: string): string {
+    return this.#parent === null ? name : `${this.#parent.path}/${name}`
+  }
+
+  /** Runs an operation that renames the file to `to`, or removes it. */
+  async move(to: string | null, run: () => Promise<void>): Promise<void> {
+    const running = run()
+    this.#moves++
+    const ended = running
+      .then(() => {
+        this.name = to
+      })
+      .finally(() => {
+        this.#move = null
+      })
+    this.#move = { to, ended: ended.catch(() => {}) }
+    await ended
+  }
+
+  /** Another file is about to take the name. */
+  lose(): void {
+    this.name = null
+    this.#moves++
+  }
+
+  /** Calls `use` with the path, on the event loop. */
+  useNow<T>(use: (path: string) => T): T {
+    try {
+      return use(this.path)
+    } catch (error) {
+      const next = this.#nextPath
+      if (!isMissing(error) || next === null || next === this.path) throw error
+      return use(next)
+    }
+  }
+
+  /**
+   * Calls `use` with the path. If a rename began in the meantime, the path may have led to another file. Then the
+   * result goes to `discard`, and `use` is called again.
+   */
+  async use<T>(use: (path: string) => Promise<T>, discard?: (result: T) => void): Promise<T> {
+    for (;;) {
+      for (let move = this.#runningMove; move !== null; move = this.#runningMove) await move
+      const moves = this.#allMoves
+      try {
+        const result = await use(this.path)
+        if (moves === this.#allMoves) return result
+        discard?.(result)
+      } catch (error) {
+        if (moves === this.#allMoves) throw error
+      }
+    }
+  }
+
+  get #nextPath(): string | null {
+    const name = this.#move === null ? this.name : this.#move.to
+    if (name === null || this.#parent === null) return name
+    const folder = this.#parent.#nextPath
+    return folder === null ? null : `${folder}/${name}`
+  }
+
+  get #runningMove(): Promise<unknown> | null {
+    return this.#move?.ended ?? (this.#parent === null ? null : this.#parent.#runningMove)
+  }
+
+  get #allMoves(): number {
+    return this.#moves + (this.#parent === null ? 0 : this.#parent.#allMoves)
+  }
+}

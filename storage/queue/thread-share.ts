@@ -1,0 +1,47 @@
+import { Permits } from './permits.js'
+
+/** Runs operations of one kind off the event loop, a limited number at a time, and knows how long they take. */
+export class ThreadShare {
+  readonly #permits: Permits
+  readonly #now: () => number
+  readonly #onDone: (startedAt: number) => void
+  /** When each running operation began, in ascending order. */
+  readonly #starts: number[] = []
+
+  constructor(threads: number, now: () => number, onDone: (startedAt: number) => void) {
+    this.#permits = new Permits(threads)
+    this.#now = now
+    this.#onDone = onDone
+  }
+
+  /** When the oldest running operation began; Infinity if none runs. */
+  get busySince(): number {
+    return this.#starts[0] ?? Infinity
+  }
+
+  /** Operations that wait or run. */
+  get size(): number {
+    return this.#permits.demand
+  }
+
+  /** `work` may use one thread at a time. An urgent operation runs before all others that wait. */
+  run<T>(work: () => Promise<T>, isUrgent = false): Promise<T> {
+    return this.#permits.run(async () => {
+      const startedAt = this.#now()
+      this.#starts.push(startedAt)
+      try {
+        return await work()
+      } finally {
+        this.#starts.splice(this.#starts.indexOf(startedAt), 1)
+        this.#onDone(startedAt)
+      }
+    }, isUrgent)
+  }
+}
+
+/** The threads of a directory, or of the metadata log in it. */
+export interface ThreadShares {
+  readonly write: ThreadShare
+  readonly read: ThreadShare
+  readonly sync: ThreadShare
+}

@@ -1,0 +1,247 @@
+import type { ThreadShares } from './thread-share.js'
+
+/** One change of a file or folder. */
+export interface Operation {
+  /** The threads that it needs. An operation that only waits for another lane needs none. */
+  readonly kind: 'write' | 'sync' | 'wait'
+  readonly run: () => Promise<unknown>
+}
+
+interface Entry {
+  readonly operation: Operation
+  bytes: number
+  isStarted: boolean
+  ended: Outcome | null
+  next: Entry | null
+}
+
+interface Outcome {
+  readonly promise: Promise<void>
+  readonly resolve: () => void
+  readonly reject: (error: Error) => void
+}
+
+/** The operations of one folder. They run one at a time, in their order. Only WriteQueue changes a lane. */
+export class Lane {
+  readonly shares: ThreadShares
+  /** The lane of the metadata log neither waits for barriers nor delays them. */
+  readonly isIndependent: boolean
+  first: Entry | null = null
+  last: Entry | null = null
+  /** Operations of the kind 'sync' that have not completed. */
+  syncs = 0
+  /** The last barrier for which the lane waits or has waited. */
+  barrier: Promise<void> | null = null
+
+  constructor(shares: ThreadShares, isIndependent: boolean) {
+    this.shares = shares
+    this.isIndependent = isIndependent
+  }
+}
+
+/** The queue is full at one of these limits, and has room again at half of both. */
+const bytesMax = 32 * 1024 * 1024
+const operationsMax = 16_384
+
+const done = Promise.resolve()
+
+/**
+ * The changes of one log directory that have not reached the system yet. Each folder has a lane, and lanes run side by
+ * side. A barrier orders all lanes, for example when a checkpoint must be durable before a log is truncated:
+ *
+ *   orders-0   append append |          | truncate append
+ *   orders-1   append        |          | append
+ *   root                     | replace  |
+ *
+ * After the first failure no operation starts any more, so a file never has a gap, and every caller that waits gets the
+ * error.
+ */
+export class WriteQueue {
+  /** Operations that wait or run, and the bytes that they hold. */
+  operations = 0
+  bytes = 0
+  /** Why the queue has stopped; null while it works. */
+  failure: Error | null = null
+  readonly #onFailure: (error: Error) => void
+  readonly #busy = new Set<Lane>()
+  /** Resolves when the latest barrier has passed; null if it has. */
+  #barrier: Promise<void> | null = null
+  /** Resolves when there is room again; null while the queue is not full. */
+  #room: Outcome | null = null
+
+  constructor(onFailure: (error: Error) => void) {
+    this.#onFailure = onFailure
+  }
+
+  get isFull(): boolean {
+    return this.#room !== null
+  }
+
+  get isEmpty(): boolean {
+    return this.#busy.size === 0 && this.failure === null
+  }
+
+  whenRoom(): Promise<void> {
+    return this.#room?.promise ?? done
+  }
+
+  /** Whether an operation on the lane would not have to wait for another one. */
+  isClear(lane: Lane): boolean {
+    return lane.first === null && (this.#barrier === null || lane.isIndependent) && this.failure === null
+  }
+
+  /** Adds an operation that holds `bytes` of memory. Throws the failure of the queue. */
+  add(lane: Lane, operation: Operation, bytes = 0): void {
+    if (this.failure !== null) throw this.failure
+    if (this.#owesBarrier(lane)) {
+      const barrier = this.#barrier!
+      lane.barrier = barrier
+      this.#push(lane, { kind: 'wait', run: () => barrier }, 0)
+    }
+    this.#push(lane, operation, bytes)
+  }
+
+  /** Lets the last operation of a lane hold more bytes, if it is `operation` and has not started. */
+  tryExtend(lane: Lane, operation: Operation, bytes: number): boolean {
+    const { last } = lane
+    if (last?.operation !== operation || last.isStarted || this.#owesBarrier(lane)) return false
+    last.bytes += bytes
+    this.#grow(0, bytes)
+    return true
+  }
+
+  /** Makes the next operations of `lane` wait for those that `other` has now. */
+  after(lane: Lane, other: Lane): void {
+    if (other.first === null) return
+    const written = this.whenWritten(other)
+    this.add(lane, { kind: 'wait', run: () => written })
+  }
+
+  /** The operations that `add` puts on `lane` run after all earlier operations, and before all later ones. */
+  barrier(lane: Lane, add: () => void): void {
+    const earlier = this.whenAllWritten()
+    this.add(lane, { kind: 'wait', run: () => earlier })
+    add()
+    const barrier = this.whenWritten(lane)
+    this.#barrier = barrier
+    lane.barrier = barrier
+    const pass = (): void => {
+      if (this.#barrier === barrier) this.#barrier = null
+    }
+    barrier.then(pass, pass)
+  }
+
+  /** Resolves when the operations that the lane has now have completed. */
+  whenWritten(lane: Lane): Promise<void> {
+    if (this.failure !== null) return handled(Promise.reject(this.failure))
+    return lane.last === null ? done : (lane.last.ended ??= newOutcome()).promise
+  }
+
+  /** The same for all lanes. The lane of the metadata log counts only with `withIndependent`. */
+  whenAllWritten(withIndependent = false): Promise<unknown> {
+    if (this.failure !== null) return handled(Promise.reject(this.failure))
+    const lanes = [...this.#busy].filter(lane => withIndependent || !lane.isIndependent)
+    return handled(Promise.all(lanes.map(lane => this.whenWritten(lane))))
+  }
+
+  /** Drops all operations that have not started, and rejects all that wait for them. */
+  stop(reason: Error): void {
+    if (this.failure !== null) return
+    this.failure = reason
+    for (const lane of this.#busy) {
+      for (let entry = lane.first; entry !== null; entry = entry.next) entry.ended?.reject(reason)
+      lane.first = null
+      lane.last = null
+    }
+    this.#busy.clear()
+    this.#grow(-this.operations, -this.bytes)
+  }
+
+  #owesBarrier(lane: Lane): boolean {
+    return this.#barrier !== null && lane.barrier !== this.#barrier && !lane.isIndependent
+  }
+
+  #push(lane: Lane, operation: Operation, bytes: number): void {
+    const entry: Entry = { operation, bytes, isStarted: false, ended: null, next: null }
+    if (operation.kind === 'sync') lane.syncs++
+    this.#grow(1, bytes)
+    if (lane.last !== null) {
+      lane.last.next = entry
+      lane.last = entry
+      return
+    }
+    lane.first = entry
+    lane.last = entry
+    this.#busy.add(lane)
+    void this.#drain(lane)
+  }
+
+  async #drain(lane: Lane): Promise<void> {
+    try {
+      // The caller finishes its own bookkeeping before the first operation starts.
+      await done
+      for (let entry = lane.first; entry !== null; entry = lane.first) {
+        await this.#run(lane, entry)
+        if (this.failure !== null) return
+        this.#complete(lane, entry)
+      }
+    } catch (error) {
+      if (this.failure !== null) return
+      this.stop(error as Error)
+      this.#onFailure(error as Error)
+    }
+  }
+
+  #run({ shares }: Lane, entry: Entry): Promise<unknown> {
+    const { operation } = entry
+    if (operation.kind === 'wait') return operation.run()
+    const start = (): Promise<unknown> => {
+      // Another lane may have failed while this operation waited for a thread.
+      if (this.failure !== null) throw this.failure
+      entry.isStarted = true
+      return operation.run()
+    }
+    // Appends wait behind a sync in a lane, so it goes before the syncs of the background.
+    return operation.kind === 'sync' ? shares.sync.run(start, true) : shares.write.run(start)
+  }
+
+  #complete(lane: Lane, entry: Entry): void {
+    lane.first = entry.next
+    if (lane.first === null) {
+      lane.last = null
+      this.#busy.delete(lane)
+    }
+    if (entry.operation.kind === 'sync') lane.syncs--
+    this.#grow(-1, -entry.bytes)
+    entry.ended?.resolve()
+  }
+
+  #grow(operations: number, bytes: number): void {
+    this.operations += operations
+    this.bytes += bytes
+    const fill = Math.max(this.operations / operationsMax, this.bytes / bytesMax)
+    if (fill >= 1) this.#room ??= newOutcome()
+    else if (fill <= 0.5 && this.#room !== null) {
+      this.#room.resolve()
+      this.#room = null
+    }
+  }
+}
+
+function newOutcome(): Outcome {
+  let resolve: Outcome['resolve'] = ignore
+  let reject: Outcome['reject'] = ignore
+  const promise = new Promise<void>((resolveIt, rejectIt) => {
+    resolve = resolveIt
+    reject = rejectIt
+  })
+  return { promise: handled(promise), resolve, reject }
+}
+
+/** The operation that would have awaited the promise may be dropped, and then its rejection is no error. */
+function handled<T>(promise: Promise<T>): Promise<T> {
+  promise.catch(ignore)
+  return promise
+}
+
+function ignore(): void {}
