@@ -277,11 +277,15 @@ export class Node {
   }
 
   #makeWatches(): DirectoryWatches {
+    const option = 'log.dir.stall.timeout.ms'
+    if (this.#config.staticConfig.has(option) && this.#directories.metadata.io.mode === 'inline') {
+      this.#ports.logger.warn({}, `option ${option} has no effect: log.dir.io.mode is inline`)
+    }
     return new DirectoryWatches({
       directories: this.#directories.all,
       clock: this.#ports.clock,
       logger: this.#ports.logger.child({ component: 'disks' }),
-      stallTimeoutMs: this.#config.get('log.dir.stall.timeout.ms'),
+      stallTimeoutMs: this.#config.get(option),
       onStallChange: () => this.#broker?.replicas.cluster?.handOver?.checkSoon(),
     })
   }

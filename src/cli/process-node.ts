@@ -17,6 +17,8 @@ export interface NodeChoices {
   readonly isImage?: boolean
 }
 
+const EXIT_MS_MAX = 1000
+
 /** The node of this process, with its seed, HTTP servers and test controls. */
 export interface ProcessNode {
   /** The running node. A reset by the test controls replaces it. */
@@ -58,13 +60,24 @@ export async function openNode(config: BrokerConfig, given: BrokerPorts, choices
     stop: async () => {
       await node.stop()
       await servers.close()
+      endDespiteStall(broker(), ports)
     },
     abandon: async () => {
       if (controlled === null) broker().abandon()
       else await controlled.controls.close().then(() => controlled.kill())
       await servers.close()
+      endDespiteStall(broker(), ports)
     },
   }
+}
+
+/**
+ * Node.js does not exit while one of its threads waits for a disk, not even with `process.exit`. So a process whose
+ * node has ended with a stalled directory kills itself if it is still there after a moment.
+ */
+function endDespiteStall({ parts }: Broker, { clock }: BrokerPorts): void {
+  if (parts?.watches.isAnyStalled === true)
+    clock.at(clock.now() + EXIT_MS_MAX, () => process.kill(process.pid, 'SIGKILL'))
 }
 
 async function controlledNode(

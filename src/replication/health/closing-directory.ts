@@ -2,7 +2,10 @@ import type { LogDirectory } from '#storage/log-directory.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { DirectoryWatches } from './directory-watches.js'
 
-/** Waits until a log directory is closed. If it stays stalled, releases it as a crash would. Never rejects. */
+/**
+ * Waits until a log directory is closed, unless it stays stalled. Then it remains locked, because its running writes
+ * may still take effect. Never rejects.
+ */
 export async function awaitClose(
   directory: LogDirectory,
   closing: Promise<void>,
@@ -10,8 +13,7 @@ export async function awaitClose(
 ): Promise<void> {
   try {
     if (await (watches?.unlessStalled(directory, closing) ?? closing.then(() => true))) return
-    logger.error({ directory: directory.path }, 'a stalled log directory was not closed: the next start recovers it')
-    directory.abandon()
+    logger.error({ directory: directory.path }, 'stopping without closing a stalled log directory')
   } catch (error) {
     logger.error({ err: error, directory: directory.path }, 'a log directory was not closed cleanly')
   }

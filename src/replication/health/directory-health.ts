@@ -121,11 +121,12 @@ export class DirectoryHealth {
   }
 
   /** An operation has completed. Returns whether a probe is due, because the directory is no longer idle. */
-  onCompleted(kind: IoKind, now: Millis): boolean {
+  onCompleted(kind: IoKind, elapsedMs: Millis, now: Millis): boolean {
     this.#completedAt = this.#counted
-    // A probe that had to wait for its answer shows a device that works through a backlog.
-    const wasDelayed = kind === 'probe' && this.#probe.sightings >= PUNCTUAL_SIGHTING
-    if (kind === 'sync' || wasDelayed) this.#progressAt = this.#counted
+    // A sync or a probe that ends after a wait shows a device that works through a backlog. A quick one may not have
+    // needed the device.
+    const hasWaited = kind === 'sync' ? elapsedMs >= SLOW_MS : this.#probe.sightings >= PUNCTUAL_SIGHTING
+    if (hasWaited && (kind === 'sync' || kind === 'probe')) this.#progressAt = this.#counted
     if (kind === 'probe') this.#isChecked = !this.#isIdle
     if (kind !== 'write' || !this.#isIdle) return false
     this.#isIdle = false

@@ -67,7 +67,7 @@ export class DirectoryWatch {
     const { directory, clock } = this.#parts
     this.times[kind].add(elapsedMs)
     if (directory.io.isSlow && !this.#isSlow) this.#health.onBlocked(elapsedMs)
-    if (this.#health.onCompleted(kind, clock.now())) {
+    if (this.#health.onCompleted(kind, elapsedMs, clock.now())) {
       void directory.io.probe()
       this.#arm()
     }

@@ -1,6 +1,6 @@
 /** Causes and repairs the problem of each alert. */
 import assert from 'node:assert/strict'
-import { renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { closeSync, openSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
@@ -31,6 +31,7 @@ export async function alertChecks(context: SuiteContext, setup: Setup): Promise<
     expect('unused groups fill the memory', manyGroups),
   ])
   await Promise.all([expect('a disk is too small', fullDisk), expect('a node gets little CPU time', starvedNode)])
+  await expect('a disk does not answer', stalledDirectory)
   await expect('a log directory disappears', lostDirectory)
   await expect('a node is killed', killedNode)
   await expect('an operator elects a replica that is not in sync', uncleanElection)
@@ -127,6 +128,23 @@ function starvedNode({ prometheus, nodes: [, , three] }: Setup): Promise<void> {
     await pause(90)
   }
   return prometheus.expectAlerts(['OttlaEventLoopBlocked'], ...repeated(throttle))
+}
+
+/** The probe of a directory reads meta.properties. A named pipe in its place makes it wait, as a stalled disk does. */
+function stalledDirectory({ prometheus, nodes: [, , three] }: Setup): Promise<void> {
+  const file = `${three.secondDirectory}/meta.properties`
+  const stall = async () => {
+    renameSync(file, `${file}-away`)
+    await runOrThrow('mkfifo', [file])
+    await three.expectReasons('disk-stalled')
+  }
+  const recover = async () => {
+    const pipe = openSync(file, 'r+')
+    renameSync(`${file}-away`, file)
+    closeSync(pipe)
+    await three.expectReasons()
+  }
+  return prometheus.expectAlerts(['OttlaLogDirectoryStalled', 'OttlaLogDirectorySlow'], stall, recover)
 }
 
 function lostDirectory({ prometheus, nodes: [, , three] }: Setup): Promise<void> {

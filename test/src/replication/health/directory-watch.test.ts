@@ -111,7 +111,7 @@ test('a device that answers one probe in three seconds stays stalled', async () 
   assert.deepEqual(changes, ['stalled'])
 })
 
-test('writes to the page cache do not hide a stall', async () => {
+test('writes to the page cache and syncs of clean files do not hide a stall', async () => {
   for (const [hasStuckWrite, ms] of [
     [true, 2100],
     [false, 4100],
@@ -120,6 +120,7 @@ test('writes to the page cache do not hide a stall', async () => {
     await use()
     device.probeMs = Infinity
     repeat('write', 10)
+    repeat('sync', 10)
     if (hasStuckWrite) run('write', Infinity)
     await clock.advance(ms - 200)
     assert.equal(watch.state, 'slow')

@@ -165,7 +165,7 @@ test('a broker with the only replica of a partition keeps its session, and stops
   await cluster.clock.advance(15_000)
   assert.deepEqual([cluster.state('single'), cluster.isFenced(1)], ['1: 1', false])
   await cluster.finish(one.broker.stop(), 5000)
-  assert.match(one.logger.lines.at(-1)!.message, /stalled log directory was not closed/)
+  assert.ok(one.logger.lines.some(({ message }) => message.includes('without closing a stalled log directory')))
 })
 
 test('a broker whose metadata stands still stops leading what it gave up, and sends clients to others', async t => {

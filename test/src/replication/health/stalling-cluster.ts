@@ -57,7 +57,8 @@ class StallingNode {
     this.#config = loaded.config
     const random = simRandom(this.#seed)
     const ports = { disk: this.#disk, wallTime: () => cluster.clock.wallTime(), uuid: () => random.uuid() }
-    format(formatOptionsOf(this.#config, { clusterId: CLUSTER_ID, quorum: { kind: 'static' } }), ports)
+    const choices = { clusterId: CLUSTER_ID, quorum: { kind: 'static' }, ignoreFormatted: false } as const
+    format(formatOptionsOf(this.#config, choices), ports)
   }
 
   start(): Promise<void> {
