@@ -315,6 +315,18 @@ export class PartitionLog {
     return offsetOfMaxTimestamp(this.state)
   }
 
+  /** Whether `lastStableOffset` and the leader epochs need no read that `loadHistory` could spare them. */
+  get isHistoryLoaded(): boolean {
+    const { state } = this
+    return (state.areProducersLoaded && state.areEpochsLoaded) || state.environment.io.mode === 'inline'
+  }
+
+  /** Loads the producer state and the leader epochs, the part of `prepare` that readers need. May throw ColdRead. */
+  loadHistory(): void {
+    const { state } = this
+    state.environment.guarded(`reading ${state.place.path}`, () => void [state.epochs, state.producers])
+  }
+
   /** The last stable offset: the first record of the earliest open transaction, or the high watermark. */
   lastStableOffset(highWatermark: number): number {
     const unstable = this.state.producers.firstUnstableOffset(highWatermark)

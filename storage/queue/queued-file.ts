@@ -33,6 +33,18 @@ export class QueuedFile implements File {
     return file.stored.size < 0 ? 0 : file.read(target, offset, length, position, true)
   }
 
+  isCached(position: number, length: number): boolean {
+    const { stored } = this.#open
+    // The bytes behind the stored ones are in the queue.
+    return stored.size >= 0 && stored.isCached(position, Math.min(length, stored.size - position))
+  }
+
+  sendCached(socket: number, position: number, length: number): number {
+    const { stored } = this.#open
+    const storedBytes = Math.min(length, stored.size - position)
+    return storedBytes > 0 ? (stored.file?.sendCached?.(socket, position, storedBytes) ?? 0) : 0
+  }
+
   async readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     return this.#open.readAsync(target, offset, length, position)
   }

@@ -165,8 +165,18 @@ export class StoredFile {
     if (file === null) return 0
     const count = file.readCached?.(target, offset, length, position) ?? -1
     if (count !== -1) return count
-    const isRecent = position >= this.#recentFrom && this.#context.now() - this.#periodAt < 2 * recentMs
-    return isRecent ? file.readInto(target, offset, length, position) : 0
+    return this.#isRecent(position) ? file.readInto(target, offset, length, position) : 0
+  }
+
+  /** Whether `readCached` would read all of these bytes below `size`. */
+  isCached(position: number, length: number): boolean {
+    if (length <= 0 || this.#blockWith(position, length) !== undefined) return true
+    const { file } = this
+    return file !== null && (file.isCached?.(position, length) ?? this.#isRecent(position))
+  }
+
+  #isRecent(position: number): boolean {
+    return position >= this.#recentFrom && this.#context.now() - this.#periodAt < 2 * recentMs
   }
 
   /** Reads bytes below `size` off the event loop. */
@@ -182,14 +192,15 @@ export class StoredFile {
   }
 
   #copyBlock(target: Uint8Array, offset: number, length: number, position: number): boolean {
-    if (this.#blocks === null) return false
-    for (const block of this.#blocks) {
-      const from = position - block.position
-      if (from < 0 || from + length > block.bytes.length) continue
-      block.bytes.copy(target, offset, from, from + length)
-      return true
-    }
-    return false
+    const block = this.#blockWith(position, length)
+    block?.bytes.copy(target, offset, position - block.position, position - block.position + length)
+    return block !== undefined
+  }
+
+  #blockWith(position: number, length: number): Block | undefined {
+    return this.#blocks?.find(
+      each => position >= each.position && position + length <= each.position + each.bytes.length,
+    )
   }
 
   async #load(wantedAt: number, wanted: number): Promise<void> {

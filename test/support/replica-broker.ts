@@ -23,6 +23,7 @@ import type { Clock, Logger, Network, Random } from '#src/runtime/ports.js'
 import { Turn } from '#src/runtime/turn.js'
 import { Dispatcher } from '#src/server/dispatcher.js'
 import { Server, type ServerLimits } from '#src/server/server.js'
+import type { IoMode } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
 import { defaultLogConfig } from '#storage/log-config.js'
 import { type LogDirectory, openLogDirectory } from '#storage/log-directory.js'
@@ -41,6 +42,8 @@ export interface ReplicaBrokerOptions {
   readonly network: Network
   readonly disk: Disk
   readonly logDirs: readonly string[]
+  /** The default is inline. */
+  readonly ioMode?: IoMode
   readonly config?: Partial<ReplicationConfig>
   readonly limits?: Partial<ServerLimits>
   readonly memoryBytesMax?: number
@@ -193,9 +196,11 @@ export class ReplicaBroker {
   }
 
   #open(disk: Disk, path: string, i: number): LogDirectory {
+    const { clock, ioMode = 'inline' } = this.#options
     const directory = openLogDirectory({
       disk,
       path,
+      io: { mode: ioMode, now: () => clock.now(), wallTime: () => clock.wallTime() },
       onFailure: (failed, error) => this.replicas.onDirectoryFailure(failed, error),
     })
     if (directory.metaProperties === null) {

@@ -1,6 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import { ColdRead } from '#storage/cold-read.js'
 import { LogError } from '#storage/log-error.js'
+import { readLocation } from '#storage/reader.js'
 import { CLUSTER_NAME } from '../../metadata/acl-codes.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Channel, RawRequest } from '../../request/raw-handler.js'
@@ -17,13 +19,16 @@ import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.j
 import { FetchOperation, type FetchOutcome } from './fetch-operation.js'
 import { type FetchParameters, isConsumer } from './fetch-parameters.js'
 import type { FetchPartition } from './fetch-partition.js'
-import { locateRecords, partOf, presenceCode, readBound } from './fetch-reading.js'
+import { FetchPass, probableBytes, startLoad } from './fetch-pass.js'
+import { partOf, presenceCode, readBound } from './fetch-reading.js'
 import { type FetchRequestData, readFetchRequest } from './fetch-request.js'
 import { FetchResponse, type RecordPiece } from './fetch-response.js'
 import { type FetchContext, type FetchSessions, withoutRepeats } from './fetch-session.js'
 import { LeaderThrottle } from './leader-throttle.js'
 import { PreferredReplicas } from './preferred-replicas.js'
 import { ReadAhead } from './read-ahead.js'
+import { shortRead } from './record-load.js'
+import { RecordLoads } from './record-loads.js'
 
 const ERROR_CODE_FROM = 7
 const STORAGE_ERROR_FROM = 6
@@ -65,11 +70,13 @@ const CATCHING_UP_BYTES = 32_768
 
 /**
  * Handles Fetch requests. Records are read from the page cache directly into the buffers of the response, which are
- * sent with one write. Records that have probably left the page cache are read without blocking the event loop. A fetch
- * with too few records waits in the lists of its partitions until they change or `maxWaitMs` is over.
+ * sent with one write. What is not in the page cache is loaded off the event loop (see FetchPass). A fetch with too few
+ * records waits in the lists of its partitions until they change, its loads end, or `maxWaitMs` is over.
  */
 export class FetchHandler {
   readonly parking: ParkingPlace
+  readonly clock: Clock
+  readonly loads: RecordLoads
   /** Gets the duration of each fetch while metrics are on. */
   onTime: ((elapsed: Millis, isFollower: boolean) => void) | null = null
   readonly #options: FetchHandlerOptions
@@ -84,6 +91,8 @@ export class FetchHandler {
   constructor(options: FetchHandlerOptions) {
     this.#options = options
     this.parking = options.parking
+    this.clock = options.clock
+    this.loads = new RecordLoads(options)
     this.#waitMsMax = options.config.consumerFetchWaitMsMax ?? -1
     this.#preferred = new PreferredReplicas(options)
     this.#throttle = new LeaderThrottle(options)
@@ -118,14 +127,25 @@ export class FetchHandler {
     const context = sessions.open(request, version >= TOPIC_IDS_FROM, clock.now(), session.principal)
     const operation = this.#operation(raw, request, context)
     if (isFollower) raw.channel.expectReplication?.()
-    this.#readAll(operation)
+    const pass = this.#readAll(operation)
     this.#updateFollower(operation)
-    if (this.#canRespond(operation, request.maxWaitMs)) {
-      this.#respond(operation)
-      return
+    this.#respondOrPark(operation, pass, false, operation.startedAt)
+  }
+
+  /** Makes another pass for a fetch that was waiting. For `isWoken`, see FetchOperation.deadlineAfter. */
+  resume(operation: FetchOperation, isWoken: boolean): void {
+    this.#refresh(operation)
+    this.#respondOrPark(operation, this.#readAll(operation), isWoken, this.clock.now())
+  }
+
+  #respondOrPark(operation: FetchOperation, pass: FetchPass, isWoken: boolean, now: Millis): void {
+    const deadline = operation.deadlineAfter(pass, isWoken, now)
+    if (deadline > now) {
+      operation.response ??= operation.channel.responses.defer('alone', operation.partitions.length * PARTITION_BYTES)
+      if (operation.park(deadline)) return
     }
-    operation.response = raw.channel.responses.defer('alone', operation.partitions.length * PARTITION_BYTES)
-    if (!operation.park()) this.#respond(operation)
+    operation.leaveLoads()
+    this.#respond(operation)
   }
 
   /** Responds to an unknown isolation level with an error, as Kafka does. */
@@ -171,8 +191,8 @@ export class FetchHandler {
     const partitions = context.kind === 'error' ? [] : context.partitions
     const { known, unknown } = this.#sortAll(partitions, raw.apiVersion, raw.channel, parameters)
     const startedAt = clock.now()
-    const deadline = startedAt + (replicaId < 0 ? this.consumerWaitMs(request.maxWaitMs) : request.maxWaitMs)
-    const wire = { version: raw.apiVersion, correlationId: raw.correlationId, startedAt, deadline }
+    const waitsUntil = startedAt + (replicaId < 0 ? this.consumerWaitMs(request.maxWaitMs) : request.maxWaitMs)
+    const wire = { version: raw.apiVersion, correlationId: raw.correlationId, startedAt, waitsUntil }
     return new FetchOperation(this, raw.channel, wire, parameters, context, known, unknown)
   }
 
@@ -230,12 +250,12 @@ export class FetchHandler {
   }
 
   /** Locates the records of each partition, in their order in the request, until the response is full. */
-  #readAll(operation: FetchOperation): void {
+  #readAll(operation: FetchOperation): FetchPass {
     const { budget } = this.#options
     const { parameters } = operation
     const room = isConsumer(parameters.replicaId) ? budget.leftForConsumers : budget.left
-    let left = Math.min(parameters.maxBytes, Math.max(RESPONSE_BYTES_MIN, Math.floor(room * BUDGET_SHARE)))
-    let minOneBatch = true
+    const bytesMax = Math.min(parameters.maxBytes, Math.max(RESPONSE_BYTES_MIN, Math.floor(room * BUDGET_SHARE)))
+    const pass = new FetchPass(this.loads, parameters, bytesMax, this.#onUnexpected)
     for (const asked of operation.partitions) {
       this.#lookUp(asked)
       const partition = asked.topic?.hosted[asked.index]
@@ -244,33 +264,19 @@ export class FetchHandler {
         asked.fail(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
       } else if (partition === undefined) {
         asked.fail(asked.topic === undefined ? presenceCode(asked) : absenceCode(asked.topic, asked.index))
-      } else this.#read(operation, asked, partition, left, minOneBatch)
-      if (asked.bytes > 0) minOneBatch = false
-      left = Math.max(0, left - asked.bytes)
+      } else this.#read(operation, asked, partition, pass)
       if (asked.errorCode !== ErrorCode.NONE) this.#addLeaderHint(operation, asked)
     }
+    return pass
   }
 
-  #read(
-    { parameters, channel }: FetchOperation,
-    asked: FetchPartition,
-    partition: Partition,
-    bytesMax: number,
-    minOneBatch: boolean,
-  ): void {
-    if (this.isThrottled(partition, parameters)) {
-      locateRecords(asked, partition, parameters, 0, false, this.#onUnexpected)
-      return
-    }
+  #read({ parameters, channel }: FetchOperation, asked: FetchPartition, partition: Partition, pass: FetchPass): void {
     const { rackId } = parameters
     const preferred =
       rackId === '' ? -1 : this.#preferred.of(partition, asked.fetchOffset, rackId, channel.listenerName)
-    if (preferred === -1) {
-      locateRecords(asked, partition, parameters, bytesMax, minOneBatch, this.#onUnexpected)
-      return
-    }
-    locateRecords(asked, partition, parameters, 0, false, this.#onUnexpected)
-    if (asked.errorCode === ErrorCode.NONE) asked.preferredReadReplica = preferred
+    pass.read(asked, partition, preferred === -1 && !this.isThrottled(partition, parameters))
+    // Like the records, the preferred replica has to wait until the fetch offset was checked.
+    if (asked.errorCode === ErrorCode.NONE && !asked.isUnchecked) asked.preferredReadReplica = preferred
   }
 
   /** Adds the current leader if the client needs it, and translates errors that old clients do not know. */
@@ -291,33 +297,27 @@ export class FetchHandler {
   #updateFollower({ partitions, parameters }: FetchOperation): void {
     if (parameters.replicaId < 0) return
     for (const asked of partitions) {
-      if (asked.errorCode === ErrorCode.NONE && asked.divergingEpoch === -1) {
+      if (asked.errorCode === ErrorCode.NONE && asked.divergingEpoch === -1 && !asked.isUnchecked) {
         this.#options.onFollowerFetch(asked, parameters)
       }
     }
   }
 
-  #canRespond(operation: FetchOperation, maxWaitMs: number): boolean {
-    const { partitions, parameters } = operation
-    const isEmpty = partitions.length === 0 && operation.followerSession === null
-    if (maxWaitMs <= 0 || isEmpty || operation.mustRespondNow) return true
-    return totalBytes(partitions) >= parameters.minBytes
-  }
-
-  /** Number of bytes of one partition that are readable now. */
+  /** Number of bytes of one partition that are readable now. It is an estimate if they are not in the page cache. */
   bytesReadable({ parameters }: FetchOperation, asked: FetchPartition): number {
     const partition = asked.topic?.hosted[asked.index]
-    if (partition === undefined || partition.isOffline) return 0
-    if (readBound(partition, parameters) <= asked.fetchOffset) return 0
-    locateRecords(asked, partition, parameters, asked.maxBytes, true, this.#onUnexpected)
-    return Math.min(asked.bytes, asked.maxBytes)
-  }
-
-  /** Completes a waiting fetch with the records that are available. */
-  complete(operation: FetchOperation): void {
-    this.#refresh(operation)
-    this.#readAll(operation)
-    this.#respond(operation)
+    if (partition === undefined || partition.isOffline || !partition.log.isHistoryLoaded) return 0
+    const { log } = partition
+    const bound = readBound(partition, parameters)
+    if (bound <= asked.fetchOffset) return 0
+    const location = (asked.location ??= readLocation())
+    try {
+      log.io.withoutWaiting(() => log.locate(asked.fetchOffset, asked.maxBytes, bound, true, location))
+      return Math.min(location.length, asked.maxBytes)
+    } catch (error) {
+      // The pass that completes the fetch reports any other error.
+      return error instanceof ColdRead ? Math.min(probableBytes(asked, partition), asked.maxBytes) : 0
+    }
   }
 
   #respond(operation: FetchOperation): void {
@@ -332,22 +332,45 @@ export class FetchHandler {
       throttleMs,
     }
     const response = new FetchResponse(this.#options.pool, head, errorCode === ErrorCode.NONE ? results : [])
-    if (operation.parameters.replicaId >= 0) this.#throttle.record(response.pieces)
     this.#options.budget.take(response.bufferBytes)
-    if (response.pieces.some(({ partition }) => !partition.location!.isRecent)) {
-      this.#readFromDisk(operation, response)
-      return
-    }
-    try {
-      for (const piece of response.pieces) {
-        if (!this.#takeAhead(piece)) readPiece(piece)
-      }
-    } catch (error) {
+    if (!this.#fill(operation, response)) {
       this.#release(response)
-      this.#respondWithError(operation, error)
+      this.#respond(operation)
       return
     }
+    if (operation.parameters.replicaId >= 0) this.#throttle.record(response.pieces)
+    // The records of a throttled consumer stay loaded for its next fetch.
+    for (const asked of results) if (asked.load !== null) this.loads.release(asked.load)
     this.#sendResponse(operation, response)
+  }
+
+  /** Copies the records into the response. Returns false if some partitions had to give up theirs. */
+  #fill(operation: FetchOperation, response: FetchResponse): boolean {
+    let isComplete = true
+    for (const piece of response.pieces) {
+      const { partition: asked, from, length, target, at } = piece
+      try {
+        if (asked.load !== null) asked.load.buffer!.copy(target, at, from, from + length)
+        else if (asked.bytes > 0 && !this.#takeAhead(piece)) readPiece(piece)
+      } catch (error) {
+        isComplete = false
+        this.#withdraw(operation, asked, error)
+      }
+    }
+    return isComplete
+  }
+
+  /** Located records have left the page cache, or the disk has failed. The client fetches them again. */
+  #withdraw(operation: FetchOperation, asked: FetchPartition, error: unknown): void {
+    if (error instanceof ColdRead) {
+      asked.bytes = 0
+      if (operation.parameters.isReadCommitted) asked.abortedTransactions = []
+      startLoad(this.loads, asked, asked.topic!.hosted[asked.index]!, operation.parameters)
+      return
+    }
+    if (!(error instanceof LogError)) this.#options.logger.error({ err: error }, 'reading records failed')
+    asked.fail(errorCodeOf(error))
+    this.#addLeaderHint(operation, asked)
   }
 
   /** A throttled consumer gets no partitions, and no new session. Followers have the replication quota instead. */
@@ -358,28 +381,6 @@ export class FetchHandler {
       return { results, sessionId: 0, errorCode: ErrorCode.NONE, throttleMs }
     const { sessionId, errorCode } = this.#options.sessions.close(context, results, this.#options.clock.now())
     return { results, sessionId, errorCode, throttleMs }
-  }
-
-  /** Reads the records one after the other, without blocking the event loop. */
-  #readFromDisk(operation: FetchOperation, response: FetchResponse): void {
-    operation.response ??= operation.channel.responses.defer('alone', 0)
-    readPiecesAsync(response.pieces).then(
-      () => this.#sendResponse(operation, response),
-      error => {
-        this.#release(response)
-        this.#respondWithError(operation, error)
-      },
-    )
-  }
-
-  /** Responds without records because the disk failed or retention deleted the segment. The client fetches again. */
-  #respondWithError(operation: FetchOperation, error: unknown): void {
-    if (!(error instanceof LogError)) this.#options.logger.error({ err: error }, 'reading records failed')
-    const code = errorCodeOf(error)
-    for (const asked of operation.partitions) {
-      if (asked.bytes > 0) asked.fail(code)
-    }
-    this.#respond(operation)
   }
 
   #sendResponse(operation: FetchOperation, response: FetchResponse): void {
@@ -402,7 +403,7 @@ export class FetchHandler {
   /** Reads ahead for consumers that fetch one partition, whose records are in one piece. */
   #readAhead(pieces: readonly RecordPiece[]): void {
     const [piece, ...others] = pieces
-    if (piece === undefined || others.length > 0) return
+    if (piece === undefined || others.length > 0 || piece.partition.load !== null) return
     const { partition, target, at } = piece
     this.#ahead.follow(partition.log!, partition.location!, target, at)
   }
@@ -439,13 +440,7 @@ function totalBytes(partitions: readonly FetchPartition[]): number {
 }
 
 function readPiece({ partition, from, length, target, at }: RecordPiece): void {
-  const read = partition.log!.readInto(partOf(partition.location!, from, length), target, at)
-  if (read !== length) throw new LogError('KAFKA_STORAGE_ERROR', `read ${read} bytes instead of ${length}`)
-}
-
-async function readPiecesAsync(pieces: readonly RecordPiece[]): Promise<void> {
-  for (const { partition, from, length, target, at } of pieces) {
-    const read = await partition.log!.readIntoAsync(partOf(partition.location!, from, length), target, at)
-    if (read !== length) throw new LogError('KAFKA_STORAGE_ERROR', `read ${read} bytes instead of ${length}`)
-  }
+  const log = partition.log!
+  const read = log.io.withoutWaiting(() => log.readInto(partOf(partition.location!, from, length), target, at))
+  if (read !== length) throw shortRead(read, length)
 }

@@ -2,12 +2,15 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { Channel, Response } from '../../request/raw-handler.js'
 import type { Parkable } from '../../runtime/parked.js'
 import type { Millis } from '../../runtime/ports.js'
+import { ColdWait } from './cold-wait.js'
 import type { FetchHandler } from './fetch-handler.js'
 import type { FetchParameters } from './fetch-parameters.js'
 import type { FetchPartition } from './fetch-partition.js'
+import type { FetchPass } from './fetch-pass.js'
 import { readBound } from './fetch-reading.js'
 import type { FetchContext } from './fetch-session.js'
 import type { FollowerFetchSession } from './follower-fetch-session.js'
+import type { LoadWaiter, RecordLoad } from './record-load.js'
 
 export interface FetchOutcome {
   readonly results: readonly FetchPartition[]
@@ -19,9 +22,12 @@ export interface FetchOutcome {
 let lastNumber = 0
 
 /** One Fetch request, from its arrival to its response. */
-export class FetchOperation implements Parkable {
+export class FetchOperation implements Parkable, LoadWaiter {
   readonly startedAt: Millis
-  readonly deadline: Millis
+  /** When `maxWaitMs` is over. */
+  readonly waitsUntil: Millis
+  /** When the parked fetch responds. Loads can make that earlier or later than `waitsUntil`. */
+  deadline: Millis
   parkedAt = -1
   readonly version: number
   readonly correlationId: number
@@ -37,16 +43,18 @@ export class FetchOperation implements Parkable {
   /** Contents and session of the response, determined once. */
   outcome: FetchOutcome | null = null
   readonly #handler: FetchHandler
-  /** Identifies the fetch in the counts that partitions keep (`countedBy`). */
-  readonly #number = ++lastNumber
+  /** Identifies the present wait of the fetch in the counts that partitions keep (`countedBy`). */
+  #number = 0
   #forgetClose: (() => void) | null = null
   /** Readable bytes of all partitions at their last change; -1 before the first count. */
   #bytesReadable = -1
+  /** Null until the fetch needs a load. */
+  #cold: ColdWait | null = null
 
   constructor(
     handler: FetchHandler,
     channel: Channel,
-    wire: Pick<FetchOperation, 'version' | 'correlationId' | 'startedAt' | 'deadline'>,
+    wire: Pick<FetchOperation, 'version' | 'correlationId' | 'startedAt' | 'waitsUntil'>,
     parameters: FetchParameters,
     context: FetchContext,
     partitions: readonly FetchPartition[],
@@ -57,30 +65,47 @@ export class FetchOperation implements Parkable {
     this.version = wire.version
     this.correlationId = wire.correlationId
     this.startedAt = wire.startedAt
-    this.deadline = wire.deadline
+    this.waitsUntil = wire.waitsUntil
+    this.deadline = wire.waitsUntil
     this.parameters = parameters
     this.context = context
     this.partitions = partitions
     this.unknown = unknown
   }
 
-  /** Waits for records. Returns false if too many requests are waiting. */
-  park(): boolean {
+  /**
+   * When to respond, given the results of a pass. `isWoken`: something has happened that the client should learn, so
+   * only loads are worth waiting for.
+   */
+  deadlineAfter(pass: FetchPass, isWoken: boolean, now: Millis): Millis {
+    const { startedAt, waitsUntil, parameters, partitions } = this
+    if (this.#mustRespondNow || (partitions.length === 0 && this.followerSession === null)) return now
+    if (pass.pending.length === 0) return isWoken || pass.bytes >= parameters.minBytes ? now : waitsUntil
+    const terms = { startedAt, waitsUntil, minBytes: parameters.minBytes, isFollower: parameters.replicaId >= 0 }
+    this.#cold ??= new ColdWait(terms, this, this.#handler.loads.laneBytesMax / 2, now)
+    this.#cold.watch(pass)
+    return this.#cold.deadline
+  }
+
+  /** Waits for records and loads. Returns false if too many requests are waiting. */
+  park(deadline: Millis): boolean {
+    this.deadline = deadline
+    this.#number = ++lastNumber
+    this.#bytesReadable = -1
     if (!this.#handler.parking.park(this)) return false
-    this.#forgetClose = this.channel.onceClosed(() => this.#abandon())
     const { followerSession } = this
-    if (followerSession !== null) {
-      followerSession.operation = this
-      return true
-    }
-    for (const each of this.partitions) {
-      const partition = each.topic?.hosted[each.index]
-      if (partition === undefined || each.waitsAt !== null) continue
-      each.operation = this
-      each.waitsAt = partition
-      partition.addWaiting(each)
-    }
+    if (followerSession !== null) followerSession.operation = this
+    else for (const each of this.partitions) this.#waitAt(each)
+    this.#forgetClose = this.channel.onceClosed(() => this.#abandon())
     return true
+  }
+
+  #waitAt(asked: FetchPartition): void {
+    const partition = asked.topic?.hosted[asked.index]
+    if (partition === undefined || asked.waitsAt !== null) return
+    asked.operation = this
+    asked.waitsAt = partition
+    partition.addWaiting(asked)
   }
 
   /** The session of a follower, which knows which partitions changed. */
@@ -91,7 +116,23 @@ export class FetchOperation implements Parkable {
   /** A partition changed: completes the fetch if it has enough records now. */
   onMoved(moved: FetchPartition): void {
     if (this.parkedAt === -1) return
-    if (this.#isEnough(moved)) this.#finish()
+    if (this.#isEnough(moved)) this.#finish(true)
+  }
+
+  onLoaded(load: RecordLoad): void {
+    if (this.parkedAt === -1) return
+    const cold = this.#cold!
+    const { parking, clock } = this.#handler
+    cold.onLoaded(load)
+    const { deadline } = cold
+    if (!cold.isPending || deadline <= clock.now()) {
+      // The progress of a follower is recorded when a fetch arrives and is checked, so it may have to fetch again.
+      this.#finish(this.parameters.replicaId >= 0)
+    } else if (deadline !== this.deadline) {
+      parking.leave(this)
+      this.deadline = deadline
+      parking.park(this)
+    }
   }
 
   /**
@@ -104,8 +145,9 @@ export class FetchOperation implements Parkable {
     const { parameters } = this
     if (parameters.onlyLeader && !partition.isLeader) return true
     if (moved.currentLeaderEpoch !== -1 && moved.currentLeaderEpoch !== partition.leaderEpoch) return true
+    if (moved.isLoading) return false
+    if (moved.fetchOffset > partition.log.logEndOffset || !partition.log.isHistoryLoaded) return true
     const bound = readBound(partition, parameters)
-    if (moved.fetchOffset > partition.log.logEndOffset) return true
     if (bound <= moved.fetchOffset || this.#handler.isThrottled(partition, parameters)) return false
     if (parameters.minBytes <= 1) return true
     return this.#countReadable(moved) >= parameters.minBytes
@@ -131,15 +173,21 @@ export class FetchOperation implements Parkable {
   }
 
   onDeadline(): void {
-    this.#finish()
+    this.#finish(true)
   }
 
-  #finish(): void {
+  #finish(isWoken: boolean): void {
     this.#leave()
-    this.#handler.complete(this)
+    this.#handler.resume(this, isWoken)
+  }
+
+  /** The fetch responds, or makes another pass. */
+  leaveLoads(): void {
+    this.#cold?.leave()
   }
 
   #leave(): void {
+    this.leaveLoads()
     this.#handler.parking.leave(this)
     this.#forgetClose?.()
     this.#forgetClose = null
@@ -162,7 +210,7 @@ export class FetchOperation implements Parkable {
   }
 
   /** Whether the response has an error, a diverging epoch or a preferred replica, which must not wait. */
-  get mustRespondNow(): boolean {
+  get #mustRespondNow(): boolean {
     return this.partitions.some(
       each => each.errorCode !== ErrorCode.NONE || each.divergingEpoch !== -1 || each.preferredReadReplica !== -1,
     )

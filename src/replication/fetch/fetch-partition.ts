@@ -6,6 +6,7 @@ import type { HostedTopic } from '../topic-index.js'
 import type { WaitingFetch } from '../waiting-fetches.js'
 import type { FetchOperation } from './fetch-operation.js'
 import type { FollowerFetchSession } from './follower-fetch-session.js'
+import type { RecordLoad } from './record-load.js'
 
 /** One partition of a fetch: the request, the state in the fetch session, and the result. */
 export class FetchPartition implements WaitingFetch {
@@ -46,6 +47,12 @@ export class FetchPartition implements WaitingFetch {
   location: ReadLocation | null = null
   /** The log that `location` belongs to. */
   log: PartitionLog | null = null
+  /** The finished load that has the records, instead of `location`. Valid only until the end of the turn. */
+  load: RecordLoad | null = null
+  /** The result has no records because a load is still reading them, or the history of the log. */
+  isLoading = false
+  /** The history of the log was not loaded, so the fetch offset was not checked, and some offsets are unknown. */
+  isUnchecked = false
   /** The read limit: only records before this offset are readable. */
   boundOffset = -1
 
@@ -93,6 +100,9 @@ export class FetchPartition implements WaitingFetch {
     this.hint = null
     this.preferredReadReplica = -1
     this.bytes = 0
+    this.load = null
+    this.isLoading = false
+    this.isUnchecked = false
     this.boundOffset = -1
   }
 

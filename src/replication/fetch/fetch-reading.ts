@@ -1,7 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
+import type { PartitionLog } from '#storage/log.js'
 import type { ReadLocation } from '#storage/log-types.js'
+import { readLocation } from '#storage/reader.js'
 import type { Partition } from '../partition.js'
-import { apiError, errorCodeOf, isExpectedError } from '../replication-error.js'
+import { apiError } from '../replication-error.js'
 import { type FetchParameters, isConsumer } from './fetch-parameters.js'
 import type { FetchPartition } from './fetch-partition.js'
 
@@ -11,27 +13,10 @@ export function readBound(partition: Partition, { replicaId, isReadCommitted }: 
   return isReadCommitted ? partition.lastStableOffset : partition.highWatermark
 }
 
-/**
- * Determines the result for one partition and the position of its records, without reading them. The records have at
- * most `bytesMax` bytes, except that `minOneBatch` allows a larger first batch. See Kafka's Partition.fetchRecords.
- */
-export function locateRecords(
-  asked: FetchPartition,
-  partition: Partition,
-  parameters: FetchParameters,
-  bytesMax: number,
-  minOneBatch: boolean,
-  onUnexpected: (error: unknown) => void,
-): void {
-  asked.clearResult()
-  try {
-    partition.requireEpoch(asked.currentLeaderEpoch, parameters.onlyLeader)
-    requireReplica(asked, partition, parameters)
-    locate(asked, partition, parameters, bytesMax, minOneBatch)
-  } catch (error) {
-    if (!isExpectedError(error)) onUnexpected(error)
-    asked.fail(errorCodeOf(error))
-  }
+/** Throws ApiError if this replica must not answer this reader. */
+export function requireReader(asked: FetchPartition, partition: Partition, parameters: FetchParameters): void {
+  partition.requireEpoch(asked.currentLeaderEpoch, parameters.onlyLeader)
+  requireReplica(asked, partition, parameters)
 }
 
 /**
@@ -51,13 +36,11 @@ function requireReplica(
   if (leader.isStaleFetch(replicaId, replicaEpoch)) throw apiError('NOT_LEADER_OR_FOLLOWER')
 }
 
-function locate(
-  asked: FetchPartition,
-  partition: Partition,
-  parameters: FetchParameters,
-  bytesMax: number,
-  minOneBatch: boolean,
-): void {
+/**
+ * Sets the offsets of the result, and returns whether there are records to read. The history of the log must be
+ * loaded. Throws OFFSET_OUT_OF_RANGE.
+ */
+export function readOffsets(asked: FetchPartition, partition: Partition, parameters: FetchParameters): boolean {
   const { log } = partition
   const { fetchOffset } = asked
   // Read these before the records, so that a follower at the log end counts as caught up.
@@ -74,25 +57,38 @@ function locate(
   asked.lastStableOffset = lastStableOffset
   asked.logStartOffset = logStartOffset
   asked.boundOffset = bound
-  if (isDiverging) return
+  if (isDiverging) return false
   if (parameters.isReadCommitted) asked.abortedTransactions = []
-  if (fetchOffset >= bound) return
-  const location = (asked.location ??= { segment: null, position: 0, length: 0, firstBatchOffset: 0, isRecent: true })
-  const limit = Math.min(asked.maxBytes, bytesMax)
-  // Kafka responds with this error if there are records to read.
-  if (limit < 0) throw apiError('UNKNOWN_SERVER_ERROR', `a fetch of ${limit} bytes`)
-  if (!log.locate(fetchOffset, limit, bound, true, location)) return
+  return fetchOffset < bound
+}
+
+/**
+ * Finds the position of the records, without reading them. They have at most `limit` bytes, except that `minOneBatch`
+ * allows a larger first batch. Returns false if they are not in the page cache. The result stays without records then,
+ * and also after a ColdRead.
+ */
+export function locateRecords(
+  asked: FetchPartition,
+  log: PartitionLog,
+  { isReadCommitted }: FetchParameters,
+  limit: number,
+  minOneBatch: boolean,
+): boolean {
+  const location = (asked.location ??= readLocation())
+  if (!log.locate(asked.fetchOffset, limit, asked.boundOffset, true, location)) return true
   // If the first batch does not fit, return no records, unless the response would be empty.
   if (location.length > limit && !minOneBatch) {
-    if (limit > 0) asked.abortedTransactions = null
-    return
+    asked.abortedTransactions = null
+    return true
   }
-  asked.bytes = location.length
-  asked.log = log
-  if (!parameters.isReadCommitted) return
+  if (!location.isRecent) return false
   // List only the aborted transactions of the returned records. A long backlog can have so many that the list would be
   // larger than the records in each response.
-  asked.abortedTransactions = log.abortedTransactions(fetchOffset, log.offsetBehind(location))
+  if (isReadCommitted)
+    asked.abortedTransactions = log.abortedTransactions(asked.fetchOffset, log.offsetBehind(location))
+  asked.bytes = location.length
+  asked.log = log
+  return true
 }
 
 /** Checks whether the reader's last fetched epoch ends at the same offset in this log (KIP-595). */

@@ -192,7 +192,7 @@ export class FetchSessions {
     const followerSession = isFollower && usesTopicIds ? new FollowerFetchSession(replicaId) : null
     followerSession?.onFetch(now)
     for (const partition of results) {
-      partition.cachedHighWatermark = partition.highWatermark
+      partition.cachedHighWatermark = partition.isUnchecked ? -1 : partition.highWatermark
       partition.cachedLogStartOffset = partition.logStartOffset
       partitions.set(sessionKey(partition), partition)
       followerSession?.add(partition)
@@ -263,6 +263,7 @@ function nextEpoch(epoch: number): number {
 
 /** Whether an incremental response must contain the partition. Stores the offsets that it contains. */
 function mustInclude(session: FetchSession, partition: FetchPartition): boolean {
+  if (partition.isUnchecked) return false
   const { highWatermark, logStartOffset, bytes, errorCode } = partition
   let must = bytes > 0 || partition.divergingEpoch !== -1
   if (partition.cachedHighWatermark !== highWatermark) {

@@ -74,7 +74,7 @@ export class FollowerFetchSession {
   #isSettled(asked: FetchPartition): boolean {
     const { waitsAt: partition } = asked
     if (partition === null || partition.isOffline || partition.isRemoved || partition.leader === null) return false
-    if (asked.errorCode !== 0 || asked.divergingEpoch !== -1 || asked.bytes > 0) return false
+    if (asked.errorCode !== 0 || asked.divergingEpoch !== -1 || asked.bytes > 0 || asked.isUnchecked) return false
     return (
       asked.fetchOffset === partition.log.logEndOffset &&
       asked.cachedHighWatermark === partition.highWatermark &&

@@ -1,4 +1,5 @@
 import * as batch from '#protocol/records/batch.js'
+import { ColdRead } from '#storage/cold-read.js'
 import { HeldSlice } from '#storage/held-slice.js'
 import type { PartitionLog } from '#storage/log.js'
 import { LogError } from '#storage/log-error.js'
@@ -66,10 +67,10 @@ export class ReadAhead {
       return
     }
     try {
-      this.#held.fill(log, location)
+      log.io.withoutWaiting(() => this.#held.fill(log, location))
     } catch (error) {
-      // No consumer is waiting for these records. The next fetch reads them again and gets the error.
-      if (!(error instanceof LogError)) this.#onUnexpected(error)
+      // No consumer is waiting for these records. The next fetch loads them, or gets the error.
+      if (!(error instanceof LogError || error instanceof ColdRead)) this.#onUnexpected(error)
     }
   }
 }

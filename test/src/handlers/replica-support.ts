@@ -5,6 +5,7 @@ import type { PartitionVerifier } from '#src/coordinator/transaction/partition-v
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import type { AnyHandler } from '#src/request/api-table.js'
 import type { ServerLimits } from '#src/server/server.js'
+import type { IoMode } from '#storage/directory-io.js'
 import { FakeNetwork } from '../../support/fake-network.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
 import { SeededRandom } from '../../support/random.js'
@@ -15,6 +16,7 @@ import { WireClient } from '../../support/wire-client.js'
 
 export interface BrokerSettingOptions {
   readonly logDirs?: readonly string[]
+  readonly ioMode?: IoMode
   readonly config?: Partial<ReplicationConfig>
   readonly limits?: Partial<ServerLimits>
   readonly memoryBytesMax?: number

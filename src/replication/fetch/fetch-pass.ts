@@ -1,0 +1,190 @@
+import { ColdRead } from '#storage/cold-read.js'
+import type { DirectoryIo } from '#storage/directory-io.js'
+import type { PartitionLog } from '#storage/log.js'
+import type { Partition } from '../partition.js'
+import { apiError, errorCodeOf, isExpectedError } from '../replication-error.js'
+import { type FetchParameters, isConsumer } from './fetch-parameters.js'
+import type { FetchPartition } from './fetch-partition.js'
+import { locateRecords, readOffsets, requireReader } from './fetch-reading.js'
+import type { RecordLoad } from './record-load.js'
+import type { RecordLoads } from './record-loads.js'
+
+/** One pass locates this many partitions, which takes some tens of milliseconds. Loads locate the others. */
+const LOCATES_MAX = 2000
+const HISTORY_LOCATES = 10
+/** A load asks for at least this much, however little its partition seems to have. */
+const LOAD_BYTES_MIN = 16384
+
+/**
+ * One pass over the partitions of a fetch, in their order. It determines the result of each without waiting for a
+ * device. A partition whose records are not at hand gets none, and a load fetches them for a later pass.
+ *
+ * Loads take no room in the response from the records that are ready, so a stalled directory cannot crowd out the
+ * others. Instead, each directory loads only as much as would fit.
+ */
+export class FetchPass {
+  /** The loads that this fetch needs and that have not ended. */
+  readonly pending: RecordLoad[] = []
+  /** The bytes of all records so far, and the part of them that loads have read. */
+  bytes = 0
+  loadedBytes = 0
+  readonly #loads: RecordLoads
+  readonly #parameters: FetchParameters
+  readonly #bytesMax: number
+  readonly #onUnexpected: (error: unknown) => void
+  #room: number
+  #locates = 0
+  /** For each directory, the probable size of the records that its loads bring but that are not in the response. */
+  #expected: Map<DirectoryIo, number> | null = null
+
+  /** `bytesMax` limits the response, except for its first batch. `onUnexpected` receives errors that are bugs. */
+  constructor(
+    loads: RecordLoads,
+    parameters: FetchParameters,
+    bytesMax: number,
+    onUnexpected: (error: unknown) => void,
+  ) {
+    this.#loads = loads
+    this.#parameters = parameters
+    this.#bytesMax = bytesMax
+    this.#room = bytesMax
+    this.#onUnexpected = onUnexpected
+  }
+
+  /** Sets the result of one partition. See Kafka's Partition.fetchRecords. */
+  read(asked: FetchPartition, partition: Partition, wantsRecords: boolean): void {
+    asked.clearResult()
+    try {
+      requireReader(asked, partition, this.#parameters)
+      if (!this.#hasHistory(partition.log)) this.#awaitHistory(asked, partition, wantsRecords)
+      else if (readOffsets(asked, partition, this.#parameters) && wantsRecords) this.#findRecords(asked, partition)
+    } catch (error) {
+      if (!isExpectedError(error)) this.#onUnexpected(error)
+      asked.fail(errorCodeOf(error))
+    }
+    this.bytes += asked.bytes
+    this.#room = Math.max(0, this.#room - asked.bytes)
+  }
+
+  #hasHistory(log: PartitionLog): boolean {
+    if (log.isHistoryLoaded) return true
+    // A history is read from several files, so it counts as much as several searches.
+    this.#locates += HISTORY_LOCATES
+    return this.#locates <= LOCATES_MAX && atHand(log, () => loadHistory(log))
+  }
+
+  #awaitHistory(asked: FetchPartition, partition: Partition, wantsRecords: boolean): void {
+    const { log } = partition
+    const { fetchOffset } = asked
+    const parameters = this.#parameters
+    asked.isUnchecked = true
+    // A follower must not learn a high watermark before its log was compared with this one.
+    if (isConsumer(parameters.replicaId)) {
+      asked.highWatermark = partition.highWatermark
+      asked.logStartOffset = log.logStartOffset
+    }
+    if (parameters.isReadCommitted) asked.abortedTransactions = []
+    if (wantsRecords && asked.maxBytes > 0 && fetchOffset >= log.logStartOffset && fetchOffset < log.logEndOffset) {
+      const known = this.#loads.find(log, parameters, fetchOffset)
+      if (known?.isDone === true) this.#discard(known)
+      if (this.#load(asked, partition)) return
+    }
+    const load = this.#loads.start({ partition, parameters, fetchOffset: -1, bytesMax: 0 })
+    if (load?.isDone === true) this.#discard(load)
+    else if (load !== null) this.#await(asked, load)
+  }
+
+  #findRecords(asked: FetchPartition, partition: Partition): void {
+    const { log } = partition
+    const limit = Math.min(asked.maxBytes, this.#room)
+    const minOneBatch = this.bytes === 0
+    // Kafka responds with this error if there are records to read.
+    if (limit < 0) throw apiError('UNKNOWN_SERVER_ERROR', `a fetch of ${limit} bytes`)
+    if (limit === 0 && !minOneBatch) return
+    const load = this.#loads.find(log, this.#parameters, asked.fetchOffset)
+    if (load?.isDone === false) {
+      this.#await(asked, load)
+      return
+    }
+    if (load !== undefined && load.error === null && load.answers(asked.boundOffset)) {
+      this.#take(asked, load, limit, minOneBatch)
+      return
+    }
+    if (load !== undefined) this.#discard(load)
+    const locate = (): boolean => locateRecords(asked, log, this.#parameters, limit, minOneBatch)
+    if (++this.#locates > LOCATES_MAX || !atHand(log, locate)) this.#load(asked, partition)
+  }
+
+  #take(asked: FetchPartition, load: RecordLoad, limit: number, minOneBatch: boolean): void {
+    asked.bytes = load.bytesWithin(limit, minOneBatch)
+    if (asked.bytes === 0 && load.bytes > 0) {
+      asked.abortedTransactions = null
+      // The response is nearly full, and these records wait for the next one.
+      this.#expect(load, load.bytes)
+      return
+    }
+    asked.load = load
+    if (this.#parameters.isReadCommitted) asked.abortedTransactions = load.abortedTransactions
+    this.loadedBytes += asked.bytes
+  }
+
+  /** Drops a finished load that is of no use, and throws its error if it has one. */
+  #discard(load: RecordLoad): void {
+    this.#loads.drop(load)
+    if (load.error !== null) throw load.error
+  }
+
+  /** Starts to load the records. Returns false if the response has no room for them, or the directory is too busy. */
+  #load(asked: FetchPartition, partition: Partition): boolean {
+    const taken = this.bytes + (this.#expected?.get(partition.log.io) ?? 0)
+    if (taken > 0 && taken >= this.#bytesMax) return false
+    const load = startLoad(this.#loads, asked, partition, this.#parameters)
+    if (load !== null) this.#await(asked, load)
+    return load !== null
+  }
+
+  #await(asked: FetchPartition, load: RecordLoad): void {
+    asked.isLoading = true
+    this.pending.push(load)
+    this.#expect(load, Math.min(load.request.bytesMax, probableBytes(asked, load.request.partition)))
+  }
+
+  #expect({ log }: RecordLoad, bytes: number): void {
+    this.#expected ??= new Map()
+    this.#expected.set(log.io, (this.#expected.get(log.io) ?? 0) + bytes)
+  }
+}
+
+/** Returns the result of `read`, or false if it would have to wait for the device. */
+function atHand(log: PartitionLog, read: () => boolean): boolean {
+  try {
+    return log.io.withoutWaiting(read)
+  } catch (error) {
+    if (error instanceof ColdRead) return false
+    throw error
+  }
+}
+
+function loadHistory(log: PartitionLog): boolean {
+  log.loadHistory()
+  return true
+}
+
+/** Starts to load the records at the fetch offset. Returns null if too many loads wait. */
+export function startLoad(
+  loads: RecordLoads,
+  asked: FetchPartition,
+  partition: Partition,
+  parameters: FetchParameters,
+): RecordLoad | null {
+  // The log has no more than its size. Small loads reserve little memory, so that many of them can run.
+  const available = Math.max(LOAD_BYTES_MIN, partition.log.size)
+  const bytesMax = Math.max(1, Math.min(asked.maxBytes, parameters.maxBytes, loads.loadBytesMax, available))
+  return loads.start({ partition, parameters, fetchOffset: asked.fetchOffset, bytesMax })
+}
+
+/** The bytes from the fetch offset to the end of the log, if all of its records had the same size. */
+export function probableBytes({ fetchOffset }: FetchPartition, { log }: Partition): number {
+  const { logStartOffset, logEndOffset } = log
+  return Math.ceil((log.size * Math.max(0, logEndOffset - fetchOffset)) / Math.max(1, logEndOffset - logStartOffset))
+}

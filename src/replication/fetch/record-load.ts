@@ -1,0 +1,120 @@
+import { sizeInBytes } from '#protocol/records/batch.js'
+import type { PartitionLog } from '#storage/log.js'
+import { LogError } from '#storage/log-error.js'
+import type { AbortedTransaction, ReadLocation } from '#storage/log-types.js'
+import { readLocation } from '#storage/reader.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { Partition } from '../partition.js'
+import type { FetchParameters } from './fetch-parameters.js'
+import { readBound } from './fetch-reading.js'
+
+export interface LoadWaiter {
+  /** The load has ended, with or without records. */
+  onLoaded(load: RecordLoad): void
+}
+
+export interface LoadRequest {
+  readonly partition: Partition
+  readonly parameters: FetchParameters
+  readonly fetchOffset: number
+  /** The first batch is read even if it is larger. With 0, the load reads only the history of the log. */
+  readonly bytesMax: number
+}
+
+/**
+ * What one fetch needs of one partition and cannot get without waiting for the device: the history of the log (see
+ * PartitionLog.loadHistory), the position of the records, their aborted transactions, and their bytes. A load does not
+ * belong to a request. If the fetch is answered without it, the next fetch of the same offset finds it.
+ */
+export class RecordLoad {
+  readonly request: LoadRequest
+  /** The log of the partition when the load began. A move to another directory replaces that log. */
+  readonly log: PartitionLog
+  readonly createdAt: Millis
+  /** When a fetch last asked for the load, or when it ended. */
+  wantedAt: Millis
+  readonly waiters = new Set<LoadWaiter>()
+  isDone = false
+
+  /** The records are the first `bytes` of this buffer. */
+  buffer: Buffer | null = null
+  bytes = 0
+  abortedTransactions: readonly AbortedTransaction[] = []
+  /** Why the load failed; null if it did not. */
+  error: unknown = null
+
+  readonly #location: ReadLocation = readLocation()
+  /** The read limit, and the truncations of the segment, at the moment when the records were located. */
+  #bound = -1
+  #truncations = 0
+
+  constructor(request: LoadRequest, now: Millis) {
+    this.request = request
+    this.log = request.partition.log
+    this.createdAt = now
+    this.wantedAt = now
+  }
+
+  /** Never rejects. `allocate` returns a buffer of at least that size, which the caller takes back. */
+  async run(allocate: (bytes: number) => Buffer): Promise<void> {
+    const { log } = this
+    const location = this.#location
+    try {
+      if (!log.isHistoryLoaded) await log.readWithoutBlocking(() => log.isClosed || log.loadHistory())
+      if (this.request.bytesMax === 0 || !(await log.readWithoutBlocking(() => this.#locate()))) return
+      if (!this.#isIntact) return
+      this.buffer = allocate(location.length)
+      const read = await log.readIntoAsync(location, this.buffer, 0)
+      if (read !== location.length) throw shortRead(read, location.length)
+      this.bytes = read
+    } catch (error) {
+      // If the log has changed meanwhile, the fetch looks at it again and finds out what to answer.
+      if (this.#isIntact) this.error = error
+    }
+  }
+
+  /** The log may have changed in any way since the load began, and before each repetition of this. */
+  #locate(): boolean {
+    const { log } = this
+    const { partition, parameters, fetchOffset, bytesMax } = this.request
+    const location = this.#location
+    this.#location.segment = null
+    this.#bound = -1
+    if (partition.log !== log || log.isClosed) return false
+    if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) return false
+    const bound = readBound(partition, parameters)
+    const isFound = log.locate(fetchOffset, bytesMax, bound, true, location)
+    if (isFound) this.#truncations = location.segment!.truncations
+    if (isFound && parameters.isReadCommitted) {
+      this.abortedTransactions = log.abortedTransactions(fetchOffset, log.offsetBehind(location))
+    }
+    this.#bound = bound
+    return isFound
+  }
+
+  /** Whether the located bytes are still those of the log. Retention and compaction remove whole segments. */
+  get #isIntact(): boolean {
+    const { segment } = this.#location
+    if (this.log.isClosed) return false
+    return segment === null || (!segment.isRemoved && segment.truncations === this.#truncations)
+  }
+
+  /** Whether the finished load is a correct answer to a fetch that may read up to the offset `bound`. */
+  answers(bound: number): boolean {
+    if (!this.#isIntact) return false
+    // A load finds no records if compaction has removed all of them up to its limit.
+    return this.bytes > 0 ? bound >= this.#bound : bound === this.#bound
+  }
+
+  /** How many of the bytes go into a response with room for `limit`. The first batch is never cut. */
+  bytesWithin(limit: number, minOneBatch: boolean): number {
+    if (this.bytes <= limit) return this.bytes
+    const firstBytes = Math.min(this.bytes, sizeInBytes(this.buffer!, 0))
+    if (firstBytes <= limit) return limit
+    return minOneBatch ? firstBytes : 0
+  }
+}
+
+export function shortRead(read: number, wanted: number): LogError {
+  return new LogError('KAFKA_STORAGE_ERROR', `read ${read} bytes instead of ${wanted}`)
+}
