@@ -1,6 +1,7 @@
 /** The table of faults. When a function resolves, its fault has ended completely. */
 import { AddRaftVoter } from '#protocol/messages/add-raft-voter.js'
 import { RemoveRaftVoter } from '#protocol/messages/remove-raft-voter.js'
+import { CLOUD_VOLUME, type SlowDisk } from '../support/slow/disk.js'
 import { RefusedError } from './cluster-client.js'
 import { type Node, pause, SESSION_TIMEOUT_MS } from './nodes.js'
 import type { Party } from './proxy.js'
@@ -15,6 +16,8 @@ export interface Fault {
   readonly run: (scene: Scene, nodes: readonly Node[]) => Promise<string>
   /** Why the fault is not possible on this machine. */
   readonly impossible?: (scene: Scene) => string | null
+  /** How often it happens while a fault without a weight happens once. */
+  readonly weight?: number
 }
 
 const VOTER_MS_MAX = 60_000
@@ -191,6 +194,37 @@ async function fullDisk(scene: Scene, [node]: readonly Node[]): Promise<string> 
   return `for ${held}, the process ${ended ? 'ended' : 'went on'}`
 }
 
+const slowDiskOf = (scene: Scene, node: Node): SlowDisk => scene.slowDisks[scene.nodes.indexOf(node)]!
+
+async function throttleDisk(scene: Scene, [node]: readonly Node[]): Promise<string> {
+  const disk = slowDiskOf(scene, node!)
+  const latencyMs = 20 + scene.random.below(480)
+  await disk.throttle({ latencyMs, megabytesPerSecond: 1, iops: 100 })
+  const held = await hold(scene, 3000, 8000)
+  await disk.throttle(CLOUD_VOLUME)
+  return `by ${latencyMs} ms for ${held}`
+}
+
+async function stallDisks(scene: Scene, nodes: readonly Node[]): Promise<string> {
+  const stall = async (node: Node) => {
+    await slowDiskOf(scene, node).stall()
+    const held = await hold(scene, 1000, 10_000)
+    await slowDiskOf(scene, node).resume()
+    return held
+  }
+  return `for ${(await Promise.all(nodes.map(stall))).join(', ')}`
+}
+
+async function killStalled(scene: Scene, nodes: readonly Node[]): Promise<string> {
+  const disks = nodes.map(node => slowDiskOf(scene, node))
+  await Promise.all(disks.map(disk => disk.stall()))
+  const held = await hold(scene, 1000, 7000)
+  // A process cannot end before its device has answered.
+  await Promise.all([...nodes.map(node => node.kill()), ...disks.map(disk => disk.resume())])
+  await Promise.all(nodes.map(node => node.start()))
+  return `after ${held}`
+}
+
 async function replaceVoter(scene: Scene, [node]: readonly Node[]): Promise<string> {
   const { client, clusterId, random } = scene
   const voterId = node!.id
@@ -259,6 +293,12 @@ function cutWay({ proxy }: Scene, [from, to]: readonly [Party, Party]): void {
 
 const frozenLong = freezeFor(SESSION_TIMEOUT_MS + 1000, SESSION_TIMEOUT_MS + 3000)
 
+/** A run with slow disks is mostly about them. */
+const ON_SLOW_DISKS: Pick<Fault, 'impossible' | 'weight'> = {
+  impossible: ({ slowDisks }) => (slowDisks.length > 0 ? null : 'it needs --slow-disk'),
+  weight: 3,
+}
+
 export const FAULTS: readonly Fault[] = [
   { name: 'restart-leader', about: 'SIGTERM to a leader, then restart', choose: aLeader, run: restart },
   {
@@ -314,7 +354,24 @@ export const FAULTS: readonly Fault[] = [
     about: 'a node with a full disk',
     choose: aLeader,
     run: fullDisk,
-    impossible: ({ disks }) => (disks.length > 0 ? null : 'a disk of its own for each node needs root and tmpfs'),
+    impossible: ({ disks }) => (disks.length > 0 ? null : 'it needs root and tmpfs, and no --slow-disk'),
+  },
+  { name: 'slow-disk', about: 'a disk that is very slow', choose: anyNode, run: throttleDisk, ...ON_SLOW_DISKS },
+  { name: 'stall-disk', about: 'a disk that does nothing', choose: anyNode, run: stallDisks, ...ON_SLOW_DISKS },
+  { name: 'stall-all', about: 'the disks of all nodes stall', choose: allNodes, run: stallDisks, ...ON_SLOW_DISKS },
+  {
+    name: 'kill-stalled',
+    about: 'kill -9 of a node whose disk stalls',
+    choose: anyNode,
+    run: killStalled,
+    ...ON_SLOW_DISKS,
+  },
+  {
+    name: 'kill-all-stalled',
+    about: 'kill -9 of all nodes while their disks stall',
+    choose: allNodes,
+    run: killStalled,
+    ...ON_SLOW_DISKS,
   },
   { name: 'rolling', about: 'SIGTERM to all nodes, one by one', choose: allNodes, run: rolling },
   {

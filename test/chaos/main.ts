@@ -1,15 +1,19 @@
 /**
  * npm run chaos -- [--minutes 10] [--seed S] [--only FAULT,...] [--clients kafkajs,librdkafka] [--port 46000]
- *                  [--override OPTION=VALUE]... [--folder DIR] [--check HISTORY] [--list]
+ *                  [--slow-disk] [--override OPTION=VALUE]... [--folder DIR] [--check HISTORY] [--list]
  *
  * Runs three nodes with real clients, connects everything through a proxy, and injects faults. At the end, checker.ts
  * compares the final state with what the clients were promised. The final checks take some time after --minutes.
+ *
+ * The nodes take turns with the values of log.dir.io.mode, unless --override sets one. --slow-disk, which needs root,
+ * puts log directories on devices like cloud volumes, and adds the faults that throttle and stall them.
  */
 import { createReadStream } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { testSeed } from '../support/random.js'
+import { whyNoSlowDisk } from '../support/slow/disk.js'
 import { HistoryChecker, type Violation } from './checker.js'
 import type { ClientName } from './clients.js'
 import { FAULTS } from './faults.js'
@@ -25,6 +29,7 @@ const { values: options } = parseArgs({
     clients: { type: 'string', default: CLIENTS.join(',') },
     port: { type: 'string', default: '46000' },
     host: { type: 'string', default: process.platform === 'linux' ? '127.0.46.1' : '127.0.0.1' },
+    'slow-disk': { type: 'boolean', default: false },
     override: { type: 'string', multiple: true, default: [] },
     folder: { type: 'string', default: tmpdir() },
     check: { type: 'string' },
@@ -128,6 +133,9 @@ async function main(): Promise<void> {
   const clients: readonly ClientName[] = chosen('client', options.clients, CLIENTS)
   const seed = number('seed', options.seed)
   const minutes = number('minutes', options.minutes)
+  const hasSlowDisks = options['slow-disk']
+  const obstacle = hasSlowDisks ? whyNoSlowDisk() : null
+  if (obstacle !== null) fail(obstacle)
   console.log(`seed ${seed}, ${minutes} minutes`)
   const begun = performance.now()
   const outcome = await run({
@@ -138,6 +146,7 @@ async function main(): Promise<void> {
     host: options.host,
     firstPort: number('port', options.port),
     overrides: Object.fromEntries(options.override.map(pair)),
+    hasSlowDisks,
     parent: options.folder,
     print: line => console.log(`${((performance.now() - begun) / 1000).toFixed(1).padStart(6)} s  ${line}`),
   })
@@ -150,7 +159,8 @@ async function main(): Promise<void> {
     const only = options.only === undefined ? '' : ` --only ${options.only}`
     const others = options.clients === CLIENTS.join(',') ? '' : ` --clients ${options.clients}`
     const overrides = options.override.map(text => ` --override ${text}`).join('')
-    console.log(`repeat it: npm run chaos -- --seed ${seed} --minutes ${minutes}${only}${others}${overrides}`)
+    const disks = hasSlowDisks ? ' --slow-disk' : ''
+    console.log(`repeat it: npm run chaos -- --seed ${seed} --minutes ${minutes}${only}${others}${disks}${overrides}`)
     console.log(`logs and data: ${outcome.folder}; history: ${outcome.historyFile}`)
   } else console.log(`no violations; logs: ${outcome.folder}`)
   process.exitCode = violations.length === 0 ? 0 : 1

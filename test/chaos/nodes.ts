@@ -12,6 +12,7 @@ import {
 } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { responds } from '../compat/wire.js'
+import { IO_MODES } from '../support/io-modes.js'
 import type { ProxyNetwork } from './proxy.js'
 
 /** Options that differ from the defaults: short sessions and small files, so that more happens in a short time. */
@@ -52,6 +53,8 @@ export interface NodeOptions {
   readonly port: number
   /** The folder of the run, with logs and data. */
   readonly folder: string
+  /** The log directories. The first one has the metadata log. */
+  readonly directories: readonly string[]
   /** The folder with `dist/bundle`. */
   readonly program: string
   readonly clusterId: string
@@ -73,7 +76,12 @@ export function copyProgram(folder: string): string {
   return program
 }
 
-/** A node of the cluster, which is broker and controller. */
+/** The folder for the data of a node, unless that is on a slow disk. */
+export function dataFolderOf(folder: string, id: number): string {
+  return join(folder, `data-${id}`)
+}
+
+/** A node of the cluster, which is broker and controller. Each start has the next value of log.dir.io.mode. */
 export class Node {
   readonly id: number
   readonly options: NodeOptions
@@ -83,6 +91,7 @@ export class Node {
   #child: ChildProcess | null = null
   #ended: Promise<string> = Promise.resolve('')
   #mayEnd = true
+  #starts = 0
   /** The node has responded since its start. Before that, a signal may end it without a clean shutdown. */
   #isReady = false
   isFrozen = false
@@ -91,11 +100,17 @@ export class Node {
     const { id, host, port, folder, proxy } = options
     this.id = id
     this.options = options
-    this.data = join(folder, `data-${id}`)
+    this.data = dataFolderOf(folder, id)
     this.logFile = join(folder, `node-${id}.log`)
     this.#properties = join(folder, `node-${id}.properties`)
     proxy.addDoor({ host, node: id, port: port + 2, target: port })
     proxy.addDoor({ host, node: id, port: port + 3, target: port + 1 })
+    this.#writeProperties()
+  }
+
+  #writeProperties(): void {
+    const { options } = this
+    const { id, host, port } = options
     const own = {
       'process.roles': 'broker,controller',
       'node.id': String(id),
@@ -105,7 +120,8 @@ export class Node {
       'inter.broker.listener.name': 'PLAINTEXT',
       'controller.listener.names': 'CONTROLLER',
       'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
-      'log.dirs': join(this.data, 'log'),
+      'log.dirs': options.directories.join(','),
+      'log.dir.io.mode': IO_MODES[(id + this.#starts) % IO_MODES.length]!,
     }
     const lines = Object.entries({ ...OPTIONS, ...own, ...options.overrides }).map(
       ([name, value]) => `${name}=${value}\n`,
@@ -137,7 +153,7 @@ export class Node {
 
   /** The id of the formatted directory. */
   directoryId(): string {
-    const text = readFileSync(join(this.data, 'log', 'meta.properties'), 'utf8')
+    const text = readFileSync(join(this.options.directories[0]!, 'meta.properties'), 'utf8')
     const id = /^directory\.id=(.+)$/m.exec(text)?.[1]
     if (id === undefined) throw new Error(`node ${this.id} has no directory id:\n${text}`)
     return id
@@ -158,6 +174,8 @@ export class Node {
   /** Starts the process. Resolves when it responds through the proxy. */
   async start(): Promise<void> {
     const main = join(this.options.program, 'dist', 'bundle', 'main.js')
+    this.#starts++
+    this.#writeProperties()
     const log = openSync(this.logFile, 'a')
     const args = [main, 'start', this.#properties, '--log-level', process.env.CHAOS_LOG_LEVEL ?? 'info']
     const child = spawn(process.execPath, [...args, '--log-format', 'json'], {
@@ -246,11 +264,11 @@ export class Node {
 
   /** Deletes all data of the node. */
   wipe(): void {
-    rmSync(join(this.data, 'log'), { recursive: true, force: true })
+    for (const directory of this.options.directories) rmSync(directory, { recursive: true, force: true })
   }
 
   get hasData(): boolean {
-    return existsSync(join(this.data, 'log', 'meta.properties'))
+    return existsSync(join(this.options.directories[0]!, 'meta.properties'))
   }
 }
 

@@ -2,6 +2,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createNodeRandom } from '#src/runtime/node/random.js'
 import { SeededRandom } from '../support/random.js'
+import { CLOUD_VOLUME, SlowDisk } from '../support/slow/disk.js'
 import { HistoryChecker, type Violation } from './checker.js'
 import type { ClientName } from './clients.js'
 import { ClusterClient } from './cluster-client.js'
@@ -9,7 +10,7 @@ import type { Fault } from './faults.js'
 import { readAll } from './finish.js'
 import { GapMeter } from './gaps.js'
 import { type ChaosEvent, HistoryLog } from './history.js'
-import { copyProgram, Node, pause } from './nodes.js'
+import { copyProgram, dataFolderOf, Node, pause } from './nodes.js'
 import { ProxyNetwork } from './proxy.js'
 import { calm, EXACT_PARTITIONS, leaders, type Scene } from './scene.js'
 import { SmallDisk } from './small-disk.js'
@@ -18,6 +19,8 @@ import { Workload } from './workload.js'
 const NODES = 3
 const PORTS_A_NODE = 10
 const QUIET_MS = 1500
+/** With so little unwritten data allowed, a stall soon blocks appends, although the load is small. */
+const DIRTY_MIB = 1
 /** Writers of real clients whose gaps are measured. */
 const CLIENT_WRITERS = ['kafkajs-idempotent', 'librdkafka-idempotent']
 
@@ -30,6 +33,8 @@ export interface RunOptions {
   readonly firstPort: number
   /** Options of the nodes, which override those in nodes.ts. */
   readonly overrides: Readonly<Record<string, string>>
+  /** Gives each node a disk that can be throttled and stalled. */
+  readonly hasSlowDisks: boolean
   /** The parent of the folder for this run. */
   readonly parent: string
   readonly print: (line: string) => void
@@ -65,6 +70,21 @@ interface Cluster extends Scene {
   readonly checker: HistoryChecker
 }
 
+async function makeSlowDisk(): Promise<SlowDisk> {
+  const disk = await SlowDisk.create()
+  await disk.throttle(CLOUD_VOLUME)
+  await disk.limitDirty(DIRTY_MIB)
+  return disk
+}
+
+/** One node has everything on its slow disk. The others have the metadata log and half of their replicas elsewhere. */
+function directoriesOf(id: number, folder: string, slowDisk: SlowDisk | undefined, seed: number): string[] {
+  const fast = join(dataFolderOf(folder, id), 'log')
+  if (slowDisk === undefined) return [fast]
+  const slow = join(slowDisk.path, 'log')
+  return id % NODES === seed % NODES ? [slow] : [fast, slow]
+}
+
 /** Creates folders, proxy and clients, then formats and starts the nodes. */
 async function makeCluster(options: RunOptions): Promise<Cluster> {
   const folder = mkdtempSync(join(options.parent, 'chaos-'))
@@ -87,8 +107,12 @@ async function makeCluster(options: RunOptions): Promise<Cluster> {
   const controllers = ids.map(id => `${host}:${portOf(id) + 3}`)
   const onUnexpectedEnd = (what: string) => log.add({ e: 'wrong', what })
   const shared = { host, folder, program, clusterId, controllers, proxy, overrides, onUnexpectedEnd }
-  const nodes = ids.map(id => new Node({ id, port: portOf(id), ...shared }))
-  const disks = nodes.map(node => SmallDisk.mount(node.data)).filter(disk => disk !== null)
+  const slowDisks = options.hasSlowDisks ? await Promise.all(ids.map(makeSlowDisk)) : []
+  const nodes = ids.map(id => {
+    const directories = directoriesOf(id, folder, slowDisks[id - 1], options.seed)
+    return new Node({ id, port: portOf(id), directories, ...shared })
+  })
+  const disks = options.hasSlowDisks ? [] : nodes.map(node => SmallDisk.mount(node.data)).filter(disk => disk !== null)
   const addresses = nodes.map(node => node.address)
   const client = new ClusterClient({ name: 'chaos-observer', addresses, requestTimeoutMs: 5000 })
   const unheard = (since: number) => {
@@ -96,7 +120,7 @@ async function makeCluster(options: RunOptions): Promise<Cluster> {
     return writers.filter(w => meter.lastOf(w) > 0 && meter.lastOf(w) < since).map(w => `${w} is acknowledged nothing`)
   }
   const say = options.print
-  return { nodes, proxy, client, random, disks, clusterId, unheard, say, folder, log, meter, checker }
+  return { nodes, proxy, client, random, disks, slowDisks, clusterId, unheard, say, folder, log, meter, checker }
 }
 
 async function startCluster({ nodes }: Cluster): Promise<void> {
@@ -138,7 +162,7 @@ async function happen(cluster: Cluster, fault: Fault, options: RunOptions): Prom
 /** All faults in random order, repeatedly. */
 function* deck(faults: readonly Fault[], random: SeededRandom): Generator<Fault> {
   for (;;) {
-    const shuffled = [...faults]
+    const shuffled = faults.flatMap(fault => Array<Fault>(fault.weight ?? 1).fill(fault))
     for (let i = shuffled.length - 1; i > 0; i--) {
       const j = random.below(i + 1)
       ;[shuffled[i], shuffled[j]] = [shuffled[j]!, shuffled[i]!]
@@ -194,6 +218,7 @@ export async function run(options: RunOptions): Promise<Outcome> {
     interrupt()
     workload.kill()
     cluster.client.close()
+    for (const disk of cluster.slowDisks) await disk.resume()
     for (const node of nodes) if (node.isRunning) await node.kill()
     cluster.proxy.close()
     await log.close()
@@ -201,15 +226,19 @@ export async function run(options: RunOptions): Promise<Outcome> {
   const violations = checker.finish()
   if (violations.length > 0) keepData(cluster)
   for (const disk of cluster.disks) disk.unmount()
+  await Promise.all(cluster.slowDisks.map(disk => disk.close()))
   if (violations.length === 0) for (const node of nodes) rmSync(node.data, { recursive: true, force: true })
   const historyFile = log.path
   return { violations, happened, checker, events: log.events, folder, historyFile, skipped }
 }
 
 /** Copies data from memory to the disk. */
-function keepData({ nodes, disks, folder }: Cluster): void {
+function keepData({ nodes, disks, slowDisks, folder }: Cluster): void {
   for (const node of disks.length > 0 ? nodes : []) {
     cpSync(node.data, join(folder, `kept-${node.id}`), { recursive: true })
+  }
+  for (const [index, { path }] of slowDisks.entries()) {
+    cpSync(path, join(folder, `kept-${nodes[index]!.id}`), { recursive: true })
   }
 }
 

@@ -2,6 +2,7 @@ import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import type { SeededRandom } from '../support/random.js'
+import type { SlowDisk } from '../support/slow/disk.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
 import { type Node, pause } from './nodes.js'
 import type { ProxyNetwork } from './proxy.js'
@@ -20,7 +21,9 @@ export interface Scene {
   readonly proxy: ProxyNetwork
   readonly client: ClusterClient
   readonly random: SeededRandom
+  /** Each list is empty, or has a disk for each node. */
   readonly disks: readonly SmallDisk[]
+  readonly slowDisks: readonly SlowDisk[]
   readonly clusterId: string
   /** Writers without a new acknowledgement since this time. */
   readonly unheard: (since: number) => readonly string[]

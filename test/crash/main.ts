@@ -1,8 +1,11 @@
 /**
- * npm run crash -- [--rounds 100] [--seed S]
+ * npm run crash -- [--rounds 100] [--seed S] [--mode inline|adaptive|queued] [--slow-disk]
  * Kills a broker with SIGKILL under load and restarts it with the same files, again and again. At the end, every
  * acknowledged record must be at its offset, records of idempotent producers must be there once and in order, and all
  * committed offsets and created topics must exist.
+ *
+ * The rounds take turns with the values of log.dir.io.mode, unless --mode chooses one. With --slow-disk, which needs root,
+ * the disk stalls before each kill until writes wait for it.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,15 +17,23 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import type { Peer } from '#src/peers/peer.js'
+import { IO_MODES, ioModeOf } from '../support/io-modes.js'
 import { SeededRandom, testSeed } from '../support/random.js'
 import { freePort, type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
 import { checkPartition } from './checker.js'
+import { StallingDisk } from './stalling-disk.js'
 import { connectPeer, NumberedWriter } from './writer.js'
 
 const { values: options } = parseArgs({
-  options: { rounds: { type: 'string', default: '100' }, seed: { type: 'string', default: String(testSeed()) } },
+  options: {
+    rounds: { type: 'string', default: '100' },
+    seed: { type: 'string', default: String(testSeed()) },
+    mode: { type: 'string' },
+    'slow-disk': { type: 'boolean', default: false },
+  },
 })
 const rounds = Number(options.rounds)
+const modes = options.mode === undefined ? IO_MODES : [ioModeOf(options.mode)]
 const random = new SeededRandom(Number(options.seed))
 const below = (bound: number) => random.below(bound)
 
@@ -108,15 +119,17 @@ async function oneRound(broker: SpawnedBroker, writers: readonly NumberedWriter[
   ]
   await new Promise(resolve => setTimeout(resolve, LOAD_MS_MIN + below(LOAD_MS_SPREAD)))
   if (!broker.isRunning()) failures.push(`round ${round}: the broker ended by itself: ${broker.output()}`)
-  await broker.stop('SIGKILL')
+  const kill = () => broker.stop('SIGKILL')
+  await (stalling === null ? kill() : stalling.killDuringStall(acknowledged, kill))
   over = true
   await Promise.all(load)
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'ottla-crash-'))
+const stalling = options['slow-disk'] ? await StallingDisk.create() : null
+const folder = mkdtempSync(join(stalling?.disk.path ?? tmpdir(), 'ottla-crash-'))
 const data = join(folder, 'data')
 const port = await freePort()
-console.log(`seed ${random.seed}, ${rounds} rounds`)
+console.log(`seed ${random.seed}, ${rounds} rounds, ${modes.join(', ')}`)
 const writers = Array.from(
   { length: PARTITIONS * 2 },
   (_, index) =>
@@ -128,7 +141,15 @@ const writers = Array.from(
       below,
     ),
 )
-let broker = await spawnBroker({ port, data, overrides: OVERRIDES })
+const acknowledged = () => writers.reduce((sum, writer) => sum + writer.acknowledged.length, 0)
+// The mode changes with every round, and every third time by two steps, so that each mode recovers after each other one.
+const modeOf = (round: number) => modes[(round + Math.floor(round / 3)) % modes.length]!
+const startFor = (round: number) =>
+  spawnBroker({ port, data, overrides: { ...OVERRIDES, 'log.dir.io.mode': modeOf(round) } })
+let broker = await startFor(1)
+// The slow disk removes itself when this process exits, but only a broker that has ended lets go of it.
+process.once('exit', () => broker.process.kill('SIGKILL'))
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(130))
 try {
   const peer = await connectPeer(port, 'admin')
   const topics = [{ name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1, assignments: [], configs: [] }]
@@ -136,9 +157,8 @@ try {
   peer.close()
   for (let round = 1; round <= rounds; round++) {
     await oneRound(broker, writers, round)
-    broker = await spawnBroker({ port, data, overrides: OVERRIDES })
-    if (round % 20 === 0)
-      console.log(`round ${round}: ${writers.reduce((sum, w) => sum + w.acknowledged.length, 0)} acknowledged`)
+    broker = await startFor(round + 1)
+    if (round % 20 === 0) console.log(`round ${round}: ${acknowledged()} acknowledged`)
   }
   const reader = await connectPeer(port, 'checker')
   await checkMetadata(reader)
@@ -151,8 +171,11 @@ try {
   if (code !== 0) failures.push(`the broker ended with ${code} after SIGTERM`)
 } finally {
   if (broker.isRunning()) await broker.stop('SIGKILL')
-  rmSync(folder, { recursive: true, force: true })
+  if (stalling === null) rmSync(folder, { recursive: true, force: true })
+  else await stalling.disk.close()
 }
+if (stalling !== null) console.log(`${stalling.blockedKills} kills met writes that waited for the disk`)
+if (stalling?.blockedKills === 0) failures.push('no stall has blocked a write')
 for (const failure of failures.slice(0, 20)) console.log(`FAILED: ${failure}`)
 console.log(`${failures.length === 0 ? rounds : 0} passed, ${failures.length} failed`)
 process.exitCode = failures.length === 0 ? 0 : 1
