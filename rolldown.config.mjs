@@ -12,6 +12,7 @@ import { consolePage } from './web/build.mjs'
  *   jest.*, vitest.*                  ottla/jest and ottla/vitest, with their types
  *   licenses.txt                      of the packages in the scripts
  *   program.cjs, broker.cjs, …        scripts that all of them load: src/cli/compiled-scripts.ts
+ *   batch-worker.cjs                  the script of the threads for large batches
  *   console/                          the page of the web console: web/build.mjs
  *
  * Only the page is minified: for scripts it saves no time at start, and stack traces stay readable.
@@ -240,6 +241,12 @@ export default [
       dynamicImportInCjs: false,
       comments: false,
     },
+  },
+  {
+    input: 'dist/src/runtime/node/batch-worker.js',
+    platform: 'node',
+    external,
+    output: { dir, format: 'cjs', strict: true, entryFileNames: '[name].cjs', comments: false },
   },
   {
     input: { 'library-loader': 'dist/src/cli/library.js' },

@@ -1,3 +1,4 @@
+import type { RunBatchJob } from '#protocol/records/jobs.js'
 import {
   CompactionAbortedError,
   type CompactionPlan,
@@ -12,7 +13,7 @@ import type { LogDirectory } from './log-directory.js'
 import { OffsetMap } from './offset-map.js'
 
 export interface LogCleanerOptions {
-  readonly directories: () => Iterable<LogDirectory>
+  readonly directory: LogDirectory
   /** The last stable offset of a log, which limits compaction. */
   readonly lastStableOffsetOf: (log: PartitionLog) => number
   /** Bytes of memory for the keys of one round: `log.cleaner.dedupe.buffer.size`. */
@@ -21,7 +22,11 @@ export interface LogCleanerOptions {
   readonly loadFactor: number
   /** See CompactionOptions. */
   readonly pace?: (bytes: number) => Promise<void>
+  readonly runJob?: RunBatchJob
 }
+
+/** How many logs are planned before other work gets its turn. */
+const plansPerSlice = 200
 
 /** The result of a round. */
 export interface CleaningReport {
@@ -33,8 +38,9 @@ export interface CleaningReport {
 }
 
 /**
- * Compacts logs whose `cleanup.policy` has compact, one at a time, starting with the greatest dirty ratio. The caller
- * calls `clean` repeatedly: at once after a round that compacted a log, else after `log.cleaner.backoff.ms`.
+ * Compacts the logs of one directory whose `cleanup.policy` has compact, one at a time, starting with the greatest
+ * dirty ratio. The caller calls `clean` repeatedly: at once after a round that compacted a log, else after
+ * `log.cleaner.backoff.ms`.
  */
 export class LogCleaner {
   readonly #options: LogCleanerOptions
@@ -56,37 +62,54 @@ export class LogCleaner {
    */
   async clean(nowMs: number): Promise<CleaningReport | null> {
     if (this.#isRunning) return null
-    const choice = this.#choose(nowMs)
-    if (choice === null) return null
     this.#isRunning = true
     try {
-      return await this.#cleanOne(choice, nowMs)
+      const choice = await this.#choose(nowMs)
+      return choice === null ? null : await this.#cleanOne(choice, nowMs)
     } finally {
       this.#isRunning = false
     }
   }
 
-  #choose(nowMs: number): Choice | null {
+  async #choose(nowMs: number): Promise<Choice | null> {
+    const { directory, pace } = this.#options
+    if (directory.offline !== null) return null
+    const logs = [...directory.logs()].filter(
+      log => log.config.cleanupPolicy.compact && log.segmentCount > 1 && !this.#uncleanable.has(log),
+    )
     let best: Choice | null = null
-    for (const directory of this.#options.directories()) {
-      if (directory.offline !== null) continue
-      for (const log of directory.logs()) {
-        if (!log.config.cleanupPolicy.compact || log.segmentCount < 2 || this.#uncleanable.has(log)) continue
-        const checkpoint = directory.cleanerOffsets.get(folderName(log.topic, log.partition))
-        const plan = planCompaction(log.state, checkpoint, this.#options.lastStableOffsetOf(log), nowMs)
-        const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || plan.isOverdue
-        if (plan.cleanableBytes === 0 || !isWanted) continue
-        if (best === null || plan.dirtyRatio > best.plan.dirtyRatio) best = { directory, log, plan }
-      }
+    for (const [index, log] of logs.entries()) {
+      if (index % plansPerSlice === plansPerSlice - 1) await pace?.(0)
+      const plan = await this.#plan(log, nowMs)
+      if (plan === null || plan.cleanableBytes === 0) continue
+      const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || plan.isOverdue
+      if (isWanted && (best === null || plan.dirtyRatio > best.plan.dirtyRatio)) best = { log, plan }
     }
     return best
   }
 
-  async #cleanOne({ directory, log, plan }: Choice, nowMs: number): Promise<CleaningReport> {
-    const { dedupeBytesMax, loadFactor, pace } = this.#options
+  /** Returns null if the log has left the directory in the meantime. */
+  async #plan(log: PartitionLog, nowMs: number): Promise<CompactionPlan | null> {
+    const { directory, lastStableOffsetOf } = this.#options
+    const isHere = (): boolean => !log.isClosed && directory.get(log.topic, log.partition) === log
+    try {
+      if (isHere()) await log.prepare()
+      return await log.readWithoutBlocking(() => {
+        if (!isHere()) return null
+        const checkpoint = directory.cleanerOffsets.get(folderName(log.topic, log.partition))
+        return planCompaction(log.state, checkpoint, lastStableOffsetOf(log), nowMs)
+      })
+    } catch (error) {
+      if (isHere()) throw error
+      return null
+    }
+  }
+
+  async #cleanOne({ log, plan }: Choice, nowMs: number): Promise<CleaningReport> {
+    const { directory, dedupeBytesMax, loadFactor, pace, runJob } = this.#options
     const map = new OffsetMap(dedupeBytesMax, loadFactor)
     try {
-      const result = await compact(log.state, plan, { nowMs, map, ...(pace === undefined ? {} : { pace }) })
+      const result = await compact(log.state, plan, { nowMs, map, pace, runJob })
       if (directory.get(log.topic, log.partition) === log) directory.checkpointCleanerOffset(log, result.endOffset)
       return { log, plan, result, uncleanable: null }
     } catch (error) {
@@ -99,7 +122,6 @@ export class LogCleaner {
 }
 
 interface Choice {
-  readonly directory: LogDirectory
   readonly log: PartitionLog
   readonly plan: CompactionPlan
 }

@@ -1,10 +1,9 @@
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch, copyRecords } from '#protocol/records/build.js'
-import { type CompressionType, compressionTypeOf, inflatedBytesMaxDefault } from '#protocol/records/compression.js'
-import { readLegacyRecords } from '#protocol/records/legacy.js'
-import { openRecords } from '#protocol/records/reader.js'
+import { type CompressionType, compressionTypeOf } from '#protocol/records/compression.js'
 import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js'
 import type { CompactionTransactions } from './compaction-transactions.js'
+import type { CompactionWork } from './compaction-work.js'
 import type { OffsetMap } from './offset-map.js'
 import type { ProducerState } from './producer-state.js'
 
@@ -12,6 +11,7 @@ export interface CompactionFilterOptions {
   readonly map: OffsetMap
   readonly transactions: CompactionTransactions
   readonly producers: ProducerState
+  readonly work: CompactionWork
   readonly nowMs: number
   /** `delete.retention.ms`: how long tombstones and markers stay after the first round that finds them. */
   readonly deleteRetentionMs: number
@@ -36,8 +36,8 @@ export class CompactionFilter {
     this.#options = options
   }
 
-  /** Filters the complete, valid batch at `position`. Its codec must be loaded. */
-  filter(buffer: Buffer, position: number): Filtered {
+  /** Filters the complete, valid batch at `position`. */
+  filter(buffer: Buffer, position: number): Filtered | Promise<Filtered> {
     if (batch.magic(buffer, position) !== batch.currentMagic) return this.#filterLegacy(buffer, position)
     const { transactions, nowMs } = this.#options
     const isDiscardable = transactions.isDiscardable(buffer, position)
@@ -48,20 +48,33 @@ export class CompactionFilter {
     if (discards && !staysEmpty) return 'remove'
     if (discards || batch.recordsCount(buffer, position) === 0) return staysEmpty ? emptied(buffer, position) : 'remove'
     // A marker whose transaction has no batches left gets a delete horizon.
-    if (isControl) return isDiscardable && horizon === null ? this.#rewrite(buffer, position, () => true, true) : 'keep'
+    if (isControl) return isDiscardable && horizon === null ? this.#addHorizon(buffer, position) : 'keep'
     return this.#filterRecords(buffer, position, horizon, staysEmpty)
   }
 
-  #filterRecords(buffer: Buffer, position: number, horizon: number | null, staysEmpty: boolean): Filtered {
+  async #addHorizon(buffer: Buffer, position: number): Promise<Filtered> {
+    await this.#options.work.open(this.#cursor, buffer, position)
+    return this.#rewrite(buffer, position, () => true, true)
+  }
+
+  async #filterRecords(
+    buffer: Buffer,
+    position: number,
+    horizon: number | null,
+    staysEmpty: boolean,
+  ): Promise<Filtered> {
+    const { work } = this.#options
     const cursor = this.#cursor
     const firstOffset = batch.baseOffset(buffer, position)
     const count = batch.recordsCount(buffer, position)
     const retained = new Uint8Array(count)
     let retainedCount = 0
     let hasTombstones = false
-    openRecords(cursor, buffer, position, inflatedBytesMaxDefault, true)
+    await work.open(cursor, buffer, position)
+    const first = cursor.position
     for (let index = 0; index < count; index++) {
       readRecord(cursor)
+      if (work.count(cursor.keyLength)) await work.pause()
       const isTombstone = cursor.valueLength < 0
       const mayHoldTombstone = horizon === null || this.#options.nowMs < horizon
       if (!this.#isRetained(recordKey(cursor), firstOffset + cursor.offsetDelta, isTombstone, mayHoldTombstone))
@@ -73,6 +86,7 @@ export class CompactionFilter {
     if (retainedCount === 0) return staysEmpty ? emptied(buffer, position) : 'remove'
     const needsHorizon = hasTombstones && horizon === null
     if (retainedCount === count && !needsHorizon) return 'keep'
+    cursor.position = first
     return this.#rewrite(buffer, position, index => retained[index] === 1, needsHorizon)
   }
 
@@ -99,10 +113,15 @@ export class CompactionFilter {
 
   /**
    * Writes a new batch with the records for which `isRetained` returns true. Offsets, sequences, producer and epochs
-   * stay.
+   * stay. The cursor must be before the first record.
    */
-  #rewrite(buffer: Buffer, position: number, isRetained: (index: number) => boolean, setsHorizon: boolean): Buffer {
-    const { nowMs, deleteRetentionMs } = this.#options
+  async #rewrite(
+    buffer: Buffer,
+    position: number,
+    isRetained: (index: number) => boolean,
+    setsHorizon: boolean,
+  ): Promise<Buffer> {
+    const { nowMs, deleteRetentionMs, work } = this.#options
     const cursor = this.#cursor
     const copier = copyRecords(batch.sizeInBytes(buffer, position))
     const count = batch.recordsCount(buffer, position)
@@ -111,28 +130,32 @@ export class CompactionFilter {
     const horizon = setsHorizon ? nowMs + deleteRetentionMs : batch.deleteHorizonMs(buffer, position)
     let baseTimestamp = horizon
     let maxTimestamp: number = batch.noTimestamp
-    openRecords(cursor, buffer, position, inflatedBytesMaxDefault, true)
     for (let index = 0; index < count; index++) {
       readRecord(cursor)
+      if (work.count(cursor.position - cursor.start)) await work.pause()
       if (!isRetained(index)) continue
       const timestamp = appendTime ?? oldBase + cursor.timestampDelta
       baseTimestamp ??= timestamp
       maxTimestamp = Math.max(maxTimestamp, timestamp)
       copier.append(cursor, timestamp - baseTimestamp, cursor.offsetDelta)
     }
-    return copier.finish({
+    const compression = compressionOf(buffer, position)
+    const header = {
       ...headerOf(buffer, position),
-      compression: compressionOf(buffer, position),
+      compression,
       deleteHorizonMs: horizon,
       baseTimestamp: baseTimestamp ?? batch.noTimestamp,
       maxTimestamp: appendTime ?? maxTimestamp,
       lastOffset: batch.lastOffset(buffer, position),
-    })
+    }
+    return copier.finish(header, compression === 'none' ? undefined : await work.deflate(compression, copier.records))
   }
 
   /** Old messages are kept or removed as a whole. A compressed one stays while one of its inner messages does. */
-  #filterLegacy(buffer: Buffer, position: number): Filtered {
-    for (const { key, value, offset } of readLegacyRecords(buffer, position, inflatedBytesMaxDefault)) {
+  async #filterLegacy(buffer: Buffer, position: number): Promise<Filtered> {
+    const { work } = this.#options
+    for (const { key, value, offset } of await work.legacyRecords(buffer, position)) {
+      if (work.count(key?.length ?? 0)) await work.pause()
       if (this.#isRetained(key, offset, value === null, this.retainsLegacyTombstones)) return 'keep'
     }
     return 'remove'

@@ -22,7 +22,7 @@ export class CompactionTransactions {
 
   /** Adds the aborted transactions of the segments that are read next. */
   add(transactions: readonly AbortedTransaction[]): void {
-    this.#ahead.push(...transactions)
+    this.#ahead = this.#ahead.concat(transactions)
     this.#ahead.sort((left, right) => left.firstOffset - right.firstOffset)
   }
 

@@ -67,15 +67,14 @@ export class CompactionWriter {
     this.#bytes = 0
   }
 
-  /** Completes and syncs the segment. It gets the modification time of `last`, the last replaced segment. */
-  async finish(last: Segment): Promise<void> {
+  /** Completes and syncs the segment. It gets the modification time `modifiedMs`, that of the last replaced segment. */
+  async finish(modifiedMs: number): Promise<void> {
     const segment = this.#segment
     const { disk } = segment
     this.write()
     segment.seal()
-    const modified = disk.modifiedTime(last.pathOf(logSuffix))
     for (const suffix of [logSuffix, indexSuffix, timeIndexSuffix])
-      disk.setModifiedTime(segment.pathOf(suffix), modified)
+      disk.setModifiedTime(segment.pathOf(suffix), modifiedMs)
     await segment.sync(true)
   }
 

@@ -1,18 +1,12 @@
 import * as batch from '#protocol/records/batch.js'
-import {
-  compressionTypeOf,
-  inflatedBytesMaxDefault,
-  isCompressionLoaded,
-  loadCompression,
-} from '#protocol/records/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { readLegacyRecords } from '#protocol/records/legacy.js'
-import { openRecords } from '#protocol/records/reader.js'
+import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js'
 import { recordTooLarge } from '#protocol/records/scanner.js'
 import { completeSizeAt, headerBytesMax, isIntactAt, lastOffsetAt } from './any-batch.js'
 import { CompactionFilter } from './compaction-filter.js'
 import { CompactionTransactions } from './compaction-transactions.js'
+import { CompactionWork } from './compaction-work.js'
 import { CompactionWriter } from './compaction-writer.js'
 import { isDiskError } from './disk-error.js'
 import type { LogState } from './log-state.js'
@@ -23,6 +17,8 @@ import type { Segment } from './segment.js'
 /** How much is read at a time. Larger batches need more. */
 const chunkBytes = 1_048_576
 const batchBytesMax = 0x1000_0000
+/** Opening the indexes of a segment takes about as long as reading this many bytes. */
+const openingBytes = 16_384
 
 /** The work of one round of compaction. */
 export interface CompactionPlan {
@@ -36,13 +32,20 @@ export interface CompactionPlan {
   readonly dirtyRatio: number
   /** An uncompacted record is older than `max.compaction.lag.ms`. */
   readonly isOverdue: boolean
+  /** `LogState.cuts` at the time of the plan. A later truncation aborts the round. */
+  readonly cuts: number
 }
 
 export interface CompactionOptions {
   readonly nowMs: number
   readonly map: OffsetMap
-  /** Called between chunks. It limits the speed to `log.cleaner.io.max.bytes.per.second` and lets other work run. */
-  readonly pace?: (bytes: number) => Promise<void>
+  /**
+   * Called with the bytes of each chunk, and with 0 after each slice of work. It limits the speed to
+   * `log.cleaner.io.max.bytes.per.second` and lets other work run.
+   */
+  readonly pace?: ((bytes: number) => Promise<void>) | undefined
+  /** Decompresses and compresses large batches. Without it, that happens in one step. */
+  readonly runJob?: RunBatchJob | undefined
 }
 
 export interface CompactionResult {
@@ -64,7 +67,7 @@ export class CompactionAbortedError extends Error {
 
 /**
  * Plans a round. `checkpoint` is the end of the last one. The round ends before the last stable offset, the active
- * segment, and segments younger than `min.compaction.lag.ms`.
+ * segment, and segments younger than `min.compaction.lag.ms`. It reads timestamps of segments, and is safe to repeat.
  */
 export function planCompaction(
   state: LogState,
@@ -94,13 +97,15 @@ export function planCompaction(
     cleanableBytes,
     dirtyRatio: cleanableBytes === 0 ? 0 : cleanableBytes / (cleanBytes + cleanableBytes),
     isOverdue: oldest < nowMs - config.maxCompactionLagMs,
+    cuts: state.cuts,
   }
 }
 
 /**
  * Runs one round of compaction: finds the last offset of each key in the dirty part, then rewrites the log up to there
- * without older records of the same keys, one group of segments at a time. Throws UncleanableError,
- * CompactionAbortedError, or LogError KAFKA_STORAGE_ERROR.
+ * without older records of the same keys, one group of segments at a time. It never waits for the device on the event
+ * loop, has at most one chunk in the queue of the directory, and ends when its changes are written. Throws
+ * UncleanableError, CompactionAbortedError, or LogError KAFKA_STORAGE_ERROR.
  */
 export async function compact(
   state: LogState,
@@ -114,7 +119,7 @@ class Compaction {
   readonly #state: LogState
   readonly #plan: CompactionPlan
   readonly #options: CompactionOptions
-  readonly #cuts: number
+  readonly #work: CompactionWork
   readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
   #buffer = Buffer.allocUnsafeSlow(chunkBytes)
   #bytesRead = 0
@@ -124,7 +129,7 @@ class Compaction {
     this.#state = state
     this.#plan = plan
     this.#options = options
-    this.#cuts = state.cuts
+    this.#work = new CompactionWork(() => this.#pause(0, []), options.runJob)
   }
 
   async run(): Promise<CompactionResult> {
@@ -144,13 +149,11 @@ class Compaction {
   async #buildMap(): Promise<void> {
     const { firstDirtyOffset, firstUncleanableOffset } = this.#plan
     const { map } = this.#options
-    const { segments } = this.#state
     const transactions = new CompactionTransactions()
-    transactions.add(this.#abortedIn(firstDirtyOffset, firstUncleanableOffset))
-    const from = Math.max(0, this.#state.segmentIndexOf(firstDirtyOffset))
-    const dirty = segments.slice(from).filter(segment => segment.baseOffset < firstUncleanableOffset)
+    const dirty = this.#segmentsFrom(firstDirtyOffset).filter(segment => segment.baseOffset < firstUncleanableOffset)
+    transactions.add(await this.#abortedIn(firstDirtyOffset, firstUncleanableOffset))
     for (const [index, segment] of dirty.entries()) {
-      const start = segment.offsetIndex.lookup(firstDirtyOffset)
+      const start = await this.#read([segment], () => segment.offsetIndex.lookup(firstDirtyOffset))
       const isMapped = await this.#walk(segment, start, at => this.#mapBatch(at, transactions))
       if (!isMapped) return
       map.latestOffset = Math.max(map.latestOffset, (dirty[index + 1]?.baseOffset ?? firstUncleanableOffset) - 1)
@@ -159,13 +162,15 @@ class Compaction {
   }
 
   /** Returns false when the map is full. */
-  #mapBatch(at: number, transactions: CompactionTransactions): boolean {
+  async #mapBatch(at: number, transactions: CompactionTransactions): Promise<boolean> {
     const buffer = this.#buffer
+    const work = this.#work
     const { map } = this.#options
     const { firstDirtyOffset } = this.#plan
     const lastOffset = lastOffsetAt(buffer, at)
     if (batch.magic(buffer, at) !== batch.currentMagic) {
-      for (const { key, offset } of readLegacyRecords(buffer, at, inflatedBytesMaxDefault)) {
+      for (const { key, offset } of await work.legacyRecords(buffer, at)) {
+        if (work.count(key?.length ?? 0) || map.mustGrow) await this.#pauseAndGrow()
         if (!this.#mapKey(key, offset)) return false
       }
     } else if (!transactions.isDiscardable(buffer, at) && !batch.isControl(buffer, at)) {
@@ -174,16 +179,23 @@ class Compaction {
       const count = batch.recordsCount(buffer, at)
       const isCompressed = batch.compressionCode(buffer, at) !== 0
       const recordBytesMax = isCompressed ? this.#state.config.maxDecompressedMessageBytes : Infinity
-      if (count > 0) openRecords(cursor, buffer, at, inflatedBytesMaxDefault, true)
+      if (count > 0) await work.open(cursor, buffer, at)
       for (let index = 0; index < count; index++) {
         readRecord(cursor)
         const bytes = cursor.position - cursor.bodyStart
         if (bytes > recordBytesMax) throw recordTooLarge(bytes, recordBytesMax)
+        if (work.count(cursor.keyLength) || map.mustGrow) await this.#pauseAndGrow()
         if (!this.#mapKey(recordKey(cursor), firstOffset + cursor.offsetDelta)) return false
       }
     }
     if (lastOffset >= firstDirtyOffset) map.latestOffset = lastOffset
     return true
+  }
+
+  async #pauseAndGrow(): Promise<void> {
+    const { map } = this.#options
+    await this.#work.pause()
+    if (map.mustGrow) for (const _ of map.grow()) await this.#work.pause()
   }
 
   #mapKey(key: Uint8Array | null, offset: number): boolean {
@@ -201,32 +213,34 @@ class Compaction {
     const { nowMs, map } = this.#options
     const { deleteRetentionMs } = state.config
     const transactions = new CompactionTransactions()
-    const { producers } = state
+    const producers = await this.#read([], () => state.producers)
     const upperBoundOffset = this.#plan.firstUncleanableOffset
-    const filter = new CompactionFilter({ map, transactions, producers, nowMs, deleteRetentionMs, upperBoundOffset })
-    const clean = state.segments.filter(segment => segment.baseOffset < this.#plan.firstDirtyOffset)
-    const lastClean = clean[clean.length - 1]
-    const legacyHorizonMs = lastClean === undefined ? 0 : modifiedMs(lastClean) - deleteRetentionMs
-    for (const group of groupSegments(state, endOffset, upperBoundOffset)) {
+    const work = this.#work
+    const options = { map, transactions, producers, work, nowMs, deleteRetentionMs, upperBoundOffset }
+    const filter = new CompactionFilter(options)
+    const lastClean = state.segments.findLast(segment => segment.baseOffset < this.#plan.firstDirtyOffset)
+    const legacyHorizonMs = lastClean === undefined ? 0 : (await this.#modifiedMs(lastClean)) - deleteRetentionMs
+    const sources: Source[] = []
+    for (const segment of state.segments.filter(each => each.baseOffset < endOffset && each !== state.active)) {
+      sources.push(await this.#read([segment], () => sourceOf(segment)))
+      if (work.count(openingBytes)) await work.pause()
+    }
+    for (const group of groupSegments(state, sources, upperBoundOffset)) {
+      await this.#whenRoom()
+      this.#expect(group)
       const writer = new CompactionWriter(state, group[0]!.baseOffset, nowMs)
       transactions.onMarkerKept = transaction => writer.addAborted(transaction)
       try {
+        let modifiedMs = 0
         for (const segment of group) {
-          transactions.add(this.#abortedIn(segment.baseOffset, this.#endOf(segment)))
-          filter.retainsLegacyTombstones = modifiedMs(segment) > legacyHorizonMs
-          await this.#walk(
-            segment,
-            0,
-            (at, size) => {
-              const result = filter.filter(this.#buffer, at)
-              if (result === 'keep') writer.copy(this.#buffer, at, size)
-              else if (result !== 'remove') writer.add(result)
-              return true
-            },
-            () => writer.write(),
-          )
+          transactions.add(await this.#abortedIn(segment.baseOffset, this.#endOf(segment)))
+          modifiedMs = await this.#modifiedMs(segment)
+          filter.retainsLegacyTombstones = modifiedMs > legacyHorizonMs
+          await this.#copy(segment, filter, writer)
         }
-        await writer.finish(group[group.length - 1]!)
+        await writer.finish(modifiedMs)
+        // The swap renames the files through their handles, and opening one may have to wait.
+        for (const segment of group) await this.#read([segment], () => [segment.file, sourceOf(segment)])
         this.#expect(group)
       } catch (error) {
         // After a disk failure, the next start removes the new segment.
@@ -235,7 +249,54 @@ class Compaction {
       }
       writer.swapIn(group)
       this.#bytesWritten += writer.size
+      await this.#whenWritten()
     }
+  }
+
+  /** Writes what the filter keeps of a segment. */
+  async #copy(segment: Segment, filter: CompactionFilter, writer: CompactionWriter): Promise<void> {
+    const visit = async (at: number, size: number): Promise<boolean> => {
+      const result = await filter.filter(this.#buffer, at)
+      if (result === 'keep') writer.copy(this.#buffer, at, size)
+      else if (result !== 'remove') writer.add(result)
+      return true
+    }
+    await this.#walk(segment, 0, visit, async () => {
+      writer.write()
+      await this.#whenWritten()
+      await this.#whenRoom()
+    })
+  }
+
+  async #whenWritten(): Promise<void> {
+    await this.#state.environment.io.whenWritten(this.#state.place.path)
+    this.#expect([])
+  }
+
+  async #whenRoom(): Promise<void> {
+    const { io } = this.#state.environment
+    if (io.isFull) await io.whenRoom()
+  }
+
+  /** Runs a small read that is safe to repeat, without waiting for the device on the event loop. */
+  #read<T>(segments: readonly Segment[], read: () => T): Promise<T> {
+    return this.#state.environment.io.read(() => {
+      this.#expect(segments)
+      return read()
+    })
+  }
+
+  #modifiedMs(segment: Segment): Promise<number> {
+    return this.#read([segment], () => segment.disk.modifiedTime(segment.pathOf('.log')))
+  }
+
+  async #pause(bytes: number, segments: readonly Segment[]): Promise<void> {
+    await this.#options.pace?.(bytes)
+    this.#expect(segments)
+  }
+
+  #segmentsFrom(offset: number): Segment[] {
+    return this.#state.segments.slice(Math.max(0, this.#state.segmentIndexOf(offset)))
   }
 
   #endOf(segment: Segment): number {
@@ -243,13 +304,18 @@ class Compaction {
     return segments[segments.indexOf(segment) + 1]?.baseOffset ?? this.#state.logEndOffset
   }
 
-  #abortedIn(from: number, to: number): AbortedTransaction[] {
-    const found: AbortedTransaction[] = []
-    const { segments } = this.#state
-    for (let index = Math.max(0, this.#state.segmentIndexOf(from)); index < segments.length; index++) {
-      if (segments[index]!.collectAborted(from, to, found)) break
+  async #abortedIn(from: number, to: number): Promise<AbortedTransaction[]> {
+    const parts: AbortedTransaction[][] = []
+    for (const segment of this.#segmentsFrom(from).filter(each => each.hasAbortedIndex)) {
+      const { found, isComplete } = await this.#read([], () => {
+        if (segment.isRemoved) throw aborted(this.#state)
+        const found: AbortedTransaction[] = []
+        return { found, isComplete: segment.collectAborted(from, to, found) }
+      })
+      parts.push(found)
+      if (isComplete) break
     }
-    return found
+    return parts.flat()
   }
 
   /**
@@ -259,16 +325,16 @@ class Compaction {
   async #walk(
     segment: Segment,
     position: number,
-    visit: (at: number, size: number) => boolean,
-    afterChunk: () => void = () => {},
+    visit: (at: number, size: number) => Promise<boolean>,
+    afterChunk?: () => Promise<void>,
   ): Promise<boolean> {
     const { size: end } = segment
     while (position < end) {
       const wanted = Math.min(this.#buffer.length, end - position)
-      const length = await segment.file.readIntoAsync(this.#buffer, 0, wanted, position)
+      // The read begins in the same step as `segment.file`, because the file of an idle segment may be closed.
+      const length = await this.#read([segment], () => segment.file.readIntoAsync(this.#buffer, 0, wanted, position))
+      await this.#pause(length, [segment])
       if (length < wanted) throw uncleanable(segment, position + length)
-      await this.#options.pace?.(length)
-      this.#expect([segment])
       let at = 0
       while (position + at < end) {
         const left = end - position - at
@@ -281,21 +347,15 @@ class Compaction {
           break
         }
         if (!isIntactAt(this.#buffer, at)) throw uncleanable(segment, position + at)
-        await this.#loadCodec(at)
-        if (!visit(at, size)) return false
+        if (this.#work.count(0)) await this.#work.pause()
+        if (!(await visit(at, size))) return false
         at += size
       }
-      afterChunk()
+      await afterChunk?.()
       this.#bytesRead += at
       position += at
     }
     return true
-  }
-
-  #loadCodec(at: number): Promise<void> | undefined {
-    if (batch.magic(this.#buffer, at) !== batch.currentMagic) return undefined
-    const type = compressionTypeOf(batch.compressionCode(this.#buffer, at))
-    return isCompressionLoaded(type) ? undefined : loadCompression(type)
   }
 
   /**
@@ -306,7 +366,7 @@ class Compaction {
     const state = this.#state
     if (state.environment.failure !== null) throw state.environment.offlineError()
     const isThere = segments.every(segment => !segment.isRemoved && segment !== state.active)
-    if (state.isClosed || !isThere || state.cuts !== this.#cuts) throw aborted(state)
+    if (state.isClosed || !isThere || state.cuts !== this.#plan.cuts) throw aborted(state)
   }
 }
 
@@ -318,27 +378,34 @@ function uncleanable(segment: Segment, position: number): UncleanableError {
   return new UncleanableError(`${segment.damaged(position).message}, or its checksum is wrong`)
 }
 
-function modifiedMs(segment: Segment): number {
-  return segment.disk.modifiedTime(segment.pathOf('.log'))
+/** A segment to be rewritten, and the sizes of its indexes. */
+interface Source {
+  readonly segment: Segment
+  readonly indexBytes: number
+  readonly timeIndexBytes: number
+}
+
+function sourceOf(segment: Segment): Source {
+  return { segment, indexBytes: segment.offsetIndex.count * 8, timeIndexBytes: segment.timeIndex.count * 12 }
 }
 
 /**
  * Groups consecutive segments that fit in one segment, by size, index entries and offsets. Each group becomes one
  * segment.
  */
-function groupSegments(state: LogState, endOffset: number, firstUncleanableOffset: number): Segment[][] {
+function groupSegments(state: LogState, sources: readonly Source[], firstUncleanableOffset: number): Segment[][] {
   const { segmentBytes, segmentIndexBytes } = state.config
   const groups: Segment[][] = []
-  const sources = state.segments.filter(segment => segment.baseOffset < endOffset && segment !== state.active)
   let bytes = Infinity
   let indexBytes = 0
   let timeIndexBytes = 0
-  sources.forEach((segment, index) => {
+  sources.forEach((source, index) => {
+    const { segment } = source
     const group = groups[groups.length - 1]
     bytes += segment.size
-    indexBytes += segment.offsetIndex.count * 8
-    timeIndexBytes += segment.timeIndex.count * 12
-    const lastOffset = (sources[index + 1]?.baseOffset ?? firstUncleanableOffset) - 1
+    indexBytes += source.indexBytes
+    timeIndexBytes += source.timeIndexBytes
+    const lastOffset = (sources[index + 1]?.segment.baseOffset ?? firstUncleanableOffset) - 1
     const fits =
       group !== undefined &&
       bytes <= segmentBytes &&
@@ -351,8 +418,8 @@ function groupSegments(state: LogState, endOffset: number, firstUncleanableOffse
     }
     groups.push([segment])
     bytes = segment.size
-    indexBytes = segment.offsetIndex.count * 8
-    timeIndexBytes = segment.timeIndex.count * 12
+    indexBytes = source.indexBytes
+    timeIndexBytes = source.timeIndexBytes
   })
   return groups
 }

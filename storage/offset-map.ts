@@ -4,8 +4,10 @@ const hashWords = 4
 /** Memory per key: its hash and its offset. */
 const slotBytes = hashWords * 4 + 8
 const slotsFirst = 1024
-/** An empty slot: no offset is negative. */
-const empty = -1
+/** Slots store their offset plus one, so that new memory is empty without being filled. */
+const empty = 0
+/** How many slots one step of `grow` moves. */
+const slotsPerStep = 16_384
 
 /**
  * Stores the last offset of each key in limited memory. Keys are identified by 128 bits of a cryptographic hash. Memory
@@ -17,7 +19,7 @@ export class OffsetMap {
   readonly #slotsMax: number
   readonly #loadFactor: number
   #hashes = new Uint32Array(slotsFirst * hashWords)
-  #offsets = new Float64Array(slotsFirst).fill(empty)
+  #offsets = new Float64Array(slotsFirst)
   #count = 0
   readonly #algorithm = hashAlgorithm()
 
@@ -36,20 +38,25 @@ export class OffsetMap {
     return this.#count >= Math.floor(this.#slotsMax * this.#loadFactor)
   }
 
+  /** Whether the next `put` would grow the map in one step. A caller that must not take long runs `grow` before. */
+  get mustGrow(): boolean {
+    return this.#count >= this.#offsets.length * 0.7 && this.#offsets.length < this.#slotsMax
+  }
+
   put(key: Uint8Array, offset: number): void {
-    if (this.#count >= this.#offsets.length * 0.7) this.#grow()
+    if (this.mustGrow) for (const _ of this.grow());
     const hash = this.#hash(key)
     const slot = this.#slotOf(this.#hashes, this.#offsets, hash, 0)
     if (this.#offsets[slot] === empty) {
       this.#hashes.set(hash, slot * hashWords)
       this.#count++
     }
-    this.#offsets[slot] = offset
+    this.#offsets[slot] = offset + 1
   }
 
   /** The last offset of a key, -1 if it is unknown. */
   get(key: Uint8Array): number {
-    return this.#offsets[this.#slotOf(this.#hashes, this.#offsets, this.#hash(key), 0)]!
+    return this.#offsets[this.#slotOf(this.#hashes, this.#offsets, this.#hash(key), 0)]! - 1
   }
 
   #hash(key: Uint8Array): Uint32Array {
@@ -79,17 +86,20 @@ export class OffsetMap {
     }
   }
 
-  #grow(): void {
+  /** Doubles the memory, in steps of a few milliseconds. No key may be put before the last step. */
+  *grow(): Generator<void, void, void> {
     const slots = Math.min(this.#slotsMax, this.#offsets.length * 2)
-    if (slots === this.#offsets.length) return
     const hashes = new Uint32Array(slots * hashWords)
-    const offsets = new Float64Array(slots).fill(empty)
-    this.#offsets.forEach((offset, old) => {
-      if (offset === empty) return
+    const offsets = new Float64Array(slots)
+    for (let old = 0; old < this.#offsets.length; old++) {
+      if (old % slotsPerStep === slotsPerStep - 1) yield
+      const offset = this.#offsets[old]!
+      if (offset === empty) continue
       const slot = this.#slotOf(hashes, offsets, this.#hashes, old * hashWords)
-      hashes.set(this.#hashes.subarray(old * hashWords, (old + 1) * hashWords), slot * hashWords)
+      for (let word = 0; word < hashWords; word++)
+        hashes[slot * hashWords + word] = this.#hashes[old * hashWords + word]!
       offsets[slot] = offset
-    })
+    }
     this.#hashes = hashes
     this.#offsets = offsets
   }

@@ -180,10 +180,10 @@ function writeHeader(
 }
 
 /** Compresses the records after the header. */
-function deflated(buffer: Buffer, options: BatchHeaderOptions): Buffer {
+function deflated(buffer: Buffer, options: BatchHeaderOptions, compressed?: Uint8Array): Buffer {
   const type = options.compression ?? 'none'
   if (type === 'none' || buffer.length === batch.batchHeaderBytes) return buffer
-  const records = compress(type, buffer.subarray(batch.batchHeaderBytes), options.compressionLevel)
+  const records = compressed ?? compress(type, buffer.subarray(batch.batchHeaderBytes), options.compressionLevel)
   const result = Buffer.allocUnsafe(batch.batchHeaderBytes + records.length)
   result.set(records, batch.batchHeaderBytes)
   return result
@@ -216,8 +216,13 @@ export interface RecordCopier {
   /** Appends the record that the cursor has just read, with new deltas. */
   append(cursor: RecordCursor, timestampDelta: number, offsetDelta: number): void
   readonly count: number
-  /** Completes the batch. The deltas must refer to `baseOffset` and `baseTimestamp`. */
-  finish(options: CopiedBatchOptions): Buffer
+  /** The records so far, not compressed. */
+  readonly records: Uint8Array
+  /**
+   * Completes the batch. The deltas must refer to `baseOffset` and `baseTimestamp`. `compressed` is for a caller that
+   * has compressed `records` itself.
+   */
+  finish(options: CopiedBatchOptions, compressed?: Uint8Array): Buffer
 }
 
 export interface CopiedBatchOptions extends BatchHeaderOptions {
@@ -249,8 +254,11 @@ export function copyRecords(bytesExpected: number): RecordCopier {
     get count() {
       return count
     },
-    finish(options) {
-      const result = deflated(buffer.subarray(0, at), options)
+    get records() {
+      return buffer.subarray(batch.batchHeaderBytes, at)
+    },
+    finish(options, compressed) {
+      const result = deflated(buffer.subarray(0, at), options, compressed)
       const { baseTimestamp, maxTimestamp, lastOffset } = options
       writeHeader(
         result,

@@ -93,14 +93,22 @@ export function legacyBaseOffset(buffer: Uint8Array, position: number, inflatedB
   throw invalid('Found invalid compressed record set with no inner records')
 }
 
+/** The compressed inner messages of a valid wrapper; null for any other message. */
+export function legacyWrapped(buffer: Uint8Array, position: number): Uint8Array | null {
+  const type = legacyCompressionType(buffer, position)
+  return type === 'none' || type === 'zstd' ? null : readFields(buffer, position).value
+}
+
 /**
  * The records of one message, or the inner ones of a wrapper in order. Call `batchSizeAt` before. Throws INVALID_RECORD
- * or CORRUPT_MESSAGE for invalid data, and MESSAGE_TOO_LARGE above `inflatedBytesMax`.
+ * or CORRUPT_MESSAGE for invalid data, and MESSAGE_TOO_LARGE above `inflatedBytesMax`. `inflated` is for a caller that
+ * has decompressed `legacyWrapped` itself.
  */
 export function* readLegacyRecords(
   buffer: Uint8Array,
   position: number,
   inflatedBytesMax: number,
+  inflated?: Uint8Array,
 ): Generator<LegacyRecord, void, void> {
   const type = legacyCompressionType(buffer, position)
   const fields = readFields(buffer, position)
@@ -115,7 +123,7 @@ export function* readLegacyRecords(
   if (fields.value === null) {
     throw invalid(`Found invalid compressed record set with null value (magic = ${version})`)
   }
-  const plain = decompress(type, fields.value, inflatedBytesMax, version === 0)
+  const plain = inflated ?? decompress(type, fields.value, inflatedBytesMax, version === 0)
   const logAppendTime = legacyTimestampType(buffer, position) === 'LogAppendTime' ? timestamp : null
   const isRelative = version === 1 && offset !== 0
   const lastInner = checkInner(plain, version, isRelative ? offset : Number.POSITIVE_INFINITY)

@@ -62,10 +62,11 @@ export class RecordErrors {
 
   /** Checks one record, which must be well formed. */
   check(record: CheckedRecord, batchIndex: number): void {
-    const message = this.#problemOf(record)
+    const isNamed = this.#errors.length < recordErrorsMax
+    const message = this.#problemOf(record, isNamed)
     if (message === null) return
     this.#total++
-    if (this.#errors.length < recordErrorsMax) this.#errors.push({ batchIndex, message })
+    if (isNamed) this.#errors.push({ batchIndex, message })
   }
 
   /** Throws INVALID_TIMESTAMP if a record has an unacceptable timestamp, INVALID_RECORD for other problems. */
@@ -84,7 +85,8 @@ export class RecordErrors {
     throw new InvalidRecordError('INVALID_RECORD', text, this.#errors)
   }
 
-  #problemOf(record: CheckedRecord): string | null {
+  /** Texts with numbers are costly, so they are empty for a record that is only counted. */
+  #problemOf(record: CheckedRecord, isNamed: boolean): string | null {
     const { timestampType, timestampBeforeMaxMs, timestampAfterMaxMs, isCompacted } = this.#policy
     const { topicPartition, nowMs } = this.#context
     if (isCompacted && record.keyLength < 0) {
@@ -95,6 +97,7 @@ export class RecordErrors {
     if (timestampType === 'CreateTime' && timestamp !== batch.noTimestamp) {
       if (timestamp >= nowMs - timestampBeforeMaxMs && timestamp <= nowMs + timestampAfterMaxMs) return null
       this.#hasTimestampError = true
+      if (!isNamed) return ''
       return (
         `Timestamp ${timestamp} of message with offset ${offset} is out of range. ` +
         `The timestamp should be within ${boundsOf(this.#policy, nowMs)}`
@@ -102,6 +105,7 @@ export class RecordErrors {
     }
     if (this.#logAppendTime === null) return null
     this.#hasTimestampError = true
+    if (!isNamed) return ''
     const [key, value] = [Math.max(0, record.keyLength), Math.max(0, record.valueLength)]
     const text = `DefaultRecord(offset=${offset}, timestamp=${timestamp}, key=${key} bytes, value=${value} bytes)`
     return `Invalid timestamp type in message ${text}. Producer should not set timestamp type to LogAppendTime.`

@@ -2,6 +2,7 @@ import * as batch from './batch.js'
 import { copyRecords } from './build.js'
 import { type CompressionType, compressionTypeOf, compressionTypes, inflatedBytesMaxDefault } from './compression.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError } from './error.js'
+import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax, recordsOnLoopMax } from './loop-limits.js'
 import { decompressInPieces } from './pieces.js'
 import { expectEnd, openRecords } from './reader.js'
 import { type RecordCursor, readRecord, recordCursor } from './record.js'
@@ -52,6 +53,8 @@ export interface AppendPolicy {
   readonly recordBytesMax: number
   /** The size up to which a batch is decompressed at once. A larger one needs `checkInPieces` first. */
   readonly inflatedBytesMax: number
+  /** Whether a batch that takes too long for the event loop causes LargeBatchError, so that a job can check it. */
+  readonly isOnLoop?: boolean
 }
 
 /** The circumstances of an append. */
@@ -231,19 +234,39 @@ function walk(cursor: RecordCursor, count: number): void {
 
 const cursor = recordCursor(noBytes, 0, 0)
 
+/** The event loop looks for the first error in damaged data only up to this size, because the search has no limit. */
+const damagedOnLoopBytesMax = 4096
+
+/** The size up to which the batch may be decompressed now. Throws LargeBatchError if it is known to take too long. */
+function inflatedBytesMaxOf(buffer: Uint8Array, position: number, policy: AppendPolicy): number {
+  if (policy.isOnLoop !== true) return policy.inflatedBytesMax
+  const source = compressionTypes[batch.compressionCode(buffer, position)]!
+  const { compression } = policy
+  const bytes = batch.sizeInBytes(buffer, position) - batch.batchHeaderBytes
+  let bytesMax = source === 'none' ? bytes : Math.min(policy.inflatedBytesMax, inflatedOnLoopBytesMax(source, bytes))
+  if (compression !== 'producer' && compression !== source) {
+    bytesMax = Math.min(bytesMax, deflatedOnLoopBytesMax(compression, policy.compressionLevel))
+  }
+  if (bytes > bytesMax || batch.recordsCount(buffer, position) > recordsOnLoopMax) throw new LargeBatchError(bytesMax)
+  return bytesMax
+}
+
 /**
  * Like `openRecords`, but throws LargeBatchError above `inflatedBytesMax`. Damaged data causes the same error as in
  * Kafka, which reads record by record: INVALID_RECORD for an invalid record before the damage, else
  * UNKNOWN_SERVER_ERROR. zstd detects damage before it returns any data of a frame.
  */
 function open(buffer: Uint8Array, position: number, policy: AppendPolicy, context: AppendContext): void {
+  const bytesMax = inflatedBytesMaxOf(buffer, position, policy)
   try {
-    openRecords(cursor, buffer, position, policy.inflatedBytesMax, true)
+    openRecords(cursor, buffer, position, bytesMax, true)
   } catch (error) {
     if (!(error instanceof InvalidRecordError)) throw error
-    if (error.kind === 'MESSAGE_TOO_LARGE') throw new LargeBatchError(policy.inflatedBytesMax)
+    if (error.kind === 'MESSAGE_TOO_LARGE') throw new LargeBatchError(bytesMax)
     if (error.kind !== 'CORRUPT_MESSAGE') throw error
     if (compressionTypeOf(batch.compressionCode(buffer, position)) !== 'zstd') {
+      const isLong = policy.isOnLoop === true && batch.sizeInBytes(buffer, position) > damagedOnLoopBytesMax
+      if (isLong) throw new LargeBatchError(bytesMax)
       const check = checkInPieces(buffer, position, policy, context)
       while (check.next().done !== true);
     }
@@ -251,12 +274,14 @@ function open(buffer: Uint8Array, position: number, policy: AppendPolicy, contex
   }
 }
 
-/** The result of `checkInPieces`. */
+/** The result of `checkInPieces`, or of a job that has checked the batch. */
 export interface CheckedRecords {
   readonly inflatedBytes: number
   readonly maxTimestamp: number
   readonly offsetDeltaOfMaxTimestamp: number
   readonly offsetsCountFromZero: boolean
+  /** The batch to append instead, if a job has rewritten it. */
+  readonly rewritten: Uint8Array | null
 }
 
 /**
@@ -298,7 +323,8 @@ export function* checkInPieces(
     ? batch.maxTimestamp(buffer, position)
     : Math.max(batch.noTimestamp, batch.baseTimestamp(buffer, position) + greatest)
   const offsetDeltaOfMaxTimestamp = hasLogAppendTime ? 0 : indexOfMax
-  return { inflatedBytes: scanner.bytesRead, maxTimestamp, offsetDeltaOfMaxTimestamp, offsetsCountFromZero }
+  const inflatedBytes = scanner.bytesRead
+  return { inflatedBytes, maxTimestamp, offsetDeltaOfMaxTimestamp, offsetsCountFromZero, rewritten: null }
 }
 
 /**
@@ -309,7 +335,7 @@ export function* checkInPieces(
  *   - INVALID_TIMESTAMP for timestamps that the topic does not accept;
  *   - UNKNOWN_SERVER_ERROR for data that cannot be decompressed, as Kafka does;
  *   - UNSUPPORTED_COMPRESSION_TYPE if the compression type is not loaded;
- *   - LargeBatchError above `inflatedBytesMax`.
+ *   - LargeBatchError above `inflatedBytesMax`, or above the limits of the event loop.
  */
 export function validateRecords(
   buffer: Uint8Array,
@@ -360,7 +386,7 @@ function walkRecords(
  * Checks the v2 batch at `position` for its leader and adapts it to the topic. `into` then describes the bytes to
  * append. These are usually the same bytes, but attributes, greatest timestamp and checksum may have changed. The
  * caller sets offsets and leader epoch. Throws the errors of `validateHeader` and `validateRecords`. After a
- * LargeBatchError, call it again with the result of `checkInPieces`.
+ * LargeBatchError, call it again with the same policy and the result of `checkInPieces` or of a job.
  */
 export function validateBatch(
   buffer: Uint8Array,
@@ -370,9 +396,14 @@ export function validateBatch(
   into: ValidatedBatch,
   checked: CheckedRecords | null = null,
 ): void {
-  validateHeader(buffer, position, policy, context)
-  if (checked === null) validateRecords(buffer, position, policy, context, into)
-  else {
+  if (checked === null) {
+    validateHeader(buffer, position, policy, context)
+    validateRecords(buffer, position, policy, context, into)
+  } else {
+    if (checked.rewritten !== null) {
+      buffer = Buffer.from(checked.rewritten.buffer, checked.rewritten.byteOffset, checked.rewritten.length)
+      position = 0
+    }
     into.recordsCount = batch.recordsCount(buffer, position)
     into.maxTimestamp = checked.maxTimestamp
     into.offsetDeltaOfMaxTimestamp = checked.offsetDeltaOfMaxTimestamp
@@ -391,12 +422,12 @@ export function validateBatch(
   into.buffer = buffer
   into.position = position
   into.sizeInBytes = batch.sizeInBytes(buffer, position)
-  into.isRewritten = false
+  into.isRewritten = checked !== null && checked.rewritten !== null
   if (policy.timestampType === 'LogAppendTime') {
     batch.stampLogAppendTime(buffer, position, context.nowMs)
     into.maxTimestamp = context.nowMs
     into.offsetDeltaOfMaxTimestamp = 0
-  } else {
+  } else if (!into.isRewritten) {
     batch.stampMaxTimestamp(buffer, position, into.maxTimestamp)
   }
 }

@@ -2,6 +2,7 @@ import type { Disk } from '#storage/disk.js'
 import type { SystemProperties } from '../config/system-properties.js'
 import type { RebalanceListener } from '../coordinator/group/group-turn.js'
 import type { BrokerLoggers } from '../handlers/support/broker-loggers.js'
+import type { BatchThreads } from '../replication/batch-jobs.js'
 import type { Clock, Logger, Network, Random } from '../runtime/ports.js'
 import type { Web } from '../security/sasl/ports.js'
 import type { RequestTap } from '../server/request-tap.js'
@@ -15,6 +16,8 @@ export interface BrokerPorts {
   readonly random: Random
   readonly network: Network
   readonly disk: Disk
+  /** Decompress and compress large batches. Without them, the event loop does that. */
+  readonly batchThreads?: BatchThreads
   readonly logger: Logger
   /** Sees and changes the requests of clients. Only nodes with test controls have one. */
   readonly tap?: RequestTap

@@ -8,6 +8,7 @@ import type { BrokerPorts } from '../broker/ports.js'
 import { readyLine } from '../broker/ready-line.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { exposureWarnings, whoCanConnect } from '../kafka-client/exposure.js'
+import { processBatchThreads } from '../runtime/node/batch-threads.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { memoryShares } from '../runtime/node/memory.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
@@ -229,6 +230,7 @@ function processPorts({ logger, loggers }: Logging, hostname: string): BrokerPor
     random: createNodeRandom(),
     network: createNodeNetwork(),
     disk: nodeDisk(),
+    batchThreads: processBatchThreads(),
     web: createNodeWeb(),
     systemProperties: processProperties(),
     logger,

@@ -34,7 +34,6 @@ export function openRegistry({ broker, identify }: RegistryOptions): Registry {
   if (parts.broker !== null) {
     parts.broker.replicas.schemaCheck = new SchemaIdCheck({
       log,
-      clock,
       parse: (state, version) => schemas.parse(state, version),
     })
   }

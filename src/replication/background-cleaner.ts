@@ -1,6 +1,7 @@
 import { LogCleaner } from '#storage/cleaner.js'
 import { CompactionAbortedError } from '#storage/compaction.js'
 import type { PartitionLog } from '#storage/log.js'
+import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { inSlices } from '../base/slices.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
@@ -12,20 +13,29 @@ const SECOND_MS = 1000
 /** How long retention runs before other work gets its turn. */
 const SLICE_MS = 5
 
+/** The rounds of one log directory. */
+interface Lane {
+  readonly directory: LogDirectory
+  readonly cleaner: LogCleaner
+  timer: Timer | null
+  /** Resolves when the last queued round, or other queued work, has ended. */
+  idle: Promise<void>
+}
+
 /**
  * Runs the log cleaner: compacts one log per round and deletes old segments of compacted topics. The next round follows
  * at once after a compaction, otherwise after `log.cleaner.backoff.ms`.
+ *
+ * Each log directory has its own rounds, so that a stalled one does not stop the others. Like Kafka's cleaner threads,
+ * they share `log.cleaner.dedupe.buffer.size` and `log.cleaner.io.max.bytes.per.second`.
  */
 export class BackgroundCleaner {
   readonly #replicas: ReplicaManager
   readonly #config: ReplicationConfig
   readonly #clock: Clock
   readonly #logger: Logger
-  readonly #cleaner: LogCleaner
-  #timer: Timer | null = null
+  readonly #lanes: readonly Lane[]
   #isClosed = false
-  /** Resolves when the last queued round, or other queued work, has ended. */
-  #idle: Promise<void> = Promise.resolve()
   /** Bytes compacted in the current second, for the rate limit. */
   #second: Millis = 0
   #bytesInSecond = 0
@@ -36,52 +46,61 @@ export class BackgroundCleaner {
     this.#clock = options.clock
     this.#logger = options.logger
     const { config } = options
-    this.#cleaner = new LogCleaner({
-      directories: () => replicas.directories,
-      lastStableOffsetOf: log => this.#compactionEndOf(log),
-      dedupeBytesMax: config.cleanerDedupeBytesMax,
-      loadFactor: config.cleanerLoadFactor,
-      pace: bytes => this.#pace(bytes),
+    this.#lanes = replicas.directories.map(directory => {
+      const cleaner = new LogCleaner({
+        directory,
+        lastStableOffsetOf: log => this.#compactionEndOf(log),
+        dedupeBytesMax: config.cleanerDedupeBytesMax / replicas.directories.length,
+        loadFactor: config.cleanerLoadFactor,
+        pace: bytes => this.#pace(bytes),
+        runJob: replicas.runJob,
+      })
+      return { directory, cleaner, timer: null, idle: Promise.resolve() }
     })
   }
 
   start(): void {
-    if (this.#config.cleanerEnabled) this.#schedule(this.#config.cleanerBackoffMs)
+    if (this.#config.cleanerEnabled) for (const lane of this.#lanes) this.#schedule(lane, this.#config.cleanerBackoffMs)
   }
 
   /** Starts no further round; a running one stops at its next step. */
   close(): void {
     this.#isClosed = true
-    this.#timer?.cancel()
+    for (const { timer } of this.#lanes) timer?.cancel()
   }
 
   /** Runs work that compacts or shortens logs, while no round is running. */
   exclusively(work: () => Promise<void>): Promise<void> {
-    const done = this.#idle.then(() => (this.#isClosed ? undefined : work()))
-    this.#idle = done.catch(() => {})
+    return this.#enqueue(this.#lanes, work)
+  }
+
+  #enqueue(lanes: readonly Lane[], work: () => Promise<void>): Promise<void> {
+    const done = Promise.all(lanes.map(({ idle }) => idle)).then(() => (this.#isClosed ? undefined : work()))
+    for (const lane of lanes) lane.idle = done.catch(() => {})
     return done
   }
 
-  #schedule(delayMs: Millis): void {
+  #schedule(lane: Lane, delayMs: Millis): void {
     if (this.#isClosed) return
-    this.#timer = this.#clock.at(this.#clock.now() + delayMs, () => void this.exclusively(() => this.#round()))
+    lane.timer = this.#clock.at(this.#clock.now() + delayMs, () => void this.#enqueue([lane], () => this.#round(lane)))
   }
 
-  /** Compacts the dirtiest log, then enforces the retention of all compacted logs. */
-  async #round(): Promise<void> {
+  /** Compacts the dirtiest log of a directory, then enforces the retention of all its compacted logs. */
+  async #round(lane: Lane): Promise<void> {
     let isCompacted = false
     try {
-      isCompacted = await this.#compactDirtiest()
-      await this.#enforceRetention()
+      isCompacted = await this.#compactDirtiest(lane)
+      await this.#enforceRetention(lane)
     } catch (error) {
       // A failed log directory was already logged when it went offline.
-      if (!(error instanceof LogError)) this.#logger.error({ err: error }, 'log cleaning failed')
+      const isExpected = error instanceof LogError || error instanceof CompactionAbortedError
+      if (!isExpected) this.#logger.error({ err: error }, 'log cleaning failed')
     }
-    this.#schedule(isCompacted ? 0 : this.#config.cleanerBackoffMs)
+    this.#schedule(lane, isCompacted ? 0 : this.#config.cleanerBackoffMs)
   }
 
-  async #compactDirtiest(): Promise<boolean> {
-    const report = await this.#cleaner.clean(this.#clock.wallTime())
+  async #compactDirtiest({ cleaner }: Lane): Promise<boolean> {
+    const report = await cleaner.clean(this.#clock.wallTime())
     if (report === null) return false
     const { log, plan, result, uncleanable } = report
     const partition = `${log.topic}-${log.partition}`
@@ -94,14 +113,15 @@ export class BackgroundCleaner {
     return result !== null
   }
 
-  async #enforceRetention(): Promise<void> {
+  async #enforceRetention(lane: Lane): Promise<void> {
     const isOver = (): boolean => this.#isClosed
-    await inSlices(this.#retentionSteps(), { clock: this.#clock, sliceMs: SLICE_MS, isOver })
+    await inSlices(this.#retentionSteps(lane), { clock: this.#clock, sliceMs: SLICE_MS, isOver })
   }
 
-  *#retentionSteps(): Generator<void, void, void> {
+  *#retentionSteps({ directory, cleaner }: Lane): Generator<void, void, void> {
     for (const partition of this.#replicas.onlinePartitions()) {
-      if (!partition.config.cleanupPolicy.compact || this.#cleaner.uncleanableReason(partition.log) !== null) continue
+      if (partition.directory !== directory || !partition.config.cleanupPolicy.compact) continue
+      if (cleaner.uncleanableReason(partition.log) !== null) continue
       deleteOldSegments(this.#replicas, partition, this.#logger)
       yield
     }

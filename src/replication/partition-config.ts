@@ -27,6 +27,7 @@ export function appendPolicyOf(config: PartitionConfig): AppendPolicy {
     compressionLevel: compressionLevelOf(config),
     recordBytesMax: config.maxDecompressedMessageBytes,
     inflatedBytesMax: inflatedAtOnceBytesMax,
+    isOnLoop: true,
   }
 }
 

@@ -4,7 +4,6 @@ import {
   type AppendContext,
   type AppendPolicy,
   type CheckedRecords,
-  checkInPieces,
   newValidatedBatch,
   type ValidatedBatch,
   validateBatch,
@@ -110,6 +109,9 @@ export class Partition {
   isGathered = false
   isWaking = false
   isHighWatermarkMoved = false
+
+  /** They are called when this broker stops leading, or when the log directory fails. */
+  readonly lossListeners = new Set<() => void>()
 
   readonly #host: PartitionHost
   readonly #context: { topicPartition: string; nowMs: number; isFromClient: boolean }
@@ -408,7 +410,7 @@ export class Partition {
   /**
    * Validates the batch in `buffer[start, end)` and gathers it; it is written at the end of the turn. `needsAll` means
    * acks=all. Throws ApiError, InvalidRecordError or LogError, and then the log is unchanged. After a
-   * LargeBatchError, call it again with what `checkLargeBatch` returns.
+   * LargeBatchError, call it again with the result of a job (see jobs.ts).
    */
   appendFromClient(
     buffer: Buffer,
@@ -454,11 +456,6 @@ export class Partition {
     this.log.writeGathered()
     this.#conditional ??= new ConditionalAppends()
     this.#conditional.admit(buffer, start, this.log.logEndOffset, this.leaderEpoch)
-  }
-
-  /** Checks the records of a batch that inflates to more than is held in memory at once. Yields now and then. */
-  checkLargeBatch(buffer: Buffer, start: number, nowMs: number): Generator<void, CheckedRecords, void> {
-    return checkInPieces(buffer, start, this.policy, { topicPartition: this.name, nowMs, isFromClient: true })
   }
 
   /**
@@ -618,6 +615,7 @@ export class Partition {
   #failWaiters(code: ErrorCode): void {
     this.#syncs.lose(code)
     this.#commits.lose(code)
+    for (const listener of this.lossListeners) listener()
     this.#wakeLater()
   }
 

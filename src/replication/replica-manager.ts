@@ -1,4 +1,5 @@
 import { ApiError } from '#protocol/errors.js'
+import type { RunBatchJob } from '#protocol/records/jobs.js'
 import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
@@ -11,8 +12,10 @@ import type { MemoryBudget } from '../runtime/memory-budget.js'
 import { ParkingPlace } from '../runtime/parked.js'
 import type { Clock, Logger, Millis, Random } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
+import { WorkBudget } from '../runtime/work-budget.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
 import { BackgroundCleaner } from './background-cleaner.js'
+import { type BatchThreads, batchJobRunner } from './batch-jobs.js'
 import { type BrokerView, brokerViewOf } from './broker-view.js'
 import type { ClusterLink } from './cluster-link.js'
 import { ClusterReplication } from './cluster-replication.js'
@@ -48,6 +51,7 @@ export interface ReplicaManagerOptions {
   /** The clock whose wall time is used to check and set the timestamps of produced records. The default is `clock`. */
   readonly dataClock?: Clock | undefined
   readonly logger: Logger
+  readonly batchThreads?: BatchThreads | undefined
   readonly random: Random
   readonly turn: Turn
   readonly pool: BufferPool
@@ -86,6 +90,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly parking: ParkingPlace
   readonly sessions: FetchSessions
   readonly appends: GatheredAppends
+  /** Runs work on a batch that takes too long for the event loop. */
+  readonly runJob: RunBatchJob
   readonly produceHandler: ProduceHandler
   readonly fetchHandler: FetchHandler
   readonly housekeeping: Housekeeping
@@ -115,7 +121,9 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.#deletions = new DelayedDeletions(this.parking)
     this.sessions = new FetchSessions(config.fetchSessionSlots, options.random)
     this.appends = new GatheredAppends((partition, error) => this.#onWriteFailure(partition, error))
-    this.produceHandler = this.#createProduceHandler()
+    const work = new WorkBudget(clock)
+    this.runJob = batchJobRunner(options.batchThreads, work, logger)
+    this.produceHandler = this.#createProduceHandler(work)
     this.fetchHandler = this.#createFetchHandler()
     this.housekeeping = new Housekeeping(clock, logger)
     this.cleaner = new BackgroundCleaner(this, options)
@@ -161,7 +169,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     })
   }
 
-  #createProduceHandler(): ProduceHandler {
+  #createProduceHandler(work: WorkBudget): ProduceHandler {
     const { clock, dataClock, logger, turn, config, verifier = NO_TRANSACTIONS } = this.#options
     return new ProduceHandler({
       topics: this.topics,
@@ -171,6 +179,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       turn,
       logger,
       leaderHint: (topic, partition, listenerName) => this.leaderHint(topic, partition, listenerName),
+      work,
+      runJob: this.runJob,
       verifier,
       retry: config,
       schemaCheck: () => this.schemaCheck ?? withoutRegistry(config.hasRegistry === true),

@@ -3,6 +3,7 @@ import { hostname } from 'node:os'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
 import { nodeDisk } from '#storage/node-disk.js'
 import type { BrokerPorts } from '../broker/ports.js'
+import { processBatchThreads } from '../runtime/node/batch-threads.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { memoryShares } from '../runtime/node/memory.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
@@ -19,6 +20,7 @@ export function embeddedPorts(keepAlive: boolean | undefined): Omit<BrokerPorts,
     random: createNodeRandom(),
     network: createNodeNetwork({ keepAlive: keepAlive ?? !isInTestRunner() }),
     disk: nodeDisk(),
+    batchThreads: processBatchThreads(),
     web: createNodeWeb(),
     systemProperties: processProperties(),
     loggers: { levels: () => new Map([['root', 'INFO']]), setLevel: () => {} },

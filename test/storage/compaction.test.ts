@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression.js'
+import { completeJob, jobSteps, type RunBatchJob } from '#protocol/records/jobs.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { LogCleaner } from '#storage/cleaner.js'
 import { compact, planCompaction, UncleanableError } from '#storage/compaction.js'
@@ -267,7 +268,7 @@ test('the cleaner takes the dirtiest log first and remembers how far it came', a
     one.roll(startMs)
   }
   const cleaner = new LogCleaner({
-    directories: () => [directory],
+    directory,
     lastStableOffsetOf: one => one.lastStableOffset(one.logEndOffset),
     dedupeBytesMax: 1 << 20,
     loadFactor: 0.9,
@@ -322,7 +323,7 @@ test('a round does not go on with what it knows of records that were cut off mea
   }
   let calls = 0
   const cleaner = new LogCleaner({
-    directories: () => [directory],
+    directory,
     lastStableOffsetOf: one => one.lastStableOffset(one.logEndOffset),
     dedupeBytesMax: 1 << 20,
     loadFactor: 0.9,
@@ -357,7 +358,7 @@ test('what comes in the place of records that were cut off is compacted, too', a
   for (const cut of [(log: PartitionLog) => log.truncateTo(0), (log: PartitionLog) => log.truncateFullyAndStartAt(0)]) {
     const { directory, log } = rig(compacted)
     const cleaner = new LogCleaner({
-      directories: () => [directory],
+      directory,
       lastStableOffsetOf: one => one.lastStableOffset(one.logEndOffset),
       dedupeBytesMax: 1 << 20,
       loadFactor: 0.9,
@@ -513,3 +514,65 @@ for (const { story, fault } of [plain, transactions].flatMap(each =>
     }
   })
 }
+
+test('a large batch is compacted in slices and by jobs, with the same result', async () => {
+  const keys = Array.from({ length: 6000 }, (_, index) => `key ${index % 5000}`)
+  const bytes = batchOf({ keys, values: keys.map(key => key.padEnd(800, '.')), compression: 'gzip' })
+  const jobs: string[] = []
+  const runJob: RunBatchJob = job =>
+    completeJob(job, async (each, isHuge) => {
+      jobs.push(each.kind)
+      return jobSteps(each, isHuge).next().value!
+    })
+  const results: Buffer[] = []
+  for (const options of [{}, { runJob }]) {
+    const { log } = rig({ ...compacted, segmentBytes: 1 << 20 })
+    append(log, Buffer.from(bytes))
+    log.roll(startMs)
+    const map = new OffsetMap(1 << 20, 0.9)
+    let [keysSinceSlice, keysPerSliceMax] = [0, 0]
+    const [put, get] = [map.put.bind(map), map.get.bind(map)]
+    const counted = <T>(result: T): T => {
+      keysPerSliceMax = Math.max(keysPerSliceMax, ++keysSinceSlice)
+      return result
+    }
+    map.put = (key, offset) => counted(put(key, offset))
+    map.get = key => counted(get(key))
+    const pace = async () => {
+      keysSinceSlice = 0
+    }
+    await compact(log.state, planCompaction(log.state, 0, 6000, startMs), { nowMs: startMs, map, pace, ...options })
+    assert.ok(keysPerSliceMax < 2000, `${keysPerSliceMax} keys in one slice`)
+    assert.equal(records(log).length, 5000)
+    results.push(log.read(0, 1 << 20, 6000, true)!.buffer)
+  }
+  assert.deepEqual(jobs, ['inflate', 'inflate', 'deflate'])
+  assert.ok(results[0]!.equals(results[1]!))
+})
+
+test('the map of keys grows in steps and keeps every offset', () => {
+  const map = new OffsetMap(1 << 22, 0.9)
+  let steps = 0
+  for (let offset = 0; offset < 25_000; offset++) {
+    if (map.mustGrow) steps = [...map.grow()].length
+    map.put(Buffer.from(`key ${offset}`), offset)
+  }
+  assert.ok(steps > 1)
+  for (const offset of [0, 1, 12_345, 24_999]) assert.equal(map.get(Buffer.from(`key ${offset}`)), offset)
+  assert.equal(map.get(Buffer.from('other')), -1)
+})
+
+test('a plan from before a truncation is not carried out', async () => {
+  const { log } = rig(compacted)
+  for (let index = 0; index < 3; index++) {
+    put(log, [`a=${index}`])
+    log.roll(startMs)
+  }
+  const plan = planCompaction(log.state, 0, 100, startMs)
+  log.truncateTo(2)
+  put(log, ['a=not committed'])
+  log.roll(startMs)
+  await assert.rejects(compact(log.state, plan, { nowMs: startMs, map: new OffsetMap(1000, 0.9) }), {
+    name: 'CompactionAbortedError',
+  })
+})

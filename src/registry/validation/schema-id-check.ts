@@ -7,8 +7,12 @@ import { inflatedAtOnceBytesMax } from '#protocol/records/compression.js'
 import { InvalidRecordError, type RecordError } from '#protocol/records/error.js'
 import { openRecords } from '#protocol/records/reader.js'
 import { readRecord, recordCursor } from '#protocol/records/record.js'
-import { cannotValidate, type SchemaCheck, type SchemaCheckedBatch } from '../../replication/produce/schema-check.js'
-import type { Clock } from '../../runtime/ports.js'
+import {
+  cannotValidate,
+  type Later,
+  type SchemaCheck,
+  type SchemaCheckedBatch,
+} from '../../replication/produce/schema-check.js'
 import { FormatError, type ParsedSchema } from '../formats/format.js'
 import type { RegistryState } from '../state/registry-state.js'
 import type { SchemaVersion } from '../state/subject.js'
@@ -24,7 +28,6 @@ type Part = 'key' | 'value'
 export interface SchemaIdCheckParts {
   readonly log: Pick<TopicLog<RegistryState>, 'state' | 'confirm'>
   readonly parse: (state: RegistryState, version: SchemaVersion) => Promise<ParsedSchema>
-  readonly clock: Clock
 }
 
 interface Findings {
@@ -47,12 +50,12 @@ export class SchemaIdCheck implements SchemaCheck {
     return errors.length === 0 && unparsed.size === 0
   }
 
-  async check(batch: SchemaCheckedBatch): Promise<void> {
-    let findings = await this.#examineWithNames(batch)
+  async check(batch: SchemaCheckedBatch, later: Later): Promise<void> {
+    let findings = await this.#examineWithNames(batch, later)
     if (findings.hasUnknownId) {
       // Another node may just have registered the schema.
       await this.#parts.log.confirm().catch((error: Error) => Promise.reject(cannotValidate(error.message)))
-      findings = await this.#examineWithNames(batch)
+      findings = await this.#examineWithNames(batch, later)
     }
     const { errors } = findings
     if (errors.length === 0) return
@@ -63,20 +66,14 @@ export class SchemaIdCheck implements SchemaCheck {
     )
   }
 
-  async #examineWithNames(batch: SchemaCheckedBatch): Promise<Findings> {
+  async #examineWithNames(batch: SchemaCheckedBatch, later: Later): Promise<Findings> {
     for (;;) {
-      await this.#yield()
-      const findings = this.#examine(batch, RECORD_ERRORS_MAX)
+      const findings = await later(() => this.#examine(batch, RECORD_ERRORS_MAX))
       if (findings.unparsed.size === 0) return findings
       for (const version of findings.unparsed) {
-        this.#recordNames.set(version, await this.#namesOf(version))
-        await this.#yield()
+        this.#recordNames.set(version, await later(() => this.#namesOf(version)))
       }
     }
-  }
-
-  #yield(): Promise<void> {
-    return new Promise(resolve => this.#parts.clock.soon(resolve))
   }
 
   async #namesOf(version: SchemaVersion): Promise<readonly string[]> {

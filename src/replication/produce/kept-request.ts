@@ -1,31 +1,47 @@
 import type { Channel, RawRequest } from '../../request/raw-handler.js'
 import type { RequestContext } from '../../request/request-context.js'
 
-/** A copy of a request that is handled over several turns: the receive buffer does not keep it for so long. */
+/**
+ * A request that is handled over several turns. It keeps its buffer if it has one of its own, and is copied if it is in
+ * the buffer that all connections share.
+ */
 export class KeptRequest implements RawRequest {
   readonly buffer: Buffer
   readonly start: number
   readonly end: number
   readonly apiVersion: number
   readonly correlationId: number
-  readonly clientIdAt = 0
+  readonly clientIdAt: number
   readonly clientIdBytes: number
   readonly channel: Channel
+  /** The memory of the copy; 0 if there is none. */
+  readonly copiedBytes: number
   readonly #context: RequestContext
+  readonly #release: (() => void) | null
 
   constructor(request: RawRequest) {
-    const { clientIdAt, end } = request
-    this.buffer = Buffer.from(request.buffer.subarray(clientIdAt, end))
-    this.start = request.start - clientIdAt
-    this.end = end - clientIdAt
+    const { buffer, clientIdAt, end, channel } = request
+    this.#release = channel.keepBuffer?.(buffer) ?? null
+    const isCopied = this.#release === null
+    const shift = isCopied ? clientIdAt : 0
+    this.buffer = isCopied ? Buffer.from(buffer.subarray(clientIdAt, end)) : buffer
+    this.copiedBytes = isCopied ? this.buffer.length : 0
+    this.start = request.start - shift
+    this.end = end - shift
     this.apiVersion = request.apiVersion
     this.correlationId = request.correlationId
+    this.clientIdAt = clientIdAt - shift
     this.clientIdBytes = request.clientIdBytes
-    this.channel = request.channel
+    this.channel = channel
     this.#context = request.context()
   }
 
   context(): RequestContext {
     return this.#context
+  }
+
+  /** Gives the buffer back when the gathered records are written. Call it once. */
+  release(): void {
+    this.#release?.()
   }
 }

@@ -1,26 +1,34 @@
 import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
-import { type CheckedRecords, checkProduceRecords, validateHeader } from '#protocol/records/validate.js'
+import type { RunBatchJob } from '#protocol/records/jobs.js'
+import {
+  type AppendPolicy,
+  type CheckedRecords,
+  checkProduceRecords,
+  validateHeader,
+} from '#protocol/records/validate.js'
 import type { VerificationGuard } from '#storage/verification-guards.js'
-import { inSlices } from '../../base/slices.js'
 import type { PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
 import type { RawRequest, Response } from '../../request/raw-handler.js'
 import type { ParkingPlace } from '../../runtime/parked.js'
-import type { Clock, Logger } from '../../runtime/ports.js'
+import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
+import type { WorkBudget } from '../../runtime/work-budget.js'
+import type { LeaderState } from '../leader.js'
 import type { LeaderHint } from '../leader-hint.js'
 import type { Partition } from '../partition.js'
 import type { ProduceChecks } from '../permission-checks.js'
 import { errorCodeOf, isExpectedError } from '../replication-error.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
 import { DelayedProduce } from './delayed-produce.js'
+import { DirectoryWait, obstacleOf } from './directory-wait.js'
 import type { GatheredAppends } from './gathered-appends.js'
 import { KeptRequest } from './kept-request.js'
 import { ProduceRequestReader } from './produce-request.js'
 import { type ErrorDetails, ProduceResults, responseBytesMax, writeResponse } from './produce-response.js'
-import type { SchemaCheck, SchemaCheckedBatch } from './schema-check.js'
+import type { Later, SchemaCheck, SchemaCheckedBatch } from './schema-check.js'
 import { type TransactionalBatch, TransactionVerification, type VerificationRetry } from './transaction-verification.js'
 
 const TOPIC_IDS_FROM = 13
@@ -33,8 +41,33 @@ const ACKS_NONE = 0
 const ACKS_LEADER = 1
 const ACKS_ALL = -1
 
-/** How long the records of a large batch are checked before other work gets its turn, ms. */
-const CHECK_SLICE_MS = 10
+/**
+ * Reading the clock would slow down small, uncompressed batches. They ask the budget only from this size on, and at
+ * every so many partitions of a request.
+ */
+const METERED_BYTES_MIN = 32_768
+const METERED_PARTITIONS = 256
+
+/**
+ * A request waits at least this long for its log directories. Kafka applies the timeout only to replication, so clients
+ * that do not wait for replicas may send 0.
+ */
+const DIRECTORY_TIMEOUT_MS_MIN: Millis = 1000
+
+/** What a batch needs before it can be appended: time on the event loop, or a check of its schema ids or records. */
+type Need = 'time' | 'schemas' | 'records'
+
+/** What a request that takes several turns has found out, by the positions of its batches. */
+interface Findings {
+  /** Batches whose schema ids are valid. */
+  readonly schemas: Set<number>
+  /** The results of jobs. A result holds only as long as the options of its topic stay. */
+  readonly records: Map<number, { readonly policy: AppendPolicy; readonly checked: CheckedRecords }>
+  /** `isExplained`: whether the response has the message of the error. */
+  readonly errors: Map<number, { readonly error: Error; readonly isExplained: boolean }>
+  /** The leadership in which each batch was appended. */
+  readonly leaders: (LeaderState | null)[]
+}
 
 export interface ProduceHandlerOptions {
   readonly topics: TopicIndex
@@ -43,6 +76,8 @@ export interface ProduceHandlerOptions {
   readonly clock: Clock
   readonly turn: Turn
   readonly logger: Logger
+  readonly work: WorkBudget
+  readonly runJob: RunBatchJob
   /** Returns the current leader, for producers that sent a request to another broker. */
   readonly leaderHint: (topic: HostedTopic, partition: number, listenerName: string) => LeaderHint | null
   readonly verifier: PartitionVerifier
@@ -55,6 +90,10 @@ export interface ProduceHandlerOptions {
  * Handles Produce requests: reads them in place, gathers their batches and writes the responses, which GatheredAppends
  * sends at the end of the turn. Error codes and their order are those of Kafka's KafkaApis.handleProduceRequest and
  * ReplicaManager.
+ *
+ * Most requests are handled in one turn. A request continues in later turns if its transaction must be verified, if a
+ * batch has a `Need`, or if a log directory is not ready. A batch with a need holds up the rest of its request. A batch
+ * for such a directory is skipped, with all later ones of its partition, and tried again after the others.
  */
 export class ProduceHandler {
   readonly #options: ProduceHandlerOptions
@@ -67,10 +106,14 @@ export class ProduceHandler {
   #denied: Set<number> | null = null
   #hasErrors = false
   #mustWait = false
-  /** Whether the latest batch could not be checked at once, and so has not been appended yet. */
-  #isSlow = false
-  /** The position of the last batch whose schema ids were checked over several turns. */
-  #schemasCheckedAt = -1
+  /** Set if the latest batch has not been appended yet. */
+  #need: Need | null = null
+  /** The skipped batches; null if there are none. */
+  #skipped: DirectoryWait | null = null
+  /** When the request times out. It is set by its first wait for a directory. */
+  #timeoutAt: Millis | null = null
+  /** Null in the first turn of a request. */
+  #findings: Findings | null = null
   /** Null for requests without transactional batches. */
   #verification: TransactionVerification | null = null
   #time = 0
@@ -92,14 +135,19 @@ export class ProduceHandler {
     this.#mustWait = false
     this.#verification = null
     this.#denied = null
+    this.#need = null
+    this.#skipped = null
     if (!this.#rejectsWhole(raw)) {
       const nowMs = this.#wallTime()
-      if (!this.#beginVerification(nowMs)) return this.#continueLater(raw, -1)
+      if (this.#verification !== null && !this.#beginVerification(raw, nowMs)) return this.#continueLater(raw, -1)
       const allowInternal = isAdminClient(raw)
-      for (let i = 0; i < request.partitionCount; i++) {
-        this.#append(raw, i, nowMs, allowInternal, null)
-        if (this.#isSlow) return this.#continueLater(raw, i)
+      let i = 0
+      for (; i < request.partitionCount; i++) {
+        this.#append(raw, i, nowMs, allowInternal)
+        if (this.#need !== null) break
       }
+      this.#options.work.end(raw.channel)
+      if (this.#need !== null || this.#skipped !== null) return this.#continueLater(raw, i)
     }
     if (acks === ACKS_NONE) this.#respondNothing(raw)
     else if (this.#mustWait) this.#respondLater(raw)
@@ -107,92 +155,138 @@ export class ProduceHandler {
   }
 
   /**
-   * Continues the request in later turns, because the batch of partition `i` takes long to check, or because the
-   * transaction has to be verified (`i` is -1). A separate handler does that and the rest of the request. No other
-   * request of the connection starts before the response is sent, so records keep their order.
+   * Continues the request in later turns from position `next`, or with the verification of its transaction (-1). A
+   * separate handler does that. No other request of the connection starts before its last batch is appended, so records
+   * keep their order.
    */
-  #continueLater(raw: RawRequest, i: number): void {
+  #continueLater(raw: RawRequest, next: number): void {
     const kept = new KeptRequest(raw)
-    const response = raw.channel.responses.defer('serial', kept.buffer.length)
+    const response = raw.channel.responses.defer('serial', kept.copiedBytes)
     const rest = new ProduceHandler(this.#options)
     ;[rest.#results, this.#results] = [this.#results, rest.#results]
     ;[rest.#partitions, this.#partitions] = [this.#partitions, rest.#partitions]
     ;[rest.#ends, this.#ends] = [this.#ends, rest.#ends]
     rest.#hasErrors = this.#hasErrors
     rest.#denied = this.#denied
-    rest.#mustWait = this.#mustWait
     rest.#verification = this.#verification
-    this.#isSlow = false
-    rest.#finish(kept, response, i).catch(error => {
-      this.#options.logger.error({ err: error }, 'a Produce request that took several turns failed')
-      kept.channel.refuse('a Produce request that took several turns failed')
-      response.sendNothing()
-    })
+    rest.#need = this.#need
+    rest.#skipped = this.#skipped
+    const leaders = rest.#partitions.slice(0, rest.#results.count).map(partition => partition?.leader ?? null)
+    rest.#findings = { schemas: new Set(), records: new Map(), errors: new Map(), leaders }
+    rest
+      .#finish(kept, response, next)
+      .catch(error => {
+        this.#options.logger.error({ err: error }, 'a Produce request that took several turns failed')
+        kept.channel.refuse('a Produce request that took several turns failed')
+        response.sendNothing()
+      })
+      .finally(() => kept.release())
   }
 
-  async #finish(raw: RawRequest, response: Response, slow: number): Promise<void> {
-    const { turn } = this.#options
+  async #finish(raw: RawRequest, response: Response, next: number): Promise<void> {
     const request = this.#request
     request.read(raw.buffer, raw.start, raw.end, raw.apiVersion)
-    const allowInternal = isAdminClient(raw)
-    let i = Math.max(0, slow)
-    this.#isSlow = slow >= 0
-    if (!this.#isSlow) await this.#verification!.complete(this.#options)
-    for (let isDone = false; !isDone; ) {
-      const checked = this.#isSlow ? await this.#check(raw, i) : null
-      turn.enter()
-      try {
-        const nowMs = this.#wallTime()
-        if (this.#isSlow) this.#appendChecked(raw, i++, nowMs, allowInternal, checked)
-        for (; i < request.partitionCount && !this.#isSlow; i++) this.#append(raw, i, nowMs, allowInternal, null)
-        isDone = !this.#isSlow
-        if (isDone) this.#respondDeferred(raw, response)
-        else i--
-      } finally {
-        turn.leave()
+    if (next < 0) await this.#verify(raw)
+    let positions = Array.from({ length: request.partitionCount }, (_, i) => i).slice(Math.max(0, next))
+    for (;;) {
+      await this.#appendAll(raw, positions)
+      const skipped = this.#skipped
+      if (skipped === null || !(await this.#waitFor(skipped))) break
+      this.#skipped = null
+      positions = skipped.positions
+      for (const i of positions) {
+        const failure = skipped.failures.get(this.#partitionOf(raw, i)!)
+        if (failure !== undefined) this.#findings!.errors.set(i, { error: failure, isExplained: false })
       }
     }
+    for (const i of this.#skipped?.positions ?? []) this.#fail(i, ErrorCode.REQUEST_TIMED_OUT, -1, null)
+    this.#inTurn(() => this.#respondDeferred(raw, response))
   }
 
-  /** Appends a batch after its check. */
-  #appendChecked(
-    raw: RawRequest,
-    i: number,
-    nowMs: number,
-    allowInternal: boolean,
-    checked: CheckedRecords | Error | null,
-  ): void {
-    this.#isSlow = false
-    const partition = this.#partitionOf(raw, i)
-    if (!(checked instanceof Error)) this.#append(raw, i, nowMs, allowInternal, checked)
-    else if (partition === undefined) this.#append(raw, i, nowMs, allowInternal, null)
-    else {
-      this.#failAppend(i, partition, checked)
-      if (this.#schemasCheckedAt === i) this.#results.details[i] ??= { recordErrors: [], message: checked.message }
-    }
-  }
-
-  /** Checks schema ids, or the records of a large batch. Returns the error for a bad batch. */
-  async #check(raw: RawRequest, i: number): Promise<CheckedRecords | Error | null> {
-    const { clock } = this.#options
-    const partition = this.#partitionOf(raw, i)
-    if (partition === undefined) return null
+  #inTurn(work: () => void): void {
+    const { turn } = this.#options
+    turn.enter()
     try {
-      if (this.#needsSchemaCheck(i, partition)) {
-        this.#schemasCheckedAt = i
-        await this.#options.schemaCheck().check(this.#schemaCheckedBatch(raw, i, partition))
-        return null
+      work()
+    } finally {
+      turn.leave()
+    }
+  }
+
+  /** Waits for the producer state of the partitions of the transaction, and then asks its coordinator if necessary. */
+  async #verify(raw: RawRequest): Promise<void> {
+    const verification = this.#verification!
+    for (let cold = this.#skipped; cold !== null; cold = this.#skipped) {
+      const isInTime = await this.#waitFor(cold)
+      this.#skipped = null
+      for (const [partition, error] of cold.failures) verification.reject(partition, errorCodeOf(error))
+      for (const partition of isInTime ? [] : [...verification.replicas()]) {
+        if (cold.has(partition)) verification.reject(partition, ErrorCode.REQUEST_TIMED_OUT)
       }
-      const check = partition.checkLargeBatch(raw.buffer, this.#request.recordsAt[i]!, clock.wallTime())
-      return (await inSlices(check, { clock, sliceMs: CHECK_SLICE_MS, isOver: () => false })) ?? null
+      if (this.#beginVerification(raw, this.#options.clock.wallTime())) return
+    }
+    await verification.complete(this.#options)
+  }
+
+  #waitFor(wait: DirectoryWait): Promise<boolean> {
+    this.#timeoutAt ??= this.#options.clock.now() + Math.max(DIRECTORY_TIMEOUT_MS_MIN, this.#request.timeoutMs)
+    return wait.until(this.#timeoutAt)
+  }
+
+  /** Appends or skips the batches at `positions`. `#need` may be set for the first one. */
+  async #appendAll(raw: RawRequest, positions: readonly number[]): Promise<void> {
+    const { work } = this.#options
+    const allowInternal = isAdminClient(raw)
+    let at = 0
+    const proceed = (): void => {
+      const nowMs = this.#wallTime()
+      this.#need = null
+      for (; at < positions.length; at++) {
+        this.#append(raw, positions[at]!, nowMs, allowInternal)
+        if (this.#need !== null) break
+      }
+      work.end(raw.channel)
+    }
+    while (at < positions.length) {
+      if (this.#need === 'time') await work.later(raw.channel, raw.end - raw.start, () => this.#inTurn(proceed))
+      else {
+        if (this.#need !== null) await this.#check(raw, positions[at]!, this.#need)
+        this.#inTurn(proceed)
+      }
+    }
+  }
+
+  /** Checks the schema ids or the records of a batch, and adds the result to the findings. */
+  async #check(raw: RawRequest, i: number, need: Need): Promise<void> {
+    const { clock, work, runJob, schemaCheck } = this.#options
+    const findings = this.#findings!
+    const partition = this.#partitionOf(raw, i)
+    if (partition === undefined) return
+    const at = this.#request.recordsAt[i]!
+    const bytes = raw.buffer.subarray(at, at + batch.sizeInBytes(raw.buffer, at))
+    try {
+      if (need === 'records') {
+        const { policy } = partition
+        const context = { topicPartition: partition.name, nowMs: clock.wallTime(), isFromClient: true }
+        findings.schemas.add(i)
+        findings.records.set(i, { policy, checked: await runJob({ kind: 'check', bytes, policy, context }) })
+      } else if (this.#needsSchemaCheck(i, partition)) {
+        const later: Later = step =>
+          work.later(raw.channel, bytes.length, () => {
+            work.admit()
+            return step()
+          })
+        await schemaCheck().check(this.#schemaCheckedBatch(raw, i, partition), later)
+        findings.schemas.add(i)
+      }
     } catch (error) {
-      if (isExpectedError(error)) return error as Error
-      throw error
+      if (!isExpectedError(error)) throw error
+      findings.errors.set(i, { error: error as Error, isExplained: need === 'schemas' })
     }
   }
 
   #needsSchemaCheck(i: number, partition: Partition): boolean {
-    return partition.config.schemaValidation != null && this.#schemasCheckedAt !== i
+    return partition.config.schemaValidation != null && this.#findings?.schemas.has(i) !== true
   }
 
   /** Throws InvalidRecordError for a damaged batch. */
@@ -244,9 +338,14 @@ export class ProduceHandler {
     return true
   }
 
-  /** Returns false if the coordinator of the transaction must be asked. */
-  #beginVerification(nowMs: number): boolean {
-    return this.#verification === null || this.#verification.begin(nowMs)
+  /** Returns false if the coordinator must be asked, or if producer state must be loaded first: see `#skipped`. */
+  #beginVerification(raw: RawRequest, nowMs: number): boolean {
+    const verification = this.#verification!
+    for (const partition of verification.replicas()) {
+      const loading = partition.log.prepare()
+      if (loading !== null) (this.#skipped ??= new DirectoryWait(this.#options, raw.channel)).add(partition, loading)
+    }
+    return this.#skipped === null && verification.begin(nowMs)
   }
 
   /** Finds the transactional batches. All of them must have the same producer. */
@@ -281,20 +380,20 @@ export class ProduceHandler {
   }
 
   #fail(i: number, code: number, logStartOffset: number, details: ErrorDetails | null): void {
-    this.#results.add(code, -1, -1, logStartOffset)
+    this.#results.set(i, code, -1, -1, logStartOffset)
     this.#results.details[i] = details
     this.#partitions[i] = null
     this.#hasErrors = true
   }
 
-  #append(raw: RawRequest, i: number, nowMs: number, allowInternal: boolean, checked: CheckedRecords | null): void {
+  #append(raw: RawRequest, i: number, nowMs: number, allowInternal: boolean): void {
     const topic = this.#topicOf(raw, i)
     const verdict = this.#verification?.verdictOf(i)
     const isRejected = verdict !== undefined && verdict.code !== ErrorCode.NONE
     const code = isRejected ? verdict.code : this.#errorOf(raw, i, topic, allowInternal)
     if (code === ErrorCode.NONE) {
       const partition = topic!.hosted[this.#request.partitionIndex[i]!]!
-      this.#appendTo(raw, i, partition, nowMs, checked, verdict?.guard ?? null)
+      this.#appendTo(raw, i, partition, nowMs, verdict?.guard ?? null)
       return
     }
     const message = verdict?.message ?? null
@@ -371,32 +470,64 @@ export class ProduceHandler {
     this.#results.hints[i] = this.#options.leaderHint(topic, index, raw.channel.listenerName)
   }
 
-  #appendTo(
-    raw: RawRequest,
-    i: number,
-    partition: Partition,
-    nowMs: number,
-    checked: CheckedRecords | null,
-    guard: VerificationGuard | null,
-  ): void {
+  #appendTo(raw: RawRequest, i: number, partition: Partition, nowMs: number, guard: VerificationGuard | null): void {
     const { acks, recordsAt } = this.#request
+    const findings = this.#findings
+    const found = findings?.errors.get(i)
+    if (found !== undefined) {
+      this.#failAppend(i, partition, found.error)
+      if (found.isExplained) this.#results.details[i] ??= { recordErrors: [], message: found.error.message }
+      return
+    }
     try {
-      if (this.#needsSchemaCheck(i, partition)) {
-        this.#isSlow = !this.#options.schemaCheck().acceptsAtOnce(this.#schemaCheckedBatch(raw, i, partition))
-        if (this.#isSlow) return
-      }
+      if (this.#skips(raw, i, partition)) return
+      const records = findings?.records.get(i)
+      const checked = records !== undefined && records.policy === partition.policy ? records.checked : null
+      if (checked === null) this.#need = this.#needOf(raw, i, partition)
+      if (this.#need !== null) return
+      findings?.records.delete(i)
       const info = partition.appendFromClient(raw.buffer, recordsAt[i]!, nowMs, acks === ACKS_ALL, checked, guard)
       const end = info.lastOffset + 1
       partition.topic.traffic.produces++
-      this.#results.add(ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
+      this.#results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
       this.#partitions[i] = partition
       this.#ends[i] = end
+      if (findings !== null) findings.leaders[i] = partition.leader
       if (acks === ACKS_ALL) this.#mustWait ||= !partition.commitsAtOnce && end > partition.highWatermark
       else this.#mustWait ||= !partition.isSynced(end)
     } catch (error) {
-      if (error instanceof LargeBatchError) this.#isSlow = true
+      if (error instanceof LargeBatchError) this.#need = 'records'
       else this.#failAppend(i, partition, error)
     }
+  }
+
+  /** Skips the batch if its log is not ready, or if an earlier batch of its partition was skipped. */
+  #skips(raw: RawRequest, i: number, partition: Partition): boolean {
+    if (this.#skipped?.has(partition) !== true) {
+      const obstacle = obstacleOf(partition.log)
+      if (obstacle === null) return false
+      this.#skipped ??= new DirectoryWait(this.#options, raw.channel)
+      this.#skipped.add(partition, obstacle)
+    }
+    this.#skipped!.positions.push(i)
+    this.#results.set(i, ErrorCode.REQUEST_TIMED_OUT, -1, -1, -1)
+    this.#partitions[i] = null
+    return true
+  }
+
+  /** What the batch needs before its records are validated. Throws InvalidRecordError. */
+  #needOf(raw: RawRequest, i: number, partition: Partition): Need | null {
+    const { recordsAt, recordsBytes } = this.#request
+    const checksSchemas = this.#needsSchemaCheck(i, partition)
+    const isMetered =
+      checksSchemas ||
+      batch.compressionCode(raw.buffer, recordsAt[i]!) !== 0 ||
+      partition.policy.compression !== 'producer' ||
+      recordsBytes[i]! >= METERED_BYTES_MIN ||
+      i % METERED_PARTITIONS === METERED_PARTITIONS - 1
+    if (isMetered && !this.#options.work.admit()) return 'time'
+    if (!checksSchemas) return null
+    return this.#options.schemaCheck().acceptsAtOnce(this.#schemaCheckedBatch(raw, i, partition)) ? null : 'schemas'
   }
 
   /** Which fields the response has depends on the error, as in Kafka's ReplicaManager.appendToLocalLog. */
@@ -453,9 +584,14 @@ export class ProduceHandler {
     const results = this.#results
     for (let i = 0; i < results.count; i++) {
       const partition = this.#partitions[i]!
+      if (partition === null) continue
       // The write at the end of an earlier turn failed.
-      if (partition?.log.failure != null) results.errorCode[i] = ErrorCode.KAFKA_STORAGE_ERROR
+      if (partition.log.failure !== null) this.#fail(i, ErrorCode.KAFKA_STORAGE_ERROR, -1, null)
+      // This broker was a follower in the meantime, so other records may have these offsets now.
+      else if (partition.leader !== this.#findings!.leaders[i])
+        this.#fail(i, ErrorCode.NOT_LEADER_OR_FOLLOWER, -1, null)
     }
+    response.allowNext?.()
     if (this.#request.acks === ACKS_NONE) {
       this.#respondNothing(raw)
       response.sendNothing()
@@ -469,7 +605,7 @@ export class ProduceHandler {
     const { apiVersion, correlationId, buffer } = raw
     const target = Buffer.allocUnsafe(responseBytesMax(request, results))
     const end = writeResponse(target, 0, apiVersion, correlationId, buffer, request, results)
-    const deadline = clock.now() + Math.max(0, request.timeoutMs)
+    const deadline = this.#timeoutAt ?? clock.now() + Math.max(this.#timeoutMsMin(), request.timeoutMs)
     const delayed = new DelayedProduce(parking, response, target.subarray(0, end), deadline)
     for (let i = 0; i < results.count; i++) {
       const partition = this.#partitions[i]!
@@ -477,6 +613,15 @@ export class ProduceHandler {
     }
     this.#note(raw, target)
     delayed.start()
+  }
+
+  /** The shortest timeout of the response. It is not 0 if the response waits only for the queues of directories. */
+  #timeoutMsMin(): Millis {
+    if (this.#request.timeoutMs >= DIRECTORY_TIMEOUT_MS_MIN) return 0
+    const needsAll = this.#request.acks === ACKS_ALL
+    const waitsForQueue = (partition: Partition | null): boolean =>
+      partition === null || (partition.log.io.mode !== 'inline' && (!needsAll || partition.leader?.isAlone === true))
+    return this.#partitions.slice(0, this.#results.count).every(waitsForQueue) ? DIRECTORY_TIMEOUT_MS_MIN : 0
   }
 }
 

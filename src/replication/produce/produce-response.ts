@@ -37,8 +37,9 @@ export class ProduceResults {
   /** Position of the error code in the response, so that it can be corrected. */
   readonly errorAt: number[] = []
 
-  add(errorCode: number, baseOffset: number, logAppendTimeMs: number, logStartOffset: number): void {
-    const i = this.count++
+  /** Adds the next result, or replaces an earlier one. */
+  set(i: number, errorCode: number, baseOffset: number, logAppendTimeMs: number, logStartOffset: number): void {
+    if (i === this.count) this.count++
     this.errorCode[i] = errorCode
     this.baseOffset[i] = baseOffset
     this.logAppendTimeMs[i] = logAppendTimeMs

@@ -9,12 +9,15 @@ export interface SchemaCheckedBatch {
   readonly position: number
 }
 
+/** Runs costly work in a later round of the event loop that has time for it. */
+export type Later = <T>(work: () => T) => Promise<T>
+
 /** What Produce needs from the schema registry. */
 export interface SchemaCheck {
   /** True if the batch is known to be valid. Otherwise `check` decides. May throw InvalidRecordError. */
   acceptsAtOnce(batch: SchemaCheckedBatch): boolean
-  /** Rejects with InvalidRecordError, or with the error of `cannotValidate`. */
-  check(batch: SchemaCheckedBatch): Promise<void>
+  /** Rejects with InvalidRecordError, or with the error of `cannotValidate`. Reads the records only within `later`. */
+  check(batch: SchemaCheckedBatch, later: Later): Promise<void>
 }
 
 /** Producers of every version send the batch again after this error. */

@@ -3,6 +3,7 @@ import type { VerificationGuard } from '#storage/verification-guards.js'
 import { errorForOldClients, type PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
+import type { Partition } from '../partition.js'
 import { errorCodeOf } from '../replication-error.js'
 import { absenceCode, type HostedTopic } from '../topic-index.js'
 
@@ -52,6 +53,7 @@ export class TransactionVerification {
   readonly #verdicts = new Map<number, Verdict>()
   /** The batches for which the coordinator must be asked. */
   #asked: TransactionalBatch[] = []
+  readonly #unavailable = new Map<Partition, ErrorCode>()
 
   constructor(
     transactionalId: string,
@@ -73,6 +75,19 @@ export class TransactionVerification {
     return this.#verdicts.get(position)
   }
 
+  /** Gives the batches of a partition an error without verifying them, because its producer state is not available. */
+  reject(partition: Partition, code: ErrorCode): void {
+    this.#unavailable.set(partition, code)
+  }
+
+  /** The replicas on this broker whose producer state `begin` reads. */
+  *replicas(): Generator<Partition, void, void> {
+    for (const { topic, partition } of this.#batches) {
+      const replica = topic.hosted[partition]
+      if (replica?.isLeader === true && !replica.isOffline && !this.#unavailable.has(replica)) yield replica
+    }
+  }
+
   /** Returns false if the coordinator must be asked: then call `complete`. */
   begin(nowMs: number): boolean {
     this.#verdicts.clear()
@@ -84,8 +99,9 @@ export class TransactionVerification {
   #begin(batch: TransactionalBatch, nowMs: number): void {
     const { position, topic, partition, baseSequence } = batch
     const replica = topic.hosted[partition]
-    if (replica === undefined) {
-      this.#verdicts.set(position, rejected(absenceCode(topic, partition)))
+    if (replica === undefined || this.#unavailable.has(replica)) {
+      const code = replica === undefined ? absenceCode(topic, partition) : this.#unavailable.get(replica)!
+      this.#verdicts.set(position, rejected(code))
       return
     }
     try {

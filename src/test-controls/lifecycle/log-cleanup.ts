@@ -64,7 +64,7 @@ async function compactAll(node: NodeParts, partition: Partition, ages: LogAges, 
       options.get('log.cleaner.dedupe.buffer.size'),
       options.get('log.cleaner.io.buffer.load.factor'),
     )
-    const result = await compact(log.state, plan, { nowMs: wallTime, map, pace })
+    const result = await compact(log.state, plan, { nowMs: wallTime, map, pace, runJob: node.broker!.replicas.runJob })
     if (result.endOffset <= offset || log.isClosed) return
     offset = result.endOffset
     directory.checkpointCleanerOffset(log, offset)

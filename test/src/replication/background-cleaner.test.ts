@@ -57,3 +57,27 @@ test('log.cleaner.enable=false disables compaction, and it never passes the high
     assert.equal(recordsOf(setting, 't'), 60)
   }
 })
+
+test('a round waits for its writes, and a stalled directory does not stop the cleaning of another one', async () => {
+  const setting = await replicaSetting({ logDirs: ['/a', '/b'] })
+  const { broker, client, clock } = setting
+  for (const topic of ['stalled', 'healthy']) {
+    broker.createTopic(topic, 1, { config: COMPACTED })
+    for (let i = 0; i < 60; i++) produceTo(client, keyed('key', `value ${i}`), { topic })
+  }
+  const { log, directory } = broker.replicas.partitionOf('stalled', 0)
+  let recover = (): void => {}
+  const written = new Promise<void>(resolve => {
+    recover = resolve
+  })
+  log.io.whenWritten = () => written
+  broker.replicas.startHousekeeping()
+  await clock.advance(60_000)
+  assert.equal(recordsOf(setting, 'stalled'), 60)
+  assert.equal(directory.cleanerOffsets.size, 0)
+  assert.ok(recordsOf(setting, 'healthy') < 25)
+  recover()
+  await clock.settle()
+  assert.ok(recordsOf(setting, 'stalled') < 25)
+  await broker.close()
+})

@@ -30,7 +30,6 @@ async function start(t: TestContext, options: Record<string, string>) {
   const { replicas } = broker.parts!.broker!
   replicas.schemaCheck = new SchemaIdCheck({
     log,
-    clock: broker.parts!.ports.clock,
     parse: async (_, { schema }) => (await loadFormat('AVRO')).parse(schema),
   })
   /** Sends each batch to another partition. */

@@ -4,6 +4,10 @@ import { ErrorCode } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { batchHeaderBytes, stampCrc } from '#protocol/records/batch.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression.js'
+import { describeBatch } from '#protocol/records/reader.js'
+import { embeddedPorts } from '#src/testing/node-ports.js'
+import { startBroker } from '#src/testing/start-broker.js'
+import { askAddress } from '../../../support/cluster-client.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { batchOf, produceRequest, produceTo, replicaSetting } from '../../handlers/replica-support.js'
 
@@ -88,4 +92,70 @@ test('acks=0 gets no response, and the connection goes on', async () => {
   client.send(Produce, 9, produceRequest(largeBatch('gzip'), { acks: 0 }))
   await clock.settle()
   assert.equal(produceTo(client, batchOf(['next'])).baseOffset, 24)
+})
+
+for (const [name, config, compression] of [
+  ['compressed batches', {}, 'gzip'],
+  ['batches that the topic recompresses', { compressionType: 'lz4' }, 'none'],
+] as const) {
+  test(`${name} share one budget per round, in one request, in pipelined ones and of many connections`, async () => {
+    const clock = workingClock()
+    const { broker, dial } = await replicaSetting({ clock })
+    broker.createTopic('t', 11, { config })
+    await clock.settle()
+    const records = (count: number) => batchOf(Array<string>(count).fill('a'), { compression })
+    const clients = Array.from({ length: 11 }, (_, partition) => {
+      const client = dial()
+      const partitionData = Array.from({ length: 20 }, (_, index) => ({
+        index: partition,
+        records: records(index + 1),
+      }))
+      const requests =
+        partition % 2 === 0
+          ? [{ ...produceRequest(null), topicData: [{ name: 't', partitionData }] }]
+          : partitionData.map(each => produceRequest(each.records, { partition }))
+      client.transport.feed(Buffer.concat(requests.map(request => client.frame(Produce, 9, request))))
+      return { client, requests }
+    })
+    const { traffic } = broker.replicas.partitionOf('t', 0).topic
+    const perRound: number[] = []
+    const count = (before: number): void => {
+      const { produces } = traffic
+      perRound.push(produces - before)
+      if (produces < 220) clock.soon(() => count(produces))
+    }
+    count(0)
+    await clock.settle()
+    assert.ok(Math.max(...perRound) <= 20, `${perRound}`)
+    for (const { client, requests } of clients) {
+      const results = requests.flatMap(() => client.receive(Produce, 9).responses[0]!.partitionResponses)
+      assert.deepEqual(
+        results.map(({ baseOffset }) => baseOffset),
+        Array.from({ length: 20 }, (_, index) => (index * (index + 1)) / 2),
+      )
+    }
+  })
+}
+
+test('a batch is checked again if the options of its topic change during its job', async () => {
+  const { broker, client, clock } = await replicaSetting()
+  broker.createTopic('t', 1, { config: { compressionType: 'gzip' } })
+  client.send(Produce, 9, produceRequest(batchOf(['x'.repeat(500_000)])))
+  assert.equal(client.receiveFrame(), null)
+  broker.setConfig('t', { compressionType: 'zstd' })
+  await clock.settle()
+  assert.equal(client.receive(Produce, 9).responses[0]!.partitionResponses[0]!.errorCode, ErrorCode.NONE)
+  const { buffer } = broker.replicas.partitionOf('t', 0).log.read(0, MIB, 1, true)!
+  assert.equal(describeBatch(buffer, 0).compressionType, 'zstd')
+})
+
+test('a started node hands a large batch to a worker thread', async t => {
+  const broker = await startBroker({ topics: { t: 1 } })
+  t.after(() => broker.close())
+  const { batchThreads } = embeddedPorts(false)
+  const attempt = t.mock.method(batchThreads!, 'attempt')
+  const request = produceRequest(batchOf(['x'.repeat(5 * MIB)], { compression: 'gzip', timestamp: Date.now() }))
+  const { responses } = await askAddress(broker.bootstrapServers, Produce, request, 9)
+  assert.equal(responses[0]!.partitionResponses[0]!.errorCode, ErrorCode.NONE)
+  assert.equal((await attempt.mock.calls[0]!.result)!.is, 'done')
 })

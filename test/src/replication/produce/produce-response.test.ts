@@ -34,7 +34,7 @@ function randomCase(random: SeededRandom, version: number) {
     { host: 'node-2.example', port: 65535, rack: 'rack-☃' },
   ])
   for (let i = 0; i < request.partitionCount; i++) {
-    results.add(random.pick([0, 3, 87, -1]), random.pick(OFFSETS), random.pick(OFFSETS), random.pick(OFFSETS))
+    results.set(i, random.pick([0, 3, 87, -1]), random.pick(OFFSETS), random.pick(OFFSETS), random.pick(OFFSETS))
     if (random.below(3) === 0) {
       const recordErrors = Array.from({ length: random.below(3) }, (_, batchIndex) => ({
         batchIndex,

@@ -1,0 +1,114 @@
+import {
+  type CompressionType,
+  compress,
+  decompress,
+  inflatedAtOnceBytesMax,
+  inflatedBytesMaxDefault,
+} from './compression.js'
+import { InvalidRecordError, type InvalidRecordKind, LargeBatchError, type RecordError } from './error.js'
+import {
+  type AppendContext,
+  type AppendPolicy,
+  type CheckedRecords,
+  checkInPieces,
+  newValidatedBatch,
+  validateBatch,
+} from './validate.js'
+
+/*
+ * A job is work on one batch that takes too long for the event loop (see loop-limits.ts). Jobs and their outcomes are
+ * plain data, so that they can go to another thread. A job runs the same functions as the event loop does for a small
+ * batch, so it gives the same bytes and errors.
+ *
+ * A job is first tried with the memory of `inflatedAtOnceBytesMax`, which also limits its time. If that is not enough,
+ * it is repeated as a huge job, which has no such limit and must not hold up the others.
+ */
+
+/** Validates the batch in `bytes` and adapts it to its topic. */
+export interface CheckJob {
+  readonly kind: 'check'
+  readonly bytes: Uint8Array
+  readonly policy: AppendPolicy
+  readonly context: AppendContext
+}
+
+export interface InflateJob {
+  readonly kind: 'inflate'
+  readonly bytes: Uint8Array
+  readonly type: CompressionType
+  readonly ignoreLz4HeaderChecksum: boolean
+}
+
+/** Compresses `bytes` at the default level. */
+export interface DeflateJob {
+  readonly kind: 'deflate'
+  readonly bytes: Uint8Array
+  readonly type: CompressionType
+}
+
+export type BatchJob = CheckJob | InflateJob | DeflateJob
+
+export type JobResult<Job extends BatchJob> = Job extends CheckJob ? CheckedRecords : Uint8Array
+
+/** Runs a job, whose bytes must not change until it ends. Rejects with InvalidRecordError for invalid data. */
+export type RunBatchJob = <Job extends BatchJob>(job: Job) => Promise<JobResult<Job>>
+
+export type JobOutcome =
+  | { readonly is: 'done'; readonly result: CheckedRecords | Uint8Array }
+  | { readonly is: 'huge' }
+  | {
+      readonly is: 'invalid'
+      readonly kind: InvalidRecordKind
+      readonly message: string
+      readonly recordErrors: readonly RecordError[]
+    }
+
+/** The steps of a job. They may change its bytes. */
+export function* jobSteps(job: BatchJob, isHuge: boolean): Generator<void, JobOutcome, void> {
+  try {
+    if (job.kind === 'check') return { is: 'done', result: yield* check(job, isHuge) }
+    if (job.kind === 'inflate') return { is: 'done', result: inflate(job, isHuge) }
+    if (!isHuge && job.bytes.length > inflatedAtOnceBytesMax) return { is: 'huge' }
+    return { is: 'done', result: compress(job.type, job.bytes) }
+  } catch (error) {
+    if (error instanceof LargeBatchError) return { is: 'huge' }
+    if (!(error instanceof InvalidRecordError)) throw error
+    return { is: 'invalid', kind: error.kind, message: error.message, recordErrors: error.recordErrors }
+  }
+}
+
+function* check({ bytes, context, ...job }: CheckJob, isHuge: boolean): Generator<void, CheckedRecords, void> {
+  const policy = { ...job.policy, isOnLoop: false }
+  const inPieces = isHuge ? yield* checkInPieces(bytes, 0, policy, context) : null
+  const into = newValidatedBatch()
+  validateBatch(bytes, 0, policy, context, into, inPieces)
+  return {
+    inflatedBytes: inPieces?.inflatedBytes ?? 0,
+    maxTimestamp: into.maxTimestamp,
+    offsetDeltaOfMaxTimestamp: into.offsetDeltaOfMaxTimestamp,
+    offsetsCountFromZero: true,
+    rewritten: into.isRewritten ? into.buffer : null,
+  }
+}
+
+function inflate({ type, bytes, ignoreLz4HeaderChecksum }: InflateJob, isHuge: boolean): Uint8Array {
+  const bytesMax = isHuge ? inflatedBytesMaxDefault : inflatedAtOnceBytesMax
+  try {
+    return decompress(type, bytes, bytesMax, ignoreLz4HeaderChecksum)
+  } catch (error) {
+    const isTooLarge = error instanceof InvalidRecordError && error.kind === 'MESSAGE_TOO_LARGE'
+    throw isTooLarge && !isHuge ? new LargeBatchError(bytesMax) : error
+  }
+}
+
+/** Runs a job to its end with `attempt`, which runs its steps somewhere. */
+export async function completeJob<Job extends BatchJob>(
+  job: Job,
+  attempt: (job: BatchJob, isHuge: boolean) => Promise<JobOutcome>,
+): Promise<JobResult<Job>> {
+  let outcome = await attempt(job, false)
+  if (outcome.is === 'huge') outcome = await attempt(job, true)
+  if (outcome.is === 'huge') throw new Error('a huge job has no limit that it could exceed')
+  if (outcome.is === 'invalid') throw new InvalidRecordError(outcome.kind, outcome.message, outcome.recordErrors)
+  return outcome.result as JobResult<Job>
+}

@@ -1,0 +1,38 @@
+import type { CompressionType } from './compression.js'
+
+/*
+ * How much of one batch the event loop decompresses or compresses in one step. Each limit stands for about 20 ms of the
+ * slowest ordinary data. Work above these limits is a job (see jobs.ts).
+ */
+const KIB = 1024
+const MIB = 1024 * KIB
+
+/** The number of records that one step reads. */
+export const recordsOnLoopMax = 100_000
+
+/**
+ * Data above `compressed` probably inflates to more than `inflated`, so the event loop does not try. Most formats do
+ * not tell their size, and a failed attempt is wasted.
+ */
+const inflating = {
+  none: { compressed: Infinity, inflated: Infinity },
+  gzip: { compressed: 256 * KIB, inflated: 4 * MIB },
+  snappy: { compressed: 2 * MIB, inflated: 8 * MIB },
+  lz4: { compressed: 2 * MIB, inflated: 8 * MIB },
+  zstd: { compressed: 512 * KIB, inflated: 8 * MIB },
+} as const
+
+/** The size up to which the event loop decompresses `compressedBytes` of data; 0 if it does not try. */
+export function inflatedOnLoopBytesMax(type: CompressionType, compressedBytes: number): number {
+  const limits = inflating[type]
+  return compressedBytes > limits.compressed ? 0 : limits.inflated
+}
+
+/** The size up to which the event loop compresses data. High levels take up to fifty times as long as the defaults. */
+export function deflatedOnLoopBytesMax(type: CompressionType, level: number | undefined): number {
+  const isHigh =
+    level !== undefined &&
+    ((type === 'gzip' && level > 6) || (type === 'lz4' && level !== 9) || (type === 'zstd' && level > 6))
+  if (isHigh) return 16 * KIB
+  return type === 'gzip' ? 256 * KIB : MIB
+}

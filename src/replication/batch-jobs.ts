@@ -1,0 +1,43 @@
+import { type BatchJob, completeJob, type JobOutcome, jobSteps, type RunBatchJob } from '#protocol/records/jobs.js'
+import type { Logger } from '../runtime/ports.js'
+import type { WorkBudget } from '../runtime/work-budget.js'
+
+/** The port for the threads that run jobs on batches. */
+export interface BatchThreads {
+  /** Runs the steps of a job on a copy of its bytes. Rejects if the thread cannot start or has failed. */
+  attempt(job: BatchJob, isHuge: boolean): Promise<JobOutcome>
+}
+
+/**
+ * Returns the function that runs jobs on the threads. Without threads, as in the simulator, or if they fail, the steps
+ * of a job run on the event loop within the budget.
+ */
+export function batchJobRunner(threads: BatchThreads | undefined, budget: WorkBudget, logger: Logger): RunBatchJob {
+  let hasWarned = false
+  const attempt = async (job: BatchJob, isHuge: boolean): Promise<JobOutcome> => {
+    try {
+      if (threads !== undefined) return await threads.attempt(job, isHuge)
+    } catch (error) {
+      const message = 'a worker thread failed: large batches are handled on the event loop, which delays other clients'
+      if (!hasWarned) logger.warn({ err: error }, message)
+      hasWarned = true
+    }
+    return attemptOnLoop(job, isHuge, budget)
+  }
+  return job => completeJob(job, attempt)
+}
+
+async function attemptOnLoop(job: BatchJob, isHuge: boolean, budget: WorkBudget): Promise<JobOutcome> {
+  const steps = jobSteps({ ...job, bytes: Buffer.from(job.bytes) }, isHuge)
+  const slice = (): JobOutcome | null => {
+    while (budget.admit()) {
+      const step = steps.next()
+      if (step.done === true) return step.value
+    }
+    return null
+  }
+  for (;;) {
+    const outcome = await budget.later(job, job.bytes.length, slice)
+    if (outcome !== null) return outcome
+  }
+}

@@ -1,0 +1,40 @@
+/* The script of the threads in batch-threads.ts. An error that is not about the data ends the thread. */
+import { readFileSync } from 'node:fs'
+import { parentPort } from 'node:worker_threads'
+import { loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
+import { type JobOutcome, jobSteps } from '#protocol/records/jobs.js'
+import type { JobMessage, OutcomeMessage } from './batch-threads.js'
+import { now, soon } from './real-time.js'
+
+/** Jobs with several steps take turns, so that a very long one does not hold up the next. */
+const SLICE_MS = 10
+
+/** Bytes that can be handed to another thread. Small buffers share their memory with others, so they are copied. */
+function movable(bytes: Uint8Array): Uint8Array {
+  return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes)
+}
+
+function send(id: number, outcome: JobOutcome): void {
+  let moved: Uint8Array | null = null
+  if (outcome.is === 'done') {
+    const { result } = outcome
+    const bytes = result instanceof Uint8Array ? result : result.rewritten
+    moved = bytes === null ? null : movable(bytes)
+    outcome = { is: 'done', result: result instanceof Uint8Array ? moved! : { ...result, rewritten: moved } }
+  }
+  const message: OutcomeMessage = { id, outcome }
+  parentPort!.postMessage(message, moved === null ? [] : [moved.buffer as ArrayBuffer])
+}
+
+function proceed(id: number, steps: Iterator<void, JobOutcome>): void {
+  const until = now() + SLICE_MS
+  let step = steps.next()
+  while (step.done !== true && now() < until) step = steps.next()
+  if (step.done === true) send(id, step.value)
+  else soon(() => proceed(id, steps))
+}
+
+loadCompressionsWhenNeeded(path => readFileSync(path))
+parentPort?.on('message', ({ id, job, isHuge }: JobMessage) => {
+  proceed(id, jobSteps({ ...job, bytes: Buffer.from(job.bytes.buffer) }, isHuge))
+})

@@ -1,0 +1,104 @@
+import type { Clock, Millis } from './ports.js'
+
+/** How long new requests may work in one round of the event loop, and how long waiting ones may. */
+const BUDGET_MS: Millis = 8
+/** Less work than this is not worth a task that resets the budget, nor a note about who did it. */
+const NOTED_MS: Millis = 1
+
+interface Waiter {
+  readonly start: Millis
+  readonly bytes: number
+  readonly resume: () => void
+}
+
+/**
+ * Limits the CPU time that requests take in one round of the event loop, however many connections send them. A request
+ * calls `admit` before each costly step, and `end` after its last one. If a step is not admitted, the request continues
+ * with `later`. So a round takes at most twice the budget and two steps:
+ *
+ *   | new requests, until the budget is spent | waiting requests, with a budget of their own | timers, input | ...
+ *
+ * Waiting requests are served by start-time fair queueing. Work moves the virtual time of its connection forward, and
+ * the request with the earliest one goes first. So a client that needs little overtakes those that have had much.
+ */
+export class WorkBudget {
+  readonly #clock: Clock
+  #spentMs: Millis = 0
+  /** When the current request began its first step; -1 outside of requests. */
+  #since: Millis = -1
+  #isScheduled = false
+  /** The start of the request that was resumed last. */
+  #virtualNow: Millis = 0
+  /** The virtual time at which the work of each connection has ended. */
+  readonly #ends = new WeakMap<object, Millis>()
+  /** The next request is last. A connection has at most one. */
+  readonly #waiters: Waiter[] = []
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Whether the current request may do another step in this round. */
+  admit(): boolean {
+    if (this.#since >= 0) return this.#spentMs + this.#clock.now() - this.#since < BUDGET_MS
+    if (this.#spentMs >= BUDGET_MS) return false
+    this.#since = this.#clock.now()
+    return true
+  }
+
+  /** Counts the time since the first admitted step of the request. */
+  end(connection: object): void {
+    if (this.#since < 0) return
+    const elapsedMs = this.#clock.now() - this.#since
+    this.#since = -1
+    this.#spentMs += elapsedMs
+    if (elapsedMs >= NOTED_MS) this.#ends.set(connection, this.#startOf(connection) + elapsedMs)
+    if (this.#spentMs >= NOTED_MS) this.#schedule()
+  }
+
+  /**
+   * Calls `work` in a later round, in which its first step is admitted. Of requests with the same virtual time, the one
+   * with fewer `bytes` goes first.
+   */
+  later<T>(connection: object, bytes: number, work: () => T): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const resume = (): void => {
+        try {
+          resolve(work())
+        } catch (error) {
+          reject(error)
+        }
+        this.end(connection)
+      }
+      const start = this.#startOf(connection)
+      const isAfter = (other: Waiter): boolean => other.start > start || (other.start === start && other.bytes > bytes)
+      this.#waiters.splice(this.#waiters.findLastIndex(isAfter) + 1, 0, { start, bytes, resume })
+      this.#schedule()
+    })
+  }
+
+  #startOf(connection: object): Millis {
+    return Math.max(this.#virtualNow, this.#ends.get(connection) ?? 0)
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    this.#clock.soon(() => this.#nextRound())
+  }
+
+  #nextRound(): void {
+    const waiters = this.#waiters
+    const until = this.#clock.now() + BUDGET_MS
+    this.#spentMs = 0
+    for (let left = waiters.length; left > 0; left--) {
+      const waiter = waiters.pop()!
+      this.#virtualNow = waiter.start
+      waiter.resume()
+      if (this.#spentMs >= BUDGET_MS || this.#clock.now() >= until) break
+    }
+    this.#spentMs = 0
+    this.#isScheduled = false
+    if (waiters.length > 0) this.#schedule()
+  }
+}
