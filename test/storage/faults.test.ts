@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { IoMode } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log.js'
 import type { LogConfig } from '#storage/log-config.js'
 import { LogError } from '#storage/log-error.js'
@@ -27,6 +28,8 @@ class Model {
   current: string[] = []
   /** Everything below was acknowledged as being on the device. */
   synced = 0
+  /** Everything below was acknowledged as having reached the system. */
+  written = 0
   /** The log may begin here at the latest. */
   start = 0
 
@@ -37,6 +40,7 @@ class Model {
 
   cut(offset: number): void {
     this.synced = Math.min(this.synced, offset)
+    this.written = Math.min(this.written, offset)
     this.current.length = Math.min(this.current.length, offset)
   }
 }
@@ -49,8 +53,8 @@ class Driver {
   #values = 0
   #sequences = new Map<number, number>()
 
-  constructor(disk: SimDisk) {
-    this.rig = rig(config, disk)
+  constructor(disk: SimDisk, mode: IoMode) {
+    this.rig = rig(config, disk, startMs, mode)
   }
 
   get log(): PartitionLog {
@@ -101,6 +105,12 @@ class Driver {
     for (const [index, value] of all.entries()) this.model.note(start + index, value)
   }
 
+  async written(): Promise<void> {
+    const end = this.log.logEndOffset
+    await this.log.whenWritten()
+    this.model.written = end
+  }
+
   async sync(): Promise<void> {
     const end = this.log.logEndOffset
     await this.log.sync()
@@ -127,7 +137,7 @@ class Driver {
     const end = this.log.logEndOffset
     await this.rig.directory.close(3, log => log.logEndOffset)
     this.model.synced = end
-    this.rig = rig(config, this.rig.disk)
+    this.rig = rig(config, this.rig.disk, startMs, this.rig.directory.io.mode)
   }
 }
 
@@ -140,6 +150,7 @@ async function writing(driver: Driver): Promise<void> {
   driver.idempotent(2, 2, true)
   driver.end('ABORT', 2)
   driver.plain(3, 1)
+  await driver.written()
   driver.plain(2, 2)
   driver.rig.directory.checkpoint()
   await driver.sync()
@@ -153,6 +164,7 @@ async function writing(driver: Driver): Promise<void> {
   await driver.rig.directory.checkpointHighWatermarks(log => log.logEndOffset)
   driver.truncate(driver.log.logEndOffset - 4)
   driver.plain(3, 4)
+  await driver.written()
   driver.log.roll(startMs)
   driver.retain(9, 900)
   await driver.rig.directory.removals.removeDue(startMs + 100)
@@ -194,6 +206,7 @@ async function transactions(driver: Driver): Promise<void> {
   driver.plain(2)
   driver.truncate(decided)
   driver.plain(1, 1)
+  await driver.written()
   await driver.sync()
   driver.end('ABORT', 1)
   driver.idempotent(2, 2, true)
@@ -216,12 +229,18 @@ async function transactions(driver: Driver): Promise<void> {
 type Story = (driver: Driver) => Promise<void>
 
 /** Runs the story until it ends or the disk fails it. */
-async function run(disk: SimDisk, story: Story): Promise<{ model: Model; isFinished: boolean; rig: Rig | null }> {
+async function run(
+  disk: SimDisk,
+  story: Story,
+  mode: IoMode = 'inline',
+): Promise<{ model: Model; isFinished: boolean; rig: Rig | null }> {
   let driver: Driver | null = null
   const ioCount = disk.ioCount
   try {
-    driver = new Driver(disk)
+    driver = new Driver(disk, mode)
     await story(driver)
+    const { io } = driver.rig.directory
+    await driver.log.state.environment.guardedAsync('writing', () => io.whenAllWritten())
     return { model: driver.model, isFinished: true, rig: driver.rig }
   } catch (error) {
     // The only thing that may be thrown is that the directory is offline.
@@ -266,17 +285,29 @@ const restarts = {
   'the machine crashes': (disk: SimDisk, seed: number) => disk.crashed(seed),
 }
 
-const cases = [writing, transactions].flatMap(story => faults.map(fault => ({ story, fault })))
+/** Windows has only the inline mode. The queue treats all errors alike, so one of them is enough for each other mode. */
+const variants: readonly { readonly fault: Fault; readonly mode: IoMode }[] = [
+  ...faults.map(fault => ({ fault, mode: 'inline' as const })),
+  ...(SimDisk.defaultSystem === 'windows'
+    ? []
+    : ([
+        { fault: 'crash', mode: 'queued' },
+        { fault: 'ENOSPC', mode: 'adaptive' },
+      ] as const)),
+]
+const cases = [writing, transactions].flatMap(story => variants.map(variant => ({ story, ...variant })))
 
-for (const { story, fault } of cases) {
+for (const { story, fault, mode } of cases) {
   for (const [what, restart] of Object.entries(restarts)) {
-    const when = `${fault} at I/O 1, 2, 3 … of ${story.name}`
+    const when = `${fault} at I/O 1, 2, 3 … of ${story.name} (${mode})`
     test(`${when}, then ${what}: what was synced is there, nothing is torn`, async () => {
       for (let seed = 1; seed <= seeds; seed++) {
         for (let number = 1; ; number += faultStep()) {
           const disk = new SimDisk()
           disk.failAt(number, fault, number * 1000 + seed)
-          const { model, isFinished, rig: left } = await run(disk, story)
+          const { model, isFinished, rig: left } = await run(disk, story, mode)
+          // Unless the machine crashes, what the system has is as safe as what the device has.
+          if (what === 'the process is killed') model.synced = Math.max(model.synced, model.written)
           try {
             if (!isFinished && left?.log.isClosed === false && !disk.isDead) checkOffline(left)
             if (isFinished) assert.deepEqual(left?.failures, [])

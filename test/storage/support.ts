@@ -2,6 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { type BatchHeaderOptions, buildBatch } from '#protocol/records/build.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import type { IoMode } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log.js'
 import { defaultLogConfig, type LogConfig } from '#storage/log-config.js'
 import { type LoadReport, type LogDirectory, openLogDirectory } from '#storage/log-directory.js'
@@ -34,12 +35,18 @@ export interface Rig {
 }
 
 /** A log directory on a simulated disk, loaded, with the log `events-0`. */
-export function rig(changes: Partial<LogConfig> = {}, disk = new SimDisk(), nowMs = startMs): Rig {
+export function rig(
+  changes: Partial<LogConfig> = {},
+  disk = new SimDisk(),
+  nowMs = startMs,
+  mode: IoMode = 'inline',
+): Rig {
   const failures: Error[] = []
   const restored: string[] = []
   const directory = openLogDirectory({
     disk,
     path: '/data',
+    io: { mode, now: () => 0, wallTime: () => nowMs },
     onFailure: (_, error) => failures.push(error),
     onRestored: path => restored.push(path),
   })

@@ -1,0 +1,92 @@
+/** Records that are in the queue of a log directory count for nothing until they are written. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { errorName } from '#protocol/errors.js'
+import { Produce } from '#protocol/messages/produce.js'
+import { HeldThreads } from '../../storage/queue/support.js'
+import { ReplicaCluster } from '../../support/replica-cluster.js'
+import type { WireClient } from '../../support/wire-client.js'
+import { batchOf, type ProduceOptions, produceRequest } from '../handlers/replica-support.js'
+
+const VERSION = 9
+
+function send(cluster: ReplicaCluster, options: ProduceOptions = {}): WireClient {
+  const client = cluster.client(1)
+  client.send(Produce, VERSION, produceRequest(batchOf(['a']), options))
+  return client
+}
+
+function resultOf(client: WireClient): string {
+  return errorName(client.receive(Produce, VERSION).responses[0]!.partitionResponses[0]!.errorCode)
+}
+
+async function clusterWith(replicas: readonly number[], partitions = 1): Promise<ReplicaCluster> {
+  const cluster = await ReplicaCluster.start({ ioMode: 'queued', logDirs: ['/a', '/b'] })
+  cluster.createTopic('t', replicas, {}, partitions)
+  await cluster.clock.advance(200)
+  return cluster
+}
+
+for (const [acks, replicas] of [
+  [1, [1]],
+  [-1, [1]],
+  [1, [1, 2, 3]],
+  [-1, [1, 2, 3]],
+] as const) {
+  test(`with acks=${acks} and ${replicas.length} replicas, the response waits for the leader's write`, async () => {
+    const cluster = await clusterWith(replicas)
+    const threads = new HeldThreads(cluster.node(1).disk)
+    const client = send(cluster, { acks })
+    await cluster.clock.advance(100)
+    assert.throws(() => resultOf(client), /no answer/)
+    assert.deepEqual([cluster.replica(1, 't').log.logEndOffset, cluster.replica(1, 't').highWatermark], [1, 0])
+    await threads.release()
+    await cluster.clock.advance(20)
+    assert.equal(resultOf(client), 'NONE')
+    assert.equal(cluster.replica(1, 't').highWatermark, 1)
+  })
+}
+
+test('a write that fails after the response was composed turns it into an error', async () => {
+  const cluster = await clusterWith([1])
+  const { disk } = cluster.node(1)
+  const threads = new HeldThreads(disk)
+  const clients = [send(cluster, { acks: 1 }), send(cluster)]
+  await cluster.clock.advance(20)
+  disk.failAt(1, 'ENOSPC')
+  await threads.release()
+  await cluster.clock.advance(20)
+  assert.deepEqual(clients.map(resultOf), ['KAFKA_STORAGE_ERROR', 'KAFKA_STORAGE_ERROR'])
+})
+
+test('a follower reports only written records, and goes on fetching for its other directory', async () => {
+  const cluster = await clusterWith([1, 2], 2)
+  const stalledPath = cluster.replica(2, 't', 0).directory.path
+  assert.notEqual(cluster.replica(2, 't', 1).directory.path, stalledPath)
+  const threads = new HeldThreads(cluster.node(2).disk)
+  threads.holds = path => path.startsWith(stalledPath)
+  const waiting = send(cluster, { partition: 0 })
+  await cluster.clock.advance(100)
+  const healthy = send(cluster, { partition: 1 })
+  await cluster.clock.advance(40)
+  assert.equal(resultOf(healthy), 'NONE')
+  assert.equal(cluster.replica(2, 't', 0).log.logEndOffset, 1)
+  assert.throws(() => resultOf(waiting), /no answer/)
+  await threads.release()
+  await cluster.clock.advance(40)
+  assert.equal(resultOf(waiting), 'NONE')
+})
+
+test('a follower that becomes leader commits its queued records only when they are written', async () => {
+  const cluster = await clusterWith([1, 2])
+  const threads = new HeldThreads(cluster.node(2).disk)
+  send(cluster)
+  await cluster.clock.advance(50)
+  cluster.kill(1)
+  await cluster.clock.advance(100)
+  const partition = cluster.replica(2, 't')
+  assert.deepEqual([partition.isLeader, partition.log.logEndOffset, partition.highWatermark], [true, 1, 0])
+  await threads.release()
+  await cluster.clock.advance(20)
+  assert.equal(partition.highWatermark, 1)
+})

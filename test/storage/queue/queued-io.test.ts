@@ -1,0 +1,160 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ColdRead } from '#storage/cold-read.js'
+import type { DirectoryIo } from '#storage/directory-io.js'
+import type { File } from '#storage/disk.js'
+import { SimDisk } from '../../support/sim-disk.js'
+import { HeldThreads, queueOn } from './support.js'
+
+const bytes = (text: string): Buffer => Buffer.from(text)
+
+/** A queue with the open files /data/a/log, /data/b/log and /data/metadata/log, whose threads are held from now on. */
+async function stalled(mode: 'adaptive' | 'queued' = 'queued') {
+  const disk = new SimDisk('posix')
+  const rig = queueOn(disk, mode)
+  const [a, b, metadata] = ['a', 'b', 'metadata'].map(name => {
+    rig.io.disk.makeDirectory(`/data/${name}`)
+    return rig.io.disk.open(`/data/${name}/log`, { create: true })
+  }) as [File, File, File]
+  await rig.io.whenAllWritten()
+  const stored = (name: string): string => disk.readFile(`/data/${name}/log`).toString()
+  return { ...rig, disk, threads: new HeldThreads(disk), a, b, metadata, stored }
+}
+
+function readNow(io: DirectoryIo, file: File): string {
+  return io.withoutWaiting(() => file.read(0, file.size)).toString()
+}
+
+test('a queued append can be read at once, and is written only when its thread has run', async () => {
+  const { io, threads, a, stored } = await stalled()
+  assert.equal(a.reserveInline!(), false)
+  a.append([bytes('one')])
+  assert.deepEqual([readNow(io, a), stored('a'), io.isWritten('/data/a')], ['one', '', false])
+  assert.equal(io.isWritten('/data/b'), true)
+  await threads.step()
+  assert.deepEqual([stored('a'), io.isWritten('/data/a')], ['one', true])
+})
+
+test('appends that wait for the same file share one system call', async () => {
+  const { threads, a, stored } = await stalled()
+  for (const text of ['1', '2', '3']) a.append([bytes(text)])
+  await threads.step()
+  assert.deepEqual([stored('a'), threads.waiting.length], ['123', 0])
+})
+
+test('the adaptive mode appends inline only while the directory is fast and the folder has nothing queued', async () => {
+  const { io, threads, a, stored } = await stalled('adaptive')
+  assert.equal(a.reserveInline!(), true)
+  // The reservation holds, because a response may already say that the record is written.
+  io.isSlow = true
+  a.append([bytes('1')])
+  assert.equal(stored('a'), '1')
+  assert.equal(a.reserveInline!(), false)
+  a.append([bytes('2')])
+  io.isSlow = false
+  assert.equal(a.reserveInline!(), false)
+  await threads.release()
+  assert.deepEqual([stored('a'), a.reserveInline!()], ['12', true])
+})
+
+test('an inline append that takes long marks the directory as slow', async () => {
+  const { io, disk, time, a } = await stalled('adaptive')
+  const { writeNode } = disk
+  disk.writeNode = (...parts) => {
+    time.now += 60
+    writeNode.apply(disk, parts)
+  }
+  a.reserveInline!()
+  a.append([bytes('1')])
+  assert.equal(io.isSlow, true)
+})
+
+test('after a failed write no later one runs, and all who wait get the error', async () => {
+  const { io, disk, threads, failures, a, stored } = await stalled()
+  a.append([bytes('lost')])
+  io.disk.writeFile('/data/a/other', bytes('x'))
+  a.append([bytes('later')])
+  const waiting = assert.rejects(io.whenWritten('/data/a'), { code: 'EIO' })
+  disk.failAt(1, 'EIO')
+  await threads.release()
+  await waiting
+  assert.deepEqual([stored('a'), disk.exists('/data/a/other'), failures.length], ['', false, 1])
+  assert.equal(io.isWritten('/data/b'), false)
+  assert.throws(() => a.append([bytes('more')]), { code: 'EIO' })
+})
+
+test('a checkpoint is written after all earlier changes and before all later ones, except for the metadata', async () => {
+  const { io, disk, threads, a, b, metadata, stored } = await stalled()
+  threads.holds = path => path.startsWith('/data/a/')
+  a.append([bytes('earlier')])
+  io.disk.replaceFile('/data/checkpoint', bytes('x'))
+  b.append([bytes('later')])
+  metadata.append([bytes('free')])
+  await io.whenWritten('/data/metadata')
+  assert.deepEqual([disk.exists('/data/checkpoint'), stored('b'), io.owesSync('/data')], [false, '', true])
+  threads.holds = path => path.startsWith('/data/checkpoint')
+  await threads.step()
+  assert.deepEqual([stored('a'), disk.exists('/data/checkpoint'), stored('b')], ['earlier', false, ''])
+  await threads.release()
+  assert.deepEqual([disk.exists('/data/checkpoint'), stored('b'), io.owesSync('/data')], [true, 'later', false])
+})
+
+test('stalled partitions use at most four threads, and the metadata log has its own', async () => {
+  const { io, threads, metadata, stored } = await stalled()
+  threads.holds = path => path.endsWith('/file')
+  const folders = Array.from({ length: 20 }, (_, index) => `/data/p${index}`)
+  for (const folder of folders) io.disk.makeDirectory(folder)
+  await io.whenAllWritten()
+  for (const folder of folders) io.disk.open(`${folder}/file`, { create: true })
+  metadata.append([bytes('vote')])
+  await metadata.sync()
+  assert.deepEqual([stored('metadata'), threads.waiting.length], ['vote', 4])
+})
+
+test('the queue is full at 32 MiB, and has room again at half of that', async () => {
+  const { io, threads, a, b } = await stalled()
+  a.append([Buffer.alloc(17 << 20)])
+  assert.equal(io.isFull, false)
+  b.append([Buffer.alloc(15 << 20)])
+  assert.deepEqual([io.isFull, io.load.bytes], [true, 32 << 20])
+  const room = io.whenRoom()
+  await threads.step()
+  await room
+  assert.deepEqual([io.isFull, io.load.bytes], [false, 15 << 20])
+})
+
+test('a read of an old file gives way, and succeeds after the file was read on a thread', async () => {
+  const disk = new SimDisk('posix')
+  const { io } = queueOn(disk)
+  disk.writeFile('/data/old', bytes('cold'))
+  const file = io.disk.open('/data/old')
+  assert.throws(() => readNow(io, file), ColdRead)
+  assert.equal((await io.read(() => file.read(0, 10))).toString(), 'cold')
+  assert.equal(readNow(io, file), 'cold')
+})
+
+test('a folder that another program has created is not written into', async () => {
+  const { io, disk, threads, failures } = await stalled()
+  disk.makeDirectory('/data/copied')
+  disk.writeFile('/data/copied/log', bytes('records'))
+  io.disk.makeDirectory('/data/copied')
+  io.disk.open('/data/copied/log', { create: true })
+  await threads.release()
+  assert.match(failures[0]!.message, /EEXIST/)
+  assert.equal(disk.readFile('/data/copied/log').toString(), 'records')
+})
+
+test('names that differ only in case are one name if the file system says so', () => {
+  const { io } = queueOn(new SimDisk('posix'), 'queued', true)
+  io.disk.makeDirectory('/data/Orders-0')
+  assert.equal(io.disk.exists('/data/orders-0'), true)
+  assert.deepEqual(io.disk.list('/data'), [{ name: 'Orders-0', isDirectory: true }])
+})
+
+test('an abandoned directory starts no more operations', async () => {
+  const { io, disk, threads, failures } = await stalled()
+  io.disk.writeFile('/data/a/other', bytes('x'))
+  io.abandon()
+  await threads.release()
+  assert.deepEqual([disk.exists('/data/a/other.tmp'), failures], [false, []])
+})
