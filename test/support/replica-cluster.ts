@@ -10,6 +10,7 @@ import type { PartitionConfig } from '#src/replication/partition-config.js'
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import type { AnyHandler } from '#src/request/api-table.js'
 import type { Logger, LogLevel } from '#src/runtime/ports.js'
+import type { IoMode } from '#storage/directory-io.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LoopNetwork } from './loop-network.js'
 import { keepingLogger } from './quiet-logger.js'
@@ -24,6 +25,7 @@ export interface ReplicaClusterOptions {
   readonly seed?: number
   readonly config?: Partial<ReplicationConfig>
   readonly logDirs?: readonly string[]
+  readonly ioMode?: IoMode
   readonly rackOf?: (brokerId: number) => string | null
   readonly metadataVersion?: number
   /** More handlers for the test. */
@@ -107,6 +109,7 @@ export class ReplicaCluster {
       network: this.network.of(hostOf(id)),
       disk,
       logDirs: this.#options.logDirs ?? ['/data'],
+      ioMode: this.#options.ioMode ?? 'inline',
       config: { cleanerEnabled: false, ...this.#options.config },
       topicConfig: topic => this.topicConfigs.get(topic) ?? {},
       handlers: this.#options.handlers ?? [],
