@@ -1,6 +1,6 @@
 /**
- * The disk port. Appends, reads and bookkeeping are synchronous: a hop through a thread pool costs more than the write
- * into the page cache (measured). Only what waits for the device is asynchronous: `sync`, and reads of cold data.
+ * The disk port. Appends, reads and bookkeeping are synchronous, and on the disk of the system they may block. The logs
+ * of a node use the disk of their DirectoryIo, which has the same interface and keeps that waiting off the event loop.
  *
  * Every method throws (or rejects with) the operating system's error, whose `code` is kept (ENOSPC, EIO, EACCES, ...).
  */
@@ -65,9 +65,7 @@ export interface Disk {
 export interface DiskThreads {
   open(path: string, options?: OpenOptions): Promise<File>
   append(file: File, chunks: readonly Uint8Array[]): Promise<void>
-  writeAt(file: File, position: number, data: Uint8Array): Promise<void>
   truncate(file: File, size: number): Promise<void>
-  renameFile(file: File, to: string): Promise<void>
   close(file: File): Promise<void>
   rename(from: string, to: string): Promise<void>
   /** Creates one folder. Rejects if it exists. */

@@ -165,13 +165,6 @@ export class NodeFile implements SystemFile, EvictableFile {
     this.size = Math.max(this.size, position + data.length)
   }
 
-  writeAtAsync(position: number, data: Uint8Array): Promise<void> {
-    return this.#holding(async descriptor => {
-      await writeOffLoop(descriptor, [data], position)
-      this.size = Math.max(this.size, position + data.length)
-    })
-  }
-
   truncate(size: number): void {
     fs.ftruncateSync(this.#use(), size)
     this.size = size
@@ -199,14 +192,6 @@ export class NodeFile implements SystemFile, EvictableFile {
     this.#table.steps.beforeChange(to)
     fs.renameSync(this.path, to)
     this.path = to
-  }
-
-  renameAsync(to: string): Promise<void> {
-    // The descriptor is held so that no read has to open the file while its name changes.
-    return this.#holding(async () => {
-      await offLoop('rename', this.path, to)
-      this.path = to
-    })
   }
 
   close(): void {

@@ -11,9 +11,7 @@ export function nodeThreads(table: FileTable): DiskThreads {
   return {
     open: (path, options = {}) => NodeFile.openAsync(table, path, flagsOf(options)),
     append: (file, chunks) => (file as NodeFile).appendAsync(chunks),
-    writeAt: (file, position, data) => (file as NodeFile).writeAtAsync(position, data),
     truncate: (file, size) => (file as NodeFile).truncateAsync(size),
-    renameFile: (file, to) => (file as NodeFile).renameAsync(to),
     close: file => (file as NodeFile).closeAsync(),
     rename: (from, to) => offLoop('rename', from, to),
     makeDirectory: path => offLoop('mkdir', path, 0o755),

@@ -38,7 +38,7 @@ for (const folder of [`${healthy}/orders-0`, `${stalled}/__cluster_metadata-0`])
   await threads.close(file)
   // A descriptor that was opened on the event loop belongs to the lanes of its directory, too.
   const inline = disk.open(file.path)
-  await threads.writeAt(inline, 0, Buffer.from('x'))
+  await threads.append(inline, [Buffer.from('x')])
   inline.close()
   await disk.replaceFileAsync(`${folder}/small`, Buffer.from('one'))
   assert.equal(readFileSync(`${folder}/small`, 'utf8'), 'one')

@@ -15,9 +15,7 @@ export function simThreads(disk: Disk, wait: (path: string) => Promise<void>): D
   return {
     open: (path, options) => later(path, () => disk.open(path, options)),
     append: (file, chunks) => later(file.path, () => file.append(chunks)),
-    writeAt: (file, position, data) => later(file.path, () => file.writeAt(position, data)),
     truncate: (file, size) => later(file.path, () => file.truncate(size)),
-    renameFile: (file, to) => later(to, () => file.rename(to)),
     close: file => later(file.path, () => file.close()),
     rename: (from, to) => later(to, () => disk.rename(from, to)),
     makeDirectory: path => later(path, () => makeDirectory(path)),
