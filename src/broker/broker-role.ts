@@ -18,7 +18,7 @@ import { registeredFeatures } from '../metadata/supported-features.js'
 import type { ControllerChannel, LocalRequests } from '../peers/controller-channel.js'
 import type { Forwarder } from '../peers/forwarder.js'
 import type { RaftDriver } from '../raft/driver.js'
-import type { ClusterLink } from '../replication/cluster-link.js'
+import type { StallLink } from '../replication/cluster-link.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
 import { Standings } from '../replication/health/standings.js'
 import { ReplicaManager } from '../replication/replica-manager.js'
@@ -325,12 +325,13 @@ export class BrokerRole {
     })
   }
 
-  #makeStalls(): ClusterLink['stalls'] {
+  #makeStalls(): StallLink {
     const { config, directories, watches, quorum } = this.#parts
-    if (config.get('log.dir.stall.timeout.ms') === 0) return undefined
+    // Even if it is off, the replicas that an earlier process has handed over must return.
+    const isOff = config.get('log.dir.stall.timeout.ms') === 0
     const standings = new Standings({
       ...directories,
-      stalledAt: directory => watches.stalledAt(directory),
+      stalledAt: directory => (isOff ? Infinity : watches.stalledAt(directory)),
       metadataWaitsForDisk: () => quorum.waitsForDisk,
       sessionTimeoutMs: config.get('broker.session.timeout.ms'),
     })

@@ -17,11 +17,11 @@ export interface ClusterLink {
   /** The listener of other brokers to connect to (`inter.broker.listener.name`), in capitals. */
   readonly interBrokerListener: string
   /** Without it, the replicas of a stalled log directory are not handed over. */
-  readonly stalls?:
-    | {
-        readonly standings: Standings<LogDirectory>
-        /** Sets whether the broker asks to be fenced. */
-        readonly withdraw: (isWithdrawn: boolean) => void
-      }
-    | undefined
+  readonly stalls?: StallLink
+}
+
+export interface StallLink {
+  readonly standings: Standings<LogDirectory>
+  /** Sets whether the broker asks to be fenced. */
+  readonly withdraw: (isWithdrawn: boolean) => void
 }

@@ -6,12 +6,11 @@ import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Clock, Logger } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
-import type { ClusterLink } from './cluster-link.js'
+import type { ClusterLink, StallLink } from './cluster-link.js'
 import { DirectoryReporter } from './directory-reporter.js'
 import { FetcherManager } from './follower/fetcher-manager.js'
 import { HandOver, type HandOverActions } from './health/hand-over.js'
 import { electPreferred } from './health/preferred-elections.js'
-import type { Standings } from './health/standings.js'
 import { IsrManager } from './isr-manager.js'
 import type { Partition } from './partition.js'
 import { guard } from './replica-placement.js'
@@ -82,14 +81,10 @@ export class ClusterReplication {
     this.isrManager = new IsrManager({ nodeId, brokerEpoch, controller, clock, logger, onSettled })
     this.#reporter = new DirectoryReporter({ nodeId, brokerEpoch, controller, clock, logger })
     const { stalls } = cluster
-    this.handOver = stalls === undefined ? null : this.#makeHandOver(parts, stalls.standings, stalls.withdraw)
+    this.handOver = stalls === undefined ? null : this.#makeHandOver(parts, stalls)
   }
 
-  #makeHandOver(
-    parts: ClusterReplicationParts,
-    standings: Standings<LogDirectory>,
-    withdraw: HandOverActions['withdraw'],
-  ): HandOver {
+  #makeHandOver(parts: ClusterReplicationParts, { standings, withdraw }: StallLink): HandOver {
     const { clock, logger, turn, cluster, onResigned } = parts
     const actions: HandOverActions = {
       mark: ({ topic, index }, done) =>

@@ -129,8 +129,9 @@ export class DirectoryHealth {
     if (hasWaited && (kind === 'sync' || kind === 'probe')) this.#progressAt = this.#counted
     if (kind === 'probe') this.#isChecked = !this.#isIdle
     if (kind !== 'write' || !this.#isIdle) return false
+    // The directory is idle again at the next tick, unless more records follow.
     this.#isIdle = false
-    this.#usedAt = now
+    this.#nextProbeAt = now + IDLE_TICK_MS
     this.deadline = Math.min(this.deadline, now + TICK_MS)
     return true
   }

@@ -68,6 +68,7 @@ export class DirectoryWatch {
     this.times[kind].add(elapsedMs)
     if (directory.io.isSlow && !this.#isSlow) this.#health.onBlocked(elapsedMs)
     if (this.#health.onCompleted(kind, elapsedMs, clock.now())) {
+      this.#bytesAppended = directory.bytesAppended
       void directory.io.probe()
       this.#arm()
     }

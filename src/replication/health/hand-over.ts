@@ -143,7 +143,7 @@ export class HandOver {
       if (partition.isRemoved || partition.leaderEpoch > epoch) this.#resigned.delete(partition)
     }
     const round: Round = { left: 0, returned: 0, staying: 0, electing: [], resuming: [] }
-    for (const partition of standings.isChanging ? this.#parts.partitions() : [...this.#absences.keys()]) {
+    for (const partition of standings.isAnyOut ? this.#parts.partitions() : [...this.#absences.keys()]) {
       const image = metadata.topics.partitionById(partition.topic.id, partition.index)
       if (image === undefined || !image.replicas.includes(nodeId)) continue
       this.#checkOne(partition, { nodeId, cluster: metadata.cluster, image, config: partition.config }, round)

@@ -57,6 +57,10 @@ export class Standings<Directory extends { readonly offline: Error | null }> {
     return this.#isMetadataStalled || this.#parts.data.some(directory => this.of(directory) !== 'in')
   }
 
+  get isAnyOut(): boolean {
+    return this.#parts.data.some(directory => this.of(directory) === 'out')
+  }
+
   of(directory: Directory): Standing {
     const until = this.#holds.get(directory)?.until ?? -Infinity
     if (until === Infinity) return 'out'

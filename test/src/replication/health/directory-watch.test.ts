@@ -75,8 +75,8 @@ test('an idle directory is probed once a second, and queues appends until a fres
   assert.deepEqual([device.probes, io.isSlow], [7, true])
   await clock.advance(1)
   assert.equal(io.isSlow, false)
-  await clock.advance(300)
-  assert.equal(io.isSlow, true)
+  await clock.advance(500)
+  assert.deepEqual([device.probes, io.isSlow], [7, true])
 })
 
 test('a device that stands still makes appends queue within 150 ms, is stalled at the limit, and recovers', async () => {

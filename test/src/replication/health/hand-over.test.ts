@@ -33,6 +33,8 @@ for (const mode of ['queued', 'adaptive']) {
     const states = () => ['led', 'healthy', 'followed'].map(topic => cluster.state(topic)).join(' | ')
     await cluster.clock.advance(12_000)
     assert.deepEqual([states(), cluster.isFenced(1)], ['2: 2,3 | 1: 1,2,3 | 2: 2,3', false])
+    const { fetchers } = one.broker.parts!.broker!.replicas.cluster!
+    assert.deepEqual([...fetchers.fetchers()], [], 'a Kafka leader would add a replica that fetches to the ISR')
     one.recover()
     const tookMs = await cluster.until(() => states() === '1: 1,2,3 | 1: 1,2,3 | 2: 1,2,3', 8000)
     assert.ok(tookMs > 5000, 'the directory is held back')

@@ -21,7 +21,7 @@ import { batchOf } from '../../handlers/replica-support.js'
 
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 const PORT = 9092
-const STEP_MS = 20
+const STEP_MS = 50
 
 /** A broker and controller whose log directories can stall. */
 class StallingNode {
