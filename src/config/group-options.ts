@@ -27,7 +27,7 @@ export const groupOptions = {
   'consumer.assignor.offload.enable': boolean(
     true,
     'Computes the assignments of this consumer group in the background.',
-    { importance: 'MEDIUM', internal: true, synonyms: ['group.consumer.assignor.offload.enable'], acts: false },
+    { importance: 'MEDIUM', internal: true, synonyms: ['group.consumer.assignor.offload.enable'], acts: true },
   ),
   'share.session.timeout.ms': int(
     45_000,
@@ -87,7 +87,7 @@ export const groupOptions = {
     importance: 'MEDIUM',
     internal: true,
     synonyms: ['group.share.assignor.offload.enable'],
-    acts: false,
+    acts: true,
   }),
   'streams.session.timeout.ms': int(
     45_000,
@@ -125,7 +125,7 @@ export const groupOptions = {
   'streams.assignor.offload.enable': boolean(
     true,
     'Computes the assignments of this streams group in the background.',
-    { importance: 'MEDIUM', internal: true, synonyms: ['group.streams.assignor.offload.enable'], acts: false },
+    { importance: 'MEDIUM', internal: true, synonyms: ['group.streams.assignor.offload.enable'], acts: true },
   ),
   'streams.task.offset.interval.ms': int(60_000, 'How often members report the offsets of their tasks.', {
     rule: atLeast(1),

@@ -171,7 +171,7 @@ export const groupsOptions = {
   'group.consumer.assignor.offload.enable': boolean(
     true,
     'Computes assignments of consumer groups in the background.',
-    { importance: 'MEDIUM', mode: 'cluster-wide', internal: true, acts: false },
+    { importance: 'MEDIUM', mode: 'cluster-wide', internal: true, acts: true },
   ),
   'group.consumer.regex.refresh.interval.ms': int(
     600_000,

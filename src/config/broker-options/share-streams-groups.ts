@@ -68,7 +68,7 @@ export const shareStreamsGroupsOptions = {
     importance: 'MEDIUM',
     mode: 'cluster-wide',
     internal: true,
-    acts: false,
+    acts: true,
   }),
   'group.share.initialize.retry.interval.ms': int(
     30_000,
@@ -164,7 +164,7 @@ export const shareStreamsGroupsOptions = {
     importance: 'MEDIUM',
     mode: 'cluster-wide',
     internal: true,
-    acts: false,
+    acts: true,
   }),
   'group.streams.task.offset.interval.ms': int(
     60_000,

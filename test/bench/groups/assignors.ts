@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { NO_ASSIGNMENT } from '#src/coordinator/group/assignors/assignment.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
+import { completed } from '#src/coordinator/group/assignors/work.js'
 import {
   assignedMembers,
   type Case,
@@ -61,7 +62,7 @@ function taskSteps(random: SeededRandom): Steps {
     assigned: { active: NO_ASSIGNMENT, standby: NO_ASSIGNMENT },
   }))
   const group = { members, subtopologies, standbyReplicas: 1 }
-  const targets = assignStickyTasks({ ...group, members: members.slice(1) })
+  const targets = completed(assignStickyTasks({ ...group, members: members.slice(1) }))
   const assigned = members.map(member => {
     const target = targets.get(member.memberId)
     return { ...member, target, assigned: target ?? member.assigned }

@@ -10,6 +10,7 @@ import type {
   TaskGroup,
 } from '#src/coordinator/group/assignors/types.js'
 import { assignUniform } from '#src/coordinator/group/assignors/uniform.js'
+import { completed } from '#src/coordinator/group/assignors/work.js'
 
 const ASSIGNORS = { uniform: assignUniform, range: assignRange, simple: assignSimple }
 
@@ -51,7 +52,7 @@ export function groupOf(
 
 /** The members after they have reached their new targets. */
 export function assignedMembers({ assignor, group }: PartitionCase): AssignorMember[] {
-  const targets = ASSIGNORS[assignor](group)
+  const targets = completed(ASSIGNORS[assignor](group))
   return group.members.map(member => ({ ...member, assignment: targets.get(member.memberId)! }))
 }
 
@@ -79,7 +80,10 @@ export function tableAfter({ capacity, operations }: TableCase): HashTable<numbe
 /** Ottla's result: the targets that are not the same object as before, or the keys of a table. */
 export function resultOf(input: Case): unknown[] {
   if ('operations' in input) return tableAfter(input).keys()
-  const targets = input.assignor === 'sticky' ? assignStickyTasks(input.group) : ASSIGNORS[input.assignor](input.group)
+  const targets =
+    input.assignor === 'sticky'
+      ? completed(assignStickyTasks(input.group))
+      : completed(ASSIGNORS[input.assignor](input.group))
   const earlier = new Map(
     input.group.members.map(one => [one.memberId, 'assignment' in one ? one.assignment : one.target]),
   )

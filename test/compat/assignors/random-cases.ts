@@ -7,6 +7,7 @@ import type {
   Membership,
   TaskMember,
 } from '#src/coordinator/group/assignors/types.js'
+import { completed } from '#src/coordinator/group/assignors/work.js'
 import type { SeededRandom } from '../../support/random.js'
 import {
   assignedMembers,
@@ -158,7 +159,7 @@ export function* taskHistory(random: SeededRandom): Generator<TaskCase> {
     members = membership.members.map(member => ({ ...member, taskOffsets: randomOffsets(random, subtopologies) }))
     const group = { ...membership, members, subtopologies, standbyReplicas }
     yield { assignor: 'sticky', group }
-    const targets = assignStickyTasks(group)
+    const targets = completed(assignStickyTasks(group))
     members = members.map(member => {
       const target = targets.get(member.memberId)!
       return { ...member, target, assigned: random.below(8) === 0 ? member.assigned : target }

@@ -1,8 +1,9 @@
 /** The target of one member while an assignor changes it. The earlier target is copied at the first change. */
-import { sameAssignment } from './assignment.js'
+import { sameAssignment, stepsOf } from './assignment.js'
 import { storedPartitions, storedTopicIds } from './input-order.js'
 import { copiedSet, HashTable, INTEGERS, tableOf, UUIDS } from './java/hash-table.js'
 import type { Assignment, AssignorMember, GroupAssignment } from './types.js'
+import type { Work } from './work.js'
 
 interface Copy {
   readonly topicIds: HashTable<string>
@@ -63,8 +64,12 @@ export class Draft {
   }
 }
 
-export function finishAll(drafts: readonly Draft[]): GroupAssignment {
+export function* finishAll(drafts: readonly Draft[]): Work<GroupAssignment> {
   const targets = new Map<string, Assignment>()
-  for (const draft of drafts) targets.set(draft.member.memberId, draft.finish())
+  for (const draft of drafts) {
+    const target = draft.finish()
+    targets.set(draft.member.memberId, target)
+    yield target === draft.member.assignment ? 1 : stepsOf(target)
+  }
   return targets
 }

@@ -1,31 +1,39 @@
 /** The order in which Kafka's coordinator presents members, subscriptions and earlier targets to an assignor. */
 import { javaHash, timelineMapOrder } from '../../../base/java-order.js'
-import { copiedSet, INTEGERS, type KeyType, STRINGS, tableOf, UUIDS } from './java/hash-table.js'
+import { copiedSet, HashTable, INTEGERS, type KeyType, STRINGS, tableOf, UUIDS } from './java/hash-table.js'
 import type { Assignment, AssignorGroup, AssignorMember, AssignorTopic, Membership } from './types.js'
+import type { Work } from './work.js'
 
 export const TOPICS: KeyType<AssignorTopic> = {
   hash: topic => UUIDS.hash(topic.id),
   compare: (a, b) => UUIDS.compare(a.id, b.id),
 }
 
+const MEMBERS: KeyType<{ readonly memberId: string }> = {
+  hash: member => javaHash(member.memberId),
+  compare: (a, b) => STRINGS.compare(a.memberId, b.memberId),
+}
+
 /** The order of a HashMap by member id to which the members were added one by one. */
 export function hashedByMemberId<M extends { readonly memberId: string }>(members: readonly M[]): M[] {
-  const type: KeyType<M> = {
-    hash: member => javaHash(member.memberId),
-    compare: (a, b) => STRINGS.compare(a.memberId, b.memberId),
-  }
-  return tableOf(type, members).keys()
+  return tableOf<M>(MEMBERS, members).keys()
 }
 
 /** Kafka copies the stored members from a TimelineHashMap into a HashMap, and then adds the joining member. */
-export function orderedMembers<M extends { readonly memberId: string }>(group: Membership<M>): M[] {
+export function* orderedMembers<M extends { readonly memberId: string }>(group: Membership<M>): Work<M[]> {
   const joining = group.members.find(member => member.memberId === group.joiningMemberId)
   const stored = group.members.filter(member => member !== joining)
   // Each member is written at least twice, and a TimelineHashMap makes room for one more even if it replaces an entry.
   const sizeMax = Math.max(stored.length, group.memberCountMax ?? 0) + 1
   const members = timelineMapOrder(stored, member => javaHash(member.memberId), sizeMax)
   if (joining !== undefined) members.push(joining)
-  return hashedByMemberId(members)
+  yield members.length
+  const table = new HashTable<M>(MEMBERS)
+  for (const member of members) {
+    table.add(member)
+    yield 1
+  }
+  return table.keys()
 }
 
 /** The names of a subscription. The larger of its two sets comes first. */

@@ -1,6 +1,8 @@
 /** The single owner of each partition in a consumer group. Members are known by their index. */
+import { stepsOf } from './assignment.js'
 import type { Draft } from './draft.js'
 import { type SubscribedTopic, subscribes } from './subscriptions.js'
+import type { Work } from './work.js'
 
 export const NO_OWNER = -1
 
@@ -20,13 +22,14 @@ export interface Ownership {
  * Reads the earlier targets and removes topics to which their member does not subscribe. Also removes partitions that
  * do not exist or already have an owner: after a migration, the targets are whatever the classic leader assigned.
  */
-export function keepEarlierOwners(drafts: readonly Draft[], subscribed: Iterable<SubscribedTopic>): Ownership {
+export function* keepEarlierOwners(drafts: readonly Draft[], subscribed: Iterable<SubscribedTopic>): Work<Ownership> {
   const topics = new Map<string, OwnedTopic>()
   for (const topic of subscribed) {
     topics.set(topic.id, { ...topic, owners: new Int32Array(topic.partitionCount).fill(NO_OWNER) })
+    yield 2
   }
   const loads = new Int32Array(drafts.length)
-  drafts.forEach((draft, member) => {
+  for (const [member, draft] of drafts.entries()) {
     for (const [id, partitions] of draft.member.assignment) {
       const topic = topics.get(id)
       if (topic === undefined || (topic.subscribers.length < drafts.length && !subscribes(draft.member, topic.name))) {
@@ -42,6 +45,7 @@ export function keepEarlierOwners(drafts: readonly Draft[], subscribed: Iterable
         }
       }
     }
-  })
+    yield stepsOf(draft.member.assignment) / 4
+  }
   return { drafts, topics, loads }
 }

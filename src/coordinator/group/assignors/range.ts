@@ -2,21 +2,26 @@
  * The `range` assignor: each subscriber gets consecutive partitions of a topic. Topics with the same subscribers and
  * the same number of partitions are divided alike, so that a consumer can join them by key.
  */
-import { sameAssignment } from './assignment.js'
+import { sameAssignment, stepsOf } from './assignment.js'
 import { orderedMembers, orderedNames } from './input-order.js'
 import { capacityFor, STRINGS, tableOf, UUIDS } from './java/hash-table.js'
 import { type SubscribedTopic, subscribedTopics } from './subscriptions.js'
 import type { Assignment, AssignorGroup, AssignorMember, GroupAssignment } from './types.js'
+import type { Work } from './work.js'
 
-export function assignRange(group: AssignorGroup): GroupAssignment {
-  const members = orderedMembers(group)
+export function* assignRange(group: AssignorGroup): Work<GroupAssignment> {
+  const members = yield* orderedMembers(group)
   const result = new Map(members.map(member => [member.memberId, member.assignment]))
   if (members.length === 0) return result
+  yield members.length
   members.sort(staticFirst)
-  const topics = subscribedTopics(group, members)
+  yield members.length
+  const topics = yield* subscribedTopics(group, members)
   const topicsOf = (names: string[]) => names.map(name => topics.get(name)).filter(topic => topic !== undefined)
   const targets = members.map(() => new Map<string, Set<number>>())
-  for (const topic of group.homogeneous ? topicsOf(orderedNames(members[0]!)) : topics.values()) divide(topic, targets)
+  for (const topic of group.homogeneous ? topicsOf(orderedNames(members[0]!)) : topics.values()) {
+    yield* divide(topic, targets)
+  }
 
   const inRecordOrder = (target: Assignment, member: AssignorMember): Assignment => {
     if (target.size <= 1) return target
@@ -27,10 +32,11 @@ export function assignRange(group: AssignorGroup): GroupAssignment {
       .filter(id => target.has(id))
     return hashed(target, ids, names.length)
   }
-  members.forEach((member, index) => {
+  for (const [index, member] of members.entries()) {
     const target = targets[index]!
     if (!sameAssignment(target, member.assignment)) result.set(member.memberId, inRecordOrder(target, member))
-  })
+    yield stepsOf(target) + (group.homogeneous ? 0 : member.topicNames.size + (member.regexTopicNames?.size ?? 0))
+  }
   return result
 }
 
@@ -42,12 +48,16 @@ function staticFirst(a: AssignorMember, b: AssignorMember): number {
   )
 }
 
-function divide({ id, partitionCount, subscribers }: SubscribedTopic, targets: Map<string, Set<number>>[]): void {
+function* divide(
+  { id, partitionCount, subscribers }: SubscribedTopic,
+  targets: Map<string, Set<number>>[],
+): Work<void> {
   for (let position = 0, next = 0; next < partitionCount; position++) {
     const end = next + Math.ceil((partitionCount - next) / (subscribers.length - position))
     const partitions = new Set<number>()
     while (next < end) partitions.add(next++)
     targets[subscribers[position]!]!.set(id, partitions)
+    yield 1 + partitions.size / 4
   }
 }
 

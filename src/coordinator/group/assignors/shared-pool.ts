@@ -2,6 +2,7 @@
 import type { Draft } from './draft.js'
 import { storedPartitions } from './input-order.js'
 import { capacityFor, HashTable, INTEGERS, type KeyType, STRINGS, tableOf } from './java/hash-table.js'
+import type { Work } from './work.js'
 
 export interface PoolTopic {
   readonly id: string
@@ -48,7 +49,7 @@ export class SharedPool {
   }
 
   /** Notes the partitions of a topic in the earlier target of a member. */
-  keep(member: number, topic: PoolTopic): void {
+  *keep(member: number, topic: PoolTopic): Work<void> {
     const earlier = this.#drafts[member]!.member.assignment.get(topic.id)!
     const held = this.#held.get(member) ?? []
     this.#held.set(member, held)
@@ -59,26 +60,38 @@ export class SharedPool {
       partition.holders.add(member)
       this.#holders.addFirst(member)
       held.push(partition)
+      yield 3
     }
   }
 
-  balance(): void {
+  *balance(): Work<void> {
+    yield this.#missing.size / 2
     for (const member of this.#holders.keys()) {
       const excess = -this.#missing.get(member)!
       if (excess <= 0) continue
       const held = tableOf(PARTITIONS, this.#held.get(member)!).keys()
-      for (const partition of held.slice(0, excess)) this.#revoke(member, partition)
+      for (const partition of held.slice(0, excess)) {
+        this.#revoke(member, partition)
+        yield 1
+      }
+      yield 3 * held.length
     }
     for (const partition of this.#partitions.keys()) {
       const excess = partition.holders!.size - this.#membersPerPartition
       if (excess > 0) for (const member of partition.holders!.keys().slice(0, excess)) this.#revoke(member, partition)
+      yield excess > 0 ? 2 * excess : 0.25
     }
-    for (const topic of this.#topics.keys()) for (const index of topic.partitions) this.#include(topic, index)
-    this.#deal()
+    for (const topic of this.#topics.keys()) {
+      for (const index of topic.partitions) {
+        this.#include(topic, index)
+        yield 1
+      }
+    }
+    yield* this.#deal()
   }
 
   /** Deals partitions in rounds to the members below their quota. Ends after a round in which no member took one. */
-  #deal(): void {
+  *#deal(): Work<void> {
     let round = [...this.#missing.keys()].filter(member => this.#missing.get(member)! > 0)
     let position = 0
     let dealt = false
@@ -97,6 +110,7 @@ export class SharedPool {
         if (this.#drafts[member]!.add(topic.id, index)) this.#addMissing(member, -1)
         vacancies--
         dealt = true
+        yield 3
       }
     }
   }

@@ -9,15 +9,16 @@ import { HashTable } from './java/hash-table.js'
 import { type PoolTopic, SharedPool } from './shared-pool.js'
 import { type SubscribedTopic, subscribedTopics } from './subscriptions.js'
 import type { AssignorTopic, GroupAssignment, ShareAssignorGroup } from './types.js'
+import type { Work } from './work.js'
 
-export function assignSimple(group: ShareAssignorGroup): GroupAssignment {
-  const members = orderedMembers(group)
+export function* assignSimple(group: ShareAssignorGroup): Work<GroupAssignment> {
+  const members = yield* orderedMembers(group)
   if (members.length === 0) return new Map()
   const drafts = members.map(member => new Draft(member))
-  const topics = subscribedTopics(group, members)
-  if (group.homogeneous || topics.size === 0) shareAllTopics(group, drafts)
-  else shareEachTopic(group, drafts, topics)
-  return finishAll(drafts)
+  const topics = yield* subscribedTopics(group, members)
+  if (group.homogeneous || topics.size === 0) yield* shareAllTopics(group, drafts)
+  else yield* shareEachTopic(group, drafts, topics)
+  return yield* finishAll(drafts)
 }
 
 function poolTopic(group: ShareAssignorGroup, { id, partitionCount }: AssignorTopic, baseHash: number): PoolTopic {
@@ -29,28 +30,29 @@ function poolTopic(group: ShareAssignorGroup, { id, partitionCount }: AssignorTo
   return { id, partitions, baseHash }
 }
 
-function shareAllTopics(group: ShareAssignorGroup, drafts: readonly Draft[]): void {
+function* shareAllTopics(group: ShareAssignorGroup, drafts: readonly Draft[]): Work<void> {
   const topics = new Map<string, PoolTopic>()
   for (const topic of existingTopics(group, orderedNames(drafts[0]!.member))) {
     topics.set(topic.id, poolTopic(group, topic, Math.imul(31, uuidHash(topic.id))))
+    yield 1 + topic.partitionCount / 8
   }
   const pool = new SharedPool([...topics.values()], [...drafts.keys()], drafts)
-  drafts.forEach((draft, member) => {
+  for (const [member, draft] of drafts.entries()) {
     for (const id of storedTopicIds(draft.member.assignment)) {
       const topic = topics.get(id)
       if (topic === undefined) draft.removeTopic(id)
-      else pool.keep(member, topic)
+      else yield* pool.keep(member, topic)
     }
-  })
-  pool.balance()
+  }
+  yield* pool.balance()
 }
 
 /** As in Kafka, a topic without subscribers stays in the targets. Reconciliation filters by subscription. */
-function shareEachTopic(
+function* shareEachTopic(
   group: ShareAssignorGroup,
   drafts: readonly Draft[],
   topics: ReadonlyMap<string, SubscribedTopic>,
-): void {
+): Work<void> {
   const holders = new Map<string, number[]>()
   const firstSubscribers = new Set<number>()
   for (const { id, subscribers } of topics.values()) {
@@ -58,15 +60,17 @@ function shareEachTopic(
     firstSubscribers.add(subscribers[0]!)
   }
   const order = new HashTable<SubscribedTopic>(TOPICS)
-  drafts.forEach(({ member }, index) => {
+  for (const [index, { member }] of drafts.entries()) {
     for (const id of member.assignment.keys()) holders.get(id)?.push(index)
-    if (!firstSubscribers.has(index)) return
+    yield member.assignment.size / 4
+    if (!firstSubscribers.has(index)) continue
     for (const name of orderedNames(member)) if (topics.has(name)) order.add(topics.get(name)!)
-  })
+    yield member.topicNames.size
+  }
   for (const subscribed of order.keys()) {
     const topic = poolTopic(group, subscribed, 0)
     const pool = new SharedPool([topic], subscribed.subscribers, drafts)
-    for (const member of holders.get(topic.id)!) pool.keep(member, topic)
-    pool.balance()
+    for (const member of holders.get(topic.id)!) yield* pool.keep(member, topic)
+    yield* pool.balance()
   }
 }

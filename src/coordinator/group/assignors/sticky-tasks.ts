@@ -7,6 +7,7 @@ import { hashedByMemberId, orderedMembers } from './input-order.js'
 import { HashTable, STRINGS } from './java/hash-table.js'
 import { LoadQueue } from './java/load-queue.js'
 import type { Assignment, TaskGroup, TaskMember, Tasks } from './types.js'
+import type { Work } from './work.js'
 
 type Role = 'active' | 'standby'
 
@@ -71,35 +72,42 @@ class Quota {
 /** The quota for standbys counts the active tasks, too. */
 type Quotas = Readonly<Record<Role, Quota>>
 
-export function assignStickyTasks(group: TaskGroup): ReadonlyMap<string, Tasks> {
+export function* assignStickyTasks(group: TaskGroup): Work<ReadonlyMap<string, Tasks>> {
   if (group.members.length === 0) return new Map()
-  const { threads, instances } = threadsOf(orderedMembers(group))
-  const tasks = tasksOf(group, threads)
+  const { threads, instances } = yield* threadsOf(yield* orderedMembers(group))
+  const tasks = yield* tasksOf(group, threads)
   const stateful = tasks.filter(task => task.stateful)
   const quotas = {
     active: new Quota(tasks.length, threads.length),
     standby: new Quota(tasks.length + stateful.length * group.standbyReplicas, threads.length),
   }
-  assignActive(tasks, instances, quotas)
-  if (group.standbyReplicas > 0) assignStandbys(stateful, instances, quotas, group.standbyReplicas + 1)
-  return new Map(threads.map(thread => [thread.memberId, targetOf(thread)]))
+  yield* assignActive(tasks, instances, quotas)
+  if (group.standbyReplicas > 0) yield* assignStandbys(stateful, instances, quotas, group.standbyReplicas + 1)
+  const targets = new Map<string, Tasks>()
+  for (const thread of threads) {
+    targets.set(thread.memberId, targetOf(thread))
+    yield 2 + 2 * thread.load
+  }
+  return targets
 }
 
-function threadsOf(members: readonly TaskMember[]): { threads: Thread[]; instances: Instance[] } {
+function* threadsOf(members: readonly TaskMember[]): Work<{ threads: Thread[]; instances: Instance[] }> {
   const instances = new Map<string, Instance>()
   const processIds = new HashTable(STRINGS, members.length)
-  const threads = members.map(member => {
+  const threads: Thread[] = []
+  for (const member of members) {
     const instance = instances.get(member.processId) ?? { threads: [], taskCount: 0, load: 0, queue: undefined }
     instances.set(member.processId, instance)
     processIds.addFirst(member.processId)
     const thread: Thread = { memberId: member.memberId, member, instance, load: 0, active: [], standby: [] }
     instance.threads.push(thread)
-    return thread
-  })
+    threads.push(thread)
+    yield 2
+  }
   return { threads, instances: processIds.keys().map(id => instances.get(id)!) }
 }
 
-function tasksOf(group: TaskGroup, threads: readonly Thread[]): Task[] {
+function* tasksOf(group: TaskGroup, threads: readonly Thread[]): Work<Task[]> {
   const tasks: Task[] = []
   const bySubtopology = new Map<string, Task[]>()
   for (const { id, taskCount, stateful } of [...group.subtopologies].sort((a, b) => STRINGS.compare(a.id, b.id))) {
@@ -115,62 +123,93 @@ function tasksOf(group: TaskGroup, threads: readonly Thread[]): Task[] {
         stateHolders: [],
         instances: [],
       })
+      yield 1
     }
     bySubtopology.set(id, tasks.slice(start))
   }
-  for (const thread of threads) noteState(thread, bySubtopology)
+  for (const thread of threads) yield* noteState(thread, bySubtopology)
   for (const { stateHolders } of tasks) {
-    if (stateHolders.length > 1)
-      stateHolders.sort((a, b) => Number(b.standby) - Number(a.standby) || b.offset - a.offset)
+    if (stateHolders.length <= 1) continue
+    stateHolders.sort((a, b) => Number(b.standby) - Number(a.standby) || b.offset - a.offset)
+    yield stateHolders.length
   }
   return tasks
 }
 
 /** Ignores tasks that the topology does not have. */
-function noteState(thread: Thread, tasks: ReadonlyMap<string, readonly Task[]>): void {
+function* noteState(thread: Thread, tasks: ReadonlyMap<string, readonly Task[]>): Work<void> {
   const { assigned, taskOffsets } = thread.member
   for (const [id, partitions] of assigned.active) {
     for (const partition of partitions) {
       const task = tasks.get(id)?.[partition]
       if (task !== undefined) task.earlierActive = thread
     }
+    yield partitions.size / 2
   }
   for (const [id, partitions] of assigned.standby) {
     for (const partition of partitions) {
       const offset = taskOffsets?.get(id)?.get(partition) ?? 0
       tasks.get(id)?.[partition]?.stateHolders.push({ thread, standby: true, offset })
     }
+    yield partitions.size
   }
   for (const [id, offsets] of taskOffsets ?? []) {
     for (const [partition, offset] of offsets) {
       if (assigned.standby.get(id)?.has(partition)) continue
       tasks.get(id)?.[partition]?.stateHolders.push({ thread, standby: false, offset })
     }
+    yield offsets.size
   }
 }
 
 /** Sorts tasks by partition, so that a member with too many tasks keeps some of each subtopology. */
-function byPartition(tasks: readonly Task[]): Task[] {
-  return [...tasks].sort((a, b) => a.partition - b.partition)
+function* byPartition(tasks: readonly Task[]): Work<Task[]> {
+  const buckets: Task[][] = []
+  for (const task of tasks) {
+    // Each subtopology has its tasks in ascending order, so the list of buckets has no holes.
+    if (task.partition === buckets.length) buckets.push([task])
+    else buckets[task.partition]!.push(task)
+    yield 0.25
+  }
+  const sorted: Task[] = []
+  for (const bucket of buckets) for (const task of bucket) sorted.push(task)
+  return sorted
 }
 
-function assignActive(tasks: readonly Task[], instances: readonly Instance[], quotas: Quotas): void {
-  const moving = byPartition(tasks).filter(task => !offer(task, 'active', task.earlierActive, quotas))
-  for (const task of moving) offer(task, 'active', bestStateHolder(task), quotas)
+function* assignActive(tasks: readonly Task[], instances: readonly Instance[], quotas: Quotas): Work<void> {
+  const moving: Task[] = []
+  for (const task of yield* byPartition(tasks)) {
+    if (!offer(task, 'active', task.earlierActive, quotas)) moving.push(task)
+    yield 1
+  }
+  for (const task of moving) {
+    offer(task, 'active', bestStateHolder(task), quotas)
+    yield (1 + task.stateHolders.length) / 4
+  }
   const queue = new LoadQueue(instances)
-  for (const task of tasks) if (task.instances.length === 0) giveToLeastLoaded(task, 'active', queue, quotas)
+  for (const task of tasks) {
+    if (task.instances.length > 0) continue
+    giveToLeastLoaded(task, 'active', queue, quotas)
+    yield 3
+  }
 }
 
-function assignStandbys(tasks: readonly Task[], instances: readonly Instance[], quotas: Quotas, copies: number): void {
-  for (const task of byPartition(tasks).reverse()) {
+function* assignStandbys(
+  tasks: readonly Task[],
+  instances: readonly Instance[],
+  quotas: Quotas,
+  copies: number,
+): Work<void> {
+  for (const task of (yield* byPartition(tasks)).reverse()) {
     while (task.instances.length < copies) {
+      yield 1 + task.stateHolders.length / 4
       if (offer(task, 'standby', task.earlierActive, quotas)) continue
       if (!offer(task, 'standby', bestStateHolder(task), quotas)) break
     }
   }
   const queue = new LoadQueue(instances)
   for (const task of [...tasks].reverse()) {
-    while (task.instances.length < copies) if (!giveToLeastLoaded(task, 'standby', queue, quotas)) break
+    while (task.instances.length < copies && giveToLeastLoaded(task, 'standby', queue, quotas)) yield 3
   }
 }
 

@@ -1,5 +1,6 @@
 /** Who subscribes to which topic. Members are known by their index. */
 import type { AssignorGroup, AssignorMember, AssignorTopic } from './types.js'
+import type { Work } from './work.js'
 
 export interface SubscribedTopic extends AssignorTopic {
   readonly name: string
@@ -12,10 +13,10 @@ export function subscribes(member: AssignorMember, name: string): boolean {
 }
 
 /** The existing topics with subscribers, by name. In a homogeneous group, only the first member is read. */
-export function subscribedTopics(
+export function* subscribedTopics(
   group: AssignorGroup,
   members: readonly AssignorMember[],
-): Map<string, SubscribedTopic> {
+): Work<Map<string, SubscribedTopic>> {
   const subscribersByName = new Map<string, number[]>()
   const add = (name: string, index: number) => {
     const subscribers = subscribersByName.get(name)
@@ -25,6 +26,7 @@ export function subscribedTopics(
   for (const [index, { topicNames, regexTopicNames }] of members.entries()) {
     for (const name of topicNames) add(name, index)
     for (const name of regexTopicNames ?? []) if (!topicNames.has(name)) add(name, index)
+    yield (topicNames.size + (regexTopicNames?.size ?? 0)) / 8
     if (group.homogeneous) break
   }
   const all = group.homogeneous ? members.map((_, index) => index) : undefined
@@ -33,6 +35,7 @@ export function subscribedTopics(
     const topic = group.topic(name)
     if (topic === undefined) continue
     topics.set(name, { name, id: topic.id, partitionCount: topic.partitionCount, subscribers: all ?? subscribers })
+    yield 1
   }
   return topics
 }

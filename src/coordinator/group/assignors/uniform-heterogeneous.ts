@@ -5,10 +5,11 @@
 import { compareUuids } from '../../../base/java-order.js'
 import { capacityFor } from './java/hash-table.js'
 import { NO_OWNER, type OwnedTopic, type Ownership } from './ownership.js'
+import type { Work } from './work.js'
 
 const ROUNDS_MAX = 16
 
-export function balanceByTopic(ownership: Ownership): void {
+export function* balanceByTopic(ownership: Ownership): Work<void> {
   // Topics that load their subscribers most come first, so that the later topics can even out the loads.
   const topics = [...ownership.topics.values()].sort(
     (a, b) =>
@@ -19,14 +20,17 @@ export function balanceByTopic(ownership: Ownership): void {
   for (const topic of topics) {
     if (!topic.owners.includes(NO_OWNER)) continue
     const receivers = new Receivers(sortedByLoad(topic.subscribers, ownership.loads), ownership.loads)
-    topic.owners.forEach((owner, partition) => {
-      if (owner === NO_OWNER) move(ownership, topic, partition, receivers.next())
-    })
+    yield topic.subscribers.length / 8
+    for (let partition = 0; partition < topic.owners.length; partition++) {
+      if (topic.owners[partition] !== NO_OWNER) continue
+      move(ownership, topic, partition, receivers.next())
+      yield 2
+    }
   }
   const shared = topics.filter(topic => topic.subscribers.length > 1)
   let settled = 0
   for (let step = 0; step < ROUNDS_MAX * shared.length && settled < shared.length; step++) {
-    settled = balance(ownership, shared[step % shared.length]!) ? 1 : settled + 1
+    settled = (yield* balance(ownership, shared[step % shared.length]!)) ? 1 : settled + 1
   }
 }
 
@@ -59,7 +63,8 @@ function move({ drafts, loads }: Ownership, topic: OwnedTopic, partition: number
 }
 
 /** Returns whether a partition moved. */
-function balance(ownership: Ownership, topic: OwnedTopic): boolean {
+function* balance(ownership: Ownership, topic: OwnedTopic): Work<boolean> {
+  yield (topic.owners.length + topic.subscribers.length) / 8
   const { loads } = ownership
   const most = topic.owners.reduce((load, owner) => Math.max(load, loads[owner]!), 0)
   if (topic.subscribers.every(member => most - loads[member]! <= 1)) return false
@@ -79,6 +84,7 @@ function balance(ownership: Ownership, topic: OwnedTopic): boolean {
     if (donors.level - receivers.level <= 1) break
     move(ownership, topic, partition, receiver)
     moved = true
+    yield 4
   }
   return moved
 }

@@ -13,35 +13,38 @@ import { keepEarlierOwners, NO_OWNER, type Ownership } from './ownership.js'
 import { subscribedTopics } from './subscriptions.js'
 import type { AssignorGroup, GroupAssignment } from './types.js'
 import { balanceByTopic } from './uniform-heterogeneous.js'
+import type { Work } from './work.js'
 
 interface Partition {
   readonly topicId: string
   readonly partition: number
 }
 
-export function assignUniform(group: AssignorGroup): GroupAssignment {
-  const members = orderedMembers(group)
+export function* assignUniform(group: AssignorGroup): Work<GroupAssignment> {
+  const members = yield* orderedMembers(group)
   if (members.length === 0) return new Map()
   const drafts = members.map(member => new Draft(member))
-  const ownership = keepEarlierOwners(drafts, subscribedTopics(group, members).values())
-  if (group.homogeneous) balanceByQuota(ownership, unownedPartitions(group, ownership))
-  else balanceByTopic(ownership)
-  return finishAll(drafts)
+  const ownership = yield* keepEarlierOwners(drafts, (yield* subscribedTopics(group, members)).values())
+  if (group.homogeneous) yield* balanceByQuota(ownership, yield* unownedPartitions(group, ownership))
+  else yield* balanceByTopic(ownership)
+  return yield* finishAll(drafts)
 }
 
-function unownedPartitions(group: AssignorGroup, { drafts, topics }: Ownership): Partition[] {
+function* unownedPartitions(group: AssignorGroup, { drafts, topics }: Ownership): Work<Partition[]> {
   const names = orderedNames(drafts[0]!.member)
   const unowned: Partition[] = []
   for (const { id } of copiedSet(TOPICS, existingTopics(group, names), names.length).keys()) {
-    topics.get(id)!.owners.forEach((owner, partition) => {
+    const { owners } = topics.get(id)!
+    owners.forEach((owner, partition) => {
       if (owner === NO_OWNER) unowned.push({ topicId: id, partition })
     })
+    yield 1 + owners.length / 8
   }
   return unowned
 }
 
 /** Any member can take any partition, so the number for each member is known in advance. */
-function balanceByQuota(ownership: Ownership, free: Partition[]): void {
+function* balanceByQuota(ownership: Ownership, free: Partition[]): Work<void> {
   const { drafts, loads } = ownership
   const total = loads.reduce((sum, load) => sum + load, free.length)
   const least = Math.floor(total / drafts.length)
@@ -52,19 +55,20 @@ function balanceByQuota(ownership: Ownership, free: Partition[]): void {
     remainder--
     return least + 1
   })
-  quotas.forEach((quota, member) => {
-    if (loads[member]! > quota) revokeAbove(quota, member, ownership, free)
-  })
+  for (const [member, quota] of quotas.entries()) {
+    if (loads[member]! > quota) yield* revokeAbove(quota, member, ownership, free)
+  }
   let next = 0
-  drafts.forEach((draft, member) => {
+  for (const [member, draft] of drafts.entries()) {
     for (let load = loads[member]!; load < quotas[member]!; load++) {
       const { topicId, partition } = free[next++]!
       draft.add(topicId, partition)
+      yield 2
     }
-  })
+  }
 }
 
-function revokeAbove(quota: number, member: number, { drafts, topics }: Ownership, free: Partition[]): void {
+function* revokeAbove(quota: number, member: number, { drafts, topics }: Ownership, free: Partition[]): Work<void> {
   const draft = drafts[member]!
   const earlier = draft.member.assignment
   let count = 0
@@ -74,6 +78,8 @@ function revokeAbove(quota: number, member: number, { drafts, topics }: Ownershi
       if (owners?.[partition] !== member || ++count <= quota) continue
       draft.remove(topicId, partition)
       free.push({ topicId, partition })
+      yield 1
     }
+    yield 2 * earlier.get(topicId)!.size
   }
 }

@@ -34,6 +34,7 @@ export class ConsumerGroup implements GroupBase {
   epoch = 1
   metadataHash = 0n
   assignmentEpoch = 1
+  isAssigning = false
   assignmentTimestampMs: Millis = 0
   /** Whether the log has the record that Kafka 4.0 wrote instead of the metadata hash. */
   hasPartitionMetadata = false

@@ -7,6 +7,7 @@ import type { ClusterView } from '../cluster-view.js'
 import { type GroupTurn, log, reportRebalance, write } from '../group-turn.js'
 import { pacedAssignmentMs } from '../heartbeat-pace.js'
 import { mayAssign } from '../heartbeats.js'
+import { assignTargets, instanceIdsOf, stableLookup } from '../target-assignment.js'
 import type { ConsumerGroup } from './group.js'
 import { listOf } from './member.js'
 import { consumerRecords, epochRecord, targetEpochRecord, targetRecord } from './records.js'
@@ -47,9 +48,10 @@ export function updateEpoch(turn: GroupTurn, group: ConsumerGroup, reason: strin
 /** Computes the target for the group epoch, unless it exists or the assignment interval has not passed. */
 export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMemberId?: string): void {
   const { groupId, epoch } = group
-  if (group.assignmentEpoch >= epoch) return
+  if (group.assignmentEpoch >= epoch || group.isAssigning) return
   const { cluster } = turn
-  const intervalMs = pacedAssignmentMs(turn, group, cluster.optionsOf(groupId)['consumer.assignment.interval.ms'])
+  const options = cluster.optionsOf(groupId)
+  const intervalMs = pacedAssignmentMs(turn, group, options['consumer.assignment.interval.ms'])
   if (!mayAssign(turn, group.assignmentTimestampMs, intervalMs) || !hasMemory(turn, group)) return
   const members = Array.from(group.members.values(), ({ memberId, metadata }) => ({
     memberId,
@@ -59,24 +61,24 @@ export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMembe
     assignment: group.targets.get(memberId) ?? NO_ASSIGNMENT,
   }))
   const assignor = assignorOf(cluster, group)
-  const targets = (assignor === 'range' ? assignRange : assignUniform)({
-    members,
-    joiningMemberId,
-    memberCountMax: group.memberCountMax,
-    homogeneous: isHomogeneous(group),
-    topic: name => cluster.topics.byName(name),
+  const instanceIdOf = instanceIdsOf(members)
+  assignTargets(turn, group, {
+    mayPause: options['consumer.assignor.offload.enable'],
+    assignor: (assignor === 'range' ? assignRange : assignUniform)({
+      members,
+      joiningMemberId,
+      memberCountMax: group.memberCountMax,
+      homogeneous: isHomogeneous(group),
+      topic: stableLookup(name => cluster.topics.byName(name)),
+    }),
+    recordOf: (memberId, target) => targetRecord(groupId, memberId, listOf(target)),
+    successorOf: memberId => group.staticMember(instanceIdOf(memberId))?.memberId,
+    finish: later => {
+      write(later, [targetEpochRecord(groupId, epoch, later.wallTimeMs)])
+      const text = `assigned the partitions of group ${groupId} in epoch ${epoch} to ${members.length} members`
+      log(later, 'info', { group: groupId, epoch, members: members.length, assignor }, text)
+    },
   })
-  for (const [memberId, target] of targets) {
-    if (target !== group.targets.get(memberId)) write(turn, [targetRecord(groupId, memberId, listOf(target))])
-  }
-  write(turn, [targetEpochRecord(groupId, epoch, turn.wallTimeMs)])
-  const fields = { group: groupId, epoch, members: members.length, assignor }
-  log(
-    turn,
-    'info',
-    fields,
-    `assigned the partitions of group ${groupId} in epoch ${epoch} to ${members.length} members`,
-  )
 }
 
 /** Whether there is memory for a larger target assignment. If not, the members keep their partitions. */

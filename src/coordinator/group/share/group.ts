@@ -38,6 +38,7 @@ export class ShareGroup implements GroupBase {
   epoch = 1
   metadataHash = 0n
   assignmentEpoch = 1
+  isAssigning = false
   assignmentTimestampMs: Millis = 0
   readonly members = new Map<string, ShareMember>()
   readonly targets = new Map<string, Assignment>()

@@ -11,6 +11,7 @@ import { type GroupTurn, groupAlarm, log, reportRebalance, write } from '../grou
 import { pacedAssignmentMs, pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { mayAssign, rejoinIfVanished, requireRoom, topicPartitionsOf } from '../heartbeats.js'
 import { requireVacancy, unknownMember } from '../member-checks.js'
+import { assignTargets, stableLookup } from '../target-assignment.js'
 import {
   findShareGroup,
   newMember,
@@ -56,6 +57,7 @@ export function shareHeartbeat(
   const options = turn.cluster.optionsOf(groupId)
   if (
     group.assignmentEpoch < group.epoch &&
+    !group.isAssigning &&
     mayAssign(
       turn,
       group.assignmentTimestampMs,
@@ -156,8 +158,9 @@ function rebalance(turn: GroupTurn, group: ShareGroup, reason: string): void {
 }
 
 function assign(turn: GroupTurn, group: ShareGroup, joiningMemberId: string | undefined): void {
-  const { groupId, members } = group
-  const targets = assignSimple({
+  const { groupId, members, epoch } = group
+  const { cluster } = turn
+  const assignor = assignSimple({
     members: Array.from(members.values(), ({ memberId, topicNames }) => ({
       memberId,
       topicNames,
@@ -167,16 +170,22 @@ function assign(turn: GroupTurn, group: ShareGroup, joiningMemberId: string | un
     memberCountMax: group.memberCountMax,
     homogeneous: [...group.subscribers.values()].every(count => count === members.size),
     assignable: group.partitions?.initialized ?? NO_ASSIGNMENT,
-    topic: name => turn.cluster.topics.byName(name),
+    topic: stableLookup(name => cluster.topics.byName(name)),
   })
-  for (const [memberId, target] of targets) {
-    if (target === group.targets.get(memberId)) continue
-    write(turn, [shareRecords.record('target', { groupId, memberId }, { topicPartitions: topicPartitionsOf(target) })])
-  }
-  writeTargetEpoch(turn, group, Math.floor(turn.wallTimeMs))
+  assignTargets(turn, group, {
+    mayPause: cluster.optionsOf(groupId)['share.assignor.offload.enable'],
+    assignor,
+    recordOf: (memberId, target) =>
+      shareRecords.record('target', { groupId, memberId }, { topicPartitions: topicPartitionsOf(target) }),
+    finish: later => writeTargetEpoch(later, { groupId, epoch }, Math.floor(later.wallTimeMs)),
+  })
 }
 
-function writeTargetEpoch(turn: GroupTurn, { groupId, epoch }: ShareGroup, assignmentTimestamp: number): void {
+function writeTargetEpoch(
+  turn: GroupTurn,
+  { groupId, epoch }: Pick<ShareGroup, 'groupId' | 'epoch'>,
+  assignmentTimestamp: number,
+): void {
   write(turn, [shareRecords.record('targetEpoch', { groupId }, { assignmentEpoch: epoch, assignmentTimestamp })])
 }
 

@@ -100,6 +100,7 @@ export class StreamsGroup implements GroupBase {
   metadata = NEW_GROUP
   topology: Topology | null = null
   assignmentEpoch = 1
+  isAssigning = false
   assignmentTimestampMs: Millis = 0
   readonly members = new Map<string, StreamsMember>()
   readonly targets = new Map<string, Tasks>()

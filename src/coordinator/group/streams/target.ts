@@ -6,6 +6,7 @@ import type { GroupValues } from '../cluster-view.js'
 import { type GroupTurn, groupAlarm, write } from '../group-turn.js'
 import { pacedAssignmentMs } from '../heartbeat-pace.js'
 import { mayAssign } from '../heartbeats.js'
+import { assignTargets, instanceIdsOf } from '../target-assignment.js'
 import type { ConfiguredTopology } from './configured-topology.js'
 import type { StreamsGroup } from './group.js'
 import type { KeyValue } from './lists.js'
@@ -50,16 +51,20 @@ export function updateTarget(
   const { groupId, metadata, targets } = group
   if (group.initialDelay !== null) return delayedBy('initial rebalance delay')
   if (group.assignmentEpoch >= metadata.epoch) return null
-  const intervalMs = pacedAssignmentMs(turn, group, turn.cluster.optionsOf(groupId)['streams.assignment.interval.ms'])
+  if (group.isAssigning) return inProgress()
+  const options = turn.cluster.optionsOf(groupId)
+  const intervalMs = pacedAssignmentMs(turn, group, options['streams.assignment.interval.ms'])
   if (!mayAssign(turn, group.assignmentTimestampMs, intervalMs)) return delayedBy('assignment interval')
-  const assignment = assignStickyTasks({
-    members: Array.from(group.members.values(), member => ({
-      memberId: member.memberId,
-      processId: member.metadata.processId,
-      assigned: member.current.assigned,
-      taskOffsets: member.taskOffsets,
-      target: targets.get(member.memberId),
-    })),
+  const members = Array.from(group.members.values(), member => ({
+    memberId: member.memberId,
+    instanceId: member.metadata.instanceId,
+    processId: member.metadata.processId,
+    assigned: member.current.assigned,
+    taskOffsets: member.taskOffsets,
+    target: targets.get(member.memberId),
+  }))
+  const assignor = assignStickyTasks({
+    members,
     joiningMemberId: order.joiningMemberId,
     memberCountMax: order.memberCountMax,
     subtopologies: Array.from(topology.problem === null ? topology.subtopologies.values() : [], each => ({
@@ -69,11 +74,19 @@ export function updateTarget(
     })),
     standbyReplicas: Number(metadata.lastAssignmentConfigs.find(({ key }) => key === STANDBY_REPLICAS)?.value ?? 0),
   })
-  for (const [memberId, target] of assignment) {
-    if (target !== targets.get(memberId)) write(turn, [targetRecord(groupId, memberId, target)])
-  }
-  write(turn, [targetEpochRecord(groupId, metadata.epoch, turn.wallTimeMs)])
-  return null
+  const instanceIdOf = instanceIdsOf(members)
+  assignTargets(turn, group, {
+    mayPause: options['streams.assignor.offload.enable'],
+    assignor,
+    recordOf: (memberId, target) => targetRecord(groupId, memberId, target),
+    successorOf: memberId => group.staticMember(instanceIdOf(memberId))?.memberId,
+    finish: later => write(later, [targetEpochRecord(groupId, metadata.epoch, later.wallTimeMs)]),
+  })
+  return group.isAssigning ? inProgress() : null
+}
+
+function inProgress(): Status {
+  return status('ASSIGNMENT_DELAYED', 'Assignment calculation is in progress.')
 }
 
 function delayedBy(option: string): Status {

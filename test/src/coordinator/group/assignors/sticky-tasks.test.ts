@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { NO_ASSIGNMENT } from '#src/coordinator/group/assignors/assignment.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
 import type { TaskMember } from '#src/coordinator/group/assignors/types.js'
+import { completed } from '#src/coordinator/group/assignors/work.js'
 import { casesOf, taskHistory } from '../../../../compat/assignors/random-cases.js'
 import { CASES, randomOf } from './support.js'
 
@@ -14,13 +15,15 @@ function member(memberId: string, rest: Partial<TaskMember> = {}): TaskMember {
 }
 
 function assignOneTask(members: readonly TaskMember[]) {
-  return assignStickyTasks({ members, subtopologies: [{ id: '0', taskCount: 1, stateful: true }], standbyReplicas: 0 })
+  return completed(
+    assignStickyTasks({ members, subtopologies: [{ id: '0', taskCount: 1, stateful: true }], standbyReplicas: 0 }),
+  )
 }
 
 test('each task is active once and has as many standbys as fit on other processes', t => {
   const random = randomOf(t)
   for (const { group } of casesOf(CASES, () => taskHistory(random))) {
-    const targets = assignStickyTasks(group)
+    const targets = completed(assignStickyTasks(group))
     const processCount = new Set(group.members.map(({ processId }) => processId)).size
     for (const { id, taskCount, stateful } of group.subtopologies) {
       for (let partition = 0; partition < taskCount; partition++) {
@@ -57,5 +60,5 @@ test('an unchanged target is returned as the same object', () => {
 test('a group without members or without a topology gets no tasks', () => {
   assert.equal(assignOneTask([]).size, 0)
   const members = [member('a', { assigned: { ...NONE, active: TASK } })]
-  assert.deepEqual(assignStickyTasks({ members, subtopologies: [], standbyReplicas: 1 }).get('a'), NONE)
+  assert.deepEqual(completed(assignStickyTasks({ members, subtopologies: [], standbyReplicas: 1 })).get('a'), NONE)
 })

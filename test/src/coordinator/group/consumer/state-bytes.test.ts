@@ -11,7 +11,10 @@ for (const [groups, members, topics, partitions] of [
   heapTest(
     `the estimate for ${groups} groups of ${members} with ${topics} x ${partitions} partitions is near the heap`,
     () => {
-      const source = new TestShard({ 'group.consumer.assignment.interval.ms': 1000 })
+      const source = new TestShard({
+        'group.consumer.assignment.interval.ms': 1000,
+        'group.consumer.assignor.offload.enable': 'false',
+      })
       const subscribedTopicNames = Array.from({ length: topics }, (_, index) => `orders-${index}`)
       for (const name of subscribedTopicNames) source.cluster.setTopic(name, partitions)
       for (let index = 0; index < groups * members; index++) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { heapTest, liveMemory } from '../../../../support/heap.js'
 import { internal, joining, subtopology } from '../../../../support/streams-topologies.js'
-import { StreamsShard } from './streams-shard.js'
+import { StreamsShard, streamsCluster } from './streams-shard.js'
 
 for (const [groups, members, subtopologies, partitions] of [
   [1000, 1, 1, 1],
@@ -12,7 +12,7 @@ for (const [groups, members, subtopologies, partitions] of [
   heapTest(
     `the estimate is near the heap: ${members} members, ${subtopologies} subtopologies of ${partitions} tasks`,
     () => {
-      const shard = new StreamsShard()
+      const shard = new StreamsShard(streamsCluster({ 'assignor.offload.enable': 'false' }))
       for (const name of ['in', 'log']) shard.cluster.setTopic(name, partitions)
       const part = (_: unknown, n: number) =>
         subtopology(String(n), ['in'], { stateChangelogTopics: [internal('log')] })

@@ -1,0 +1,132 @@
+/**
+ * Computes the target assignment of a consumer, share or streams group, and writes it.
+ *
+ * A small group gets its target in the step that asks for it. For a large group the assignor takes seconds, so it
+ * continues in slices while the shard serves other requests, like Kafka's assignors in the background. It works on the
+ * members as they were at the start, and the target is written for the group epoch of that time. If the group has
+ * changed meanwhile, its epoch is higher, and a later heartbeat starts the next assignment.
+ */
+import type { Millis } from '../../runtime/ports.js'
+import { completed, type Work } from './assignors/work.js'
+import { type GroupTurn, groupAlarm, write } from './group-turn.js'
+import type { GroupRecord } from './records.js'
+
+/** A slice takes about ten milliseconds. */
+const SLICE_STEPS = 20_000
+/** A deadline that is due already would be served in the same step. */
+const PAUSE_MS: Millis = 1
+/** An estimate of the memory that the assignor keeps after each slice. */
+const SLICE_BYTES = 512 * 1024
+/** Encoding a record takes as long as a step for this many of its bytes. */
+const BYTES_PER_STEP = 8
+
+export interface AssignedGroup<Target> {
+  readonly groupId: string
+  readonly assignmentEpoch: number
+  readonly members: ReadonlyMap<string, unknown>
+  readonly targets: ReadonlyMap<string, Target>
+  /** Whether an assignor is running in slices. */
+  isAssigning: boolean
+}
+
+export interface TargetJob<Target> {
+  /** The value of `assignor.offload.enable` for the group. */
+  readonly mayPause: boolean
+  /** Returns the new targets by member id. A target that stays is the same object. */
+  readonly assignor: Work<ReadonlyMap<string, Target>>
+  recordOf(memberId: string, target: Target): GroupRecord
+  /** The member that has replaced a static member since the start. */
+  successorOf?(memberId: string): string | undefined
+  /** Writes the assignment epoch, into the same batch as the targets. */
+  finish(turn: GroupTurn): void
+}
+
+interface Result<Target> {
+  readonly targets: ReadonlyMap<string, Target>
+  /** The records of the targets that have changed. */
+  readonly records: ReadonlyMap<string, GroupRecord>
+}
+
+export function assignTargets<Target>(turn: GroupTurn, group: AssignedGroup<Target>, job: TargetJob<Target>): void {
+  const work = prepare(group, job)
+  const { assignmentEpoch } = group
+  let bytes = 0
+  const proceed = (now: GroupTurn): void => {
+    now.account.give(bytes)
+    group.isAssigning = false
+    // The group may have been deleted or converted, or have got the empty target when its last member left.
+    if (!Object.is(now.groups.get(group.groupId), group) || group.assignmentEpoch !== assignmentEpoch) return
+    let result = slice(work)
+    bytes += SLICE_BYTES
+    // Many groups may pause at the same time. Without memory for that, each frees its own before the next one starts.
+    if (!job.mayPause || !now.account.hasRoomFor(bytes)) result ??= completed(work)
+    if (result !== null) {
+      writeTargets(now, group, job, result)
+      return
+    }
+    now.account.take(bytes)
+    group.isAssigning = true
+    now.deadlines.set(groupAlarm(proceed), now.now + PAUSE_MS)
+  }
+  proceed(turn)
+}
+
+/** Returns null if the work is not complete. */
+function slice<T>(work: Work<T>): T | null {
+  for (let steps = 0; steps < SLICE_STEPS; ) {
+    const step = work.next()
+    if (step.done === true) return step.value
+    steps += step.value
+  }
+  return null
+}
+
+function* prepare<Target>(group: AssignedGroup<Target>, job: TargetJob<Target>): Work<Result<Target>> {
+  const targets = yield* job.assignor
+  const records = new Map<string, GroupRecord>()
+  for (const [memberId, target] of targets) {
+    if (target === group.targets.get(memberId)) continue
+    const record = job.recordOf(memberId, target)
+    records.set(memberId, record)
+    yield (record.key.length + record.value!.length) / BYTES_PER_STEP
+  }
+  return { targets, records }
+}
+
+function writeTargets<Target>(
+  turn: GroupTurn,
+  group: AssignedGroup<Target>,
+  job: TargetJob<Target>,
+  { targets, records }: Result<Target>,
+): void {
+  for (const [memberId, target] of targets) {
+    if (group.members.has(memberId)) {
+      if (target !== group.targets.get(memberId)) write(turn, [records.get(memberId) ?? job.recordOf(memberId, target)])
+      continue
+    }
+    // A successor has taken over the old target without a new group epoch, so no later assignment would correct it.
+    const successor = job.successorOf?.(memberId)
+    if (successor !== undefined && !targets.has(successor)) write(turn, [job.recordOf(successor, target)])
+  }
+  job.finish(turn)
+}
+
+/** Returns a function that finds the instance id that a member had at the start. Most jobs never call it. */
+export function instanceIdsOf(
+  members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
+): (memberId: string) => string | null {
+  let ids: Map<string, string | null> | undefined
+  return memberId => {
+    ids ??= new Map(members.map(member => [member.memberId, member.instanceId]))
+    return ids.get(memberId) ?? null
+  }
+}
+
+/** Makes a lookup repeat its first result for each name, so that topics do not change while an assignor pauses. */
+export function stableLookup<T>(find: (name: string) => T | undefined): (name: string) => T | undefined {
+  const found = new Map<string, T | undefined>()
+  return name => {
+    if (!found.has(name)) found.set(name, find(name))
+    return found.get(name)
+  }
+}
