@@ -1,3 +1,4 @@
+import { BackgroundSyncs } from './background-syncs.js'
 import type { CheckpointFile } from './checkpoint-file.js'
 import { ColdRead } from './cold-read.js'
 import type { DirectoryIo } from './directory-io.js'
@@ -43,6 +44,7 @@ export class LogEnvironment {
   readonly cleanerOffsets: CheckpointFile
   readonly onRestored: (path: string, why: string) => void
   readonly removals = new Removals(this)
+  readonly backgroundSyncs = new BackgroundSyncs()
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
   /** The part of these bytes whose files were removed. */

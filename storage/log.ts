@@ -245,6 +245,12 @@ export class PartitionLog {
     return this.#syncer.sync()
   }
 
+  /** Like `sync`, but nobody waits for it, so it waits for its turn among the logs of the directory. */
+  syncInBackground(): void {
+    this.#appender.write()
+    this.#syncer.syncInBackground()
+  }
+
   /** See Syncer.syncRest. */
   syncRest(): boolean {
     this.#appender.write()

@@ -32,6 +32,8 @@ export class Removals {
   #waiting: Removal[] = []
   /** The same removals by the folder that contains them, so that a rename does not look at all of them. */
   readonly #byFolder = new Map<string, Set<Removal>>()
+  /** Resolves when the removals that have begun are over; null if none runs. */
+  #running: Promise<void> | null = null
 
   constructor(host: RemovalHost) {
     this.#host = host
@@ -77,14 +79,29 @@ export class Removals {
     return this.#waiting.reduce((due, removal) => Math.min(due, removal.dueMs), Infinity)
   }
 
-  /** Removes all that is due at `nowMs`, ms since 1970. Throws KAFKA_STORAGE_ERROR if the disk fails. */
+  /**
+   * Removes all that is due at `nowMs`, ms since 1970, one at a time and after the removals of earlier calls. Throws
+   * KAFKA_STORAGE_ERROR if the disk fails.
+   */
   async removeDue(nowMs: number): Promise<void> {
     const due = this.#waiting.filter(removal => removal.dueMs <= nowMs)
-    const host = this.#host
-    if (due.length === 0 || host.failure !== null) return
+    if (due.length === 0 || this.#host.failure !== null) return
     this.#waiting = this.#waiting.filter(removal => removal.dueMs > nowMs)
-    for (const removal of due) this.#unindex(removal)
+    const removed = this.#running?.then(() => this.#remove(due, nowMs)) ?? this.#remove(due, nowMs)
+    const running = removed.catch(() => {})
+    this.#running = running
+    try {
+      await removed
+    } finally {
+      if (this.#running === running) this.#running = null
+    }
+  }
+
+  async #remove(due: readonly Removal[], nowMs: number): Promise<void> {
+    const host = this.#host
     for (const removal of due) {
+      if (host.failure !== null) return
+      this.#unindex(removal)
       const { path, isFolder, appendedBytes, retries } = removal
       try {
         await (isFolder ? host.disk.removeDirectoryAsync(path) : host.disk.removeAsync(path))

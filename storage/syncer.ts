@@ -19,10 +19,12 @@ export class Syncer {
   readonly #state: LogState
   #isRunning = false
   #waiting: Waiting | null = null
-  /** A segment was rolled during the round. */
-  #hasRolled = false
+  /** What the next round in the background has to sync. Any round that starts meanwhile does that work too. */
+  #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
   /** The running round syncs up to this offset. */
   #target = 0
+
+  readonly #runInBackground = (): Promise<void> => this.#run(this.#background === 'whole').catch(ignoreDiskError)
 
   constructor(state: LogState) {
     this.#state = state
@@ -39,12 +41,18 @@ export class Syncer {
   }
 
   /**
-   * Starts to sync rolled segments, truncations of the active segment, and new files. An error takes the directory
-   * offline and is not thrown here.
+   * Syncs rolled segments, truncations of the active segment, and new files, when it is the turn of this log. An error
+   * takes the directory offline and is not thrown here.
    */
   syncRolled(): void {
-    if (this.#isRunning) this.#hasRolled = true
-    else this.#run(false).catch(ignoreDiskError)
+    if (this.#background === 'nothing') this.#background = 'rolled'
+    this.#queueInBackground()
+  }
+
+  /** Like `syncRolled`, but also syncs the batches of the active segment. */
+  syncInBackground(): void {
+    this.#background = 'whole'
+    this.#queueInBackground()
   }
 
   /**
@@ -67,6 +75,10 @@ export class Syncer {
     this.#target = Math.min(this.#target, offset)
   }
 
+  #queueInBackground(): void {
+    if (!this.#isRunning) this.#state.environment.backgroundSyncs.add(this.#runInBackground)
+  }
+
   #wait(): Promise<void> {
     if (this.#waiting === null) {
       let resolve: Waiting['resolve'] = () => {}
@@ -82,6 +94,8 @@ export class Syncer {
 
   async #run(isWhole: boolean): Promise<void> {
     this.#isRunning = true
+    this.#background = 'nothing'
+    this.#state.environment.backgroundSyncs.remove(this.#runInBackground)
     try {
       await this.#round(isWhole)
     } catch (error) {
@@ -95,11 +109,9 @@ export class Syncer {
 
   #next(): void {
     const waiting = this.#waiting
-    const hasRolled = this.#hasRolled
     this.#waiting = null
-    this.#hasRolled = false
     if (waiting !== null) this.#run(true).then(waiting.resolve, waiting.reject)
-    else if (hasRolled) this.#run(false).catch(ignoreDiskError)
+    else if (this.#background !== 'nothing') this.#queueInBackground()
   }
 
   async #round(isWhole: boolean): Promise<void> {

@@ -142,9 +142,7 @@ function* flushDue(replicas: ReplicaManager): Generator<void, void, void> {
   for (const partition of timed) {
     if (partition.isRemoved || partition.isOffline) continue
     const { log } = partition
-    if (log.nextFlushDueMs <= replicas.wallTime()) {
-      log.sync().catch(error => replicas.onSyncFailure(partition, log, error))
-    }
+    if (log.nextFlushDueMs <= replicas.wallTime()) log.syncInBackground()
     yield
   }
 }
