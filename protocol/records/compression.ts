@@ -3,6 +3,7 @@ import { InvalidRecordError } from './error.js'
 import { tooLarge } from './inflate-limit.js'
 import { lz4Deflate, lz4DeflatedBytesMax, lz4Inflate, lz4LevelFast } from './lz4.js'
 import { decompressInPieces } from './pieces.js'
+import { isScratch, scratchBytesMax, takeScratch } from './scratch.js'
 import { snappyDeflate, snappyDeflatedBytesMax, snappyInflate, snappyInflatedBytes } from './snappy.js'
 import {
   isZstdAtHand,
@@ -15,6 +16,7 @@ import {
   zstdLevelMax,
   zstdLevelMin,
 } from './zstd.js'
+import { enableNativeZstd, type RuntimeVersions } from './zstd-native.js'
 
 /** The compression types. The index is the code in the batch header. */
 export const compressionTypes = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
@@ -47,27 +49,18 @@ export function areCompressionsAtHand(): boolean {
   return isZstdAtHand()
 }
 
-/** Loads compression types on first use, without `loadCompression`. `read` reads a file of a package. */
-export function loadCompressionsWhenNeeded(read: (path: string) => Uint8Array): void {
+/**
+ * Loads compression types on first use, without `loadCompression`. `read` reads a file of a package. `versions` decide
+ * whether the fastest decoder of zstd can be used.
+ */
+export function loadCompressionsWhenNeeded(read: (path: string) => Uint8Array, versions: RuntimeVersions): void {
   loadZstdWhenNeeded(read)
+  enableNativeZstd(versions)
 }
 
 /** Loads a compression type. If a package is missing, rejects with a message that names it. May be called often. */
 export function loadCompression(type: CompressionType): Promise<void> {
   return type === 'zstd' ? loadZstd() : Promise.resolve()
-}
-
-/** The size of the memory that is kept for compression and decompression. Larger memory is released after use. */
-const scratchBytesMax = 4 * 1024 * 1024
-let scratch = Buffer.alloc(0)
-
-function takeScratch(bytes: number): Buffer {
-  if (bytes <= scratch.length) return scratch
-  if (bytes > scratchBytesMax) return Buffer.allocUnsafeSlow(bytes)
-  let size = 64 * 1024
-  while (size < bytes) size *= 2
-  scratch = Buffer.allocUnsafeSlow(size)
-  return scratch
 }
 
 function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
@@ -113,7 +106,7 @@ function inflateSnappy(source: Uint8Array, bytesMax: number): Buffer {
 }
 
 function inflateLz4(source: Uint8Array, bytesMax: number, ignoreHeaderChecksum: boolean): Uint8Array {
-  const { target, length } = lz4Inflate(source, bytesMax, ignoreHeaderChecksum, takeScratch)
+  const { target, length } = lz4Inflate(source, bytesMax, ignoreHeaderChecksum)
   return target.subarray(0, length)
 }
 
@@ -153,7 +146,7 @@ export function decompress(
   ignoreLz4HeaderChecksum = false,
 ): Buffer {
   const plain = decompressTransient(type, source, bytesMax, ignoreLz4HeaderChecksum)
-  return plain.buffer === scratch.buffer ? Buffer.from(plain) : asBuffer(plain)
+  return isScratch(plain) ? Buffer.from(plain) : asBuffer(plain)
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {
@@ -174,7 +167,7 @@ function clamp(level: number | undefined, bounds: { min: number; max: number; de
 
 /** Compresses `source` into new memory. `level` is limited to the range of the type. Snappy has no levels. */
 export function compress(type: CompressionType, source: Uint8Array, level?: number): Buffer {
-  if (source.buffer === scratch.buffer) source = Buffer.from(source)
+  if (isScratch(source)) source = Buffer.from(source)
   switch (type) {
     case 'none':
       return asBuffer(source)

@@ -1,4 +1,5 @@
 import { runCrc } from './crc-tables.js'
+import { type Code, instantiate, op, type WasmFunction } from './wasm.js'
 
 /*
  * CRC-32C by folding with SIMD.
@@ -38,6 +39,7 @@ interface Level {
 const near: Level = { taps: [154, 177, 183, 258, 290], reach: 304, dataAt: 1024 }
 const far: Level = { taps: [767, 2524, 5275], reach: 5280, dataAt: 17600 }
 
+const memoryBytes = 64 * 1024
 const endAt = 0
 const stepBytes = 64
 /** The bytes that the far level processes at once. Together with its reach, they fit into a first-level cache. */
@@ -47,98 +49,36 @@ const nearBytesMax = 10240
 /** Below this size, the tables are faster. */
 const tableBytesMax = 512
 
-const i32 = 0x7f
+const { local, advance, less, repeat, loadVector, storeVector } = op
 
-function unsigned(value: number): number[] {
-  const bytes = []
-  for (; value > 0x7f; value >>>= 7) bytes.push((value & 0x7f) | 0x80)
-  bytes.push(value)
-  return bytes
+/** The vector at `at + reach + offset` plus its taps. Load offsets cannot be negative, so `at` is lower. */
+function folded({ taps, reach }: Level, at: Code, offset: number): Code {
+  const addTap = (sum: Code, tap: number) => op.xorVectors(sum, loadVector(at, reach + offset - tap))
+  return taps.reduce(addTap, loadVector(at, reach + offset))
 }
-
-function signed(value: number): number[] {
-  const bytes = []
-  for (; value > 0x3f || value < -0x40; value >>= 7) bytes.push((value & 0x7f) | 0x80)
-  bytes.push(value & 0x7f)
-  return bytes
-}
-
-const section = (id: number, ...content: number[]) => [id, ...unsigned(content.length), ...content]
-const getLocal = (index: number) => [0x20, index]
-const setLocal = (index: number) => [0x21, index]
-const constant = (value: number) => [0x41, ...signed(value)]
-const load = (offset: number) => [0xfd, 0x00, 0x00, ...unsigned(offset)]
-const store = (offset: number) => [0xfd, 0x0b, 0x00, ...unsigned(offset)]
-const xor = [0xfd, 0x51]
-const zero = [0xfd, 0x0c, ...new Array<number>(16).fill(0)]
-const advance = (index: number, by: number) => [...getLocal(index), ...constant(by), 0x6a, ...setLocal(index)]
-/** Leaves the surrounding loop unless local `index` is below local `limit`. */
-const whileBelow = (index: number, limit: number) => [...getLocal(index), ...getLocal(limit), 0x49, 0x0d, 0x00]
-const loop = (...code: number[]) => [0x03, 0x40, ...code, 0x0b]
-const body = (...code: number[]) => [0x00, ...code, 0x0b]
-
-/**
- * Pushes the vector at `local 0 + reach + offset` plus its taps. Load offsets cannot be negative, so local 0 is lower.
- */
-const folded = ({ taps, reach }: Level, offset: number) => [
-  ...[...getLocal(0), ...load(reach + offset)],
-  ...taps.flatMap(tap => [...getLocal(0), ...load(reach + offset - tap), ...xor]),
-]
 
 /** fold(at - reach, end - reach): folds `[at, end)` in place. The length is a multiple of 64 bytes. */
-function foldBody(level: Level): number[] {
+function foldOf(level: Level): WasmFunction {
+  const [at, end] = [local(0), local(1)]
   const step = []
-  for (let at = 0; at < stepBytes; at += 16) {
-    step.push(...getLocal(0), ...folded(level, at), ...store(level.reach + at))
+  for (let offset = 0; offset < stepBytes; offset += 16) {
+    step.push(storeVector(at, level.reach + offset, folded(level, at, offset)))
   }
-  return body(...loop(...step, ...advance(0, stepBytes), ...whileBelow(0, 1)))
+  return { parameters: 2, body: repeat([...step, advance(at, stepBytes)], less(at, end)) }
 }
 
 /**
  * tail(at - reach, to, toEnd): folds the bytes before `at` into the vectors from `at` on and moves these to
  * `[to, toEnd)`. Writes zeros in their place, so that they are not folded again.
  */
-function tailBody(level: Level): number[] {
-  return body(
-    ...loop(
-      ...[...getLocal(1), ...folded(level, 0), ...store(0)],
-      ...[...getLocal(0), ...zero, ...store(level.reach)],
-      ...[...advance(0, 16), ...advance(1, 16), ...whileBelow(1, 2)],
-    ),
-  )
-}
-
-function moduleBytes(): Uint8Array {
-  const ascii = (text: string) => [text.length, ...Buffer.from(text)]
-  const names = ['foldNear', 'tailNear', 'foldFar', 'tailFar']
-  const functions = names.flatMap((name, index) => [...ascii(name), 0x00, index])
-  const bodies = [near, far].flatMap(level => [foldBody(level), tailBody(level)])
-  return Uint8Array.from([
-    ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00],
-    ...section(1, 2, ...[0x60, 2, i32, i32, 0], ...[0x60, 3, i32, i32, i32, 0]), // types: of fold, of tail
-    ...section(3, 4, 0, 1, 0, 1),
-    ...section(5, 1, 0x00, 1), // memory of a page of 64 KiB
-    ...section(7, 5, ...ascii('memory'), 0x02, 0, ...functions),
-    ...section(10, 4, ...bodies.flatMap(code => [...unsigned(code.length), ...code])),
-  ])
-}
-
-/** The part of the WebAssembly API that is used here. The types of Node.js do not include it. */
-interface WebAssemblyApi {
-  readonly Module: new (bytes: Uint8Array) => object
-  readonly Instance: new (module: object) => { readonly exports: FoldExports }
+function tailOf(level: Level): WasmFunction {
+  const [at, to, toEnd] = [local(0), local(1), local(2)]
+  const step = [storeVector(to, 0, folded(level, at, 0)), storeVector(at, level.reach, op.zeroVector)]
+  return { parameters: 3, body: repeat([...step, advance(at, 16), advance(to, 16)], less(to, toEnd)) }
 }
 
 type Fold = (at: number, end: number) => void
 type Tail = (at: number, to: number, toEnd: number) => void
-
-interface FoldExports {
-  readonly memory: { readonly buffer: ArrayBuffer }
-  readonly foldNear: Fold
-  readonly tailNear: Tail
-  readonly foldFar: Fold
-  readonly tailFar: Tail
-}
 
 /** Updates a CRC register with `buffer[start, end)`, like `runCrc`. */
 export type CrcRunner = (register: number, buffer: Uint8Array, start: number, end: number) => number
@@ -150,8 +90,8 @@ const wholeSteps = (bytes: number) => bytes - (bytes % stepBytes)
  * SIMD.
  */
 export function makeFoldedCrc(tables: Int32Array): CrcRunner {
-  const { Module, Instance } = (globalThis as unknown as { WebAssembly: WebAssemblyApi }).WebAssembly
-  const { memory, foldNear, tailNear, foldFar, tailFar } = new Instance(new Module(moduleBytes())).exports
+  const functions = { foldNear: foldOf(near), tailNear: tailOf(near), foldFar: foldOf(far), tailFar: tailOf(far) }
+  const { memory, foldNear, tailNear, foldFar, tailFar } = instantiate(functions, memoryBytes)
   const bytes = new Uint8Array(memory.buffer)
 
   /** Folds `length` bytes of a level and moves the remaining ones to `to`. Returns their number. */

@@ -2,11 +2,12 @@ import { copyLiteral, copyMatch, viewOf } from './copy.js'
 import { InvalidRecordError } from './error.js'
 import { tooLarge } from './inflate-limit.js'
 import { chooseMatches } from './lz4-high.js'
+import { inflateBlockInWasm, takeScratch } from './scratch.js'
 import { xxhash32 } from './xxhash32.js'
 
 /*
- * Compresses and decompresses LZ4 frames in plain JavaScript. This limits the size inside each block, can read the
- * faulty frames of old clients, and needs no package.
+ * Compresses and decompresses LZ4 frames. This limits the size inside each block, can read the faulty frames of old
+ * clients, and needs no package. Valid blocks are decompressed in WebAssembly (blocks-wasm.ts), if there is any.
  *
  *   magic 04 22 4D 18 | FLG | BD | [content size u64] | header checksum u8
  *   | blocks: size u32 (bit 31: stored plain), data, [checksum u32] | end mark 00000000 | [content checksum u32]
@@ -87,15 +88,13 @@ function eachBlock(
 }
 
 /**
- * Decompresses one frame into memory from `take`, which is called with the largest possible size, at most `bytesMax`.
- * Returns the number of bytes. Throws CORRUPT_MESSAGE, or MESSAGE_TOO_LARGE above `bytesMax`. `ignoreHeaderChecksum` is
- * for messages with magic 0, whose writers calculated it from the wrong bytes (KAFKA-3160).
+ * Decompresses one frame into memory from `takeScratch`. Throws CORRUPT_MESSAGE, or MESSAGE_TOO_LARGE above `bytesMax`.
+ * `ignoreHeaderChecksum` is for messages with magic 0, whose writers calculated it from the wrong bytes (KAFKA-3160).
  */
 export function lz4Inflate(
   source: Uint8Array,
   bytesMax: number,
   ignoreHeaderChecksum: boolean,
-  take: (bytes: number) => Uint8Array,
 ): { target: Uint8Array; length: number } {
   const header = readFrameHeader(source, ignoreHeaderChecksum)
   const { blockBytesMax } = header
@@ -103,9 +102,8 @@ export function lz4Inflate(
   eachBlock(source, header, false, (start, end, stored) => {
     bound += stored ? end - start : Math.min(blockBytesMax, (end - start) * blockRatioMax)
   })
-  const target = take(Math.min(bound, bytesMax))
+  const target = takeScratch(Math.min(bound, bytesMax))
   const limit = Math.min(target.length, bytesMax)
-  const views: Views = { source: viewOf(source), target: viewOf(target) }
   let length = 0
   eachBlock(source, header, true, (start, end, stored) => {
     if (stored) {
@@ -114,7 +112,7 @@ export function lz4Inflate(
       length += end - start
       return
     }
-    length += inflateBlock(source, start, end, views, length, Math.min(limit, length + blockBytesMax), bytesMax)
+    length += inflateBlock(source, start, end, target, length, Math.min(limit, length + blockBytesMax), bytesMax)
   })
   return { target, length }
 }
@@ -130,10 +128,9 @@ export function* lz4Pieces(source: Uint8Array): Generator<Uint8Array, void, void
     failure = error
   }
   const target = new Uint8Array(header.blockBytesMax)
-  const views: Views = { source: viewOf(source), target: viewOf(target) }
   for (const { start, end, stored } of blocks) {
     if (stored) yield source.subarray(start, end)
-    else yield target.subarray(0, inflateBlock(source, start, end, views, 0, target.length, Number.POSITIVE_INFINITY))
+    else yield target.subarray(0, inflateBlock(source, start, end, target, 0, target.length, Number.POSITIVE_INFINITY))
   }
   if (failure !== null) throw failure
 }
@@ -148,11 +145,14 @@ function inflateBlock(
   source: Uint8Array,
   start: number,
   end: number,
-  views: Views,
+  target: Uint8Array,
   targetStart: number,
   targetEnd: number,
   bytesMax: number,
 ): number {
+  const inflated = inflateBlockInWasm('lz4', source, start, end, target, targetStart, targetEnd)
+  if (inflated >= 0) return inflated
+  const views: Views = { source: viewOf(source), target: viewOf(target) }
   let at = start
   let to = targetStart
   while (at < end) {

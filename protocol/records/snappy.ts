@@ -1,9 +1,9 @@
 import { copyLiteral, copyMatch, viewOf } from './copy.js'
 import { InvalidRecordError } from './error.js'
+import { inflateBlockInWasm } from './scratch.js'
 
 /*
- * Compresses and decompresses snappy in plain JavaScript. Blocks are small, so calling native code would take longer
- * than it saves.
+ * Compresses and decompresses snappy. Valid blocks are decompressed in WebAssembly (blocks-wasm.ts), if there is any.
  *
  * Clients use the stream format of the Java library ("xerial"): a header, then blocks of up to 32 KiB of data.
  *
@@ -77,8 +77,7 @@ export function snappyInflatedBytes(source: Uint8Array): number {
  * Returns the number of bytes. Throws CORRUPT_MESSAGE for an invalid block.
  */
 export function snappyInflate(source: Uint8Array, target: Uint8Array): number {
-  const views: Views = { source: viewOf(source), target: viewOf(target) }
-  return eachBlock(source, (start, end, sum) => inflateBlock(source, start, end, views, sum))
+  return eachBlock(source, (start, end, sum) => inflateBlock(source, start, end, target, sum))
 }
 
 /** The highest possible compression ratio: a copy of 64 bytes takes three. */
@@ -98,7 +97,7 @@ export function* snappyPieces(source: Uint8Array): Generator<Uint8Array, void, v
     const bytes = declaredLength(source, start, end)
     if (bytes > (end - start) * blockRatioMax) throw corrupt('a block announces more than it can inflate to')
     const target = new Uint8Array(bytes)
-    inflateBlock(source, start, end, { source: viewOf(source), target: viewOf(target) }, 0)
+    inflateBlock(source, start, end, target, 0)
     yield target
   }
   if (failure !== null) throw failure
@@ -110,12 +109,14 @@ interface Views {
 }
 
 /** Decompresses one raw block to `target[targetStart...]` and returns its decompressed length. */
-function inflateBlock(source: Uint8Array, start: number, end: number, views: Views, targetStart: number): number {
+function inflateBlock(source: Uint8Array, start: number, end: number, target: Uint8Array, targetStart: number): number {
   const plain = declaredLength(source, start, end)
   const targetEnd = targetStart + plain
-  if (targetEnd > views.target.byteLength) throw corrupt('a block inflates to more than announced')
+  if (targetEnd > target.length) throw corrupt('a block inflates to more than announced')
   let at = start + 1
   while (source[at - 1]! > 0x7f) at++
+  if (inflateBlockInWasm('snappy', source, at, end, target, targetStart, targetEnd) === plain) return plain
+  const views: Views = { source: viewOf(source), target: viewOf(target) }
   let to = targetStart
   while (at < end) {
     const tag = source[at++]!

@@ -134,7 +134,7 @@ export async function runBroker(
     const membership = new Membership(config, clusterId, ports.disk, logging.logger)
     let node: ProcessNode
     try {
-      loadCompressionsWhenNeeded(path => readFileSync(path))
+      loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
       node = await openNode(config, { ...ports, disk: membership.disk }, choices)
     } catch (error) {
       return complain([messageOf(error)])

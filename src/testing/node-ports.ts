@@ -14,7 +14,7 @@ import { isInTestRunner } from './test-runner.js'
 
 /** The ports of an embedded broker. `keepAlive`: the argument of `startBroker` and `startCluster`. */
 export function embeddedPorts(keepAlive: boolean | undefined): Omit<BrokerPorts, 'logger'> {
-  loadCompressionsWhenNeeded(path => readFileSync(path))
+  loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
   return {
     clock: createNodeClock(),
     random: createNodeRandom(),

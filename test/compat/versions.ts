@@ -10,6 +10,7 @@ export const versions = {
   platformatic: '2.12.1',
   /** For clients that want a newer Node.js than the one that runs this. */
   node: '24.21.0',
+  nodesWithZstd: ['22.24.0', '24.21.0', '26.15.1'],
   nodeForWindows: '22.24.0',
   bun: '1.5.0',
   deno: '2.9.6',

@@ -34,7 +34,7 @@ function proceed(id: number, steps: Iterator<void, JobOutcome>): void {
   else soon(() => proceed(id, steps))
 }
 
-loadCompressionsWhenNeeded(path => readFileSync(path))
+loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
 parentPort?.on('message', ({ id, job, isHuge }: JobMessage) => {
   proceed(id, jobSteps({ ...job, bytes: Buffer.from(job.bytes.buffer) }, isHuge))
 })

@@ -2,9 +2,10 @@
  * node dist/test/bench/micro/records.js
  * Prints what validating a batch costs a leader.
  */
+import { readFileSync } from 'node:fs'
 import { stamp } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { compressionTypes, loadCompression } from '#protocol/records/compression.js'
+import { compressionTypes, loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
 import { crc32cName } from '#protocol/records/crc32c.js'
 import { checkProduceRecords, newValidatedBatch, validateBatch, validateRecords } from '#protocol/records/validate.js'
 import { measure } from './measure.js'
@@ -30,7 +31,7 @@ function lines(bytes: number): Buffer {
   return Buffer.from(text.slice(0, bytes))
 }
 
-await loadCompression('zstd')
+loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
 console.log(`node ${process.version}, CRC-32C by ${crc32cName}`)
 const into = newValidatedBatch()
 for (const [count, size] of [

@@ -6,13 +6,14 @@ import { runSteps, type Step } from '../../install/steps.js'
 import { describeEnd } from '../process.js'
 import { bun } from './bun.js'
 import { bundlers } from './bundlers.js'
+import { decoders } from './decoders.js'
 import { deno } from './deno.js'
 import { node } from './node.js'
 import { Projects, templateDirectory } from './projects.js'
 import type { InstalledRuntime, ProjectCheck, Runtime } from './runtime.js'
 import { windows } from './windows.js'
 
-const runtimes: readonly Runtime[] = [node, bun, deno, windows, bundlers]
+const runtimes: readonly Runtime[] = [node, bun, deno, windows, bundlers, decoders]
 
 const usage = `npm run compat -- platforms [options]
 

@@ -16,7 +16,7 @@ test('zstd is loaded by the first batch that needs it, without waiting for anyth
   loadCompressionsWhenNeeded(path => {
     reads++
     return readFileSync(path)
-  })
+  }, process.versions)
   assert.equal(areCompressionsAtHand(), true)
   assert.equal(reads, 0)
   const plain = Buffer.from('a record, '.repeat(1000))

@@ -1,0 +1,77 @@
+import { type BlockFormat, makeBlockDecoders, slackBytes } from './blocks-wasm.js'
+import type { WasmExports } from './wasm.js'
+
+/*
+ * The memory that is reused for compression and decompression. It belongs to the WebAssembly decoders, so that they
+ * write their result where it is read. It is reserved on first use, and only the pages that were used are resident.
+ *
+ *   | scratch, 4 MiB | one block for a target elsewhere, 1 MiB | one compressed block, 1 MiB |
+ */
+
+/** The size of the memory that is kept. Larger memory is released after use. */
+export const scratchBytesMax = 4 * 1024 * 1024
+const blockBytesMax = 1024 * 1024
+const blockAt = scratchBytesMax + slackBytes
+const inputAt = blockAt + blockBytesMax + slackBytes
+const memoryBytes = inputAt + blockBytesMax + slackBytes
+
+interface Memory {
+  readonly bytes: Buffer
+  readonly scratch: Buffer
+  /** Null if the engine cannot run them. */
+  readonly decoders: WasmExports<BlockFormat> | null
+}
+
+let memory: Memory | null = null
+
+function reserve(): Memory {
+  try {
+    const decoders = makeBlockDecoders(memoryBytes)
+    const bytes = Buffer.from(decoders.memory.buffer)
+    return { bytes, scratch: bytes.subarray(0, scratchBytesMax), decoders }
+  } catch {
+    const bytes = Buffer.allocUnsafeSlow(scratchBytesMax)
+    return { bytes, scratch: bytes, decoders: null }
+  }
+}
+
+/** Memory of at least `bytes` with any content. The next call may return the same memory. */
+export function takeScratch(bytes: number): Buffer {
+  if (bytes > scratchBytesMax) return Buffer.allocUnsafeSlow(bytes)
+  memory ??= reserve()
+  return memory.scratch
+}
+
+/** Whether `bytes` is a part of the reused memory. */
+export function isScratch(bytes: Uint8Array): boolean {
+  return bytes.buffer === memory?.bytes.buffer
+}
+
+/**
+ * Decompresses the block `source[start, end)` to `target[to, toEnd)` in WebAssembly and returns its decompressed
+ * length. Returns -1 if the block is invalid or too large, or if there is no WebAssembly; the caller then uses its own
+ * decoder. In the scratch memory, some bytes after the result are overwritten, even beyond `toEnd`.
+ */
+export function inflateBlockInWasm(
+  format: BlockFormat,
+  source: Uint8Array,
+  start: number,
+  end: number,
+  target: Uint8Array,
+  to: number,
+  toEnd: number,
+): number {
+  memory ??= reserve()
+  const { bytes, scratch, decoders } = memory
+  if (decoders === null || end - start > blockBytesMax) return -1
+  bytes.set(source.subarray(start, end), inputAt)
+  const inputEnd = inputAt + end - start
+  if (target === scratch) {
+    const stop = decoders[format](inputAt, inputEnd, to, toEnd)
+    return stop < 0 ? -1 : stop - to
+  }
+  const stop = decoders[format](inputAt, inputEnd, blockAt, blockAt + Math.min(toEnd - to, blockBytesMax))
+  if (stop < 0) return -1
+  target.set(bytes.subarray(blockAt, stop), to)
+  return stop - blockAt
+}

@@ -1,0 +1,144 @@
+/*
+ * An assembler for the few WebAssembly instructions that checksums and decompression need. Modules are assembled from
+ * TypeScript when they are first used, so the repository has no binary file and the build needs no other compiler.
+ *
+ * Each function returns the bytes of an instruction, after those of its operands. All numbers have 32 bits. A vector
+ * has 16 bytes.
+ */
+
+/** A sequence of instructions. */
+export type Code = readonly number[]
+/** Instructions that leave one value, or a constant. */
+export type Value = Code | number
+
+function unsigned(value: number): number[] {
+  const bytes = []
+  for (; value > 0x7f; value >>>= 7) bytes.push((value & 0x7f) | 0x80)
+  bytes.push(value)
+  return bytes
+}
+
+function signed(value: number): number[] {
+  const bytes = []
+  for (; value > 0x3f || value < -0x40; value >>= 7) bytes.push((value & 0x7f) | 0x80)
+  bytes.push(value & 0x7f)
+  return bytes
+}
+
+const push = (value: Value): Code => (typeof value === 'number' ? [0x41, ...signed(value)] : value)
+
+function binary(...opcode: number[]): (left: Value, right: Value) => Code {
+  return (left, right) => [...push(left), ...push(right), ...opcode]
+}
+
+function loadOf(...opcode: number[]): (address: Value, offset?: number) => Code {
+  return (address, offset = 0) => [...push(address), ...opcode, 0x00, ...unsigned(offset)]
+}
+
+const getLocal = 0x20
+const setLocal = 0x21
+const noResult = 0x40
+const end = 0x0b
+const set = (local: Code, value: Value): Code => [...push(value), setLocal, local[1]!]
+
+/** The instructions. Comparisons are signed and give 0 or 1. */
+export const op = {
+  /** The parameter or local variable with this index. Parameters come first. */
+  local: (index: number): Code => [getLocal, index],
+  set,
+  advance: (local: Code, by: Value): Code => set(local, op.add(local, by)),
+  add: binary(0x6a),
+  subtract: binary(0x6b),
+  and: binary(0x71),
+  or: binary(0x72),
+  shiftLeft: binary(0x74),
+  shiftRight: binary(0x76),
+  equal: binary(0x46),
+  less: binary(0x48),
+  greater: binary(0x4a),
+  atLeast: binary(0x4e),
+  atLeastUnsigned: binary(0x4f),
+  /** Chooses a value without a branch. Both values are evaluated. */
+  select: (condition: Code, yes: Value, no: Value): Code => [...push(yes), ...push(no), ...condition, 0x1b],
+  /** Loads are little-endian and read at `address + offset`. The offset cannot be negative. */
+  load8: loadOf(0x2d),
+  load16: loadOf(0x2f),
+  load32: loadOf(0x28),
+  loadVector: loadOf(0xfd, 0x00),
+  storeVector: (address: Value, offset: number, vector: Code): Code => [
+    ...[...push(address), ...vector],
+    ...[0xfd, 0x0b, 0x00, ...unsigned(offset)],
+  ],
+  xorVectors: binary(0xfd, 0x51),
+  zeroVector: [0xfd, 0x0c, ...new Array<number>(16).fill(0)] as Code,
+  sequence: (...body: Code[]): Code => body.flat(),
+  when: (condition: Code, ...body: Code[]): Code => [...condition, 0x04, noResult, ...body.flat(), end],
+  either: (condition: Code, yes: Code, no: Code): Code => [...condition, 0x04, noResult, ...yes, 0x05, ...no, end],
+  /** Runs `body`, and again as long as `condition` holds after it. */
+  repeat: (body: readonly Code[], condition: Value): Code => [
+    ...[0x03, noResult, ...body.flat()],
+    ...[...push(condition), 0x0d, 0x00, end],
+  ],
+  return: (value: Value): Code => [...push(value), 0x0f],
+}
+
+/** A function of a module. */
+export interface WasmFunction {
+  readonly parameters: number
+  /** The number of local variables besides the parameters. */
+  readonly locals?: number
+  /** Whether the function returns a number. */
+  readonly hasResult?: boolean
+  readonly body: Code
+}
+
+const pageBytes = 64 * 1024
+const i32 = 0x7f
+const sized = (bytes: Code): Code => [...unsigned(bytes.length), ...bytes]
+const list = (items: readonly Code[]): Code => [...unsigned(items.length), ...items.flat()]
+const section = (id: number, items: readonly Code[]): Code => [id, ...sized(list(items))]
+const numbers = (count: number): Code => sized(new Array<number>(count).fill(i32))
+const nameOf = (text: string): Code => sized([...Buffer.from(text)])
+
+function moduleBytes(functions: Readonly<Record<string, WasmFunction>>, memoryBytes: number): Uint8Array {
+  const all = Object.values(functions)
+  const types = all.map(({ parameters, hasResult }) => [0x60, ...numbers(parameters), ...numbers(hasResult ? 1 : 0)])
+  const typeIndexes = all.map((_, index) => [index])
+  const exported = Object.keys(functions).map((name, index) => [...nameOf(name), 0x00, index])
+  const bodies = all.map(({ locals = 0, body }) => sized([...list([[locals, i32]]), ...body, end]))
+  return Uint8Array.from([
+    ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00],
+    ...section(1, types),
+    ...section(3, typeIndexes),
+    ...section(5, [[0x00, ...unsigned(Math.ceil(memoryBytes / pageBytes))]]),
+    ...section(7, [[...nameOf('memory'), 0x02, 0], ...exported]),
+    ...section(10, bodies),
+  ])
+}
+
+/** The part of the WebAssembly API that is used here. The types of Node.js do not include it. */
+interface WebAssemblyApi {
+  readonly Module: new (bytes: Uint8Array) => object
+  readonly Instance: new (module: object, imports?: unknown) => { readonly exports: unknown }
+}
+
+/** The WebAssembly API. Throws if the engine has none, as with `node --jitless`. */
+export function webAssembly(): WebAssemblyApi {
+  const { WebAssembly } = globalThis as { WebAssembly?: WebAssemblyApi }
+  if (WebAssembly === undefined) throw new Error('WebAssembly is not available')
+  return WebAssembly
+}
+
+/** The memory and the functions of a module. The memory never grows, so views of it stay valid. */
+export type WasmExports<Name extends string> = Readonly<Record<Name, (...values: number[]) => number>> & {
+  readonly memory: { readonly buffer: ArrayBuffer }
+}
+
+/** Assembles and starts a module. Throws if the engine has no WebAssembly or no SIMD, or cannot reserve the memory. */
+export function instantiate<Name extends string>(
+  functions: Readonly<Record<Name, WasmFunction>>,
+  memoryBytes: number,
+): WasmExports<Name> {
+  const { Module, Instance } = webAssembly()
+  return new Instance(new Module(moduleBytes(functions, memoryBytes))).exports as WasmExports<Name>
+}

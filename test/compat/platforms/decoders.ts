@@ -1,0 +1,25 @@
+import { join } from 'node:path'
+import { npmPackages } from '../cache.js'
+import { runOrThrow } from '../process.js'
+import { versions } from '../versions.js'
+import type { ProjectCheck, Runtime } from './runtime.js'
+
+const TESTS = ['zstd-native', 'compression'].map(name => `dist/test/protocol/records/${name}.test.js`)
+
+function checkOf(version: string): ProjectCheck {
+  return {
+    name: `Node.js ${version}`,
+    run: async ({ timeoutMs }) => {
+      const name = `node-${process.platform}-${process.arch}`
+      const folder = await npmPackages(`node-${version}`, { [name]: version })
+      const program = join(folder, 'node_modules', name, 'bin', 'node')
+      for (const file of TESTS) await runOrThrow(program, ['--expose-gc', file], { timeoutMs })
+    },
+  }
+}
+
+/** The tests of decompression on each version of Node.js whose native zstd decoder Ottla keeps (zstd-native.ts). */
+export const decoders: Runtime = {
+  name: 'decoders',
+  install: async () => ({ checks: versions.nodesWithZstd.map(checkOf) }),
+}
