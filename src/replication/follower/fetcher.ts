@@ -232,6 +232,7 @@ export class Fetcher {
             'deleting all records: the log ends before the log start offset of the leader',
           )
           partition.restartAt(effect.offset)
+          this.#awaitWritten(state, outcomes)
       }
     } catch (error) {
       if (error instanceof AssertionError) throw error
@@ -253,10 +254,15 @@ export class Fetcher {
     if (appendFetched(partition, state.leaderEpoch, part, clock.wallTime())) {
       outcomes.syncing.push(state)
       this.#continueAfter(state, log.sync())
-    } else if (log.logEndOffset !== endOffset && !log.isWritten) {
-      outcomes.writing.push(state)
-      this.#continueAfter(state, log.whenWritten())
-    }
+    } else if (log.logEndOffset !== endOffset) this.#awaitWritten(state, outcomes)
+  }
+
+  /** The next fetch reports the new log end offset, so it waits until the files have it. */
+  #awaitWritten(state: FollowerFetchState, outcomes: Outcomes): void {
+    const { log } = (state.replica as FollowerPartition).partition
+    if (log.isWritten) return
+    outcomes.writing.push(state)
+    this.#continueAfter(state, log.whenWritten())
   }
 
   #sync(state: FollowerFetchState): void {
