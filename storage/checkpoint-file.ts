@@ -95,9 +95,15 @@ export class CheckpointFile {
     this.write([...this.#lines.values()].map(each => (each === line ? { ...line, offset } : each)))
   }
 
-  /** Removes the lines with these names. Writes nothing if the file has none of them. */
-  removeAll(names: ReadonlySet<string>): void {
-    const kept = [...this.#lines].filter(([name]) => !names.has(name))
-    if (kept.length < this.#lines.size) this.write(kept.map(([, line]) => line))
+  /** The lines whose names `isKept` accepts. */
+  linesWhere(isKept: (name: string) => boolean): CheckpointLine[] {
+    return [...this.#lines].filter(([name]) => isKept(name)).map(([, line]) => line)
+  }
+
+  /** Removes the lines with these names. Writes nothing if the file is known to have none of them. */
+  removeAll(names: Pick<ReadonlySet<string>, 'has'>): void {
+    const kept = this.linesWhere(name => !names.has(name))
+    // Until an asynchronous write has ended, the file may still have lines that are gone in memory.
+    if (kept.length < this.#lines.size || this.#writtenRevision !== this.#revision) this.write(kept)
   }
 }

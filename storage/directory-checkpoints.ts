@@ -25,8 +25,12 @@ export class DirectoryCheckpoints {
   readonly logStarts: CheckpointFile
   readonly highWatermarks: CheckpointFile
   readonly cleanerOffsets: CheckpointFile
-  /** Deleted logs that the files may still name. A new log of the same name must not inherit their offsets. */
-  readonly #staleNames = new Set<string>()
+  /**
+   * Deleted logs that the files may still name, with the number of each deletion. A new log of the same name must not
+   * inherit their offsets.
+   */
+  readonly #staleNames = new Map<string, number>()
+  #deletions = 0
 
   constructor(disk: Disk, path: string) {
     const file = (name: string) => new CheckpointFile(disk, `${path}/${name}`)
@@ -44,13 +48,13 @@ export class DirectoryCheckpoints {
   /** Finds the names of logs that the previous process deleted shortly before it was killed. */
   findStaleNames(logs: Logs): void {
     for (const file of this.#files) {
-      for (const name of file.offsets.keys()) if (!logs.has(name)) this.#staleNames.add(name)
+      for (const name of file.offsets.keys()) if (!logs.has(name)) this.addStaleName(name)
     }
   }
 
   /** The log of this name was deleted. */
   addStaleName(name: string): void {
-    this.#staleNames.add(name)
+    this.#staleNames.set(name, ++this.#deletions)
   }
 
   /** Call this before a name is used for a new log. */
@@ -65,9 +69,33 @@ export class DirectoryCheckpoints {
   }
 
   writeLogStarts(logs: Logs): void {
-    const moved = [...logs.values()].filter(log => log.state.hasOwnStart)
-    this.logStarts.write(moved.map(log => lineOf(log, log.logStartOffset)))
+    this.logStarts.write(logStartLines(logs))
     if (this.#staleNames.size > 0) this.#removeStaleNames(logs)
+  }
+
+  /** Like `writeRecoveryPoints`, but neither the event loop nor the writes of the logs wait for it. */
+  writeRecoveryPointsAsync(logs: Logs): Promise<void> {
+    return this.recoveryPoints.writeAsync(() =>
+      [...logs.values()].map(log => {
+        // The file may have either point from now on, and a truncation must lower the higher one.
+        log.state.checkpointedRecoveryPoint = Math.max(log.state.checkpointedRecoveryPoint, log.recoveryPoint)
+        return lineOf(log, log.recoveryPoint)
+      }),
+    )
+  }
+
+  /** The same for `writeLogStarts`. */
+  async writeLogStartsAsync(logs: Logs): Promise<void> {
+    const deletions = this.#deletions
+    const writes = [this.logStarts.writeAsync(() => logStartLines(logs))]
+    if (this.#staleNames.size > 0) {
+      writes.push(this.writeRecoveryPointsAsync(logs))
+      for (const file of [this.highWatermarks, this.cleanerOffsets]) {
+        writes.push(file.writeAsync(() => file.linesWhere(name => !this.#staleNames.has(name))))
+      }
+    }
+    await Promise.all(writes)
+    for (const [name, deletion] of this.#staleNames) if (deletion <= deletions) this.#staleNames.delete(name)
   }
 
   /** Where `highWatermarkOf` returns null, the high watermark is not known yet and the old line stays. */
@@ -97,6 +125,10 @@ export class DirectoryCheckpoints {
     for (const file of [this.logStarts, this.highWatermarks, this.cleanerOffsets]) file.removeAll(this.#staleNames)
     this.#staleNames.clear()
   }
+}
+
+function logStartLines(logs: Logs) {
+  return [...logs.values()].filter(log => log.state.hasOwnStart).map(log => lineOf(log, log.logStartOffset))
 }
 
 function lineOf(log: PartitionLog, offset: number) {

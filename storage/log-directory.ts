@@ -323,18 +323,22 @@ export class LogDirectory {
     return this.#checkpoints.cleanerOffsets.offsets
   }
 
-  /** Writes recovery points and log start offsets. */
+  /** Writes recovery points and log start offsets. All later writes of the directory wait for that. */
   checkpoint(): void {
-    this.checkpointRecoveryPoints()
-    this.checkpointLogStartOffsets()
-  }
-
-  checkpointRecoveryPoints(): void {
     this.#guarded('writing recovery points', () => this.#checkpoints.writeRecoveryPoints(this.#logs))
+    this.#guarded('writing log start offsets', () => this.#checkpoints.writeLogStarts(this.#logs))
   }
 
-  checkpointLogStartOffsets(): void {
-    this.#guarded('writing log start offsets', () => this.#checkpoints.writeLogStarts(this.#logs))
+  /** Resolves when they are durable. */
+  checkpointRecoveryPoints(): Promise<void> {
+    const write = () => this.#checkpoints.writeRecoveryPointsAsync(this.#logs)
+    return this.#environment.guardedAsync('writing recovery points', write)
+  }
+
+  /** Resolves when they are durable. */
+  checkpointLogStartOffsets(): Promise<void> {
+    const write = () => this.#checkpoints.writeLogStartsAsync(this.#logs)
+    return this.#environment.guardedAsync('writing log start offsets', write)
   }
 
   /** Resolves when they are durable. `highWatermarkOf` returns null for a log whose high watermark is not known yet. */

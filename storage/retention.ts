@@ -17,49 +17,54 @@ export function deleteOldSegments(
   nowMs: number,
   highWatermark: number,
 ): readonly DeletedSegment[] {
-  // An empty log has nothing to delete. Find that out without reading files.
-  if (state.segments.length === 1 && state.active.size === 0) return []
   const deleted: DeletedSegment[] = []
-  const { config, environment } = state
-  environment.guarded(`deleting segments of ${state.place.path}`, () => {
-    const sweep = (reason: Reason, isOld: (segment: Segment, next: Segment | undefined) => boolean) =>
-      deleted.push(...deleteWhile(state, appender, nowMs, highWatermark, reason, isOld))
-    sweep('log start offset', (_, next) => next !== undefined && next.baseOffset <= state.logStartOffset)
-    if (!config.cleanupPolicy.delete) return
-    if (config.retentionBytes >= 0) {
-      let excess = state.size - config.retentionBytes
-      sweep('retention.bytes', segment => {
-        if (excess < segment.size || excess < 0) return false
-        excess -= segment.size
-        return true
-      })
-    }
-    if (config.retentionMs >= 0 && config.retentionMs !== Infinity) {
-      sweep('retention.ms', segment => nowMs - segment.largestTimestamp > config.retentionMs)
+  const sweeps = sweepsOf(state, nowMs, highWatermark)
+  if (sweeps.length === 0) return deleted
+  state.environment.guarded(`deleting segments of ${state.place.path}`, () => {
+    for (const { reason, count } of sweeps) {
+      // Keep one segment for appends.
+      if (count === state.segments.length) appender.roll(nowMs)
+      deleted.push(...removeFirst(state, Math.min(count, state.segments.length - 1), nowMs, reason))
     }
   })
   return deleted
 }
 
-function deleteWhile(
-  state: LogState,
-  appender: Appender,
-  nowMs: number,
-  highWatermark: number,
-  reason: Reason,
-  isOld: (segment: Segment, next: Segment | undefined) => boolean,
-): DeletedSegment[] {
-  let count = 0
-  for (; count < state.segments.length; count++) {
-    const segment = state.segments[count]!
-    const next = state.segments[count + 1]
-    const end = next === undefined ? state.logEndOffset : next.baseOffset
-    if (highWatermark < end || (next === undefined && segment.size === 0) || !isOld(segment, next)) break
+/** How many segments `deleteOldSegments` would delete. It changes nothing, and keeps the timestamps that it reads. */
+export function countOldSegments(state: LogState, nowMs: number, highWatermark: number): number {
+  return sweepsOf(state, nowMs, highWatermark).reduce((sum, { count }) => sum + count, 0)
+}
+
+/** The numbers of segments to delete for each reason, from the first segment on. */
+function sweepsOf(state: LogState, nowMs: number, highWatermark: number): { reason: Reason; count: number }[] {
+  const { config, environment, segments } = state
+  const sweeps: { reason: Reason; count: number }[] = []
+  // An empty log has nothing to delete. Find that out without reading files.
+  if (segments.length === 1 && state.active.size === 0) return sweeps
+  let index = 0
+  let bytesLeft = state.size
+  const sweep = (reason: Reason, isOld: (segment: Segment, next: Segment | undefined) => boolean): void => {
+    const first = index
+    for (; index < segments.length; index++) {
+      const segment = segments[index]!
+      const next = segments[index + 1]
+      const end = next === undefined ? state.logEndOffset : next.baseOffset
+      if (highWatermark < end || (next === undefined && segment.size === 0) || !isOld(segment, next)) break
+      bytesLeft -= segment.size
+    }
+    if (index > first) sweeps.push({ reason, count: index - first })
   }
-  if (count === 0) return []
-  // Keep one segment for appends.
-  if (count === state.segments.length) appender.roll(nowMs)
-  return removeFirst(state, Math.min(count, state.segments.length - 1), nowMs, reason)
+  environment.guarded(`deleting segments of ${state.place.path}`, () => {
+    sweep('log start offset', (_, next) => next !== undefined && next.baseOffset <= state.logStartOffset)
+    if (!config.cleanupPolicy.delete) return
+    if (config.retentionBytes >= 0) {
+      sweep('retention.bytes', segment => bytesLeft - config.retentionBytes >= segment.size)
+    }
+    if (config.retentionMs >= 0 && config.retentionMs !== Infinity) {
+      sweep('retention.ms', segment => nowMs - segment.largestTimestamp > config.retentionMs)
+    }
+  })
+  return sweeps
 }
 
 function removeFirst(state: LogState, count: number, nowMs: number, reason: Reason): DeletedSegment[] {

@@ -16,29 +16,32 @@ import { decompressInPieces } from '#protocol/records/pieces.js'
 import { RecordScanner } from '#protocol/records/scanner.js'
 import { lastOffsetAt, leaderEpochAt, maxTimestampAt } from './any-batch.js'
 import { isMissing } from './disk-error.js'
-import { HeaderCursor } from './header-cursor.js'
+import type { HeaderCursor } from './header-cursor.js'
+import { scanHeaders } from './header-scan.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { TimestampOffset } from './log-types.js'
 import type { Segment } from './segment.js'
 
-/** How many bytes are read at a time while looking for a batch. */
-const chunkBytes = 8192
+const attemptsMax = 3
 
 /** See PartitionLog.offsetForTime. */
 export function offsetForTime(state: LogState, timestamp: number, maxOffset: number): Promise<TimestampOffset | null> {
   const { logStartOffset } = state
-  const { maxDecompressedMessageBytes } = state.config
   return guarded(state, async () => {
     const isBatch = (buffer: Buffer, at: number) =>
       maxTimestampAt(buffer, at) >= timestamp && lastOffsetAt(buffer, at) >= logStartOffset
     const isRecord = (found: number, offset: number) => found >= timestamp && offset >= logStartOffset
-    for (const segment of [...state.segments]) {
-      if (segment.isRemoved || segment.largestTimestamp < timestamp) continue
+    const startIn = (segment: Segment): number => {
+      if (segment.isRemoved || state.isClosed || segment.largestTimestamp < timestamp) return -1
       const slot = segment.timeIndex.slotOf(timestamp)
       const indexed = slot < 0 ? segment.baseOffset : segment.timeIndex.offsetAt(slot)
-      const from = segment.offsetIndex.lookup(Math.max(indexed, logStartOffset))
-      const result = await findRecord(segment, from, isBatch, isRecord, maxDecompressedMessageBytes)
+      return segment.offsetIndex.lookup(Math.max(indexed, logStartOffset))
+    }
+    for (const segment of [...state.segments]) {
+      const from = await state.environment.io.read(() => startIn(segment))
+      if (from === -1) continue
+      const result = await findRecord(state, segment, from, isBatch, isRecord)
       // Without a result, go on to the next segment: the matching record here may be below the log start offset.
       if (result !== null) return result.offset < maxOffset ? result : null
     }
@@ -49,32 +52,42 @@ export function offsetForTime(state: LogState, timestamp: number, maxOffset: num
 /** See PartitionLog.offsetOfMaxTimestamp. */
 export function offsetOfMaxTimestamp(state: LogState): Promise<TimestampOffset | null> {
   return guarded(state, async () => {
+    const { io } = state.environment
     let latest = state.segments[0]!
-    for (const segment of state.segments) if (segment.maxTimestamp > latest.maxTimestamp) latest = segment
-    const { maxTimestamp: greatest, maxTimestampOffset } = latest
-    const from = latest.offsetIndex.lookup(maxTimestampOffset)
+    let greatest = -Infinity
+    for (const segment of [...state.segments]) {
+      const timestamp = await io.read(() => (segment.isRemoved || state.isClosed ? -Infinity : segment.maxTimestamp))
+      if (timestamp <= greatest) continue
+      latest = segment
+      greatest = timestamp
+    }
+    const isGone = (): boolean => latest.isRemoved || state.isClosed
+    const from = await io.read(() => (isGone() ? -1 : latest.offsetIndex.lookup(latest.maxTimestampOffset)))
     const isBatch = (buffer: Buffer, at: number) => maxTimestampAt(buffer, at) === greatest
-    return findRecord(latest, from, isBatch, found => found === greatest, state.config.maxDecompressedMessageBytes)
+    return from === -1 ? null : findRecord(state, latest, from, isBatch, found => found === greatest)
   })
 }
 
 /** The first record that `isRecord` accepts. Searches the batches from `position` on that `isBatch` accepts. */
 async function findRecord(
+  state: LogState,
   segment: Segment,
   position: number,
   isBatch: (buffer: Buffer, at: number) => boolean,
   isRecord: (timestamp: number, offset: number) => boolean,
-  recordBytesMax: number,
 ): Promise<TimestampOffset | null> {
-  if (segment.size === 0) return null
-  const { file } = segment
-  const cursor = new HeaderCursor(Buffer.allocUnsafe(chunkBytes))
-  cursor.start(file, position, segment.size)
-  while (cursor.next()) {
-    if (!isBatch(cursor.buffer, cursor.at)) continue
-    const batch = Buffer.allocUnsafe(cursor.size)
-    if ((await file.readIntoAsync(batch, 0, cursor.size, cursor.position)) < cursor.size) return null
-    const found = findInBatch(batch, recordBytesMax, isRecord)
+  let size = 0
+  const isBefore = (cursor: HeaderCursor): boolean => {
+    if (isBatch(cursor.buffer, cursor.at)) size = cursor.size
+    return size === 0
+  }
+  for (; position < segment.size; position += size) {
+    size = 0
+    position = await scanHeaders(state.environment, segment, position, isBefore, () => state.isClosed)
+    if (position === -1 || size === 0) return null
+    const batch = Buffer.allocUnsafe(size)
+    if ((await segment.file.readIntoAsync(batch, 0, size, position)) < size) return null
+    const found = findInBatch(batch, state.config.maxDecompressedMessageBytes, isRecord)
     if (found !== null) return found
   }
   return null
@@ -114,14 +127,17 @@ function findInBatch(
 async function guarded<T>(state: LogState, run: () => Promise<T | null>): Promise<T | null> {
   if (state.environment.failure !== null) throw state.environment.offlineError()
   try {
-    return await run()
+    // A search that lost a segment to retention or compaction may have missed its match, so it is repeated.
+    for (let attempt = 1; ; attempt++) {
+      const segments = [...state.segments]
+      const found = await run().catch(error => (isMissing(error) ? null : Promise.reject(error)))
+      if (attempt === attemptsMax || state.isClosed || !segments.some(({ isRemoved }) => isRemoved)) return found
+    }
   } catch (error) {
     if (error instanceof InvalidRecordError) {
       const code = error.kind === 'INVALID_RECORD' ? 'INVALID_RECORD' : 'CORRUPT_MESSAGE'
       throw new LogError(code, error.message, { cause: error })
     }
-    // The segment was deleted during the search, so it has no match.
-    if (isMissing(error)) return null
     throw state.environment.fail(`searching ${state.place.path}`, error)
   }
 }

@@ -18,6 +18,23 @@ export function lookUp<T>(log: PartitionLog, read: () => T): T | Promise<T> {
 }
 
 /**
+ * Like `PartitionLog.readWithoutBlocking`, for a `read` that keeps what it has learned when it is interrupted. So it may
+ * read any amount.
+ */
+export function readInSteps<T>(log: PartitionLog, read: () => T): Promise<T> {
+  return log.state.environment.guardedAsync(`reading ${log.directoryPath}`, async () => {
+    for (;;) {
+      try {
+        return log.io.withoutWaiting(read)
+      } catch (error) {
+        if (!(error instanceof ColdRead)) throw error
+        await error.load()
+      }
+    }
+  })
+}
+
+/**
  * `PartitionLog.read` with at least one batch, of any size. The result is a promise if the records are cold. Then the
  * log may change during the read, and a caller whose records can be truncated must check that afterwards.
  */

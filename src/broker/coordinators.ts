@@ -2,6 +2,8 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { compressionTypeOf } from '#protocol/records/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { LogError } from '#storage/log-error.js'
+import type { ReadResult } from '#storage/log-types.js'
+import { readRecordsOf } from '#storage/unblocked-read.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { GROUP_TOPIC, SHARE_TOPIC, type TopicMaker, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
 import { ClusterView } from '../coordinator/group/cluster-view.js'
@@ -97,9 +99,24 @@ class LiveGroupConfig implements GroupConfig {
   }
 }
 
+/**
+ * What a shard may append while the queue of its directory is full. Producers fill that queue on every slow disk, and
+ * that alone must not make heartbeats and commits fail.
+ */
+const OVERDRAFT_BYTES_MAX = 256 * 1024
+
 /** The log of a partition, as the coordinator shard that is stored in it uses it. */
 export function shardLogOf(partition: Partition, wallTime: () => number): ShardLog {
+  let overdraftBytes = 0
+  const isBehind = (): boolean => partition.log.io.isFull && !partition.log.isWritten
   return {
+    get directory() {
+      return partition.directory.path
+    },
+    get isFull() {
+      return overdraftBytes >= OVERDRAFT_BYTES_MAX && isBehind()
+    },
+    prepare: () => partition.log.prepare(),
     get batchBytesMax() {
       return partition.config.maxMessageBytes
     },
@@ -113,10 +130,12 @@ export function shardLogOf(partition: Partition, wallTime: () => number): ShardL
       return partition.leaderEpoch
     },
     read: (offset, bytesMax) => {
-      const end = partition.log.logEndOffset
-      return partition.log.read(offset, bytesMax, end, true)?.buffer ?? new Uint8Array(0)
+      const bytesOf = (found: ReadResult | null): Uint8Array => found?.buffer ?? new Uint8Array(0)
+      const found = readRecordsOf(partition.log, offset, bytesMax, partition.log.logEndOffset)
+      return found instanceof Promise ? found.then(bytesOf) : bytesOf(found)
     },
     append: (batch, { transactionVersion, guard, isUnlimited } = {}) => {
+      overdraftBytes = isBehind() ? overdraftBytes + batch.length : 0
       try {
         const info = partition.appendFromCoordinator(batch, wallTime(), transactionVersion, guard, isUnlimited)
         return { baseOffset: info.baseOffset, lastOffset: info.lastOffset }

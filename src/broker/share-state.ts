@@ -1,4 +1,5 @@
 import { compressionTypeOf } from '#protocol/records/compression.js'
+import { readRecordsOf } from '#storage/unblocked-read.js'
 import { partitionOf } from '../base/java-order.js'
 import { SHARE_TOPIC, type TopicMaker } from '../controller/internal-topics.js'
 import { ClusterView } from '../coordinator/group/cluster-view.js'
@@ -173,5 +174,5 @@ export class ShareState implements MetadataSubscriber {
 /** The record was delivered, so it is committed, even if the high watermark of a new leader is still below it. */
 async function batchAt({ log }: Partition, offset: number): Promise<Uint8Array | null> {
   if (offset < log.logStartOffset || offset >= log.logEndOffset) return null
-  return (await log.readAsync(offset, 1, log.logEndOffset, true))?.buffer ?? null
+  return (await readRecordsOf(log, offset, 1, log.logEndOffset))?.buffer ?? null
 }

@@ -18,6 +18,12 @@ export interface ShardLog extends ShardLimits {
   readonly endOffset: number
   /** The leader epoch of the partition, and so the epoch of this coordinator. It may increase while it leads. */
   readonly leaderEpoch: number
+  /** The log directory. The shards of one directory share their turns to load, so that a stalled one delays no other. */
+  readonly directory?: string
+  /** The disk is too far behind the appends, so the shard must take no commands for now. */
+  readonly isFull?: boolean
+  /** Loads what appends need; null if it is loaded. See `PartitionLog.prepare`. */
+  prepare?(): Promise<void> | null
   /**
    * Reads whole batches up to the log end offset, from the one that contains `offset` on. Returns as many as fit into
    * `bytesMax`, but at least one if there is one. The bytes stay valid until the next read.

@@ -1,11 +1,17 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { entryOf } from '../base/lists.js'
 import type { Clock, Logger } from '../runtime/ports.js'
 import { Shard, type ShardKind, type ShardState } from './shard.js'
 import type { ShardLog } from './shard-log.js'
 import type { ShardMachine, ShardRecord, TransactionMarker } from './shard-machine.js'
 
-/** The most partitions that are loaded at the same time. Each load needs a read buffer. */
+/** The most partitions of a log directory that are loaded at the same time. Each load needs a read buffer. */
 const LOADS_AT_ONCE_MAX = 2
+
+interface Loads {
+  readonly waiting: (() => Promise<void>)[]
+  running: number
+}
 
 /** The shards of one coordinator, by partition. `lead` and `resign` follow the leadership of the partitions. */
 export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
@@ -13,8 +19,8 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #shards = new Map<number, Shard<Command, Response, Rec>>()
-  readonly #loadsWaiting: (() => Promise<void>)[] = []
-  #loadsRunning = 0
+  /** By log directory. */
+  readonly #loads = new Map<string | undefined, Loads>()
 
   constructor(kind: ShardKind<Command, Response, Rec>, clock: Clock, logger: Logger) {
     this.#kind = kind
@@ -30,7 +36,7 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
     const shard = this.#shards.get(partition)
     if (shard !== undefined && shard.log === log && shard.state !== 'failed') return
     shard?.close()
-    const queueLoad = (load: () => Promise<void>) => this.#queueLoad(load)
+    const queueLoad = (load: () => Promise<void>) => this.#queueLoad(log.directory, load)
     const ports = { clock: this.#clock, logger: this.#logger, queueLoad }
     this.#shards.set(partition, new Shard(partition, log, this.#kind, ports))
   }
@@ -77,19 +83,20 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
     for (const partition of [...this.#shards.keys()]) this.resign(partition)
   }
 
-  #queueLoad(load: () => Promise<void>): void {
-    this.#loadsWaiting.push(load)
+  #queueLoad(directory: string | undefined, load: () => Promise<void>): void {
+    const loads = entryOf(this.#loads, directory, (): Loads => ({ waiting: [], running: 0 }))
+    loads.waiting.push(load)
     // Loads never reject: the shard logs its errors.
-    if (this.#loadsRunning < LOADS_AT_ONCE_MAX) void this.#runLoads()
+    if (loads.running < LOADS_AT_ONCE_MAX) void this.#runLoads(loads)
   }
 
-  async #runLoads(): Promise<void> {
-    this.#loadsRunning++
+  async #runLoads(loads: Loads): Promise<void> {
+    loads.running++
     for (;;) {
-      const load = this.#loadsWaiting.shift()
+      const load = loads.waiting.shift()
       if (load === undefined) break
       await load()
     }
-    this.#loadsRunning--
+    loads.running--
   }
 }

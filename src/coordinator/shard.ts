@@ -178,7 +178,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   #refusal(): ErrorCode | null {
     if (this.#state === 'loading') return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
     if (this.#state !== 'active') return ErrorCode.NOT_COORDINATOR
-    return this.#waiting.size < this.#kind.ticketsMax ? null : ErrorCode.COORDINATOR_NOT_AVAILABLE
+    const hasRoom = this.#waiting.size < this.#kind.ticketsMax && this.#log.isFull !== true
+    return hasRoom ? null : ErrorCode.COORDINATOR_NOT_AVAILABLE
   }
 
   // Loading
@@ -188,7 +189,11 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     const machine = this.#kind.createMachine(this.partition, this.#log)
     this.#machine = machine
     // An empty partition, as every new one is, needs no loading.
-    if (this.#log.startOffset === this.#log.endOffset && isCompressionLoaded(this.#kind.compression)) {
+    if (
+      this.#log.startOffset === this.#log.endOffset &&
+      isCompressionLoaded(this.#kind.compression) &&
+      this.#isPrepared()
+    ) {
       this.#activate(machine)
       return
     }
@@ -202,10 +207,19 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     })
   }
 
+  #isPrepared(): boolean {
+    const preparing = this.#log.prepare?.() ?? null
+    // The load asks again, and gets the same error.
+    preparing?.catch(() => {})
+    return preparing === null
+  }
+
   async #replayLog(machine: ShardMachine<Command, Response, Rec>, life: number): Promise<void> {
     const { clock } = this.#ports
     const began = clock.now()
     await loadCompression(this.#kind.compression)
+    const preparing = this.#log.prepare?.() ?? null
+    if (preparing !== null) await preparing
     const summary = await loadShard({
       log: this.#log,
       target: machine,

@@ -11,6 +11,11 @@ export interface DescribeProducersServices {
   readonly replicas: ReplicaManager
 }
 
+interface AskedTopic {
+  readonly name: string
+  readonly partitionIndexes: readonly number[]
+}
+
 type PartitionResponse = DescribeProducersResponse['topics'][number]['partitions'][number]
 
 const NO_SUCH_TOPIC = 'This server does not host this topic-partition.'
@@ -25,29 +30,50 @@ const NO_SUCH_TOPIC = 'This server does not host this topic-partition.'
 export const describeProducers = handler(
   DescribeProducers,
   ({ replicas }: DescribeProducersServices, { topics }, _context, permissions) => {
-    const repeated = new RepeatedItems()
-    const described = new Map<string, Map<number, PartitionResponse>>()
-    return {
-      topics: topics.map(({ name, partitionIndexes }) => {
-        const problem = topicNameProblem(name)
-        if (problem === null && !permissions.allows('READ', 'TOPIC', name)) {
-          const { errorCode, errorMessage } = DENIALS.TOPIC
-          return { name, partitions: partitionIndexes.map(index => failed(index, errorCode, errorMessage)) }
-        }
-        const known = described.get(name) ?? new Map<number, PartitionResponse>()
-        described.set(name, known)
-        const partitions = partitionIndexes.map(partitionIndex => {
-          const before = known.get(partitionIndex)
-          if (before !== undefined) repeated.add(before)
-          const partition = before ?? describe(replicas, name, partitionIndex, problem)
-          known.set(partitionIndex, partition)
-          return partition
-        })
-        return { name, partitions }
-      }),
-    }
+    const isAllowed = topics.map(
+      ({ name }) => topicNameProblem(name) !== null || permissions.allows('READ', 'TOPIC', name),
+    )
+    const loading = loadProducers(
+      replicas,
+      topics.filter((_, index) => isAllowed[index]),
+    )
+    const respond = () => responseOf(replicas, topics, isAllowed)
+    return loading.length === 0 ? respond() : Promise.allSettled(loading).then(respond)
   },
 )
+
+/** Begins to load the producer state of the cold replicas. `describe` reports their errors. */
+function loadProducers(replicas: ReplicaManager, topics: readonly AskedTopic[]): Promise<void>[] {
+  const asked = topics.flatMap(({ name, partitionIndexes }) => {
+    const hosted = replicas.topics.byName(name)?.hosted ?? []
+    return partitionIndexes.flatMap(index => hosted[index] ?? [])
+  })
+  return [...new Set(asked)].flatMap(partition => (partition.isOffline ? null : partition.log.prepare()) ?? [])
+}
+
+function responseOf(replicas: ReplicaManager, topics: readonly AskedTopic[], isAllowed: readonly boolean[]) {
+  const repeated = new RepeatedItems()
+  const described = new Map<string, Map<number, PartitionResponse>>()
+  return {
+    topics: topics.map(({ name, partitionIndexes }, at) => {
+      const problem = topicNameProblem(name)
+      if (!isAllowed[at]) {
+        const { errorCode, errorMessage } = DENIALS.TOPIC
+        return { name, partitions: partitionIndexes.map(index => failed(index, errorCode, errorMessage)) }
+      }
+      const known = described.get(name) ?? new Map<number, PartitionResponse>()
+      described.set(name, known)
+      const partitions = partitionIndexes.map(partitionIndex => {
+        const before = known.get(partitionIndex)
+        if (before !== undefined) repeated.add(before)
+        const partition = before ?? describe(replicas, name, partitionIndex, problem)
+        known.set(partitionIndex, partition)
+        return partition
+      })
+      return { name, partitions }
+    }),
+  }
+}
 
 function describe(
   replicas: ReplicaManager,

@@ -11,6 +11,9 @@ const DEBUGGING_CONSUMER = -2
 const READ_UNCOMMITTED = 0
 const READ_COMMITTED = 1
 
+/** A device answers several cold lookups in the time of one. A search by time holds one batch in memory. */
+const LOOKUPS_AT_ONCE_MAX = 8
+
 /** The first version with OFFSET_NOT_AVAILABLE, the error of a new leader without a high watermark (KIP-207). */
 const OFFSET_NOT_AVAILABLE_FROM = 5
 
@@ -25,6 +28,7 @@ const SPECIAL_FROM: ReadonlyMap<number, number> = new Map([
 ])
 
 type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number]
+type PartitionResponse = Partial<FoundOffset> & { readonly partitionIndex: number; readonly errorCode: number }
 
 /**
  * ListOffsets 1-11.
@@ -46,18 +50,24 @@ export const listOffsets = handler(
     const { allowed, denied } = splitAllowed(request.topics, ({ name }) =>
       permissions.allows('DESCRIBE', 'TOPIC', name),
     )
-    const topics = []
+    const topics: { name: string; partitions: PartitionResponse[] }[] = []
+    const lookups: (() => Promise<void>)[] = []
     for (const [name, partitions] of byTopic(allowed)) {
-      const responses = []
+      const responses: PartitionResponse[] = []
       for (const [partitionIndex, partition] of partitions) {
-        const response =
-          partition === REPEATED
-            ? { errorCode: ErrorCode.INVALID_REQUEST }
-            : await lookUp(replicas, name, partition, request, apiVersion)
-        responses.push({ partitionIndex, ...response })
+        const at = responses.push({ partitionIndex, errorCode: ErrorCode.INVALID_REQUEST }) - 1
+        if (partition === REPEATED) continue
+        lookups.push(async () => {
+          responses[at] = { partitionIndex, ...(await lookUp(replicas, name, partition, request, apiVersion)) }
+        })
       }
       topics.push({ name, partitions: responses })
     }
+    const waiting = lookups.values()
+    const work = async (): Promise<void> => {
+      for (const run of waiting) await run()
+    }
+    await Promise.all(Array.from({ length: Math.min(LOOKUPS_AT_ONCE_MAX, lookups.length) }, work))
     for (const { name, partitions } of denied) {
       const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
       topics.push({ name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })) })

@@ -1,9 +1,24 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch.js'
+import { lookUpIn } from '../replication/partition-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
+import { withPartitions } from './support/pending-partitions.js'
+
+interface PartitionRequest {
+  readonly partition: number
+  readonly currentLeaderEpoch: number
+  readonly leaderEpoch: number
+}
+
+interface EpochEnd {
+  readonly errorCode: ErrorCode
+  readonly partition: number
+  readonly leaderEpoch: number
+  readonly endOffset: number
+}
 
 /**
  * OffsetForLeaderEpoch 2-4.
@@ -22,22 +37,32 @@ export const offsetForLeaderEpoch = handler(
     )
     const results = allowed.map(({ topic, partitions }) => ({
       topic,
-      partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch }) => {
-        try {
-          const replica = replicas.partitionOf(topic, partition)
-          replica.requireLeader(currentLeaderEpoch)
-          const end = replica.logWithEpoch.endOffsetOf(leaderEpoch)
-          return { errorCode: ErrorCode.NONE, partition, leaderEpoch: end.epoch, endOffset: end.endOffset }
-        } catch (error) {
-          if (!isExpectedError(error)) throw error
-          return { errorCode: errorCodeOf(error), partition, leaderEpoch: -1, endOffset: -1 }
-        }
-      }),
+      partitions: partitions.map(asked => endOf(replicas, topic, asked)),
     }))
     const refusals = denied.map(({ topic, partitions }) => ({
       topic,
       partitions: partitions.map(({ partition }) => ({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, partition })),
     }))
-    return { topics: [...results, ...refusals] }
+    return withPartitions(results, topics => ({ topics: [...topics, ...refusals] }))
   },
 )
+
+function endOf(replicas: ReplicaManager, topic: string, asked: PartitionRequest): EpochEnd | Promise<EpochEnd> {
+  const { partition, currentLeaderEpoch, leaderEpoch } = asked
+  const failed = (error: unknown): EpochEnd => {
+    if (!isExpectedError(error)) throw error
+    return { errorCode: errorCodeOf(error), partition, leaderEpoch: -1, endOffset: -1 }
+  }
+  try {
+    const replica = replicas.partitionOf(topic, partition)
+    replica.requireLeader(currentLeaderEpoch)
+    const found = lookUpIn(replica, () => {
+      replica.requireLeader(currentLeaderEpoch)
+      const end = replica.logWithEpoch.endOffsetOf(leaderEpoch)
+      return { errorCode: ErrorCode.NONE, partition, leaderEpoch: end.epoch, endOffset: end.endOffset }
+    })
+    return found instanceof Promise ? found.catch(failed) : found
+  } catch (error) {
+    return failed(error)
+  }
+}

@@ -5,6 +5,7 @@ import { coordinatorError } from '../coordinator/coordinator-error.js'
 import type { PartitionErrors } from '../coordinator/group/group-commands.js'
 import { commitFailed, type GroupCoordinator, OFFSETS_TOPIC } from '../coordinator/group/group-coordinator.js'
 import { errorForOldClients, type PartitionVerifier } from '../coordinator/transaction/partition-verifier.js'
+import { lookUpIn } from '../replication/partition-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
@@ -83,7 +84,10 @@ async function verify(
   let guard: VerificationGuard | null
   try {
     const replica = replicas.partitionOf(OFFSETS_TOPIC, partition)
-    guard = replica.beginVerification({ producerId, producerEpoch, addsPartition }, replicas.wallTime())
+    replica.requireLeader(-1)
+    const begin = () => replica.beginVerification({ producerId, producerEpoch, addsPartition }, replicas.wallTime())
+    const begun = lookUpIn(replica, begin)
+    guard = begun instanceof Promise ? await begun : begun
   } catch (error) {
     if (!isExpectedError(error)) throw error
     return rejected(errorCodeOf(error))

@@ -10,6 +10,7 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import { type GroupCoordinator, OFFSETS_TOPIC } from '../coordinator/group/group-coordinator.js'
 import type { OffsetWaiter } from '../replication/offset-waiters.js'
 import type { Partition } from '../replication/partition.js'
+import { whileInPlace } from '../replication/partition-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
@@ -148,12 +149,24 @@ class MarkerAppends implements Parkable {
     if (partition === undefined || partition.isOffline) return append.end(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     if (batch === null) return append.end(ErrorCode.UNKNOWN_SERVER_ERROR)
     if (append.topic === OFFSETS_TOPIC) return this.#writeToGroups(append, marker)
+    const fail = (error: unknown): void => {
+      if (!isExpectedError(error)) throw error
+      append.end(errorCodeOf(error))
+    }
     try {
+      partition.requireLeader(-1)
+      const { log } = partition
+      const waiting = log.prepare() ?? (log.io.isFull ? log.io.whenRoom() : null)
+      if (waiting !== null) {
+        // After its timeout the marker must not be written: the coordinator may already have sent the next one.
+        const retry = (): void => (append.isOver ? undefined : this.#write(append, marker, batch))
+        void whileInPlace(partition, waiting).then(retry, fail)
+        return
+      }
       const { lastOffset } = partition.appendFromCoordinator(batch, replicas.wallTime(), marker.transactionVersion)
       append.appended(partition, lastOffset)
     } catch (error) {
-      if (!isExpectedError(error)) throw error
-      append.end(errorCodeOf(error))
+      fail(error)
     }
   }
 

@@ -5,7 +5,6 @@ import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { inSlices } from '../base/slices.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
-import { deleteOldSegments } from './log-retention.js'
 import type { ReplicaManager } from './replica-manager.js'
 import type { ReplicationConfig } from './replication-config.js'
 
@@ -122,7 +121,7 @@ export class BackgroundCleaner {
     for (const partition of this.#replicas.onlinePartitions()) {
       if (partition.directory !== directory || !partition.config.cleanupPolicy.compact) continue
       if (cleaner.uncleanableReason(partition.log) !== null) continue
-      deleteOldSegments(this.#replicas, partition, this.#logger)
+      this.#replicas.retention.enforce(partition)
       yield
     }
   }

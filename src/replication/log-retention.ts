@@ -1,3 +1,9 @@
+import { ColdRead } from '#storage/cold-read.js'
+import type { PartitionLog } from '#storage/log.js'
+import type { LogDirectory } from '#storage/log-directory.js'
+import { LogError } from '#storage/log-error.js'
+import { countOldSegments } from '#storage/retention.js'
+import { readInSteps } from '#storage/unblocked-read.js'
 import type { Logger } from '../runtime/ports.js'
 import type { Partition } from './partition.js'
 import type { ReplicaManager } from './replica-manager.js'
@@ -8,13 +14,87 @@ import type { ReplicaManager } from './replica-manager.js'
  *
  *   cleanup.policy without compact    the retention chore, every log.retention.check.interval.ms
  *   cleanup.policy with compact       the log cleaner, every log.cleaner.backoff.ms
+ *
+ * Neither task waits for a disk. A replica whose timestamps are cold, or whose directory is full of queued writes, goes
+ * to the list of its directory, which is worked off in the background.
  */
-export function deleteOldSegments(replicas: ReplicaManager, partition: Partition, logger: Logger): void {
-  const { log } = partition
-  const deleted = log.deleteOldSegments(replicas.wallTime(), partition.highWatermark)
-  if (deleted.length === 0) return
-  replicas.onLogStartMoved(partition)
-  const bytes = deleted.reduce((sum, segment) => sum + segment.bytes, 0)
-  const { logStartOffset } = log
-  logger.debug({ partition: partition.name, segments: deleted.length, bytes, logStartOffset }, 'deleted old segments')
+export class LogRetention {
+  readonly #replicas: ReplicaManager
+  readonly #logger: Logger
+  readonly #waiting = new Map<LogDirectory, Set<Partition>>()
+  #isClosed = false
+
+  constructor(replicas: ReplicaManager, logger: Logger) {
+    this.#replicas = replicas
+    this.#logger = logger
+  }
+
+  /** Throws LogError. */
+  enforce(partition: Partition): void {
+    const { log, directory } = partition
+    let count: number
+    try {
+      count = log.io.withoutWaiting(() => this.#countOld(partition, log))
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error
+      this.#postpone(partition, directory)
+      return
+    }
+    if (count === 0) return
+    // Deleting all segments rolls the log, which needs its producer state.
+    const preparing = count === log.segmentCount ? log.prepare() : null
+    // The background work asks again, and gets the same error.
+    preparing?.catch(() => {})
+    if (log.io.isFull || preparing !== null) this.#postpone(partition, directory)
+    else this.#delete(partition)
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  #countOld({ highWatermark }: Partition, log: PartitionLog): number {
+    return countOldSegments(log.state, this.#replicas.wallTime(), highWatermark)
+  }
+
+  #delete(partition: Partition): void {
+    const { log, name } = partition
+    const deleted = log.deleteOldSegments(this.#replicas.wallTime(), partition.highWatermark)
+    if (deleted.length === 0) return
+    this.#replicas.onLogStartMoved(partition)
+    const bytes = deleted.reduce((sum, segment) => sum + segment.bytes, 0)
+    const { logStartOffset } = log
+    this.#logger.debug({ partition: name, segments: deleted.length, bytes, logStartOffset }, 'deleted old segments')
+  }
+
+  #postpone(partition: Partition, directory: LogDirectory): void {
+    const waiting = this.#waiting.get(directory)
+    if (waiting !== undefined) waiting.add(partition)
+    else void this.#workOff(directory, new Set([partition]))
+  }
+
+  async #workOff(directory: LogDirectory, waiting: Set<Partition>): Promise<void> {
+    this.#waiting.set(directory, waiting)
+    for (const partition of waiting) {
+      try {
+        await this.#enforceCold(partition)
+      } catch (error) {
+        // A failed log directory was already logged when it went offline.
+        if (!(error instanceof LogError)) this.#logger.error({ err: error }, 'log retention failed')
+      }
+      waiting.delete(partition)
+    }
+    this.#waiting.delete(directory)
+  }
+
+  async #enforceCold(partition: Partition): Promise<void> {
+    const { log } = partition
+    const isGone = (): boolean => this.#isClosed || partition.log !== log || log.isClosed || partition.isOffline
+    const count = await readInSteps(log, () => (isGone() ? 0 : this.#countOld(partition, log)))
+    if (count === 0) return
+    if (count === log.segmentCount) await log.prepare()
+    await log.io.whenRoom()
+    // A compacted log is left to the next round of the log cleaner, which finds all that it needs in memory.
+    if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
+  }
 }

@@ -1,4 +1,5 @@
 import type { Partition } from './partition.js'
+import { lookUpIn, whileInPlace } from './partition-lookup.js'
 import { apiError } from './replication-error.js'
 
 const LATEST = -1
@@ -34,8 +35,31 @@ const NOTHING: FoundOffset = { timestamp: -1, offset: -1, leaderEpoch: -1 }
 export async function findOffset(partition: Partition, query: OffsetQuery): Promise<FoundOffset> {
   partition.requireEpoch(query.currentLeaderEpoch, query.onlyLeader)
   const { timestamp, reader } = query
-  const { highWatermark } = partition
-  const log = partition.logWithEpoch
+  const answer = (): FoundOffset | Search => answerAtOnce(partition, query)
+  // The most frequent query needs no file, so a stalled directory does not delay it.
+  const answered = timestamp === LATEST && reader !== 'committed' ? answer() : lookUpIn(partition, answer)
+  const known = answered instanceof Promise ? await answered : answered
+  if ('offset' in known) return known
+  const { log } = partition
+  const search =
+    timestamp === MAX_TIMESTAMP ? log.offsetOfMaxTimestamp() : log.offsetForTime(timestamp, log.logEndOffset)
+  const found = await whileInPlace(partition, search)
+  if (found === null) return NOTHING
+  if (found.offset < known.end) return found
+  if (known.mayLag) throw notAvailable(partition)
+  return NOTHING
+}
+
+/** The limits of a search by time. */
+interface Search {
+  readonly end: number
+  readonly mayLag: boolean
+}
+
+function answerAtOnce(partition: Partition, query: OffsetQuery): FoundOffset | Search {
+  partition.requireEpoch(query.currentLeaderEpoch, query.onlyLeader)
+  const { timestamp, reader } = query
+  const { highWatermark, log } = partition
   const end =
     reader === 'replica'
       ? log.logEndOffset
@@ -50,18 +74,16 @@ export async function findOffset(partition: Partition, query: OffsetQuery): Prom
       return { timestamp: -1, offset: end, leaderEpoch: partition.leaderEpoch }
     case EARLIEST:
     case EARLIEST_LOCAL:
-      return { timestamp: -1, offset: log.logStartOffset, leaderEpoch: log.epochOf(log.logStartOffset) }
+      return {
+        timestamp: -1,
+        offset: log.logStartOffset,
+        leaderEpoch: partition.logWithEpoch.epochOf(log.logStartOffset),
+      }
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD:
       return NOTHING
   }
-  const found = await (timestamp === MAX_TIMESTAMP
-    ? log.offsetOfMaxTimestamp()
-    : log.offsetForTime(timestamp, log.logEndOffset))
-  if (found === null) return NOTHING
-  if (found.offset < end) return found
-  if (mayLag) throw notAvailable(partition)
-  return NOTHING
+  return { end, mayLag }
 }
 
 function notAvailable({ name, highWatermark, leaderEpochStartOffset }: Partition): Error {

@@ -1,7 +1,7 @@
+import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import type { Logger } from '../runtime/ports.js'
 import type { Chore, Housekeeping } from './housekeeping.js'
-import { deleteOldSegments } from './log-retention.js'
 import type { Partition } from './partition.js'
 import type { ReplicaManager } from './replica-manager.js'
 import type { ReplicationConfig } from './replication-config.js'
@@ -22,14 +22,14 @@ export function addChores(housekeeping: Housekeeping, replicas: ReplicaManager, 
   addRemoval(housekeeping, replicas, options.logger)
 }
 
-function choresOf(replicas: ReplicaManager, { config, logger }: ChoreOptions): readonly Chore[] {
+function choresOf(replicas: ReplicaManager, { config }: ChoreOptions): readonly Chore[] {
   const { initialTaskDelayMs, producerExpirationCheckMs } = config
   return [
     {
       name: 'log retention',
       initialDelayMs: initialTaskDelayMs,
       intervalMs: () => config.retentionCheckMs,
-      run: () => enforceRetention(replicas, logger),
+      run: () => enforceRetention(replicas),
     },
     {
       // With the default options this runs only once, as in Kafka: flush.ms needs log.flush.scheduler.interval.ms.
@@ -38,32 +38,7 @@ function choresOf(replicas: ReplicaManager, { config, logger }: ChoreOptions): r
       intervalMs: () => config.flushCheckMs,
       run: () => flushDue(replicas),
     },
-    {
-      name: 'recovery point checkpoint',
-      initialDelayMs: initialTaskDelayMs,
-      intervalMs: () => config.recoveryPointCheckpointMs,
-      run: () => {
-        for (const directory of replicas.directories) {
-          if (directory.offline === null) directory.checkpointRecoveryPoints()
-        }
-      },
-    },
-    {
-      name: 'log start offset checkpoint',
-      initialDelayMs: initialTaskDelayMs,
-      intervalMs: () => config.logStartCheckpointMs,
-      run: () => {
-        for (const directory of replicas.directories) {
-          if (directory.offline === null) directory.checkpointLogStartOffsets()
-        }
-      },
-    },
-    {
-      name: 'high watermark checkpoint',
-      initialDelayMs: 0,
-      intervalMs: () => config.highWatermarkCheckpointMs,
-      run: () => replicas.checkpointHighWatermarks(),
-    },
+    ...replicas.directories.flatMap(directory => checkpointsOf(directory, replicas, config)),
     {
       name: 'ISR expiration',
       initialDelayMs: 0,
@@ -75,6 +50,31 @@ function choresOf(replicas: ReplicaManager, { config, logger }: ChoreOptions): r
       initialDelayMs: producerExpirationCheckMs,
       intervalMs: () => config.producerExpirationCheckMs,
       run: () => expireProducers(replicas, config),
+    },
+  ]
+}
+
+/** Each directory has its own chores, so that a stalled one does not delay the checkpoints of the others. */
+function checkpointsOf(directory: LogDirectory, replicas: ReplicaManager, config: ReplicationConfig): readonly Chore[] {
+  const ifOnline = (write: () => Promise<void>) => () => (directory.offline === null ? write() : undefined)
+  return [
+    {
+      name: 'recovery point checkpoint',
+      initialDelayMs: config.initialTaskDelayMs,
+      intervalMs: () => config.recoveryPointCheckpointMs,
+      run: ifOnline(() => directory.checkpointRecoveryPoints()),
+    },
+    {
+      name: 'log start offset checkpoint',
+      initialDelayMs: config.initialTaskDelayMs,
+      intervalMs: () => config.logStartCheckpointMs,
+      run: ifOnline(() => directory.checkpointLogStartOffsets()),
+    },
+    {
+      name: 'high watermark checkpoint',
+      initialDelayMs: 0,
+      intervalMs: () => config.highWatermarkCheckpointMs,
+      run: () => replicas.checkpointHighWatermarks(directory),
     },
   ]
 }
@@ -107,10 +107,10 @@ function addRemoval(housekeeping: Housekeeping, replicas: ReplicaManager, logger
   for (const { removals } of directories) removals.onAdded = dueMs => housekeeping.hurry(removal, delayUntil(dueMs))
 }
 
-/** The log cleaner deletes old segments of compacted topics: see `deleteOldSegments`. */
-function* enforceRetention(replicas: ReplicaManager, logger: Logger): Generator<void, void, void> {
+/** The log cleaner deletes old segments of compacted topics: see `LogRetention`. */
+function* enforceRetention(replicas: ReplicaManager): Generator<void, void, void> {
   for (const partition of replicas.onlinePartitions()) {
-    if (!partition.config.cleanupPolicy.compact) deleteOldSegments(replicas, partition, logger)
+    if (!partition.config.cleanupPolicy.compact) replicas.retention.enforce(partition)
     yield
   }
 }

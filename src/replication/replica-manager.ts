@@ -29,6 +29,7 @@ import { awaitClose } from './health/closing-directory.js'
 import type { DirectoryWatches } from './health/directory-watches.js'
 import { Housekeeping } from './housekeeping.js'
 import type { LeaderHint } from './leader-hint.js'
+import { LogRetention } from './log-retention.js'
 import type { Partition, PartitionHost } from './partition.js'
 import type { PartitionConfig } from './partition-config.js'
 import { fetchChecksOf, produceChecksOf } from './permission-checks.js'
@@ -96,6 +97,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly fetchHandler: FetchHandler
   readonly housekeeping: Housekeeping
   readonly cleaner: BackgroundCleaner
+  readonly retention: LogRetention
   readonly futures: FutureReplicas
   /** Set by the schema registry when it opens. */
   schemaCheck: SchemaCheck | null = null
@@ -110,6 +112,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   #waking: Partition[] = []
   /** Partitions whose high watermark moved since the last checkpoint. */
   readonly #movedHighWatermarks: Partition[] = []
+  /** Directories with such partitions, whose checkpoint has not begun yet. */
+  readonly #movedDirectories = new Set<LogDirectory>()
   #isHalted = false
 
   constructor(options: ReplicaManagerOptions) {
@@ -126,6 +130,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.produceHandler = this.#createProduceHandler(work)
     this.fetchHandler = this.#createFetchHandler()
     this.housekeeping = new Housekeeping(clock, logger)
+    this.retention = new LogRetention(this, logger)
     this.cleaner = new BackgroundCleaner(this, options)
     this.#placement = new ReplicaPlacement(options)
     this.#cluster = cluster === null ? null : this.#createClusterReplication(cluster)
@@ -371,15 +376,14 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.#movedHighWatermarks.push(partition)
   }
 
-  /** Writes the checkpoint of each log directory in which a high watermark moved. */
-  async checkpointHighWatermarks(): Promise<void> {
-    const directories = new Set<LogDirectory>()
+  /** Writes the checkpoint of a log directory if a high watermark moved in it. */
+  async checkpointHighWatermarks(directory: LogDirectory): Promise<void> {
     for (const partition of this.#movedHighWatermarks.splice(0)) {
       partition.isHighWatermarkMoved = false
-      directories.add(partition.directory)
+      this.#movedDirectories.add(partition.directory)
     }
-    const online = [...directories].filter(({ offline }) => offline === null)
-    await Promise.all(online.map(each => each.checkpointHighWatermarks(log => this.highWatermarkOf(log))))
+    if (!this.#movedDirectories.delete(directory) || directory.offline !== null) return
+    await directory.checkpointHighWatermarks(log => this.highWatermarkOf(log))
   }
 
   /**
@@ -431,6 +435,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.#cluster?.close()
     this.housekeeping.close()
     this.cleaner.close()
+    this.retention.close()
     this.futures.close()
     this.parking.close()
   }

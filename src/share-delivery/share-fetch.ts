@@ -1,6 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { ShareFetchRequest } from '#protocol/messages/share-fetch.js'
 import { REFERENCE_BYTES_MIN } from '#protocol/writer.js'
+import { ColdRead } from '#storage/cold-read.js'
+import type { ReadLocation } from '#storage/log-types.js'
+import { LATE, within } from '../base/waits.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import type { Channel } from '../request/raw-handler.js'
 import type { Parkable } from '../runtime/parked.js'
@@ -19,6 +22,8 @@ export const AcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
 
 /** A response may always have this size, even if memory is short. */
 const RESPONSE_BYTES_MIN = 65536
+/** A fetch waits this long for the disk of one partition. Then it goes on with its other partitions. */
+const READ_WAIT_MS_MAX: Millis = 500
 
 export interface FetchedPartition {
   readonly asked: SessionPartition
@@ -128,13 +133,14 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       if (!share.hasRecords(config)) continue
       if (missing === 1 && !share.isAtGap) return true
       try {
-        const location = locateAvailable(share, config, missing)
+        const location = share.partition.log.io.withoutWaiting(() => locateAvailable(share, config, missing))
         if (location === null) continue
         missing -= location.length
         // A read stops at the end of its segment. If that is not the active one, waiting would not add records.
         if (missing <= 0 || location.segment !== share.partition.log.state.active) return true
       } catch (error) {
-        this.#fail(fetched, error)
+        // Cold records are old, so waiting would not add to them.
+        if (!(error instanceof ColdRead)) this.#fail(fetched, error)
         return true
       }
     }
@@ -174,56 +180,111 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     for (let index = first; index < this.#led.length && this.#recordsLeft > 0 && !this.isAbandoned; index++) {
       const fetched = this.#led[index]!
       try {
-        const reading = this.#read(fetched)
-        if (reading === null) continue
-        void reading
-          .catch(error => this.#fail(fetched, error))
-          .then(() => {
-            fetched.share!.isReading = false
-            this.#readFrom(index + 1)
-            fetched.share!.wake()
-          })
-        return
+        if (this.#readCached(fetched)) continue
       } catch (error) {
-        this.#fail(fetched, error)
+        if (!(error instanceof ColdRead)) {
+          this.#fail(fetched, error)
+          continue
+        }
       }
+      void this.#waitForRead(fetched, () => this.#readFrom(index + 1))
+      return
     }
     this.#done()
   }
 
-  /** Returns a promise if the records have probably left the page cache. */
-  #read(fetched: FetchedPartition): Promise<void> | null {
+  /** Returns false or throws ColdRead, and acquires nothing, if the records have probably left the page cache. */
+  #readCached(fetched: FetchedPartition): boolean {
     const share = fetched.share!
-    if (!share.canAcquire(this.config)) return null
+    if (!share.canAcquire(this.config)) return true
+    const { log } = share.partition
+    const location = log.io.withoutWaiting(() => this.#locate(share))
+    if (location === null) return true
+    if (!location.isRecent) return false
+    const buffer = this.#takeBuffer(location.length)
+    try {
+      const read = () => this.#batchesIn(share, buffer, log.readInto(location, buffer, 0), share.inFlight!.fetchOffset)
+      this.#acquire(fetched, buffer, log.io.withoutWaiting(read))
+    } finally {
+      this.#keepOrRelease(fetched, buffer)
+    }
+    return true
+  }
+
+  /**
+   * Reads off the event loop, and calls `proceed` when that has ended or takes too long. Until it has ended, other
+   * fetches skip the partition, so a stalled directory delays only one of them.
+   */
+  async #waitForRead(fetched: FetchedPartition, proceed: () => void): Promise<void> {
+    const share = fetched.share!
+    let isLate = false
+    share.isReading = true
+    const reading = this.#readCold(fetched, () => isLate).catch(error => {
+      if (!isLate) this.#fail(fetched, error)
+    })
+    isLate = (await within(this.#options.clock, READ_WAIT_MS_MAX, reading)) === LATE
+    if (isLate) {
+      proceed()
+      await reading
+    }
+    share.isReading = false
+    if (!isLate) proceed()
+    share.wake()
+  }
+
+  async #readCold(fetched: FetchedPartition, isLate: () => boolean): Promise<void> {
+    const share = fetched.share!
+    const { log } = share.partition
+    const isOver = (): boolean => isLate() || !share.isOpen || share.partition.log !== log
+    let fetchOffset = -1
+    const location = await log.readWithoutBlocking(() => {
+      const found = isOver() ? null : this.#locate(share)
+      fetchOffset = share.inFlight!.fetchOffset
+      return found
+    })
+    if (location === null) return
+    const buffer = this.#takeBuffer(location.length)
+    try {
+      const length = await log.readIntoAsync(location, buffer, 0)
+      const batches = await log.readWithoutBlocking(() =>
+        isOver() ? [] : this.#batchesIn(share, buffer, length, fetchOffset),
+      )
+      if (!isOver()) this.#acquire(fetched, buffer, batches)
+    } finally {
+      this.#keepOrRelease(fetched, buffer)
+    }
+  }
+
+  /** The bytes to read for this fetch; null if there are none. It is safe to repeat after a cold read. */
+  #locate(share: SharePartition): ReadLocation | null {
     const bytesMax = Math.min(Math.floor(this.#bytesMax / this.#led.length), this.#bytesMax - this.bytes)
     const location = locateAvailable(share, this.config, bytesMax)
-    share.isAtGap = location === null && share.hasRecords(this.config)
+    share.isAtGap = location === null && share.hasUnreadRecords(this.config)
     // Only the first batch of a response may exceed the limit.
     if (location === null || (location.length > bytesMax && this.bytes > 0)) return null
-    const demand: Demand = {
+    trimToDemand(location, share, this.#demand, this.config)
+    return location
+  }
+
+  get #demand(): Demand {
+    return {
       memberId: this.#requester.session.memberId,
       recordsMax: this.#recordsLeft,
       batchSize: this.#request.batchSize,
       isRecordLimit: this.#request.shareAcquireMode === AcquireMode.RECORD_LIMIT,
     }
-    trimToDemand(location, share, demand, this.config)
-    const { log } = share.partition
-    const buffer = this.#takeBuffer(location.length)
-    const { fetchOffset } = share.inFlight!
-    const acquire = (length: number) => this.#acquire(fetched, demand, buffer, batchesOf(buffer, length, fetchOffset))
-    if (location.isRecent) {
-      acquire(log.readInto(location, buffer, 0))
-      return null
-    }
-    share.isReading = true
-    return log.readIntoAsync(location, buffer, 0).then(acquire)
   }
 
-  #acquire(fetched: FetchedPartition, demand: Demand, buffer: Buffer, batches: readonly ReadBatch[]): void {
+  #batchesIn(share: SharePartition, buffer: Buffer, length: number, fetchOffset: number): readonly ReadBatch[] {
+    const batches = batchesOf(buffer, length, fetchOffset)
+    if (this.config.isReadCommitted) markAborted(batches, buffer, share.partition.log)
+    return batches
+  }
+
+  #acquire(fetched: FetchedPartition, buffer: Buffer, batches: readonly ReadBatch[]): void {
     const share = fetched.share!
     if (!share.isOpen || this.isAbandoned) return
-    if (this.config.isReadCommitted) markAborted(batches, buffer, share.partition.log)
-    fetched.acquired = share.acquire(batches, demand, this.config)
+    fetched.acquired = share.acquire(batches, this.#demand, this.config)
     if (fetched.acquired.length === 0) return
     fetched.records = recordsOf(buffer, batches, fetched.acquired)
     this.bytes += fetched.records.length
@@ -240,8 +301,17 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
   #takeBuffer(bytes: number): Buffer {
     const buffer = bytes < REFERENCE_BYTES_MIN ? Buffer.allocUnsafe(bytes) : this.#options.pool.take(bytes)
     this.#options.budget.take(buffer.length)
-    this.#buffers.push(buffer)
     return buffer
+  }
+
+  #keepOrRelease(fetched: FetchedPartition, buffer: Buffer): void {
+    if (fetched.records === null) this.#release(buffer)
+    else this.#buffers.push(buffer)
+  }
+
+  #release(buffer: Buffer): void {
+    this.#options.pool.give(buffer)
+    this.#options.budget.give(buffer.length)
   }
 
   /** Gives the acquired records back, because the response will not contain them. */
@@ -253,9 +323,6 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
 
   /** The response has been sent. */
   releaseBuffers(): void {
-    for (const buffer of this.#buffers.splice(0)) {
-      this.#options.pool.give(buffer)
-      this.#options.budget.give(buffer.length)
-    }
+    for (const buffer of this.#buffers.splice(0)) this.#release(buffer)
   }
 }

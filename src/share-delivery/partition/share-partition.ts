@@ -115,6 +115,9 @@ export class SharePartition implements WaitingFetch, Parkable {
     if (!this.isOpen) return
     if (stored.errorCode !== ErrorCode.NONE) return this.close(this.#failure('read', stored).errorCode)
     const startOffset = stored.startOffset === -1 ? await this.#resetOffset() : stored.startOffset
+    // The last stable offset needs the producer state.
+    const preparing = this.isOpen ? this.partition.log.prepare() : null
+    if (preparing !== null) await preparing
     if (!this.isOpen) return
     this.#stateEpoch = stored.stateEpoch
     this.#storedStart = stored.startOffset
@@ -178,7 +181,12 @@ export class SharePartition implements WaitingFetch, Parkable {
   }
 
   hasRecords(config: DeliveryConfig): boolean {
-    if (!this.canAcquire(config)) return false
+    return !this.isReading && this.hasUnreadRecords(config)
+  }
+
+  /** Like `hasRecords`, for the fetch that is reading. */
+  hasUnreadRecords(config: DeliveryConfig): boolean {
+    if (this.inFlight === null || !this.isOpen || !canAcquire(this.inFlight, config)) return false
     return Math.max(this.inFlight!.fetchOffset, this.partition.log.logStartOffset) < this.readBound(config)
   }
 

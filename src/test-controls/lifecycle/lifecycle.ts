@@ -194,7 +194,7 @@ export class Lifecycle implements LifecycleControls {
     if (image === undefined) throw new RefusedError('no node is running')
     for (const directory of this.#serving.flatMap(({ directories }) => directories.data)) {
       // DeleteRecords changes only the memory until the next checkpoint.
-      if ([...directory.logs()].some(log => log.state.hasOwnStart)) directory.checkpointLogStartOffsets()
+      if ([...directory.logs()].some(log => log.state.hasOwnStart)) directory.checkpoint()
     }
     return {
       files: saveFiles(disk, nodes.directories()),
