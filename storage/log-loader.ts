@@ -73,9 +73,9 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     content = listFolder(environment, options.path)
   }
   removeOrphans(environment, options.path, content)
-  const segments = openSegments(options, place, content)
+  const segments = yield* openSegments(options, place, content)
   if (segments.length === 0) segments.push(newSegment(environment, place, options.logStartOffset, options.nowMs))
-  const missing = isClean ? rebuildMissingIndexes(options.config, segments, content, notes) : []
+  const missing = isClean ? yield* rebuildMissingIndexes(options.config, segments, content, notes) : []
   const state = new LogState({
     environment,
     place,
@@ -233,17 +233,20 @@ function removeOrphans(environment: LogEnvironment, path: string, content: Folde
   }
 }
 
-function openSegments(options: LoadLogOptions, place: LogPlace, content: FolderContent): Segment[] {
+function* openSegments(options: LoadLogOptions, place: LogPlace, content: FolderContent): Generator<void, Segment[], void> {
   const { environment, nowMs: createdMs } = options
-  return [...content.segments]
-    .sort((left, right) => left[0] - right[0])
-    .map(([baseOffset, { hasAbortedIndex, hasIndex, hasTimeIndex }]) => {
-      const size = Math.max(0, environment.disk.fileSize(`${place.path}/${offsetName(baseOffset)}${logSuffix}`))
-      const segment = new Segment({ environment, place, baseOffset, size, createdMs, hasAbortedIndex })
-      // Create missing indexes of an empty segment. Kafka starts recovery if they are missing.
-      if (size === 0 && !(hasIndex && hasTimeIndex)) segment.seal()
-      return segment
-    })
+  const segments: Segment[] = []
+  const files = [...content.segments].sort((left, right) => left[0] - right[0])
+  for (const [baseOffset, { hasAbortedIndex, hasIndex, hasTimeIndex }] of files) {
+    // The size of each segment may need a read from the device.
+    if (segments.length > 0) yield
+    const size = Math.max(0, environment.disk.fileSize(`${place.path}/${offsetName(baseOffset)}${logSuffix}`))
+    const segment = new Segment({ environment, place, baseOffset, size, createdMs, hasAbortedIndex })
+    // Create missing indexes of an empty segment. Kafka starts recovery if they are missing.
+    if (size === 0 && !(hasIndex && hasTimeIndex)) segment.seal()
+    segments.push(segment)
+  }
+  return segments
 }
 
 /** Creates a segment with empty files. */
@@ -253,21 +256,23 @@ export function newSegment(environment: LogEnvironment, place: LogPlace, baseOff
   return segment
 }
 
-function rebuildMissingIndexes(
+function* rebuildMissingIndexes(
   config: LogConfig,
   segments: readonly Segment[],
   content: FolderContent,
   notes: string[],
-): Segment[] {
-  return segments.filter(segment => {
+): Generator<void, Segment[], void> {
+  const rebuilt: Segment[] = []
+  for (const segment of segments) {
     const files = content.segments.get(segment.baseOffset)
-    if (files === undefined || segment.size === 0 || (files.hasIndex && files.hasTimeIndex)) return false
-    const end = segment.rebuildIndexes(config.indexIntervalBytes)
+    if (files === undefined || segment.size === 0 || (files.hasIndex && files.hasTimeIndex)) continue
+    const end = yield* segment.rebuildIndexesInSteps(config.indexIntervalBytes)
     segment.seal()
     notes.push(`Rebuilt the missing indexes of ${segment.pathOf(logSuffix)}`)
     if (end < segment.size) notes.push(segment.damaged(end).message)
-    return true
-  })
+    rebuilt.push(segment)
+  }
+  return rebuilt
 }
 
 /**

@@ -1,6 +1,8 @@
 import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
+import type { ReadResult } from '#storage/log-types.js'
+import { readRecordsOf } from '#storage/unblocked-read.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import { alignCopy, alignLeftCopy } from './copied-log.js'
 import type { Partition } from './partition.js'
@@ -34,16 +36,26 @@ export interface FutureReplicasOptions {
  *
  *   log     |============>            gets new records
  *   future  |======>                  catches up in steps, then replaces the log
+ *
+ * A move waits for cold records and for the write of its last chunk. Meanwhile moves between other directories go on.
+ * The two directories have independent queues, so the old log stays until the new name of the copy is on the device:
+ *
+ *   target   records -> rename -> sync of the name -> new records, which count once they are written
+ *   source                                         -> deletion of the old log
  */
 export class FutureReplicas {
   readonly #options: FutureReplicasOptions
-  readonly #queue: Partition[] = []
+  #queue: Partition[] = []
   /** Whether the controller was told the new directory (asked) and has confirmed it (known). */
   readonly #announced = new WeakMap<Future, 'asked' | 'known'>()
   /** Copies that once had all records and were synced at that time. */
   readonly #isSynced = new WeakSet<Future>()
   /** Number of failures of a copy. */
   readonly #failures = new WeakMap<Future, number>()
+  /** The routes on which a move waits for a disk. One move per route bounds the memory and the load of the disks. */
+  readonly #waitingRoutes = new Set<string>()
+  /** The old logs of moved replicas, until they may be deleted. */
+  readonly #replaced = new Map<Partition, Future>()
   #isRunning = false
   #isClosed = false
   /** Bytes copied in the current second, for the rate limit. */
@@ -125,6 +137,16 @@ export class FutureReplicas {
     if (this.#announced.has(future)) this.#options.announce(partition, directory, () => {})
   }
 
+  /** Deletes the old log of a moved replica, if it is still there. Call this too when the replica is removed. */
+  deleteReplaced(partition: Partition): void {
+    const old = this.#replaced.get(partition)
+    if (old === undefined) return
+    this.#replaced.delete(partition)
+    // The move is complete, even if the old log cannot be deleted.
+    if (old.directory.offline === null) guard(() => old.directory.deleteLog(old.log, this.#options.clock.wallTime()))
+    this.#run()
+  }
+
   close(): void {
     this.#isClosed = true
   }
@@ -135,10 +157,11 @@ export class FutureReplicas {
     this.#options.clock.soon(() => this.#step())
   }
 
-  /** Copies one chunk for the first replica in the queue. */
+  /** Copies one chunk for the first replica in the queue that need not wait. */
   #step(): void {
     if (this.#isClosed) return
-    const partition = this.#queue[0]
+    const at = this.#queue.findIndex(partition => this.#mayAdvance(partition))
+    const partition = this.#queue[at]
     if (partition === undefined) {
       this.#isRunning = false
       return
@@ -151,8 +174,31 @@ export class FutureReplicas {
       if (!(error instanceof LogError)) throw error
       this.#onFailure(partition, future, error)
     }
-    if (isDone) this.#queue.shift()
+    if (isDone) this.#queue.splice(at, 1)
     this.#next()
+  }
+
+  #mayAdvance(partition: Partition): boolean {
+    const { future } = partition
+    if (future === null || partition.isRemoved || partition.isOffline) return true
+    return !this.#replaced.has(partition) && !this.#waitingRoutes.has(routeOf(partition, future))
+  }
+
+  /** Pauses the moves on the route of this one until `work` has ended. */
+  #wait(partition: Partition, future: Future, work: Promise<void>): void {
+    const route = routeOf(partition, future)
+    this.#waitingRoutes.add(route)
+    const failed = (error: unknown): void => {
+      if (!(error instanceof LogError)) throw error
+      // Retention may delete a segment while it is read. The next step continues at the new log start offset.
+      if (error.code === 'OFFSET_OUT_OF_RANGE' || partition.future !== future) return
+      this.#queue = this.#queue.filter(queued => queued !== partition)
+      this.#onFailure(partition, future, error)
+    }
+    void work.catch(failed).then(() => {
+      this.#waitingRoutes.delete(route)
+      this.#run()
+    })
   }
 
   /**
@@ -190,17 +236,39 @@ export class FutureReplicas {
     const { future } = partition
     if (future === null || partition.isRemoved || partition.isOffline || future.directory.offline !== null) return true
     const { log } = partition
+    const waiting = future.log.prepare() ?? whenReadyToTake(future.log)
+    if (waiting !== null) {
+      this.#wait(partition, future, waiting)
+      return false
+    }
     log.writeGathered()
     alignCopy(future.log, log)
-    if (future.log.logEndOffset < log.logEndOffset) this.#copy(log, future.log)
+    if (future.log.logEndOffset < log.logEndOffset) this.#copy(partition, future)
     if (future.log.logEndOffset < log.logEndOffset) return false
     if (this.#isSynced.has(future)) this.#settle(partition, future)
     else this.#sync(partition, future)
     return true
   }
 
-  #copy(from: PartitionLog, to: PartitionLog): void {
-    const read = from.read(to.logEndOffset, CHUNK_BYTES, from.logEndOffset, true)
+  #copy(partition: Partition, future: Future): void {
+    const { log: from } = partition
+    const { log: to } = future
+    const offset = to.logEndOffset
+    const read = readRecordsOf(from, offset, CHUNK_BYTES, from.logEndOffset)
+    if (!(read instanceof Promise)) {
+      this.#append(from, to, read)
+      return
+    }
+    const { cuts } = from.state
+    const appendIfCurrent = (loaded: ReadResult | null): void => {
+      const isOver = this.#isClosed || partition.future !== future || partition.isRemoved
+      // After a truncation, the log may have other records at these offsets.
+      if (!isOver && from.state.cuts === cuts && to.logEndOffset === offset) this.#append(from, to, loaded)
+    }
+    this.#wait(partition, future, read.then(appendIfCurrent))
+  }
+
+  #append(from: PartitionLog, to: PartitionLog, read: ReadResult | null): void {
     if (read === null) throw new LogError('CORRUPT_MESSAGE', `${from.directoryPath} has no batch at ${to.logEndOffset}`)
     // The log may start within a batch. An empty copy starts at the beginning of that batch.
     if (read.firstBatchOffset < to.logEndOffset) to.truncateFullyAndStartAt(read.firstBatchOffset)
@@ -221,7 +289,7 @@ export class FutureReplicas {
         if (partition.future !== future || this.#isClosed) return
         this.#isSynced.add(future)
         try {
-          if (!this.#advance(partition)) this.#again(partition)
+          if (!this.#mayAdvance(partition) || !this.#advance(partition)) this.#again(partition)
         } catch (error) {
           if (!(error instanceof LogError)) throw error
           this.#onFailure(partition, future, error)
@@ -261,9 +329,23 @@ export class FutureReplicas {
     future.directory.promoteFuture(future.log, nowMs)
     partition.replaceLog(future.log, future.directory)
     this.#options.onPromoted(partition, from)
-    // The move is complete, even if the old log cannot be deleted.
-    guard(() => from.deleteLog(old, nowMs))
+    const { io, path, offline } = future.directory
+    // If the target directory fails first, the old log stays. It has all acknowledged records, and the next start uses it.
+    if (offline !== null) return
+    this.#replaced.set(partition, { log: old, directory: from })
+    if (io.isWritten(path)) this.deleteReplaced(partition)
+    else io.whenWritten(path).then(() => (this.#isClosed ? undefined : this.deleteReplaced(partition)), () => {})
   }
+}
+
+function routeOf(partition: Partition, future: Future): string {
+  return `${partition.directory.path}\0${future.directory.path}`
+}
+
+/** A copy takes one chunk at a time, so that it leaves the queue of its directory to the producers. Null if it is ready. */
+function whenReadyToTake(copy: PartitionLog): Promise<void> | null {
+  if (!copy.isWritten) return copy.whenWritten()
+  return copy.io.isFull ? copy.io.whenRoom() : null
 }
 
 type Future = NonNullable<Partition['future']>

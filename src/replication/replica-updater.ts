@@ -104,7 +104,7 @@ export class ReplicaUpdater {
   }
 
   #removeReplica(partition: Partition): void {
-    const { cluster, deletions, placement, clock, onLeadership } = this.#parts
+    const { cluster, deletions, placement, futures, clock, onLeadership } = this.#parts
     const wasLeader = partition.isLeader
     partition.markRemoved()
     cluster?.fetchers.stop(partition)
@@ -112,6 +112,7 @@ export class ReplicaUpdater {
     partition.topic.hosted[partition.index] = undefined
     placement.count(partition.directory, -1)
     if (wasLeader) onLeadership(partition, false)
+    futures.deleteReplaced(partition)
     for (const { log, directory } of [partition, ...(partition.future === null ? [] : [partition.future])]) {
       if (directory.offline === null) guard(() => directory.deleteLog(log, clock.wallTime()))
     }

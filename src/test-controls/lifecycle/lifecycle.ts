@@ -13,7 +13,7 @@ import type { LifecycleControls, Snapshot } from './lifecycle-types.js'
 import type { NodeSet } from './node-set.js'
 import { RestartGate } from './restart-gate.js'
 import { restoreLogger } from './restore-logger.js'
-import { restoreFiles, type SavedFiles, saveFiles } from './saved-files.js'
+import { restoreFiles, type SavedFiles, saveFiles, withQueuedWrites } from './saved-files.js'
 import { newestImage, nextTurn, settle, settleReplication } from './settle.js'
 import { VirtualTime } from './virtual-time.js'
 
@@ -196,8 +196,9 @@ export class Lifecycle implements LifecycleControls {
       // DeleteRecords changes only the memory until the next checkpoint.
       if ([...directory.logs()].some(log => log.state.hasOwnStart)) directory.checkpoint()
     }
+    const open = this.#serving.flatMap(({ directories }) => directories.all)
     return {
-      files: saveFiles(disk, nodes.directories()),
+      files: saveFiles(withQueuedWrites(disk, open), nodes.directories()),
       partitions: savePartitions(image),
       restoreTime: this.#time.save(),
       startNodes: nodes.save(),

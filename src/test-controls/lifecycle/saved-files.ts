@@ -6,6 +6,7 @@ import {
 } from '#storage/checkpoint.js'
 import type { Disk } from '#storage/disk.js'
 import { epochCheckpointName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
+import type { LogDirectory } from '#storage/log-directory.js'
 import { metaPropertiesName } from '#storage/meta-properties.js'
 import { RefusedError } from '../../base/errors.js'
 
@@ -38,8 +39,22 @@ export interface SavedFiles {
   readonly bytes: number
 }
 
+type Reads = Pick<Disk, 'exists' | 'list' | 'fileSize' | 'readFile'>
+
+/** Reads the open directories through their own disks, which include the writes that wait in their queues. */
+export function withQueuedWrites(disk: Disk, open: readonly LogDirectory[]): Reads {
+  const innermostFirst = open.toSorted((left, right) => right.path.length - left.path.length)
+  const diskOf = (path: string): Disk => innermostFirst.find(directory => `${path}/`.startsWith(`${directory.path}/`))?.io.disk ?? disk
+  return {
+    exists: path => diskOf(path).exists(path),
+    list: path => diskOf(path).list(path),
+    fileSize: path => diskOf(path).fileSize(path),
+    readFile: path => diskOf(path).readFile(path),
+  }
+}
+
 /** Reads log directories in one synchronous step. The result is what a killed process would leave. */
-export function saveFiles(disk: Disk, directories: readonly string[], bytesMax = SNAPSHOT_BYTES_MAX): SavedFiles {
+export function saveFiles(disk: Reads, directories: readonly string[], bytesMax = SNAPSHOT_BYTES_MAX): SavedFiles {
   const { folders, paths } = listOwn(disk, directories, { withDeleted: false })
   const saved = paths.filter(path => !NOT_SAVED.test(path))
   const bytes = saved.reduce((sum, path) => sum + disk.fileSize(path), 0)
@@ -73,7 +88,7 @@ function restoreFile(disk: Disk, path: string, content: Buffer): void {
   }
 }
 
-function listOwn(disk: Disk, directories: readonly string[], { withDeleted }: { readonly withDeleted: boolean }) {
+function listOwn(disk: Reads, directories: readonly string[], { withDeleted }: { readonly withDeleted: boolean }) {
   const folders: string[] = []
   const paths: string[] = []
   for (const directory of new Set(directories)) {
