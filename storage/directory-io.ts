@@ -66,6 +66,8 @@ export interface DirectoryIo {
    * run again after any of its reads. Outside of this call, reads block. The inline mode never throws ColdRead.
    */
   withoutWaiting<T>(read: () => T): T
+  /** Whether the caller runs within `withoutWaiting`. Long scans ask this, and throw a ColdRead that does the scan. */
+  readonly mustNotWait: boolean
   /** Lets code that must not be interrupted wait for the device, even inside `withoutWaiting`. */
   blocking<T>(read: () => T): T
   /** Repeats `withoutWaiting` until it succeeds, and loads what is missing off the event loop. */
@@ -94,6 +96,7 @@ export function inlineIo(disk: Disk): DirectoryIo {
     load: idle,
     isSlow: false,
     isFull: false,
+    mustNotWait: false,
     onTime: null,
     isWritten: () => true,
     whenWritten: () => done,

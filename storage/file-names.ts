@@ -16,6 +16,7 @@ export const cleanedSuffix = '.cleaned'
 export const swapSuffix = '.swap'
 
 export const epochCheckpointName = 'leader-epoch-checkpoint'
+export const metadataTopic = '__cluster_metadata'
 export const partitionMetadataName = 'partition.metadata'
 
 /** The longest name of a folder that common file systems allow, in bytes. */

@@ -4,7 +4,14 @@ import { DirectoryCheckpoints } from './directory-checkpoints.js'
 import { type DirectoryIo, type IoMode, inlineIo } from './directory-io.js'
 import type { Disk, Lock } from './disk.js'
 import { makeDurableDirectory } from './durable-directory.js'
-import { type FolderState, folderName, markedFolderName, parseFolderName, partitionMetadataName } from './file-names.js'
+import {
+  type FolderState,
+  folderName,
+  markedFolderName,
+  metadataTopic,
+  parseFolderName,
+  partitionMetadataName,
+} from './file-names.js'
 import { PartitionLog } from './log.js'
 import type { LogConfig } from './log-config.js'
 import { LogEnvironment } from './log-environment.js'
@@ -41,7 +48,6 @@ export interface LoadReport {
 }
 
 export const lockName = '.lock'
-const metadataTopic = '__cluster_metadata'
 /** Kafka keeps the indexes of tiered storage in this folder. */
 const remoteIndexCacheName = 'remote-log-index-cache'
 const recentBytesDefault = 1024 * 1024 * 1024

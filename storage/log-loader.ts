@@ -233,7 +233,11 @@ function removeOrphans(environment: LogEnvironment, path: string, content: Folde
   }
 }
 
-function* openSegments(options: LoadLogOptions, place: LogPlace, content: FolderContent): Generator<void, Segment[], void> {
+function* openSegments(
+  options: LoadLogOptions,
+  place: LogPlace,
+  content: FolderContent,
+): Generator<void, Segment[], void> {
   const { environment, nowMs: createdMs } = options
   const segments: Segment[] = []
   const files = [...content.segments].sort((left, right) => left[0] - right[0])
@@ -266,7 +270,7 @@ function* rebuildMissingIndexes(
   for (const segment of segments) {
     const files = content.segments.get(segment.baseOffset)
     if (files === undefined || segment.size === 0 || (files.hasIndex && files.hasTimeIndex)) continue
-    const end = yield* segment.rebuildIndexesInSteps(config.indexIntervalBytes)
+    const end = yield* segment.rebuildIndexes(config.indexIntervalBytes)
     segment.seal()
     notes.push(`Rebuilt the missing indexes of ${segment.pathOf(logSuffix)}`)
     if (end < segment.size) notes.push(segment.damaged(end).message)

@@ -1,8 +1,10 @@
 import { baseOffsetAt, leaderEpochAt } from './any-batch.js'
 import { formatEpochCheckpoint, readEpochCheckpoint } from './checkpoint.js'
+import { ColdRead } from './cold-read.js'
 import { type EpochEntry, EpochHistory } from './epoch-history.js'
 import { deletedSuffix, epochCheckpointName, offsetName, snapshotSuffix } from './file-names.js'
 import { HeaderCursor } from './header-cursor.js'
+import { type ScannedBatch, scanHeaders } from './header-scan.js'
 import type { LogConfig } from './log-config.js'
 import type { LogEnvironment } from './log-environment.js'
 import { loadProducerState } from './producer-loader.js'
@@ -71,6 +73,7 @@ export class LogState {
   #epochs: EpochHistory | null = null
   #areEpochsDurable = true
   #producers: ProducerState | null = null
+  #scanning: Promise<void> | null = null
 
   constructor(options: LogStateOptions) {
     this.environment = options.environment
@@ -189,6 +192,9 @@ export class LogState {
       history.truncateStart(this.logStartOffset)
     } catch (error) {
       if ((error as { code?: unknown }).code !== undefined) throw error
+      if (this.environment.io.mustNotWait) {
+        throw new ColdRead(path, () => this.scanOnce(() => this.#restoreEpochsOffLoop(path, (error as Error).message)))
+      }
       history = this.#epochsFromBatches()
       this.environment.onRestored(path, (error as Error).message)
     }
@@ -205,13 +211,37 @@ export class LogState {
     const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(replayBytes))
     for (const segment of this.segments) {
       cursor.start(segment.file, 0, segment.size)
-      while (cursor.next()) {
-        const epoch = leaderEpochAt(cursor.buffer, cursor.at)
-        if (epoch <= history.latestEpoch) continue
-        history.assign(epoch, Math.max(this.logStartOffset, baseOffsetAt(cursor.buffer, cursor.at)))
-      }
+      while (cursor.next()) this.#addEpoch(history, cursor)
     }
     return history
+  }
+
+  /** The same off the event loop. If the log changes during the scan, the next attempt starts anew. */
+  async #restoreEpochsOffLoop(path: string, why: string): Promise<void> {
+    const history = new EpochHistory()
+    const { cuts } = this
+    const isOver = (): boolean => this.isClosed || this.#epochs !== null || this.cuts !== cuts
+    const visit = (batch: ScannedBatch): boolean => {
+      this.#addEpoch(history, batch)
+      return true
+    }
+    for (const segment of [...this.segments]) if ((await scanHeaders(segment, 0, visit, isOver)) === -1) return
+    if (isOver()) return
+    history.truncateStart(this.logStartOffset)
+    this.#epochs = history
+    this.environment.onRestored(path, why)
+  }
+
+  #addEpoch(history: EpochHistory, { buffer, at }: ScannedBatch): void {
+    const epoch = leaderEpochAt(buffer, at)
+    if (epoch > history.latestEpoch) history.assign(epoch, Math.max(this.logStartOffset, baseOffsetAt(buffer, at)))
+  }
+
+  /** Starts a scan of the batches, or waits for the one that is running. The caller then looks at its result again. */
+  scanOnce(scan: () => Promise<void>): Promise<void> {
+    return (this.#scanning ??= scan().finally(() => {
+      this.#scanning = null
+    }))
   }
 
   /** Writes the epochs without syncing the file. That is enough if only this process crashes. */

@@ -1,14 +1,20 @@
 import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
 import { lastOffsetAt } from './any-batch.js'
+import { ColdRead } from './cold-read.js'
+import { metadataTopic } from './file-names.js'
 import { HeaderCursor } from './header-cursor.js'
+import { type ScannedBatch, scanHeaders, wholeBatchBytesMax } from './header-scan.js'
 import type { LogState } from './log-state.js'
 import { ProducerState } from './producer-state.js'
+import type { Segment } from './segment.js'
 import { decodeSnapshot } from './snapshot.js'
 
 /** How much of a segment is read at a time. */
 const chunkBytes = 65_536
 /** At least this many bytes before a snapshot are searched for the last batches of its producers. */
 const recalledBytesMin = 262_144
+/** Within `withoutWaiting`, a longer replay runs off the event loop, even if its batches are cached. */
+const inlineReplayBytesMax = 262_144
 
 /**
  * Loads the state of a log's producers at `endOffset`: from the newest snapshot that is not above it, and from the
@@ -18,6 +24,8 @@ const recalledBytesMin = 262_144
  *                      snapshot            endOffset
  */
 export function loadProducerState(log: LogState, endOffset: number, isClean: boolean): ProducerState {
+  // The batches of the metadata log have no producer, so its truncations need no replay.
+  if (log.topic === metadataTopic) return new ProducerState(endOffset)
   const state = loadSnapshot(log, endOffset)
   if (state !== null) {
     recallBatches(log, state)
@@ -46,23 +54,57 @@ function loadSnapshot(log: LogState, endOffset: number): ProducerState | null {
 /** Applies the batches between the end of `state` and `endOffset`. */
 function replay(log: LogState, state: ProducerState, endOffset: number): ProducerState {
   if (state.endOffset >= endOffset) return state
+  const parts = log.segments
+    .slice(Math.max(0, log.segmentIndexOf(state.endOffset)))
+    .filter(segment => segment.baseOffset < endOffset)
+    .map(segment => ({
+      segment,
+      position: segment.baseOffset < state.endOffset ? segment.offsetIndex.lookup(state.endOffset) : 0,
+    }))
+  const bytes = parts.reduce((sum, { segment, position }) => sum + segment.size - position, 0)
+  if (bytes > inlineReplayBytesMax && log.environment.io.mustNotWait) {
+    const { cuts } = log
+    const isOver = () => log.isClosed || log.areProducersLoaded || log.cuts !== cuts || log.logEndOffset !== endOffset
+    throw new ColdRead(log.place.path, () => log.scanOnce(() => replayOffLoop(log, state, parts, isOver)))
+  }
   const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(chunkBytes))
-  const first = Math.max(0, log.segmentIndexOf(state.endOffset))
-  for (const segment of log.segments.slice(first)) {
-    if (segment.baseOffset >= endOffset) break
-    const position = segment.baseOffset < state.endOffset ? segment.offsetIndex.lookup(state.endOffset) : 0
+  const from = state.endOffset
+  for (const { segment, position } of parts) {
     cursor.start(segment.file, position, segment.size)
-    while (cursor.next()) {
-      const { buffer, at } = cursor
-      if (lastOffsetAt(buffer, at) < state.endOffset) continue
-      if (lastOffsetAt(buffer, at) >= endOffset) break
-      if (magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) continue
-      if (isControl(buffer, at)) state.apply(segment.file.read(cursor.position, cursor.size), 0)
-      else state.apply(buffer, at)
-    }
+    while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < endOffset)
+      apply(state, from, segment, cursor, false)
   }
   state.endOffset = endOffset
   return state
+}
+
+/** Gives the log its producer state. If the log changes during the scan, it does not, and the next attempt starts anew. */
+async function replayOffLoop(
+  log: LogState,
+  state: ProducerState,
+  parts: readonly { readonly segment: Segment; readonly position: number }[],
+  isOver: () => boolean,
+): Promise<void> {
+  const from = state.endOffset
+  for (const { segment, position } of parts) {
+    const visit = (batch: ScannedBatch): boolean => {
+      if (lastOffsetAt(batch.buffer, batch.at) >= log.logEndOffset) return false
+      apply(state, from, segment, batch, batch.size <= wholeBatchBytesMax)
+      return true
+    }
+    if ((await scanHeaders(segment, position, visit, isOver)) === -1) return
+  }
+  if (isOver()) return
+  state.endOffset = log.logEndOffset
+  log.producers = state
+}
+
+/** Applies a batch unless it ends before the offset `from`. `isWhole`: its records are in the buffer too. */
+function apply(state: ProducerState, from: number, segment: Segment, batch: ScannedBatch, isWhole: boolean): void {
+  const { buffer, at, position, size } = batch
+  if (lastOffsetAt(buffer, at) < from || magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) return
+  if (isControl(buffer, at) && !isWhole) state.apply(segment.file.read(position, size), 0)
+  else state.apply(buffer, at)
 }
 
 /**

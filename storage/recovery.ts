@@ -71,7 +71,7 @@ export class Recovery {
     const first = Math.max(0, state.segmentIndexOf(this.#recoveryPoint - 1))
     state.forgetProducers()
     state.distrust()
-    this.#indexFlushedSegments(first)
+    yield* this.#indexFlushedSegments(first)
     let truncated: RecoveryReport['truncated'] = null
     for (let index = first; index < state.segments.length; index++) {
       const segment = state.segments[index]!
@@ -105,12 +105,12 @@ export class Recovery {
   }
 
   /** Rebuilds missing indexes of segments below the recovery point. */
-  #indexFlushedSegments(first: number): void {
+  *#indexFlushedSegments(first: number): Generator<void, void, void> {
     const { config, environment, segments } = this.#state
     for (const segment of segments.slice(0, first)) {
       const isWhole = [indexSuffix, timeIndexSuffix].every(suffix => environment.disk.exists(segment.pathOf(suffix)))
       if (segment.size === 0 || isWhole) continue
-      segment.rebuildIndexes(config.indexIntervalBytes)
+      yield* segment.rebuildIndexes(config.indexIntervalBytes)
       segment.seal()
       this.#notes.push(`Rebuilt the missing indexes of ${segment.pathOf(logSuffix)}`)
     }

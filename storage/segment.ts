@@ -1,9 +1,12 @@
 import { AbortedIndex } from './aborted-index.js'
 import { baseOffsetAt, lastOffsetAt, maxTimestampAt } from './any-batch.js'
+import { ColdRead } from './cold-read.js'
 import type { Disk, File } from './disk.js'
 import { isMissing } from './disk-error.js'
 import { indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from './file-names.js'
 import { HeaderCursor } from './header-cursor.js'
+import { type ScannedBatch, scanHeaders } from './header-scan.js'
+import { IndexDraft } from './index-draft.js'
 import type { IndexHome } from './index-file.js'
 import type { LogEnvironment } from './log-environment.js'
 import type { AbortedTransaction } from './log-types.js'
@@ -41,6 +44,8 @@ const relativeOffsetMax = 0x7fff_ffff
 const defaultIndexIntervalBytes = 4096
 /** How many bytes are read at a time while an index is rebuilt. */
 const rebuildBytes = 65_536
+/** Other work may run after this many bytes of a rebuild. */
+const rebuildStepBytes = 4 * 1024 * 1024
 
 /**
  * One segment: a log file and its indexes. Files are opened when they are needed, so an idle segment holds no
@@ -71,6 +76,7 @@ export class Segment implements IndexHome {
   #hasAbortedIndex: boolean
   #bytesSinceIndexEntry = 0
   #truncations = 0
+  #rebuilding: Promise<void> | null = null
   /** The segment was truncated (or may have been, see `distrust`), and the file on the device may still be longer. */
   #isTruncationUnsynced = false
   /** NaN: not loaded yet. */
@@ -236,24 +242,50 @@ export class Segment implements IndexHome {
       cursor.stepBack()
       return cursor
     }
-    this.#environment.io.blocking(() => this.rebuildIndexes(defaultIndexIntervalBytes))
+    if (this.#environment.io.mustNotWait) throw new ColdRead(this.pathOf(indexSuffix), () => this.#rebuildOffLoop())
+    for (const _ of this.rebuildIndexes(defaultIndexIntervalBytes));
     return this.#cursorAt(this.offsetIndex.lookup(offset))
   }
 
   /**
    * Rebuilds the offset and time indexes from the batch headers. Returns the position after the last complete batch.
+   * Nothing may use the segment while this yields.
    */
-  rebuildIndexes(intervalBytes: number): number {
+  *rebuildIndexes(intervalBytes: number): Generator<void, number, void> {
     this.offsetIndex.file.truncate(0)
     this.timeIndex.file.truncate(0)
     this.setTimestamps(-1, this.baseOffset, 0)
     const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(rebuildBytes))
     cursor.start(this.file, 0, this.size)
-    while (cursor.next()) {
+    for (let yieldAt = rebuildStepBytes; cursor.next(); ) {
       const { buffer, at } = cursor
       this.noteBatch(cursor.position, cursor.size, lastOffsetAt(buffer, at), maxTimestampAt(buffer, at), intervalBytes)
+      if (cursor.position < yieldAt) continue
+      yieldAt = cursor.position + rebuildStepBytes
+      yield
     }
     return cursor.position
+  }
+
+  /** After a truncation during the scan it changes nothing, and the next lookup finds out whether damage is left. */
+  #rebuildOffLoop(): Promise<void> {
+    const rebuild = async (): Promise<void> => {
+      const draft = new IndexDraft(this.baseOffset, defaultIndexIntervalBytes)
+      const { truncations } = this
+      const add = (batch: ScannedBatch): boolean => {
+        draft.add(batch)
+        return true
+      }
+      const end = await scanHeaders(this, 0, add)
+      if (end === -1 || truncations !== this.#truncations || this.isRemoved) return
+      // These batches were appended since the scan has ended.
+      for (const cursor = this.#cursorAt(end); cursor.next(); ) draft.add(cursor)
+      draft.writeTo(this.offsetIndex, this.timeIndex)
+      this.setTimestamps(draft.maxTimestamp, draft.maxTimestampOffset, draft.bytesSinceEntry)
+    }
+    return (this.#rebuilding ??= rebuild().finally(() => {
+      this.#rebuilding = null
+    }))
   }
 
   /** A cursor from `position` to the end. All synchronous reads share its buffer. */

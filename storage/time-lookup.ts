@@ -16,8 +16,7 @@ import { decompressInPieces } from '#protocol/records/pieces.js'
 import { RecordScanner } from '#protocol/records/scanner.js'
 import { lastOffsetAt, leaderEpochAt, maxTimestampAt } from './any-batch.js'
 import { isMissing } from './disk-error.js'
-import type { HeaderCursor } from './header-cursor.js'
-import { scanHeaders } from './header-scan.js'
+import { type ScannedBatch, scanHeaders } from './header-scan.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { TimestampOffset } from './log-types.js'
@@ -77,13 +76,13 @@ async function findRecord(
   isRecord: (timestamp: number, offset: number) => boolean,
 ): Promise<TimestampOffset | null> {
   let size = 0
-  const isBefore = (cursor: HeaderCursor): boolean => {
-    if (isBatch(cursor.buffer, cursor.at)) size = cursor.size
+  const isBefore = (batch: ScannedBatch): boolean => {
+    if (isBatch(batch.buffer, batch.at)) size = batch.size
     return size === 0
   }
   for (; position < segment.size; position += size) {
     size = 0
-    position = await scanHeaders(state.environment, segment, position, isBefore, () => state.isClosed)
+    position = await scanHeaders(segment, position, isBefore, () => state.isClosed)
     if (position === -1 || size === 0) return null
     const batch = Buffer.allocUnsafe(size)
     if ((await segment.file.readIntoAsync(batch, 0, size, position)) < size) return null

@@ -334,7 +334,11 @@ export class FutureReplicas {
     if (offline !== null) return
     this.#replaced.set(partition, { log: old, directory: from })
     if (io.isWritten(path)) this.deleteReplaced(partition)
-    else io.whenWritten(path).then(() => (this.#isClosed ? undefined : this.deleteReplaced(partition)), () => {})
+    else
+      io.whenWritten(path).then(
+        () => (this.#isClosed ? undefined : this.deleteReplaced(partition)),
+        () => {},
+      )
   }
 }
 

@@ -374,8 +374,23 @@ export class Partition {
     guard(() => {
       // Until the copy's new name is synced, a power failure brings the old log back, without its unsynced records.
       directory.syncNames()
-      this.#advanceSynced(log.logEndOffset)
+      this.#countWhenRenamed()
     })
+  }
+
+  /** The records of a copy count when its rename is written, because that comes after them in the queue. */
+  #countWhenRenamed(): void {
+    const { log, directory } = this
+    const endOffset = log.logEndOffset
+    const { truncations } = this.#progress
+    const count = (): void => {
+      if (truncations !== this.#progress.truncations) return
+      this.#queued.advance(endOffset)
+      this.#advanceSynced(endOffset)
+    }
+    if (directory.io.isWritten(directory.path)) count()
+    // A failed write takes the directory offline, and this replica with it.
+    else directory.io.whenWritten(directory.path).then(count, () => {})
   }
 
   /* ---- Appending as leader ---- */

@@ -44,7 +44,8 @@ type Reads = Pick<Disk, 'exists' | 'list' | 'fileSize' | 'readFile'>
 /** Reads the open directories through their own disks, which include the writes that wait in their queues. */
 export function withQueuedWrites(disk: Disk, open: readonly LogDirectory[]): Reads {
   const innermostFirst = open.toSorted((left, right) => right.path.length - left.path.length)
-  const diskOf = (path: string): Disk => innermostFirst.find(directory => `${path}/`.startsWith(`${directory.path}/`))?.io.disk ?? disk
+  const diskOf = (path: string): Disk =>
+    innermostFirst.find(directory => `${path}/`.startsWith(`${directory.path}/`))?.io.disk ?? disk
   return {
     exists: path => diskOf(path).exists(path),
     list: path => diskOf(path).list(path),

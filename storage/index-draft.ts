@@ -1,0 +1,47 @@
+import { lastOffsetAt, maxTimestampAt } from './any-batch.js'
+import type { ScannedBatch } from './header-scan.js'
+import type { OffsetIndex } from './offset-index.js'
+import type { TimeIndex } from './time-index.js'
+
+/**
+ * The new indexes of a segment while they are rebuilt off the event loop. The segment keeps its old ones until the
+ * draft is complete, because a part of a time index would make the segment look older than it is.
+ */
+export class IndexDraft {
+  maxTimestamp = -1
+  maxTimestampOffset: number
+  bytesSinceEntry = 0
+  readonly #intervalBytes: number
+  /** Four numbers per entry: last offset, position, greatest timestamp so far, and its offset. */
+  readonly #entries: number[] = []
+
+  constructor(baseOffset: number, intervalBytes: number) {
+    this.maxTimestampOffset = baseOffset
+    this.#intervalBytes = intervalBytes
+  }
+
+  /** Chooses the same entries as `Segment.noteBatch`. */
+  add({ buffer, at, position, size }: ScannedBatch): void {
+    const lastOffset = lastOffsetAt(buffer, at)
+    if (maxTimestampAt(buffer, at) > this.maxTimestamp) {
+      this.maxTimestamp = maxTimestampAt(buffer, at)
+      this.maxTimestampOffset = lastOffset
+    }
+    if (this.bytesSinceEntry > this.#intervalBytes) {
+      this.#entries.push(lastOffset, position, this.maxTimestamp, this.maxTimestampOffset)
+      this.bytesSinceEntry = 0
+    }
+    this.bytesSinceEntry += size
+  }
+
+  /** Replaces the content of the indexes. */
+  writeTo(offsetIndex: OffsetIndex, timeIndex: TimeIndex): void {
+    const entries = this.#entries
+    offsetIndex.file.truncate(0)
+    timeIndex.file.truncate(0)
+    for (let at = 0; at < entries.length; at += 4) {
+      offsetIndex.append(entries[at]!, entries[at + 1]!)
+      timeIndex.maybeAppend(entries[at + 2]!, entries[at + 3]!)
+    }
+  }
+}
