@@ -1,4 +1,5 @@
 import { test } from 'node:test'
+import type { IoMode } from '#storage/directory-io.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { DriverSimulation } from './support/driver-simulation.js'
 
@@ -8,13 +9,13 @@ const runs = Number(process.env.RUNS ?? 6)
 /** Seeds that once found a bug. */
 const remembered: readonly number[] = [3002, 3014]
 
-async function run(seed: number): Promise<Record<string, number>> {
-  const simulation = new DriverSimulation(new SeededRandom(seed))
+async function run(seed: number, mode: IoMode): Promise<Record<string, number>> {
+  const simulation = new DriverSimulation(new SeededRandom(seed), mode)
   try {
     await simulation.act(60)
     await simulation.heal(200)
   } catch (error) {
-    throw new Error(`SEED=${seed} RUNS=1: ${(error as Error).message}`, { cause: error })
+    throw new Error(`SEED=${seed} RUNS=1, ${mode}: ${(error as Error).message}`, { cause: error })
   }
   return { ...simulation.counts, elections: simulation.elections }
 }
@@ -23,7 +24,9 @@ test('listeners of all nodes receive the same complete log despite faults of dis
   const first = testSeed()
   const totals: Record<string, number> = {}
   for (const seed of [...remembered, ...Array.from({ length: runs }, (_, index) => first + index)]) {
-    for (const [name, count] of Object.entries(await run(seed))) totals[name] = (totals[name] ?? 0) + count
+    for (const mode of ['inline', seed % 2 === 0 ? 'queued' : 'adaptive'] as const) {
+      for (const [name, count] of Object.entries(await run(seed, mode))) totals[name] = (totals[name] ?? 0) + count
+    }
   }
   t.diagnostic(`seeds ${first} to ${first + runs - 1}: ${JSON.stringify(totals)}`)
 })

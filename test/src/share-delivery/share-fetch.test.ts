@@ -3,6 +3,8 @@ import { test } from 'node:test'
 import { ShareAcknowledge } from '#protocol/messages/share-acknowledge.js'
 import { ShareFetch } from '#protocol/messages/share-fetch.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
+import { SimDisk } from '../../support/sim-disk.js'
+import { StallingDisk } from '../../support/stalling-disk.js'
 import { FETCH, shareSetting, summaryOf, topicsOf } from './support.js'
 
 test('waiting members get records in the order of their arrival', async t => {
@@ -92,4 +94,20 @@ test('odd and damaged requests do not disturb the broker', async t => {
   }
   await produce([1], 1)
   assert.equal(await a.fetch({ topics: topicsOf(topicId, [], 1) }), '0-0x1')
+})
+
+test('a fetch reads cold records off the event loop, and leaves out a partition whose directory is stalled', async t => {
+  const disk = new SimDisk('posix')
+  const stalling = new StallingDisk(disk)
+  const storage = { disk, ioMode: 'queued', logDirs: ['/one', '/two'] } as const
+  const { a, produce, topicId } = await shareSetting(t, { storage })
+  await produce([2, 2], 0)
+  await produce([3], 1)
+  stalling.isCold = true
+  stalling.stall('/one')
+  const partitions = [0, 1].flatMap(index => topicsOf(topicId, [], index)[0]!.partitions)
+  assert.equal(await a.fetch({ topics: [{ topicId, partitions }] }), '0-2x1')
+  stalling.release()
+  assert.equal(await a.fetch(), '0-3x1')
+  assert.deepEqual(stalling.blockingReads, [])
 })

@@ -12,7 +12,7 @@ import { BufferPool } from '#src/runtime/buffer-pool.js'
 import type { DeadLetterRange } from '#src/share-delivery/dead-letter/dead-letters.js'
 import { ShareLeader } from '#src/share-delivery/share-leader.js'
 import { nodeConfig } from '../controller/support.js'
-import { replicaSetting } from '../handlers/replica-support.js'
+import { type BrokerSettingOptions, replicaSetting } from '../handlers/replica-support.js'
 import { StoredRecords } from './partition/record-model.js'
 
 export const FETCH: ShareFetchRequest = {
@@ -87,12 +87,14 @@ interface SettingOptions {
   readonly broker?: Readonly<Record<string, string>>
   readonly hasDeadLetters?: boolean
   readonly stateBytesMax?: number
+  readonly storage?: Pick<BrokerSettingOptions, 'disk' | 'ioMode' | 'logDirs'>
 }
 
 /** A leader of the topic 't' with two partitions. At the end, checks that closed connections leave no memory behind. */
 export async function shareSetting(t: TestContext, options: SettingOptions = {}) {
   const services = { shareLeader: () => leader }
   const { broker, clock, logger, dial } = await replicaSetting({
+    ...options.storage,
     handlers: [
       { ...shareFetch, handleRaw: (_, raw) => shareFetch.handleRaw(services, raw) },
       { ...shareAcknowledge, handle: (_, request, context) => shareAcknowledge.handle(services, request, context) },

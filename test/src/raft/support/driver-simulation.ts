@@ -4,6 +4,7 @@ import { NotLeaderError } from '#src/metadata/metadata-log.js'
 import { parseSnapshotFileName } from '#src/metadata/snapshot-file.js'
 import type { VoterSet } from '#src/metadata/voters.js'
 import type { SnapshotLimits } from '#src/raft/snapshotter.js'
+import type { IoMode } from '#storage/directory-io.js'
 import type { SeededRandom } from '../../../support/random.js'
 import { type DiskMachine, SimDisk } from '../../../support/sim-disk.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
@@ -40,6 +41,7 @@ type Quorum = 'static' | 'initial controllers' | 'grown from one'
 /** Drivers with slow disks that lose unsynced data, and links that lose requests. One seed determines everything. */
 export class DriverSimulation {
   readonly #random: SeededRandom
+  readonly #mode: IoMode
   readonly #clock = new VirtualClock()
   readonly #hosts: Host[] = []
   readonly #network: WildNetwork
@@ -62,7 +64,8 @@ export class DriverSimulation {
   #isHealing = false
   readonly counts = { crashes: 0, powerLosses: 0, stops: 0, replacedDisks: 0, snapshots: 0, voterChanges: 0 }
 
-  constructor(random: SeededRandom) {
+  constructor(random: SeededRandom, mode: IoMode = 'inline') {
+    this.#mode = mode
     this.#random = random
     this.#quorum = random.pick(['static', 'initial controllers', 'grown from one'])
     const voterCount = random.pick([1, 2, 3, 3, 3, 4, 5])
@@ -187,8 +190,8 @@ export class DriverSimulation {
   }
 
   /** The oldest snapshot marks the start of the log, so none may end before it. */
-  #checkSnapshots({ nodeId, disk, log }: RaftNode): void {
-    for (const { name } of disk.list(partitionPath)) {
+  #checkSnapshots({ nodeId, log }: RaftNode): void {
+    for (const { name } of log.io.disk.list(partitionPath)) {
       const parsed = parseSnapshotFileName(name)
       if (parsed === null || parsed.state !== 'complete') continue
       const { logStartOffset } = log
@@ -212,6 +215,8 @@ export class DriverSimulation {
       wallTime: () => clock.wallTime(),
     }
     disk.machine = machine
+    // Most writes reach the page cache at once, and some wait like a sync.
+    disk.waitForThread = path => (this.#random.below(10) === 0 ? machine.waitForDevice(path) : Promise.resolve())
     disk.keepsTrace = false
     return disk
   }
@@ -232,6 +237,7 @@ export class DriverSimulation {
       nodeId: id,
       clock: this.#clock,
       disk: host.disk,
+      mode: this.#mode,
       seed: this.#random.below(1_000_000),
       limits: host.limits,
       segmentBytes: host.segmentBytes,
@@ -277,6 +283,7 @@ export class DriverSimulation {
     this.counts.crashes++
     this.counts.snapshots += host.listener?.snapshots ?? 0
     host.node?.driver.abandon()
+    host.node?.directory.io.abandon()
     host.node = null
     host.disk = this.#slow(disk)
     const delay = this.#random.below(this.#patience * this.#random.pick([0.1, 0.5, 5]))

@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Produce } from '#protocol/messages/produce.js'
+import type { PartitionConfig } from '#src/replication/partition-config.js'
+import { SeededRandom } from '../../support/random.js'
+import { SimDisk } from '../../support/sim-disk.js'
+import { StallingDisk } from '../../support/stalling-disk.js'
+import { batchOf, produceRequest, replicaSetting } from '../handlers/replica-support.js'
+
+const logDirs = ['/one', '/two', '/three']
+
+/** A broker with queued directories, and the partitions t-0 in /one and t-1 in /two with `count` records each. */
+async function queuedBroker(count: number, config: Partial<PartitionConfig> = {}) {
+  const disk = new SimDisk('posix')
+  const stalling = new StallingDisk(disk)
+  const setting = await replicaSetting({ logDirs, disk, ioMode: 'queued' })
+  const { broker, clock } = setting
+  broker.createTopic('t', 2, { config })
+  const partitions = [0, 1].map(index => broker.replicas.partitionOf('t', index))
+  for (const partition of partitions) {
+    for (let at = 0; at < count; at++) partition.appendFromCoordinator(batchOf(['x'.repeat(300_000)]), clock.wallTime())
+  }
+  await clock.settle()
+  const move = (index: number, path: string): void =>
+    broker.replicas.futures.move(partitions[index]!, broker.directories.find(each => each.path === path)!)
+  return { ...setting, stalling, move, partition: partitions[0]!, other: partitions[1]! }
+}
+
+test('a move reads cold records off the event loop, and one from a stalled directory delays no other', async () => {
+  const { clock, stalling, move, partition, other } = await queuedBroker(10)
+  stalling.isCold = true
+  stalling.stall('/one')
+  move(0, '/three')
+  move(1, '/three')
+  await clock.settle()
+  assert.deepEqual([partition.directory.path, other.directory.path], ['/one', '/three'])
+  stalling.release()
+  await clock.settle()
+  assert.deepEqual([partition.directory.path, partition.log.logEndOffset], ['/three', 10])
+  assert.deepEqual(stalling.blockingReads, [])
+})
+
+test('a move queues one chunk at a time in a stalled directory', async () => {
+  const { clock, stalling, move, partition } = await queuedBroker(10)
+  stalling.stall('/three')
+  move(0, '/three')
+  const { io } = partition.future!.directory
+  for (let step = 0; step < 15; step++) {
+    await clock.settle()
+    assert(io.load.bytes < 1_100_000, `${io.load.bytes} bytes are queued`)
+    stalling.waiting.shift()?.run()
+  }
+})
+
+test('a topic that is deleted just after a move leaves no log in the old directory', async () => {
+  const { broker, clock, stalling, move, partition } = await queuedBroker(1)
+  const { directory: from } = partition
+  stalling.stall('/three/t-0')
+  move(0, '/three')
+  for (await clock.settle(); partition.directory === from; await clock.settle()) stalling.waiting.shift()!.run()
+  assert.notEqual(from.get('t', 0), undefined)
+  broker.deleteTopic('t')
+  assert.equal(from.get('t', 0), undefined)
+})
+
+/** Moves t-0 while a producer writes, and crashes after `steps` disk operations. Returns false if none was left. */
+async function crashAfter(steps: number, seed: number, isPowerLoss: boolean): Promise<boolean> {
+  const config = isPowerLoss ? { flushMessages: 1 } : {}
+  const { broker, clock, client, disk, stalling, move, partition } = await queuedBroker(0, config)
+  const random = new SeededRandom(seed)
+  const { directory: from } = partition
+  let acknowledged = 0
+  let unanswered = 0
+  stalling.stall()
+  move(0, '/three')
+  // One directory is much faster than the other.
+  const faster = seed % 2 === 0 ? '/one' : '/three'
+  for (let step = 0; step < steps; step++) {
+    if (from.get('t', 0) !== undefined && unanswered < 2 && random.below(2) === 0) {
+      client.send(Produce, 9, produceRequest(batchOf(['v']), { timeoutMs: 60_000 }))
+      unanswered++
+    }
+    await clock.settle()
+    for (; client.receiveFrame() !== null; unanswered--) acknowledged++
+    const { waiting } = stalling
+    if (waiting.length === 0 && from.get('t', 0) === undefined) return false
+    const preferred = random.below(4) > 0 ? waiting.findIndex(({ path }) => path.startsWith(faster)) : -1
+    if (waiting.length > 0) waiting.splice(preferred === -1 ? random.below(waiting.length) : preferred, 1)[0]!.run()
+  }
+  await clock.settle()
+  while (client.receiveFrame() !== null) acknowledged++
+  const left = isPowerLoss ? disk.crashed(seed + steps) : disk.killed()
+  // The controller knows the new directory before the copy replaces the log.
+  const directories = [partition.directory.metaProperties!.directoryId!]
+  const id = broker.topicIds.get('t')!
+  const next = await replicaSetting({ logDirs, disk: left, prepare: it => it.createTopic('t', 1, { id, directories }) })
+  const { logEndOffset } = next.broker.replicas.partitionOf('t', 0).log
+  assert(
+    logEndOffset >= acknowledged,
+    `seed ${seed}, step ${steps}: ${logEndOffset} of ${acknowledged} records are left`,
+  )
+  return true
+}
+
+for (const isPowerLoss of [false, true]) {
+  test(`a move loses no acknowledged record ${isPowerLoss ? 'with flush.messages in a power failure' : 'in a kill'} at any point`, async () => {
+    for (let seed = 1; seed <= 2; seed++) {
+      let steps = 1
+      while (await crashAfter(steps, seed, isPowerLoss)) assert(++steps < 300, 'the move does not end')
+    }
+  })
+}
