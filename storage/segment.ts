@@ -242,7 +242,11 @@ export class Segment implements IndexHome {
       cursor.stepBack()
       return cursor
     }
-    if (this.#environment.io.mustNotWait) throw new ColdRead(this.pathOf(indexSuffix), () => this.#rebuildOffLoop())
+    if (this.#environment.io.mustNotWait) {
+      // The rebuild replaces the time index too, and must not read its size then.
+      void this.timeIndex.count
+      throw new ColdRead(this.pathOf(indexSuffix), () => this.#rebuildOffLoop())
+    }
     for (const _ of this.rebuildIndexes(defaultIndexIntervalBytes));
     return this.#cursorAt(this.offsetIndex.lookup(offset))
   }

@@ -11,6 +11,8 @@ import type { BrokerPorts } from './ports.js'
 const LINGER = 'controller.quorum.append.linger.ms'
 /** How long a leader delays a fetch of the metadata log that has no new records, ms. A constant in Kafka, too. */
 const FETCH_WAIT_MS_MAX = 500
+/** How much of the metadata log may wait in memory for a stalled disk. That is four batches of the largest size. */
+const UNWRITTEN_BYTES_MAX = 32 * 1024 * 1024
 
 /**
  * Opens the metadata log and creates the raft driver. Throws LogError or MetadataStartError. `localEndpoints` returns
@@ -60,6 +62,7 @@ export function openQuorum(
       retentionMs: config.get('metadata.max.retention.ms'),
       deleteDelayMs: config.get('internal.metadata.delete.delay.millis'),
     },
+    unwrittenBytesMax: UNWRITTEN_BYTES_MAX,
     onFault,
   })
 }

@@ -3,8 +3,12 @@ import type { Clock, Millis, Timer } from '../runtime/ports.js'
 import type { DiskState } from './raft-events.js'
 import type { RaftLog } from './raft-log.js'
 
-/** A node takes no more records or snapshot parts from the leader while this many bytes wait for their write. */
-const unwrittenBytesMax = 32 * 1024 * 1024
+export interface DiskLimits {
+  /** The disk is stalled while a wait for it is older than this. */
+  readonly stallMs: Millis
+  /** A node takes no more records or snapshot parts from the leader while this many bytes wait for their write. */
+  readonly unwrittenBytesMax: number
+}
 
 /**
  * Tells the raft machine when the queued writes of the metadata log are stalled or have reached their limit. It counts
@@ -13,7 +17,7 @@ const unwrittenBytesMax = 32 * 1024 * 1024
 export class DiskWatch {
   readonly #log: RaftLog
   readonly #clock: Clock
-  readonly #stallMs: Millis
+  readonly #limits: DiskLimits
   readonly #onChange: (state: DiskState) => void
   /** The running waits for the disk, oldest first. */
   readonly #waits = new Set<{ readonly since: Millis }>()
@@ -23,11 +27,10 @@ export class DiskWatch {
   #timer: Timer | null = null
   #isClosed = false
 
-  /** The disk is stalled while a wait for it is older than `stallMs`. */
-  constructor(log: RaftLog, clock: Clock, stallMs: Millis, onChange: (state: DiskState) => void) {
+  constructor(log: RaftLog, clock: Clock, limits: DiskLimits, onChange: (state: DiskState) => void) {
     this.#log = log
     this.#clock = clock
-    this.#stallMs = stallMs
+    this.#limits = limits
     this.#onChange = onChange
   }
 
@@ -48,7 +51,7 @@ export class DiskWatch {
   noteAppend(bytes: number): void {
     if (this.#log.isWritten) return
     this.#unwrittenBytes += bytes
-    if (this.#unwrittenBytes >= unwrittenBytesMax) this.#update()
+    if (this.#unwrittenBytes >= this.#limits.unwrittenBytesMax) this.#update()
     if (!this.#isCounting) this.#countDown()
   }
 
@@ -72,9 +75,9 @@ export class DiskWatch {
   #update(): void {
     if (this.#isClosed) return
     const [oldest] = this.#waits
-    const stallsAt = oldest === undefined ? Infinity : oldest.since + this.#stallMs
+    const stallsAt = oldest === undefined ? Infinity : oldest.since + this.#limits.stallMs
     const isStalled = stallsAt <= this.#clock.now()
-    const isFull = this.#unwrittenBytes >= unwrittenBytesMax
+    const isFull = this.#unwrittenBytes >= this.#limits.unwrittenBytesMax
     this.#timer?.cancel()
     this.#timer = isStalled || stallsAt === Infinity ? null : atPatiently(this.#clock, stallsAt, () => this.#update())
     if (isStalled === this.#state.isStalled && isFull === this.#state.isFull) return

@@ -49,6 +49,8 @@ export interface RaftDriverOptions {
   /** `controller.quorum.append.linger.ms`. With 0, the appends of one turn of the event loop are written at its end. */
   readonly lingerMs: Millis
   readonly snapshotLimits: SnapshotLimits
+  /** See DiskLimits. */
+  readonly unwrittenBytesMax: number
   /** Called once when the metadata log cannot be written or read any more. The node must stop. */
   readonly onFault: (error: Error) => void
 }
@@ -102,7 +104,8 @@ export class RaftDriver implements MetadataLog {
       onBatch: batch => this.#snapshotter.noteCommitted(batch),
       onLoaded: resume => this.#resumeFeed(resume),
     })
-    this.#watch = new DiskWatch(log, clock, config.fetchTimeoutMs / 4, state => this.#post({ type: 'disk', state }))
+    const limits = { stallMs: config.fetchTimeoutMs / 4, unwrittenBytesMax: options.unwrittenBytesMax }
+    this.#watch = new DiskWatch(log, clock, limits, state => this.#post({ type: 'disk', state }))
     this.#writer = new LogWriter(log, this.#feed, clock, this.#watch)
     this.#receiver = new SnapshotReceiver(log, snapshots, logger)
     this.#bytes = new ResponseBytes(log, snapshots, logger)

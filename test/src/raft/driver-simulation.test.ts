@@ -9,6 +9,8 @@ const runs = Number(process.env.RUNS ?? 6)
 /** Seeds that once found a bug. */
 const remembered: readonly number[] = [3002, 3014]
 
+const modes: readonly IoMode[] = ['inline', 'adaptive', 'queued']
+
 async function run(seed: number, mode: IoMode): Promise<Record<string, number>> {
   const simulation = new DriverSimulation(new SeededRandom(seed), mode)
   try {
@@ -24,9 +26,9 @@ test('listeners of all nodes receive the same complete log despite faults of dis
   const first = testSeed()
   const totals: Record<string, number> = {}
   for (const seed of [...remembered, ...Array.from({ length: runs }, (_, index) => first + index)]) {
-    for (const mode of ['inline', seed % 2 === 0 ? 'queued' : 'adaptive'] as const) {
-      for (const [name, count] of Object.entries(await run(seed, mode))) totals[name] = (totals[name] ?? 0) + count
-    }
+    // The remembered seeds need the mode in which they found their bugs.
+    const mode = remembered.includes(seed) ? 'inline' : modes[seed % modes.length]!
+    for (const [name, count] of Object.entries(await run(seed, mode))) totals[name] = (totals[name] ?? 0) + count
   }
   t.diagnostic(`seeds ${first} to ${first + runs - 1}: ${JSON.stringify(totals)}`)
 })

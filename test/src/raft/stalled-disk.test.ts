@@ -130,9 +130,8 @@ test('a stalled voter counts for no majority, and acknowledges again when its di
 })
 
 test('unwritten metadata is bounded: a stalled follower stops fetching, and a stalled leader resigns', async () => {
-  const { cluster, clock, leader, first, diskOf } = await queuedVoters({ segmentBytes: 1 << 30 })
-  const value = { resourceType: 2, resourceName: 't', name: 'n', value: 'x'.repeat(32_000) }
-  const records = Array.from({ length: 200 }, () => ({ type: 'ConfigRecord', version: 0, value }) as const)
+  const { cluster, clock, leader, first, diskOf } = await queuedVoters({ unwrittenBytesMax: 5000 })
+  const records = [topicRecord('x'.repeat(1000))]
   const flood = async (): Promise<void> => {
     for (let count = 0; count < 7 && leader.driver.leader.leaderId === leader.nodeId; count++) {
       leader.driver.append(leader.driver.leader.epoch, records)
@@ -147,6 +146,7 @@ test('unwritten metadata is bounded: a stalled follower stops fetching, and a st
   assert.equal(first.log.logEndOffset, leader.log.logEndOffset)
   diskOf(leader).stall()
   await flood()
+  await clock.advance(3000)
   assert.notEqual(cluster.leader, leader)
 })
 
@@ -156,7 +156,7 @@ test('cold records and snapshots are sent, delivered and cleaned without a block
   snapshotsOf(leader)
   for (const name of ['a', 'b']) {
     await cluster.append(name)
-    await leader.driver.takeSnapshot()
+    await Promise.all([leader.driver.takeSnapshot(), clock.advance(10)])
   }
   assert(leader.log.logStartOffset > 0)
   await cluster.append('c')

@@ -101,12 +101,13 @@ test('a fetch reads cold records off the event loop, and leaves out a partition 
   const stalling = new StallingDisk(disk)
   const storage = { disk, ioMode: 'queued', logDirs: ['/one', '/two'] } as const
   const { a, produce, topicId } = await shareSetting(t, { storage })
+  const partitions = [0, 1].flatMap(index => topicsOf(topicId, [], index)[0]!.partitions)
+  assert.equal(await a.fetch({ topics: [{ topicId, partitions }] }), '')
   await produce([2, 2], 0)
   await produce([3], 1)
   stalling.isCold = true
   stalling.stall('/one')
-  const partitions = [0, 1].flatMap(index => topicsOf(topicId, [], index)[0]!.partitions)
-  assert.equal(await a.fetch({ topics: [{ topicId, partitions }] }), '0-2x1')
+  assert.equal(await a.fetch(), '0-2x1')
   stalling.release()
   assert.equal(await a.fetch(), '0-3x1')
   assert.deepEqual(stalling.blockingReads, [])

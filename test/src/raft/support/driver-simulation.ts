@@ -238,6 +238,7 @@ export class DriverSimulation {
       clock: this.#clock,
       disk: host.disk,
       mode: this.#mode,
+      unwrittenBytesMax: host.segmentBytes,
       seed: this.#random.below(1_000_000),
       limits: host.limits,
       segmentBytes: host.segmentBytes,

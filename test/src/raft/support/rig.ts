@@ -143,6 +143,7 @@ export interface NodeOptions {
   readonly format?: Partial<FormatOptions>
   readonly segmentBytes?: number
   readonly mode?: IoMode
+  readonly unwrittenBytesMax?: number
   /** Seed of its random numbers; by default its id. */
   readonly seed?: number
 }
@@ -204,6 +205,7 @@ export function openNode(options: NodeOptions = {}): RaftNode {
     channel: options.channel ?? noChannel,
     lingerMs: options.lingerMs ?? 0,
     snapshotLimits: { ...plenty, ...limits },
+    unwrittenBytesMax: options.unwrittenBytesMax ?? 1_000_000,
     onFault: error => faults.push(error),
   })
   const witness = new Witness()
