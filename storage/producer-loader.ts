@@ -78,7 +78,7 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
   return state
 }
 
-/** Gives the log its producer state. If the log changes during the scan, it does not, and the next attempt starts anew. */
+/** Gives the log its producer state. If the log changes during the scan, the next attempt starts anew. */
 async function replayOffLoop(
   log: LogState,
   state: ProducerState,

@@ -18,8 +18,8 @@ export function lookUp<T>(log: PartitionLog, read: () => T): T | Promise<T> {
 }
 
 /**
- * Like `PartitionLog.readWithoutBlocking`, for a `read` that keeps what it has learned when it is interrupted. So it may
- * read any amount.
+ * Like `PartitionLog.readWithoutBlocking`, for a `read` that keeps what it has learned when it is interrupted. So it
+ * may read any amount.
  */
 export function readInSteps<T>(log: PartitionLog, read: () => T): Promise<T> {
   return log.state.environment.guardedAsync(`reading ${log.directoryPath}`, async () => {

@@ -17,7 +17,7 @@ import { destinationOf, hasDeadLetterTopic } from '../share-delivery/dead-letter
 import { DeadLetterWriter } from '../share-delivery/dead-letter/dead-letter-writer.js'
 import type { DeadLetters } from '../share-delivery/dead-letter/dead-letters.js'
 import { type BrokerConnectionParts, connectBrokers } from './broker-connections.js'
-import { shardLogOf } from './coordinators.js'
+import { shardLogOf } from './partition-shard-log.js'
 
 export interface ShareStateParts extends BrokerConnectionParts {
   readonly budget: StateBudget

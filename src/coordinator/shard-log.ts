@@ -18,7 +18,7 @@ export interface ShardLog extends ShardLimits {
   readonly endOffset: number
   /** The leader epoch of the partition, and so the epoch of this coordinator. It may increase while it leads. */
   readonly leaderEpoch: number
-  /** The log directory. The shards of one directory share their turns to load, so that a stalled one delays no other. */
+  /** The log directory. Each has its own queue of loads, so that a stalled one delays no other. */
   readonly directory?: string
   /** The disk is too far behind the appends, so the shard must take no commands for now. */
   readonly isFull?: boolean

@@ -330,7 +330,7 @@ export class FutureReplicas {
     partition.replaceLog(future.log, future.directory)
     this.#options.onPromoted(partition, from)
     const { io, path, offline } = future.directory
-    // If the target directory fails first, the old log stays. It has all acknowledged records, and the next start uses it.
+    // If the target directory fails first, the old log stays for the next start. It has all acknowledged records.
     if (offline !== null) return
     this.#replaced.set(partition, { log: old, directory: from })
     if (io.isWritten(path)) this.deleteReplaced(partition)
@@ -346,7 +346,7 @@ function routeOf(partition: Partition, future: Future): string {
   return `${partition.directory.path}\0${future.directory.path}`
 }
 
-/** A copy takes one chunk at a time, so that it leaves the queue of its directory to the producers. Null if it is ready. */
+/** A copy takes one chunk at a time, to leave the queue of its directory to the producers. Null if it is ready. */
 function whenReadyToTake(copy: PartitionLog): Promise<void> | null {
   if (!copy.isWritten) return copy.whenWritten()
   return copy.io.isFull ? copy.io.whenRoom() : null
