@@ -8,8 +8,10 @@ import type { PartitionVerifier } from '#src/coordinator/transaction/partition-v
 import { offsetFetch } from '#src/handlers/offset-fetch.js'
 import { txnOffsetCommit } from '#src/handlers/txn-offset-commit.js'
 import type { TransactionalProducer } from '#src/replication/partition.js'
+import { inlineIo } from '#storage/directory-io.js'
 import { LogError } from '#storage/log-error.js'
 import { VerificationGuard } from '#storage/verification-guards.js'
+import { SimDisk } from '../../support/sim-disk.js'
 import { GroupWorld, OTHER_ID, TOPIC_ID } from './group-support.js'
 import { replicaSetting } from './replica-support.js'
 
@@ -45,6 +47,8 @@ class Transactions {
     partitionOf: (topic: string, _partition: number) => {
       assert.equal(topic, '__consumer_offsets')
       return {
+        log: { prepare: () => null, io: inlineIo(new SimDisk()) },
+        requireLeader: () => {},
         beginVerification: (producer: TransactionalProducer, nowMs: number) => {
           if (this.failure !== null) throw this.failure
           this.begun.push(producer)
