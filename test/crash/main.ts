@@ -21,7 +21,7 @@ import { IO_MODES, ioModeOf } from '../support/io-modes.js'
 import { SeededRandom, testSeed } from '../support/random.js'
 import { freePort, type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
 import { checkPartition } from './checker.js'
-import { StallingDisk } from './stalling-disk.js'
+import { StalledKills } from './stalled-kills.js'
 import { connectPeer, NumberedWriter } from './writer.js'
 
 const { values: options } = parseArgs({
@@ -125,7 +125,7 @@ async function oneRound(broker: SpawnedBroker, writers: readonly NumberedWriter[
   await Promise.all(load)
 }
 
-const stalling = options['slow-disk'] ? await StallingDisk.create() : null
+const stalling = options['slow-disk'] ? await StalledKills.create() : null
 const folder = mkdtempSync(join(stalling?.disk.path ?? tmpdir(), 'ottla-crash-'))
 const data = join(folder, 'data')
 const port = await freePort()

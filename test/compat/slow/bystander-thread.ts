@@ -38,6 +38,8 @@ export type Waits = Readonly<Record<string, number>>
 
 export interface Disturbance {
   readonly waits: Waits
+  /** When each of these waits began, in ms since the end of the calm period. */
+  readonly begins: Waits
   /** The last error of each kind of client. */
   readonly errors: Readonly<Record<string, string>>
   readonly blockedMs: number
@@ -109,9 +111,15 @@ async function logIn(peer: Peer): Promise<void> {
 const errors: Record<string, string> = {}
 const waitingSince = new Map<string, number>()
 let waits: Record<string, number> = {}
+const begins: Record<string, number> = {}
+let calmUntil = 0
 
 function noteWait(kind: string): void {
-  waits[kind] = Math.max(waits[kind] ?? 0, Math.round(performance.now() - waitingSince.get(kind)!))
+  const since = waitingSince.get(kind)!
+  const waitMs = Math.round(performance.now() - since)
+  if (waitMs <= (waits[kind] ?? -1)) return
+  waits[kind] = waitMs
+  begins[kind] = Math.round(since - calmUntil)
 }
 
 /** Returns the waits since the last call, including those that have not ended. */
@@ -155,8 +163,9 @@ await pause(WARM_UP_MS)
 takeWaits()
 await pause(CALM_MS)
 parentPort!.postMessage(takeWaits())
+calmUntil = performance.now()
 
 for (const kind of Object.keys(errors)) delete errors[kind]
 const watch = new MainThreadWatch(pid)
 await once(parentPort!, 'message')
-parentPort!.postMessage({ waits: takeWaits(), errors, ...watch.stop() } satisfies Disturbance)
+parentPort!.postMessage({ waits: takeWaits(), begins, errors, ...watch.stop() } satisfies Disturbance)

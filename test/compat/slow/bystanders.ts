@@ -78,7 +78,7 @@ export async function observe(cluster: SlowCluster, run: Run, what: Observation,
   }
 }
 
-function judgeWaits(run: Run, calm: Waits, { waits, errors, blockedMs, places }: Disturbance): void {
+function judgeWaits(run: Run, calm: Waits, { waits, begins, errors, blockedMs, places }: Disturbance): void {
   const [longestKind, longestMs] = Object.entries(waits).sort(([, a], [, b]) => b - a)[0]!
   run.figure('calm ms', Math.max(...Object.values(calm)))
   run.figure('longest wait ms', longestMs)
@@ -86,7 +86,7 @@ function judgeWaits(run: Run, calm: Waits, { waits, errors, blockedMs, places }:
   run.figure('loop on disk ms', blockedMs)
   const late = Object.entries(waits)
     .filter(([kind, ms]) => ms > calm[kind]! + WAIT_MS_MAX)
-    .map(([kind, ms]) => `${kind} ${ms} ms${kind in errors ? ` (${errors[kind]})` : ''}`)
+    .map(([kind, ms]) => `${kind} ${ms} ms from ${begins[kind]} ms on${kind in errors ? ` (${errors[kind]})` : ''}`)
   if (late.length > 0) run.missed(`other clients waited: ${late.join(', ')}`)
   if (blockedMs >= BLOCKED_MS_NOTED) for (const place of places) run.note(`the event loop waited ${place}`)
 }

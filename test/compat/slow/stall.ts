@@ -5,7 +5,7 @@ import { pause } from '../cluster/started.js'
 import { eventually } from '../suite.js'
 import { type Observation, observe, prepareBystanders } from './bystanders.js'
 import { type ClusterPlan, SlowCluster } from './cluster.js'
-import type { Case, Run } from './report.js'
+import type { Case, Report, Run } from './report.js'
 import { createTopic, range } from './topics.js'
 import { CLIENTS, Writers } from './writers.js'
 
@@ -13,7 +13,9 @@ const TOPIC = 'written'
 const STALL_MS = 15_000
 const GAP_MS_MAX = 5000
 /** How long a node may take after the stall to be in sync and lead its partitions again. */
-const RETURN_MS_MAX = 90_000
+const RETURN_MS_MAX = 45_000
+/** A node stays away twice as long after each further stall, so each gets only one before the cluster is replaced. */
+const RUNS_PER_CLUSTER = 3
 /** ext4 commits its journal at this interval. What a stall blocks depends on its distance to the next commit. */
 const JOURNAL_MS = 5000
 
@@ -53,24 +55,32 @@ async function stallOnce(cluster: SlowCluster, writers: Writers, run: Run, what:
   run.figure('read back', await writers.readBack())
 }
 
-function stalls(plan: ClusterPlan): Case['run'] {
+async function stallEachNode(cluster: SlowCluster, plan: ClusterPlan, runs: number, report: Report): Promise<void> {
   const isOnlyDisk = plan.directories.length === 1
-  return (subject, runs, report) =>
-    SlowCluster.run(subject, plan, async cluster => {
-      // If a node loses its only disk, the other clients use the two other nodes.
-      await prepareBystanders(cluster, isOnlyDisk ? 2 : 3)
-      const replicas = plan.directories.flatMap(() => cluster.nodes.map(node => cluster.replicasFrom(node)))
-      await createTopic(cluster, { name: TOPIC, replicas, directoryOf })
-      for (const { disk } of cluster.nodes) await disk.throttle(CLOUD_VOLUME)
-      await Writers.run(cluster, TOPIC, replicas.length, async writers => {
-        for (const index of range(runs)) {
-          await pause((Math.random() * JOURNAL_MS) / 2)
-          const victim = cluster.after(await cluster.quorumLeader(), index)
-          const what = isOnlyDisk ? { victim, serving: cluster.after(victim), mayStepDown: true } : { victim }
-          await report.measure(run => stallOnce(cluster, writers, run, what))
-        }
-      })
-    })
+  const first = await cluster.quorumLeader()
+  // If a node loses its only disk, the other clients use the two other nodes.
+  await prepareBystanders(cluster, isOnlyDisk ? 2 : 3)
+  const replicas = plan.directories.flatMap(() => cluster.nodes.map(node => cluster.replicasFrom(node)))
+  await createTopic(cluster, { name: TOPIC, replicas, directoryOf })
+  for (const { disk } of cluster.nodes) await disk.throttle(CLOUD_VOLUME)
+  await Writers.run(cluster, TOPIC, replicas.length, async writers => {
+    for (const index of range(runs)) {
+      await pause((Math.random() * JOURNAL_MS) / 2)
+      const victim = cluster.after(first, index)
+      const what = isOnlyDisk ? { victim, serving: cluster.after(victim), mayStepDown: true } : { victim }
+      await report.measure(run => stallOnce(cluster, writers, run, what))
+    }
+  })
+}
+
+function stalls(plan: ClusterPlan): Case['run'] {
+  return async (subject, runs, report) => {
+    for (let left = runs; left > 0; left -= RUNS_PER_CLUSTER) {
+      await SlowCluster.run(subject, plan, cluster =>
+        stallEachNode(cluster, plan, Math.min(left, RUNS_PER_CLUSTER), report),
+      )
+    }
+  }
 }
 
 export const stalledDirectory: Case = {

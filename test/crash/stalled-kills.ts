@@ -7,8 +7,8 @@ const DIRTY_MIB = 1
 const SILENCE_MS = 100
 const STALL_MS_MAX = 2000
 
-/** A slow disk that stalls before each kill, so that the broker dies with writes in its queue. */
-export class StallingDisk {
+/** Stalls a slow disk before each kill, so that the broker dies with writes in its queue. */
+export class StalledKills {
   readonly disk: SlowDisk
   /** How many kills have met blocked writes. */
   blockedKills = 0
@@ -17,7 +17,7 @@ export class StallingDisk {
     this.disk = disk
   }
 
-  static async create(): Promise<StallingDisk> {
+  static async create(): Promise<StalledKills> {
     const disk = await SlowDisk.create()
     try {
       await disk.throttle({ latencyMs: 1 })
@@ -26,7 +26,7 @@ export class StallingDisk {
       await disk.close()
       throw error
     }
-    return new StallingDisk(disk)
+    return new StalledKills(disk)
   }
 
   /** Stalls until `acknowledged` stops growing, and kills. A broker that acknowledges too early is killed a bit later. */
