@@ -233,10 +233,6 @@ export class PartitionLog {
     return this.#reader.read(offset, maxBytes, maxOffset, minOneBatch)
   }
 
-  readAsync(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean): Promise<ReadResult | null> {
-    return this.#reader.readAsync(offset, maxBytes, maxOffset, minOneBatch)
-  }
-
   /**
    * Resolves when everything appended before the call is on the device. Calls that wait together share one fdatasync.
    */

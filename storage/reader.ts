@@ -134,19 +134,6 @@ export class Reader {
     return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }
   }
 
-  async readAsync(
-    offset: number,
-    maxBytes: number,
-    maxOffset: number,
-    minOneBatch: boolean,
-  ): Promise<ReadResult | null> {
-    const location = readLocation()
-    if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, location)) return null
-    const buffer = Buffer.allocUnsafe(location.length)
-    const length = await this.readIntoAsync(location, buffer, 0)
-    return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }
-  }
-
   /** Converts an error. Retention may remove a segment while it is read; any other error is a disk failure. */
   #failed(error: unknown, segment: Segment | null = null): Error {
     const state = this.#state

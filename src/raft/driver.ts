@@ -504,7 +504,10 @@ export class RaftDriver implements MetadataLog {
         if (response.api === 'fetch' && response.error === ErrorCode.NONE) {
           this.#lastHeardLeader = { nodeId: response.leaderId, at: this.#options.clock.now() }
         }
-        this.#post({ type: 'response', correlationId, response })
+        const post = (): void => this.#post({ type: 'response', correlationId, response })
+        const loading = response.api === 'fetch' ? this.#writer.prepareTruncation(response.diverging) : null
+        if (loading === null) post()
+        else loading.then(post, this.#fail)
       },
       (error: unknown) => {
         this.#options.logger.debug({ nodeId, ...address, error: String(error) }, `no response to ${call.api}`)

@@ -8,6 +8,7 @@ import type { Clock } from '../runtime/ports.js'
 import type { BufferedBatch } from './append-buffer.js'
 import type { CommitFeed } from './commit-feed.js'
 import type { DiskWatch } from './disk-watch.js'
+import type { EpochEndOffset } from './log-queries.js'
 import type { ControlRecord, RaftEffect } from './raft-events.js'
 import type { RaftLog } from './raft-log.js'
 import type { FetchedRecords } from './wire-calls.js'
@@ -61,6 +62,19 @@ export class LogWriter {
     this.#log.append(buffer, 0, ends[batchCount - 1]!, options)
     this.#expectEnd(endOffset)
     this.#watch.noteAppend(ends[batchCount - 1]!)
+  }
+
+  /**
+   * Loads what the truncation reads that follows a fetch response with `diverging`, because the machine cannot wait in
+   * the middle of a step. Returns null if nothing is cold.
+   */
+  prepareTruncation(diverging: EpochEndOffset | null): Promise<void> | null {
+    if (diverging === null || this.#log.isClosed) return null
+    const own = this.#log.endOffsetOf(diverging.epoch)
+    if (own.endOffset < 0) return null
+    return this.#log.prepareTruncation(
+      own.epoch === diverging.epoch ? Math.min(own.endOffset, diverging.endOffset) : own.endOffset,
+    )
   }
 
   truncate({ endOffset }: Effect<'truncate'>): void {

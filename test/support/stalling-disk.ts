@@ -5,8 +5,10 @@ import type { SimDisk } from './sim-disk.js'
 export class StallingDisk {
   /** Whether no data is in the page cache. */
   isCold = false
-  /** The files that were read on the event loop while they were cold. */
+  /** The files that were read on the event loop while cold, except for bytes that a thread had just loaded. */
   readonly blockingReads: string[] = []
+  /** The reads off the event loop. */
+  readonly loads: { readonly path: string; readonly from: number; readonly to: number }[] = []
   /** The stalled operations, oldest first. */
   readonly waiting: { readonly path: string; readonly run: () => void }[] = []
   #isStalled: (path: string) => boolean = () => false
@@ -36,12 +38,18 @@ export class StallingDisk {
   #watched(file: File): File {
     const readInto = file.readInto.bind(file)
     const sync = file.sync.bind(file)
-    file.readInto = (...range) => {
-      if (this.isCold) this.blockingReads.push(file.path)
-      return readInto(...range)
+    file.readInto = (target, offset, length, position) => {
+      const last = this.loads.findLast(({ path }) => path === file.path)
+      const isLoaded = last !== undefined && last.from <= position && position + length <= last.to
+      if (this.isCold && !isLoaded) this.blockingReads.push(file.path)
+      return readInto(target, offset, length, position)
     }
     file.readCached = (...range) => (this.isCold ? 0 : readInto(...range))
-    file.readIntoAsync = (...range) => this.#wait(file.path).then(() => readInto(...range))
+    file.readIntoAsync = async (target, offset, length, position) => {
+      await this.#wait(file.path)
+      this.loads.push({ path: file.path, from: position, to: position + length })
+      return readInto(target, offset, length, position)
+    }
     file.sync = () => this.#wait(file.path).then(sync)
     return file
   }

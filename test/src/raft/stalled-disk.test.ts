@@ -169,6 +169,19 @@ test('cold records and snapshots are sent, delivered and cleaned without a block
   cluster.assertHealthy()
 })
 
+test('a former leader truncates its cold log without a blocking read', async () => {
+  const { cluster, clock, leader, first, second, diskOf } = await queuedVoters()
+  await cluster.append('a')
+  for (const other of [first, second]) cluster.network.cut(leader.nodeId, other.nodeId)
+  leader.driver.append(leader.driver.leader.epoch, [topicRecord('lost')])
+  await clock.advance(10_000)
+  await cluster.append('b')
+  diskOf(leader).isCold = true
+  cluster.network.heal()
+  await clock.advance(5000)
+  assert.deepEqual([leader.witness.topics, diskOf(leader).blockingReads], [['a', 'b'], []])
+})
+
 test('a snapshot is written no faster than the disk takes it', async () => {
   const { clock, leader, diskOf } = await queuedVoters()
   let taken = 0

@@ -136,22 +136,9 @@ test('after a truncation, a long replay of producers leaves the event loop even 
   const { log } = partition(0)
   stalling.isCold = false
   log.truncateTo(39)
-  await log.readWithoutBlocking(() => log.state.active.loadEnds())
-  stalling.stall()
-  let lastSequence = -1
-  const replayed = log
-    .readWithoutBlocking(() => log.activeProducers())
-    .then(([producer]) => {
-      lastSequence = producer!.lastSequence
-    })
-  while (!stalling.waiting.some(({ path }) => path.endsWith('30.log'))) {
-    assert.equal(lastSequence, -1)
-    stalling.waiting.shift()?.run()
-    await new Promise(resolve => setImmediate(resolve))
-  }
-  stalling.release()
-  await replayed
-  assert.equal(lastSequence, 38)
+  const [producer] = await log.readWithoutBlocking(() => log.activeProducers())
+  assert.equal(producer!.lastSequence, 38)
+  assert(stalling.loads.some(({ path, from }) => path.endsWith('30.log') && from > 200_000))
 })
 
 test('lookups in a stalled directory delay no other, and end when its leadership moves', async () => {
