@@ -13,6 +13,7 @@ import { consolePage } from './web/build.mjs'
  *   licenses.txt                      of the packages in the scripts
  *   program.cjs, broker.cjs, …        scripts that all of them load: src/cli/compiled-scripts.ts
  *   batch-worker.cjs                  the script of the threads for large batches
+ *   schema-worker.cjs                 the script of the thread for large schemas
  *   console/                          the page of the web console: web/build.mjs
  *
  * Only the page is minified: for scripts it saves no time at start, and stack traces stay readable.
@@ -220,7 +221,11 @@ export default [
   // Vitest can only be imported.
   runnerEntry('vitest', 'js'),
   {
-    input: { program: 'dist/src/cli/program.js', library: 'dist/src/index.js' },
+    input: {
+      program: 'dist/src/cli/program.js',
+      library: 'dist/src/index.js',
+      'schema-worker': 'dist/src/registry/schema-worker.js',
+    },
     platform: 'node',
     external,
     plugins: [asScripts, entries],

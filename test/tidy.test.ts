@@ -17,6 +17,7 @@ const WORLD = [
   /^src\/console\//,
   /^src\/http\/(secure-)?server\.ts$/,
   /^src\/metrics\/process-metrics\.ts$/,
+  /^src\/registry\/schema-worker\.ts$/,
   /^src\/testing\//,
   /^src\/main\.ts$/,
   /^test\//,

@@ -1,8 +1,9 @@
 import type { Broker } from '../broker/create-broker.js'
 import type { Identify } from '../http/caller.js'
 import type { Route } from '../http/route.js'
+import { JobThread, scriptBeside } from '../runtime/node/job-thread.js'
 import { withConfirmedAbsence } from './confirmed-absence.js'
-import { ParsedSchemas } from './operations/parsed-schemas.js'
+import { ParsedSchemas, type SchemaThread } from './operations/parsed-schemas.js'
 import { registryRoutes } from './rest/routes.js'
 import { RegistryState } from './state/registry-state.js'
 import type { CompatibilityLevel } from './store/records.js'
@@ -24,11 +25,15 @@ export interface Registry {
   close(): void
 }
 
+/** All registries of the process share the thread for large schemas. It starts with its first job. */
+let thread: SchemaThread | undefined
+
 export function openRegistry({ broker, identify }: RegistryOptions): Registry {
   const parts = broker.parts!
   const { clock } = parts.ports
   const log = new TopicLog(broker, () => new RegistryState())
-  const schemas = new ParsedSchemas()
+  thread ??= new JobThread(scriptBeside(import.meta.url, 'schema-worker'))
+  const schemas = new ParsedSchemas(thread)
   const defaultLevel = parts.config().get('registry.compatibility.level').toUpperCase() as CompatibilityLevel
   const routes = registryRoutes({ log, identify, clock, defaultLevel, clusterId: () => broker.clusterId, schemas })
   if (parts.broker !== null) {

@@ -7,6 +7,35 @@ const STEPS_MAX = 1_000_000
 export const REASONS_MAX = 100
 const CHARACTERS_PER_STEP = 32
 
+/** The steps of all budgets during `briefly`. They take a few milliseconds. */
+const BRIEF_STEPS = 20_000
+
+export const NOT_BRIEF = Symbol('not brief')
+let briefStepsLeft = Infinity
+
+/** Runs `work`, but stops it and returns NOT_BRIEF if it takes many steps. */
+export function briefly<T>(work: () => T): T | typeof NOT_BRIEF {
+  briefStepsLeft = BRIEF_STEPS
+  try {
+    return work()
+  } catch (error) {
+    if (briefStepsLeft < 0) return NOT_BRIEF
+    throw error
+  } finally {
+    briefStepsLeft = Infinity
+  }
+}
+
+/** Announces work whose steps nobody counts. */
+export function leaveBriefWork(): void {
+  spendBriefly(BRIEF_STEPS + 1)
+}
+
+function spendBriefly(steps: number): void {
+  briefStepsLeft -= steps
+  if (briefStepsLeft < 0) throw new Error('the work is not brief')
+}
+
 export class Budget {
   readonly #subject: string
   #steps = 0
@@ -20,6 +49,7 @@ export class Budget {
   spend(steps = 1): void {
     this.expect(steps)
     this.#steps += steps
+    spendBriefly(steps)
   }
 
   /** Throws at once if the budget has fewer than `steps` left. */

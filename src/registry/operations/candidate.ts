@@ -1,9 +1,9 @@
 /** A schema that a client sends, before and after it is parsed. */
-import { FormatError, isSchemaType, type ParsedSchema } from '../formats/format.js'
+import { FormatError, isSchemaType } from '../formats/format.js'
 import type { Content } from '../state/content.js'
 import type { Call } from './call.js'
 import { errors } from './errors.js'
-import { Checks } from './parsed-schemas.js'
+import { type CheckedSchema, Checks } from './parsed-schemas.js'
 import { normalizedReferences, REFERENCES_MAX, targetOf, targetSubject } from './references.js'
 import { configOf, modeOf } from './settings.js'
 
@@ -26,7 +26,7 @@ export interface Submission extends Content {
 
 /** A parsed submission, whose text and references are in the form that is stored. */
 export interface Candidate extends Submission {
-  readonly parsed: ParsedSchema
+  readonly parsed: CheckedSchema
 }
 
 export function isEmpty({ schema }: Content): boolean {
@@ -50,7 +50,7 @@ export async function candidateOf(call: Call, submission: Submission, isNew: boo
     }))
     const parsed = await call.schemas.parse(state, { ...submission, references }, checks)
     if (!normalize) return { ...submission, parsed, references, schema: parsed.text }
-    return { ...submission, parsed, references: normalizedReferences(references), schema: parsed.normalized() }
+    return { ...submission, parsed, references: normalizedReferences(references), schema: await parsed.normalized() }
   } catch (error) {
     if (!(error instanceof FormatError)) throw error
     throw errors.invalidSchema(`Invalid schema ${describe(submission)}, details: ${error.message}`)

@@ -58,9 +58,13 @@ async function compare(
 ): Promise<string[]> {
   if (version.schemaType !== parsed.type) return [DIFFERENT_TYPE]
   const old = await schemas.parse(state, version)
-  const forward = level.startsWith('BACKWARD') ? [] : old.incompatibilities(parsed, { reader: 'old', writer: 'new' })
+  const forward = level.startsWith('BACKWARD')
+    ? []
+    : await old.incompatibilities(parsed, { reader: 'old', writer: 'new' })
   if (pace.isDue) await pace.pause()
-  const backward = level.startsWith('FORWARD') ? [] : parsed.incompatibilities(old, { reader: 'new', writer: 'old' })
+  const backward = level.startsWith('FORWARD')
+    ? []
+    : await parsed.incompatibilities(old, { reader: 'new', writer: 'old' })
   // With FULL, Confluent's registry quotes the old schema only after a backward incompatibility.
   if ((level.startsWith('FORWARD') ? forward : backward).length === 0) return forward
   const quoted =

@@ -60,6 +60,5 @@ async function fingerprintOf(call: Call, source: SchemaSource): Promise<string> 
 }
 
 async function comparableText({ state, schemas }: Call, source: SchemaSource): Promise<string> {
-  const parsed = await schemas.parse(state, source)
-  return parsed.identity?.() ?? parsed.text
+  return (await schemas.parse(state, source)).identity()
 }

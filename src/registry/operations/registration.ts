@@ -105,11 +105,11 @@ function completed(call: Call, registration: Registration, next: number): Regist
 async function withTags(call: Call, registration: Registration): Promise<Candidate> {
   const isNew = registration.id === ANY_ID
   const previous = isNew && registration.inheritsTags ? call.state.version(registration.subject, LATEST) : undefined
-  const inherited = previous === undefined ? [] : (await call.schemas.parse(call.state, previous)).inlineTags()
+  const inherited = previous === undefined ? [] : await (await call.schemas.parse(call.state, previous)).inlineTags()
   let candidate = await candidateOf(call, registration, isNew)
   for (const changes of [registration.tagChanges, inherited]) {
     if (changes.length === 0) continue
-    candidate = await candidateOf(call, { ...registration, schema: candidate.parsed.withTags(changes) }, isNew)
+    candidate = await candidateOf(call, { ...registration, schema: await candidate.parsed.withTags(changes) }, isNew)
   }
   return candidate
 }

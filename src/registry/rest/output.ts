@@ -67,13 +67,13 @@ export function entityOf(stored: SchemaVersion) {
 export async function formattedEntityOf({ state, schemas }: Call, input: Input, stored: SchemaVersion) {
   const format = input.text('format').trim()
   if (format === '') return entityOf(stored)
-  return { ...entityOf(stored), schema: (await schemas.parse(state, stored)).formatted(format) }
+  return { ...entityOf(stored), schema: await (await schemas.parse(state, stored)).formatted(format) }
 }
 
 /** Adds the time, the deletion flag, and the tags that the query parameter `findTags` asks for. */
 export async function detailedEntityOf(call: Call, input: Input, stored: SchemaVersion) {
   const wanted = new Set(input.texts('findTags'))
-  const tagged = wanted.size === 0 ? [] : (await call.schemas.parse(call.state, stored)).inlineTags()
+  const tagged = wanted.size === 0 ? [] : await (await call.schemas.parse(call.state, stored)).inlineTags()
   const schemaTags = tagged
     .filter(({ add }) => wanted.has('*') || add.some(tag => wanted.has(tag)))
     .map(({ entityPath, entityType, add }) => ({ schemaEntity: { entityPath, entityType }, tags: add }))

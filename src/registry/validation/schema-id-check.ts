@@ -13,7 +13,8 @@ import {
   type SchemaCheck,
   type SchemaCheckedBatch,
 } from '../../replication/produce/schema-check.js'
-import { FormatError, type ParsedSchema } from '../formats/format.js'
+import { FormatError } from '../formats/format.js'
+import type { CheckedSchema } from '../operations/parsed-schemas.js'
 import type { RegistryState } from '../state/registry-state.js'
 import type { SchemaVersion } from '../state/subject.js'
 import { qualify } from '../state/subject-name.js'
@@ -27,7 +28,7 @@ type Part = 'key' | 'value'
 
 export interface SchemaIdCheckParts {
   readonly log: Pick<TopicLog<RegistryState>, 'state' | 'confirm'>
-  readonly parse: (state: RegistryState, version: SchemaVersion) => Promise<ParsedSchema>
+  readonly parse: (state: RegistryState, version: SchemaVersion) => Promise<CheckedSchema>
 }
 
 interface Findings {
@@ -78,7 +79,9 @@ export class SchemaIdCheck implements SchemaCheck {
 
   async #namesOf(version: SchemaVersion): Promise<readonly string[]> {
     try {
-      const { recordName, messages } = await this.#parts.parse(this.#parts.log.state, version)
+      const schema = await this.#parts.parse(this.#parts.log.state, version)
+      const { recordName } = schema
+      const messages = await schema.messages()
       return messages.length > 0 || recordName === undefined ? messages : [recordName]
     } catch (error) {
       if (error instanceof FormatError) return []

@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
 import { type JobOutcome, jobSteps } from '#protocol/records/jobs.js'
-import type { JobMessage, OutcomeMessage } from './batch-threads.js'
+import type { SizedJob } from './batch-threads.js'
+import type { JobMessage, OutcomeMessage } from './job-thread.js'
 import { now, soon } from './real-time.js'
 
 /** Jobs with several steps take turns, so that a very long one does not hold up the next. */
@@ -22,7 +23,7 @@ function send(id: number, outcome: JobOutcome): void {
     moved = bytes === null ? null : movable(bytes)
     outcome = { is: 'done', result: result instanceof Uint8Array ? moved! : { ...result, rewritten: moved } }
   }
-  const message: OutcomeMessage = { id, outcome }
+  const message: OutcomeMessage<JobOutcome> = { id, outcome }
   parentPort!.postMessage(message, moved === null ? [] : [moved.buffer as ArrayBuffer])
 }
 
@@ -35,6 +36,6 @@ function proceed(id: number, steps: Iterator<void, JobOutcome>): void {
 }
 
 loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
-parentPort?.on('message', ({ id, job, isHuge }: JobMessage) => {
-  proceed(id, jobSteps({ ...job, bytes: Buffer.from(job.bytes.buffer) }, isHuge))
+parentPort?.on('message', ({ id, job }: JobMessage<SizedJob>) => {
+  proceed(id, jobSteps({ ...job, bytes: Buffer.from(job.bytes.buffer) }, job.isHuge))
 })

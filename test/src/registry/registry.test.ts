@@ -28,6 +28,17 @@ test('schemas and their validation follow the virtual clock, restarts, snapshots
   assert.equal(await register(3), 1)
 })
 
+test('a large schema is parsed on a thread', async t => {
+  const { cluster } = await startNodes(t, { registry: true })
+  const onWorker = t.mock.fn()
+  process.on('worker', onWorker)
+  t.after(() => process.off('worker', onWorker))
+  const schema = JSON.stringify({ type: 'enum', name: 'E', symbols: Array.from({ length: 5000 }, (_, at) => `S${at}`) })
+  await registryJson(`${cluster.registryUrl}/subjects/s/versions`, { schema })
+  assert.equal((await registryJson<{ schema: string }>(`${cluster.registryUrl}/schemas/ids/1`)).schema, schema)
+  assert.equal(onWorker.mock.callCount(), 1)
+})
+
 test('a registry does not keep the process alive', async () => {
   const script = `const { startBroker } = await import('#src/index.js')
     console.log((await startBroker({ registry: true, keepAlive: false })).registryUrl)`

@@ -1,5 +1,6 @@
 /** Bounds the work of Ajv and re2js, whose steps a budget cannot count. */
 import { type Context, createContext, runInContext } from 'node:vm'
+import { leaveBriefWork } from '../budget.js'
 import { FormatError } from '../format.js'
 
 const TIME_MS_MAX = 1000
@@ -8,6 +9,7 @@ let context: Context | undefined
 
 /** V8 may stop `work` at any point, so `work` must not change state that outlives the call. */
 export function withinTimeLimit<T>(subject: string, work: () => T): T {
+  leaveBriefWork()
   context ??= createContext()
   context.work = work
   try {

@@ -6,7 +6,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, compressionTypes, loadCompression } from '#protocol/records/compression.js'
-import { loadFormat } from '#src/registry/formats/format.js'
+import { ParsedSchemas } from '#src/registry/operations/parsed-schemas.js'
 import { SchemaIdCheck } from '#src/registry/validation/schema-id-check.js'
 import { withoutRegistry } from '#src/replication/produce/schema-check.js'
 import { askAddress } from '../../../support/cluster-client.js'
@@ -30,7 +30,7 @@ async function start(t: TestContext, options: Record<string, string>) {
   const { replicas } = broker.parts!.broker!
   replicas.schemaCheck = new SchemaIdCheck({
     log,
-    parse: async (_, { schema }) => (await loadFormat('AVRO')).parse(schema),
+    parse: (state, version) => new ParsedSchemas().parse(state, version),
   })
   /** Sends each batch to another partition. */
   const produce = async (...batches: Buffer[]) => {

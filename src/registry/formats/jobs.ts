@@ -1,0 +1,85 @@
+/** The work of the registry on schemas, as jobs that can be sent to another thread. */
+import { briefly, NOT_BRIEF } from './budget.js'
+import {
+  type Format,
+  FormatError,
+  loadFormat,
+  type ParsedSchema,
+  type ParseOptions,
+  type Roles,
+  type SchemaType,
+  type TagChange,
+} from './format.js'
+import { TextCache } from './text-cache.js'
+
+export interface SchemaInput {
+  /** A hash of the type and of all texts. */
+  readonly key: string
+  readonly type: SchemaType
+  readonly text: string
+  readonly options: ParseOptions
+  /** The length of the text with its references. */
+  readonly length: number
+}
+
+type Parse = (input: SchemaInput) => ParsedSchema
+
+const OPERATIONS = {
+  summary: ({ text, recordName, fieldNames }: ParsedSchema) => ({ text, recordName, fieldNames }),
+  messages: (schema: ParsedSchema) => schema.messages,
+  normalized: (schema: ParsedSchema) => schema.normalized(),
+  identity: (schema: ParsedSchema) => schema.identity?.() ?? schema.text,
+  formatted: (schema: ParsedSchema, format: string) => schema.formatted(format),
+  inlineTags: (schema: ParsedSchema) => schema.inlineTags(),
+  withTags: (schema: ParsedSchema, changes: readonly TagChange[]) => schema.withTags(changes),
+  incompatibilities: (reader: ParsedSchema, roles: Roles, writer: ParsedSchema) =>
+    reader.incompatibilities(writer, roles),
+}
+
+export type Operation = keyof typeof OPERATIONS
+export type ArgumentOf<Name extends Operation> = Parameters<(typeof OPERATIONS)[Name]>[1]
+export type ResultOf<Name extends Operation> = ReturnType<(typeof OPERATIONS)[Name]>
+
+export interface SchemaJob {
+  readonly operation: Operation
+  readonly schema: SchemaInput
+  readonly argument: unknown
+  /** The second schema of a comparison. It has the same type. */
+  readonly writer: SchemaInput | undefined
+}
+
+/** `problem` is the message of a FormatError. */
+export type SchemaOutcome = { readonly result: unknown } | { readonly problem: string }
+
+/** Runs jobs on the calling thread, and keeps the parsed schemas that were used last. */
+export class SchemaJobs {
+  readonly #parsed = new TextCache<ParsedSchema>()
+
+  async run(job: SchemaJob): Promise<SchemaOutcome> {
+    return outcomeOf(job, this.#parser(await loadFormat(job.schema.type)))
+  }
+
+  /** Gives up after a few milliseconds of counted work, and returns null. */
+  async runBriefly(job: SchemaJob): Promise<SchemaOutcome | null> {
+    const parse = this.#parser(await loadFormat(job.schema.type))
+    const outcome = briefly(() => outcomeOf(job, parse))
+    return outcome === NOT_BRIEF ? null : outcome
+  }
+
+  #parser(format: Format): Parse {
+    return ({ key, text, options, length }) => {
+      // A schema that has passed stricter checks also passes the others.
+      const checks = options.strict === true ? 2 : options.lenient === true ? 0 : 1
+      return this.#parsed.get(key, checks) ?? this.#parsed.set(key, checks, length, format.parse(text, options))
+    }
+  }
+}
+
+function outcomeOf({ operation, schema, argument, writer }: SchemaJob, parse: Parse): SchemaOutcome {
+  try {
+    return { result: Reflect.apply(OPERATIONS[operation], null, [parse(schema), argument, writer && parse(writer)]) }
+  } catch (error) {
+    if (error instanceof FormatError) return { problem: error.message }
+    throw error
+  }
+}

@@ -1,0 +1,41 @@
+const ENTRIES_MAX = 1000
+/**
+ * The limit for the total length of the cached texts, including their references. A parsed schema is several times as
+ * large as its text.
+ */
+const LENGTH_MAX = 4 * 1048576
+
+interface Entry<Value> {
+  readonly value: Value
+  /** The level of the checks that the schema has passed. Each level includes the lower ones. */
+  readonly checks: number
+  readonly length: number
+}
+
+/** Keeps what was made of the schemas that were used last. */
+export class TextCache<Value> {
+  /** Least recently used first. */
+  readonly #entries = new Map<string, Entry<Value>>()
+  #length = 0
+
+  /** Finds only a schema that has passed at least these checks. */
+  get(key: string, checks: number): Value | undefined {
+    const entry = this.#entries.get(key)
+    if (entry === undefined || entry.checks < checks) return undefined
+    this.#entries.delete(key)
+    this.#entries.set(key, entry)
+    return entry.value
+  }
+
+  /** Returns the value. */
+  set(key: string, checks: number, length: number, value: Value): Value {
+    if (!this.#entries.delete(key)) this.#length += length
+    this.#entries.set(key, { value, checks, length })
+    for (const [oldest, entry] of this.#entries) {
+      if (oldest === key || (this.#entries.size <= ENTRIES_MAX && this.#length <= LENGTH_MAX)) break
+      this.#entries.delete(oldest)
+      this.#length -= entry.length
+    }
+    return value
+  }
+}
