@@ -9,7 +9,7 @@ import { type Code, instantiate, op, type WasmExports, type WasmFunction } from 
  * Bytes are copied in whole vectors, so a decoder reads and writes up to `slackBytes` beyond the end of its input and
  * output. Those bytes never become part of the result: a match may only begin in what this block has written.
  *
- * The choices that depend on the data are computed, not branched on. With JSON, the processor mispredicts such branches
+ * Most choices that depend on the data are computed, not branched on. With JSON, the processor mispredicts such branches
  * so often that they take more time than the copies.
  */
 
@@ -44,15 +44,19 @@ function widenPattern(): Code {
 
 const refuseMatchBeforeStart = () => refuseIf(atLeastUnsigned(subtract(distance, 1), subtract(to, start)))
 
-/** Adds the bytes that continue an lz4 `length` of 15. `at` may then be beyond `end`. */
-function extendLz4Length(): Code {
-  const more = [set(byte, load8(at)), advance(at, 1), advance(length, byte)]
+/** Adds the bytes that continue an lz4 `length`, up to the first one below 255. `at` may then be beyond `end`. */
+function addLengthBytes(): Code {
+  return repeat([set(byte, load8(at)), advance(at, 1), advance(length, byte)], and(equal(byte, 255), less(at, end)))
+}
+
+/** Continues a `length` of 15. Long matches are frequent and irregular, so the first byte needs no branch. */
+function extendMatchLength(): Code {
   return sequence(
-    set(kind, shiftRight(add(length, 1), 4)),
+    set(kind, equal(length, 15)),
     set(byte, and(load8(at), subtract(0, kind))),
     advance(at, kind),
     advance(length, byte),
-    when(equal(byte, 255), repeat(more, and(equal(byte, 255), less(at, end)))),
+    when(equal(byte, 255), addLengthBytes()),
   )
 }
 
@@ -62,7 +66,7 @@ function lz4Decoder(): WasmFunction {
     set(token, load8(at)),
     advance(at, 1),
     set(length, shiftRight(token, 4)),
-    extendLz4Length(),
+    when(equal(length, 15), addLengthBytes()),
     set(from, at),
     advance(at, length),
     set(stop, add(to, length)),
@@ -74,7 +78,7 @@ function lz4Decoder(): WasmFunction {
     set(distance, load16(at)),
     advance(at, 2),
     set(length, and(token, 15)),
-    extendLz4Length(),
+    extendMatchLength(),
     set(from, subtract(to, distance)),
     set(stop, add(add(to, 4), length)),
     refuseMatchBeforeStart(),
