@@ -6,11 +6,13 @@ import { type LinuxCalls, loadedLinuxCalls, loadLinuxCalls } from './node-linux-
 const FRESH_MS = 1000
 /** An answer of the system stays valid this long. */
 const CONFIRMED_MS = 200
-/** A sequential reader has this much confirmed at once, because each question costs about 10 microseconds. */
+/** This much is confirmed at once. With mincore, which pays for each page, that holds only for sequential reads. */
 const WINDOW_BYTES = 1 << 20
-/** Pages behind a range are sampled at distances that double, from the first to the second of these. */
-const AHEAD_BYTES_MIN = 128 << 10
+/** Pages behind a range are sampled at distances that grow fourfold, from the first to the second of these. */
+const AHEAD_BYTES_MIN = 256 << 10
 const AHEAD_BYTES_MAX = 16 << 20
+/** After a read that may have reached the device, the kernel is assumed to be reading ahead for this long. */
+const FILLING_MS = 2000
 /** A position behind the end of every file. */
 const BEHIND_END = 2 ** 40
 
@@ -22,8 +24,11 @@ const pages = new Uint8Array(new ArrayBuffer(1024))
  *
  * A read with RWF_NOWAIT is not enough for that. It does not wait for the bytes, but it starts the kernel's read-ahead
  * on the calling thread, which waits for the blocks that map the file, and for room in the queue of the device. That
- * happens on a miss, and also on a hit near the end of what was read ahead before. So mincore must first confirm the
- * range and some pages behind it. RWF_NOWAIT then covers pages that were evicted since.
+ * happens on a miss, and also on a hit near the end of what was read ahead before. So the system must first confirm
+ * the range and some pages behind it. RWF_NOWAIT then covers pages that were evicted since.
+ *
+ * There are two ways to ask. cachestat is several times as fast as mincore, but older kernels lack it, overlayfs
+ * misleads it, and it counts pages that are still being read, for which sendfile would wait.
  *
  * Bytes that were just appended need no confirmation. So a node whose readers keep up never loads the native package.
  */
@@ -37,6 +42,18 @@ export class CachedPages {
   #confirmedAt = -Infinity
   /** Null until it is known. Among others, tmpfs and overlayfs refuse the flag. */
   #hasNoWait: boolean | null = null
+  /** Running reads that may reach the device, and when the last one ended. */
+  #deviceReads = 0
+  #deviceReadAt = -Infinity
+
+  beginDeviceRead(): void {
+    this.#deviceReads++
+  }
+
+  endDeviceRead(): void {
+    this.#deviceReads--
+    this.#deviceReadAt = uptimeMs()
+  }
 
   /** Call this for each append, with the size of the file before it. */
   onAppend(position: number): void {
@@ -56,12 +73,17 @@ export class CachedPages {
     if (continues && end <= this.#confirmedUntil && now - this.#confirmedAt < CONFIRMED_MS) return true
     const calls = loadLinuxCalls()
     if (calls === null) return null
-    const until = continues && end > this.#confirmedUntil ? Math.min(size, Math.max(end, position + WINDOW_BYTES)) : end
-    const isResident = areResident(calls, descriptor, size, position, until)
+    const hasNoWait = this.#takesNoWait(calls, descriptor)
+    const mayCount = hasNoWait && this.#deviceReads === 0 && now - this.#deviceReadAt > FILLING_MS
+    const isWide = mayCount || (continues && end > this.#confirmedUntil)
+    const until = isWide ? Math.min(size, Math.max(end, position + WINDOW_BYTES)) : end
+    const isResident =
+      (mayCount ? areCounted(calls, descriptor, size, position, until) : null) ??
+      areResident(calls, descriptor, size, position, until)
     if (isResident !== true) {
       this.#confirmedUntil = -1
       // A file system without RWF_NOWAIT may have a cache of its own, as ZFS does, which mincore does not see.
-      return isResident === false && this.#takesNoWait(calls, descriptor) ? false : null
+      return isResident === false && hasNoWait ? false : null
     }
     this.#confirmedFrom = position
     this.#confirmedUntil = until
@@ -93,7 +115,26 @@ export class CachedPages {
   }
 }
 
-/** Whether the pages of `[position, end)` and the samples behind them are resident; null if the system cannot tell. */
+/** Whether `isThere` holds for the sampled positions from `end` up to `limit`. */
+function areSamplesThere(end: number, limit: number, isThere: (position: number) => boolean): boolean {
+  for (let ahead = AHEAD_BYTES_MIN, sample = end - 1; sample < limit - 1; ahead *= 4) {
+    sample = Math.min(end + ahead, limit - 1)
+    if (!isThere(sample)) return false
+  }
+  return true
+}
+
+/** Whether cachestat counts the pages of `[position, end)` and the samples behind them; null if it is refused. */
+function areCounted(calls: LinuxCalls, descriptor: number, size: number, position: number, end: number) {
+  const { pageBytes } = calls
+  const count = calls.countCached(descriptor, position, end - position)
+  if (count < 0) return null
+  if (count < Math.ceil(end / pageBytes) - Math.floor(position / pageBytes)) return false
+  const limit = Math.min(size, end + AHEAD_BYTES_MAX)
+  return areSamplesThere(end, limit, sample => calls.countCached(descriptor, sample, 1) > 0)
+}
+
+/** The same with mincore. */
 function areResident(calls: LinuxCalls, descriptor: number, size: number, position: number, end: number) {
   const { pageBytes } = calls
   const start = position - (position % pageBytes)
@@ -107,12 +148,9 @@ function areResident(calls: LinuxCalls, descriptor: number, size: number, positi
       if (calls.findResident(address + from, length, pages) < 0) return null
       for (let page = 0; page * pageBytes < length; page++) if ((pages[page]! & 1) === 0) return false
     }
-    for (let ahead = AHEAD_BYTES_MIN, sample = end - start - 1; sample < mappedBytes - 1; ahead *= 2) {
-      sample = Math.min(end - start + ahead, mappedBytes - 1)
-      if (calls.findResident(address + sample - (sample % pageBytes), 1, pages) < 0) return null
-      if ((pages[0]! & 1) === 0) return false
-    }
-    return true
+    return areSamplesThere(end - start, mappedBytes, sample => {
+      return calls.findResident(address + sample - (sample % pageBytes), 1, pages) === 0 && (pages[0]! & 1) === 1
+    })
   } finally {
     calls.unmap(address, mappedBytes)
   }

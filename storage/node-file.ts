@@ -64,10 +64,15 @@ export class NodeFile implements SystemFile, EvictableFile {
   readInto(target: Uint8Array, offset: number, length: number, position: number): number {
     const descriptor = this.#use()
     let done = 0
-    while (done < length) {
-      const count = fs.readSync(descriptor, target, offset + done, length - done, position + done)
-      if (count === 0) break
-      done += count
+    this.#cached.beginDeviceRead()
+    try {
+      while (done < length) {
+        const count = fs.readSync(descriptor, target, offset + done, length - done, position + done)
+        if (count === 0) break
+        done += count
+      }
+    } finally {
+      this.#cached.endDeviceRead()
     }
     return done
   }
@@ -103,6 +108,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
+    this.#cached.beginDeviceRead()
     return this.#holding(async descriptor => {
       let done = 0
       while (done < length) {
@@ -111,7 +117,7 @@ export class NodeFile implements SystemFile, EvictableFile {
         done += count
       }
       return done
-    })
+    }).finally(() => this.#cached.endDeviceRead())
   }
 
   append(chunks: readonly Uint8Array[]): void {

@@ -13,6 +13,9 @@ export const callPackageVersions: readonly string[] = ['3.3.6']
 /** The number of preadv2 on each supported processor. Older versions of musl have no function for it. */
 const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 }
 
+/** The number of cachestat, which Linux has since 6.5. */
+const CACHESTAT = 451
+
 const RWF_NOWAIT = 8
 const PROT_NONE = 0
 const MAP_SHARED = 1
@@ -25,6 +28,8 @@ export interface LinuxCalls {
   readonly pageBytes: number
   /** preadv2 with RWF_NOWAIT: reads only as far as the bytes are in the page cache. */
   readNoWait(descriptor: number, target: Uint8Array, offset: number, length: number, position: number): number
+  /** cachestat: how many pages of a range are in the page cache, including those that the device is still filling. */
+  countCached(descriptor: number, position: number, length: number): number
   /** Maps a part of a file without access to it, and returns the address. `position` is the start of a page. */
   map(descriptor: number, position: number, length: number): number
   unmap(address: number, length: number): void
@@ -35,7 +40,7 @@ export interface LinuxCalls {
   sendMore(socket: number, bytes: Uint8Array): number
 }
 
-type Call = (...values: (number | Uint8Array | BigUint64Array)[]) => number | bigint
+type Call = (...values: (number | Uint8Array | Uint32Array | BigUint64Array)[]) => number | bigint
 
 interface Koffi {
   load(path: null): { func(declaration: string): Call }
@@ -78,14 +83,17 @@ export function requireLinuxCalls(
 function callsOf(koffi: Koffi, preadv2Number: number): LinuxCalls {
   const libc = koffi.load(null)
   const preadv2 = libc.func('long syscall(long, long, const void *, long, long, long, long)')
+  const cachestat = libc.func('long syscall(long, long, const void *, void *, long)')
   const mmap = libc.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)')
   const munmap = libc.func('int munmap(intptr_t, size_t)')
   const mincore = libc.func('int mincore(intptr_t, size_t, void *)')
   const sendfile = libc.func('long sendfile(int, int, void *, size_t)')
   const send = libc.func('long send(int, const void *, size_t, int)')
   const pageBytes = Number(libc.func('int getpagesize()')())
-  /** A `struct iovec`, or the position for sendfile. */
+  /** A `struct iovec`, a range for cachestat, or the position for sendfile. */
   const words = new BigUint64Array(new ArrayBuffer(16))
+  /** The five 64-bit counts of cachestat. Both supported processors are little-endian. */
+  const counts = new Uint32Array(new ArrayBuffer(40))
   const checked = (result: number | bigint): number => (result === -1 ? -koffi.errno() : Number(result))
   return {
     pageBytes,
@@ -97,6 +105,12 @@ function callsOf(koffi: Koffi, preadv2Number: number): LinuxCalls {
       words[0] = koffi.address(target) + BigInt(offset)
       words[1] = BigInt(length)
       return checked(preadv2(preadv2Number, descriptor, words, 1, position, 0, RWF_NOWAIT))
+    },
+    countCached(descriptor, position, length) {
+      words[0] = BigInt(position)
+      words[1] = BigInt(length)
+      const result = checked(cachestat(CACHESTAT, descriptor, words, counts, 0))
+      return result < 0 ? result : counts[0]!
     },
     map: (descriptor, position, length) => checked(mmap(0, length, PROT_NONE, MAP_SHARED, descriptor, position)),
     unmap: (address, length) => void munmap(address, length),

@@ -438,6 +438,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.retention.close()
     this.futures.close()
     this.parking.close()
+    this.fetchHandler.loads.close()
   }
 
   /** Writes gathered records and closes the log directories cleanly, with the broker epoch in the marker file. */

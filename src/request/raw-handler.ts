@@ -1,4 +1,5 @@
 import type { Api } from '#protocol/schema.js'
+import type { FileRange } from '../runtime/ports.js'
 import type { Throttle } from '../security/quota/throttle.js'
 import type { Session } from '../security/session.js'
 import type { RequestContext } from './request-context.js'
@@ -88,6 +89,13 @@ export interface Responses {
    * they have been sent.
    */
   send(chunks: readonly Uint8Array[], release?: () => void): void
+  /**
+   * Whether `sendFiles` may be called now: the connection supports it, and no earlier response is waiting. `place` is
+   * what `defer` returned for the request, or null.
+   */
+  takesFiles?(place: Response | null): boolean
+  /** Sends a whole response at once, with ranges of files among its chunks. For `release` see `send`. */
+  sendFiles?(place: Response | null, parts: readonly (Uint8Array | FileRange)[], release: () => void): void
   /** Reserves the place of a later response. `keptBytes`: memory that the request keeps until then. */
   defer(order: RequestOrder, keptBytes: number): Response
 }

@@ -56,6 +56,16 @@ export interface ConnectionHandler {
   onClose(error: Error | null): void
 }
 
+/** Bytes of a file that a connection sends without copying them. Each method fails if the bytes no longer exist. */
+export interface FileRange {
+  readonly length: number
+  /** Sends bytes from `from` on to a socket's descriptor, as far as that needs no waiting. Returns their number. */
+  send(socket: number, from: number): number
+  /** Returns a copy of some bytes, or null if reading them would wait. */
+  readCached(from: number, length: number): Buffer | null
+  read(from: number, length: number): Promise<Buffer>
+}
+
 export interface Connection {
   readonly remoteAddress: string
   readonly remotePort: number
@@ -68,6 +78,10 @@ export interface Connection {
    * `onDrain`.
    */
   write(chunks: readonly Uint8Array[], done?: () => void): boolean
+  /** Whether `writeFiles` may be called now. Only plain TCP connections on Linux that have nothing waiting can. */
+  takesFiles?(): boolean
+  /** Like `write`, with ranges of files among the chunks. If a range fails, the connection is destroyed. */
+  writeFiles?(parts: readonly (Uint8Array | FileRange)[], done: () => void): void
   /**
    * A hint that the peer will probably send its next request as soon as it has the next response. Returns true if it
    * recently did.

@@ -1,7 +1,7 @@
 import type { RequestOrder, Response, Responses } from '../request/raw-handler.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
-import type { Connection } from '../runtime/ports.js'
+import type { Connection, FileRange } from '../runtime/ports.js'
 
 const NO_BYTES = Buffer.alloc(0)
 const NO_CHUNKS: readonly Uint8Array[] = []
@@ -13,7 +13,7 @@ const OUT_BYTES = 16384
 const SLOTS_COMPACTED = 256
 
 /** Where responses go. Each write contains only whole responses. */
-export type ResponseOutput = Pick<Connection, 'write' | 'bytesWaiting'>
+export type ResponseOutput = Pick<Connection, 'write' | 'bytesWaiting' | 'takesFiles' | 'writeFiles'>
 
 export interface ResponseQueueEvents {
   /** There is something to send: call `flush` at the end of the turn. */
@@ -145,6 +145,22 @@ export class ResponseQueue implements Responses {
     const bytes = lengthOf(chunks)
     this.totalBytes += bytes
     this.#queue(chunks, bytes, release)
+  }
+
+  /** A tap needs the bytes. An earlier response that is ready may acknowledge records that are not written yet. */
+  takesFiles(place: Response | null): boolean {
+    if (this.#closed || this.onWrite !== null || this.#readyBytes > 0) return false
+    return (this.#slots[this.#head] ?? null) === place && this.#transport.takesFiles?.() === true
+  }
+
+  sendFiles(place: Response | null, parts: readonly (Uint8Array | FileRange)[], release: () => void): void {
+    const bytes = lengthOf(parts)
+    this.totalBytes += bytes
+    this.#transport.writeFiles!(parts, () => {
+      release()
+      this.#events.onRoom()
+    })
+    if (place !== null) this.#slots[this.#head]!.onSentPast(bytes)
   }
 
   /** Reserves the place of a later response. `keptBytes`: memory that the request keeps until then. */
@@ -304,7 +320,7 @@ export class ResponseQueue implements Responses {
   }
 }
 
-function lengthOf(chunks: readonly Uint8Array[]): number {
+function lengthOf(chunks: readonly { readonly length: number }[]): number {
   let bytes = 0
   for (const chunk of chunks) bytes += chunk.length
   return bytes
@@ -353,6 +369,13 @@ class Slot implements Response {
 
   allowNext(): void {
     this.#queue.allowNext(this)
+  }
+
+  /** The response went to the connection directly, so the queue has nothing to send for this slot. */
+  onSentPast(bytes: number): void {
+    this.settle(NO_CHUNKS, 0, undefined)
+    this.#observer?.onResponse(bytes, this.#startedAt)
+    this.#queue.onSettled(this, 0)
   }
 
   settle(chunks: readonly Uint8Array[], bytes: number, release: (() => void) | undefined): void {

@@ -22,11 +22,11 @@ import type { FetchPartition } from './fetch-partition.js'
 import { FetchPass, probableBytes, startLoad } from './fetch-pass.js'
 import { partOf, presenceCode, readBound } from './fetch-reading.js'
 import { type FetchRequestData, readFetchRequest } from './fetch-request.js'
-import { FetchResponse, type RecordPiece } from './fetch-response.js'
+import { FetchResponse, isRange, type RecordPiece } from './fetch-response.js'
 import { type FetchContext, type FetchSessions, withoutRepeats } from './fetch-session.js'
 import { LeaderThrottle } from './leader-throttle.js'
 import { PreferredReplicas } from './preferred-replicas.js'
-import { ReadAhead } from './read-ahead.js'
+import { AHEAD_BYTES_MAX, ReadAhead } from './read-ahead.js'
 import { shortRead } from './record-load.js'
 import { RecordLoads } from './record-loads.js'
 
@@ -67,11 +67,13 @@ export interface FetchHandlerOptions {
 
 /** A consumer whose response has this size is catching up and will fetch again at once. */
 const CATCHING_UP_BYTES = 32_768
+/** Copying fewer bytes of a partition costs less than the two system calls that send them from their file. */
+const RANGE_BYTES_MIN = 32_768
 
 /**
- * Handles Fetch requests. Records are read from the page cache directly into the buffers of the response, which are
- * sent with one write. What is not in the page cache is loaded off the event loop (see FetchPass). A fetch with too few
- * records waits in the lists of its partitions until they change, its loads end, or `maxWaitMs` is over.
+ * Handles Fetch requests. Records go from the page cache directly into the buffers of the response, or to the socket.
+ * What is not in the page cache is loaded off the event loop (see FetchPass). A fetch with too few records waits in the
+ * lists of its partitions until they change, its loads end, or `maxWaitMs` is over.
  */
 export class FetchHandler {
   readonly parking: ParkingPlace
@@ -331,7 +333,9 @@ export class FetchHandler {
       sessionId,
       throttleMs,
     }
-    const response = new FetchResponse(this.#options.pool, head, errorCode === ErrorCode.NONE ? results : [])
+    const partitions = errorCode === ErrorCode.NONE ? results : []
+    const rangeBytesMin = sendsFiles(operation, partitions) ? RANGE_BYTES_MIN : Infinity
+    const response = new FetchResponse(this.#options.pool, head, partitions, rangeBytesMin)
     this.#options.budget.take(response.bufferBytes)
     if (!this.#fill(operation, response)) {
       this.#release(response)
@@ -387,11 +391,12 @@ export class FetchHandler {
     const release = (): void => this.#release(response)
     countTraffic(operation)
     this.onTime?.(this.#options.clock.now() - operation.startedAt, operation.parameters.replicaId >= 0)
-    const isBehind = operation.parkedAt === -1 && response.bufferBytes >= CATCHING_UP_BYTES
+    const isBehind = operation.parkedAt === -1 && (response.hasRanges || response.bufferBytes >= CATCHING_UP_BYTES)
     if (isBehind && operation.parameters.replicaId < 0 && operation.channel.expectRequest?.() === true) {
-      this.#readAhead(response.pieces)
+      if (!response.hasRanges) this.#readAhead(response.pieces)
     }
-    if (operation.response !== null) operation.response.send(response.frames(), release)
+    if (response.hasRanges) operation.channel.responses.sendFiles!(operation.response, response.parts(), release)
+    else if (operation.response !== null) operation.response.send(response.frames(), release)
     else operation.channel.responses.send(response.frames(), release)
   }
 
@@ -417,6 +422,16 @@ export class FetchHandler {
     this.#options.budget.give(response.bufferBytes)
     response.release()
   }
+}
+
+/**
+ * Whether large slices go from the page cache to the socket without a copy. The socket refers to their pages until the
+ * peer has read them. So only consumers get them, because the uncommitted records of a follower may be overwritten.
+ */
+function sendsFiles({ parameters, response, channel }: FetchOperation, partitions: readonly FetchPartition[]): boolean {
+  // A small response is sent sooner from a buffer that was filled ahead.
+  if (!isConsumer(parameters.replicaId) || totalBytes(partitions) <= AHEAD_BYTES_MAX) return false
+  return partitions.some(each => isRange(each, RANGE_BYTES_MIN)) && channel.responses.takesFiles?.(response) === true
 }
 
 function countTraffic({ partitions, parameters, outcome }: FetchOperation): void {

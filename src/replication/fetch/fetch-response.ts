@@ -1,7 +1,9 @@
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'
+import { LogRange } from '#storage/log-range.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
+import type { FileRange } from '../../runtime/ports.js'
 import type { LeaderHint } from '../leader-hint.js'
 import type { FetchPartition } from './fetch-partition.js'
 
@@ -52,7 +54,8 @@ export interface RecordPiece {
  *   chunk 1  [..records..|partition|..records..|tagged fields]
  *
  * The constructor writes everything but the records, and `pieces` lists the records to read and their place. So the
- * operating system copies a record only once, from the page cache.
+ * operating system copies a record only once, from the page cache. The records of a partition get no space if they have
+ * at least `rangeBytesMin` bytes and are still in their file: `parts` has the range of the file in their place.
  */
 export class FetchResponse {
   readonly chunks: Buffer[] = []
@@ -64,10 +67,18 @@ export class FetchResponse {
   #at = 0
   #leftBytes: number
   readonly #ends: number[] = []
+  readonly #rangeBytesMin: number
+  readonly #ranges: { readonly range: FileRange; readonly chunk: Buffer; readonly at: number }[] = []
 
-  constructor(pool: BufferPool, head: FetchResponseHead, partitions: readonly FetchPartition[]) {
+  constructor(
+    pool: BufferPool,
+    head: FetchResponseHead,
+    partitions: readonly FetchPartition[],
+    rangeBytesMin = Infinity,
+  ) {
     this.#pool = pool
-    this.#leftBytes = bytesMax(partitions, head)
+    this.#rangeBytesMin = rangeBytesMin
+    this.#leftBytes = bytesMax(partitions, head, rangeBytesMin)
     this.#chunk = this.#take(0)
     this.#write(head, partitions)
   }
@@ -75,6 +86,26 @@ export class FetchResponse {
   /** The buffers to send, in order. */
   frames(): Buffer[] {
     return this.chunks.map((chunk, i) => chunk.subarray(0, this.#ends[i]))
+  }
+
+  get hasRanges(): boolean {
+    return this.#ranges.length > 0
+  }
+
+  /** Like `frames`, for a response with ranges. */
+  parts(): (Buffer | FileRange)[] {
+    const parts: (Buffer | FileRange)[] = []
+    let next = 0
+    for (const [index, chunk] of this.chunks.entries()) {
+      let from = 0
+      for (; this.#ranges[next]?.chunk === chunk; next++) {
+        const { range, at } = this.#ranges[next]!
+        parts.push(chunk.subarray(from, at), range)
+        from = at
+      }
+      if (from < this.#ends[index]!) parts.push(chunk.subarray(from, this.#ends[index]))
+    }
+    return parts
   }
 
   /** Returns the buffers to the pool. */
@@ -116,7 +147,9 @@ export class FetchResponse {
     }
     if (flexible) this.#writeEndpoints(partitions, version)
     this.#ends.push(this.#at)
-    writeInt32(first, 0, this.#ends.reduce((sum, end) => sum + end, 0) - 4)
+    let bytes = this.#ends.reduce((sum, end) => sum + end, 0)
+    for (const { range } of this.#ranges) bytes += range.length
+    writeInt32(first, 0, bytes - 4)
   }
 
   #writeHead({ version, correlationId, errorCode, sessionId, throttleMs }: FetchResponseHead): void {
@@ -216,6 +249,10 @@ export class FetchResponse {
 
   /** Reserves space for the records, in as many buffers as they need. */
   #reserveRecords(partition: FetchPartition): void {
+    if (isRange(partition, this.#rangeBytesMin)) {
+      this.#ranges.push({ range: new LogRange(partition.log!, partition.location!), chunk: this.#chunk, at: this.#at })
+      return
+    }
     for (let from = 0; from < partition.bytes; ) {
       if (this.#at === this.#chunk.length) this.#need(1)
       const length = Math.min(partition.bytes - from, this.#chunk.length - this.#at)
@@ -290,15 +327,20 @@ function countTopics(partitions: readonly FetchPartition[]): number {
   return count
 }
 
-/** Upper limit for the size of the response. */
-function bytesMax(partitions: readonly FetchPartition[], head: FetchResponseHead): number {
+export function isRange({ bytes, load }: FetchPartition, rangeBytesMin: number): boolean {
+  return bytes >= rangeBytesMin && load === null
+}
+
+/** Upper limit for the size of the buffers. */
+function bytesMax(partitions: readonly FetchPartition[], head: FetchResponseHead, rangeBytesMin: number): number {
   let bytes = FRAME_BYTES + MAX_VARINT_BYTES
   for (let i = 0; i < partitions.length; i++) {
     const partition = partitions[i]!
     if (i === 0 || !isOf(partition, partitions[i - 1]!.topicId, partitions[i - 1]!.topicName)) {
       bytes += TOPIC_BYTES + 3 * partition.topicName.length
     }
-    bytes += PARTITION_BYTES + partition.bytes + (partition.abortedTransactions?.length ?? 0) * ABORTED_BYTES
+    bytes += PARTITION_BYTES + (partition.abortedTransactions?.length ?? 0) * ABORTED_BYTES
+    if (!isRange(partition, rangeBytesMin)) bytes += partition.bytes
   }
   if (head.version >= LEADER_FROM) {
     const leaders = leadersOf(partitions)

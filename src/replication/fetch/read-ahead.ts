@@ -7,7 +7,7 @@ import type { ReadLocation } from '#storage/log-types.js'
 import type { Clock } from '../../runtime/ports.js'
 
 /** Larger responses are not read ahead. This is also the memory that ReadAhead uses. */
-const AHEAD_BYTES_MAX = 131_072
+export const AHEAD_BYTES_MAX = 131_072
 /** Reading ahead pauses after this many reads that no consumer used, as happens when several consumers take turns. */
 const VAIN_MAX = 4
 /** Number of responses without reading ahead during the pause. */

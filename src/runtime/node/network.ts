@@ -1,8 +1,10 @@
 import net from 'node:net'
+import { loadLinuxCalls } from '#storage/node-linux-calls.js'
 import type {
   Connection,
   ConnectionHandler,
   ConnectOptions,
+  FileRange,
   Listener,
   ListenOptions,
   Millis,
@@ -11,6 +13,7 @@ import type {
 } from '../ports.js'
 import { AskingPace, BusyPoll } from './busy-poll.js'
 import { watchDescriptors } from './descriptor-watch.js'
+import { descriptorOf, FileSender } from './file-sender.js'
 import { allAddressesOf, connectionLookup } from './name-lookups.js'
 import { now, soon, startTimer } from './real-time.js'
 
@@ -259,6 +262,9 @@ class NodeConnection implements Connection {
   /** Null until `expectRequest` was called. */
   #pace: AskingPace | null = null
   #expects = false
+  /** Null until the first range of a file. While it has writes, all later ones go through it, to keep their order. */
+  #files: FileSender | null = null
+  #endsAfterFiles = false
 
   /** `usesData`: whether bytes arrive by the 'data' event instead of in the buffer of `aim`. */
   constructor(socket: net.Socket, shared: Shared, usesData: boolean) {
@@ -347,6 +353,11 @@ class NodeConnection implements Connection {
 
   write(chunks: readonly Uint8Array[], done?: () => void): boolean {
     const socket = this.#socket
+    if (this.#files?.isIdle === false) {
+      this.#wantsDrain = true
+      this.#files.add(chunks, done)
+      return false
+    }
     this.#written++
     this.#dones.push(done)
     if (this.#closed || socket.destroyed || !socket.writable) {
@@ -376,6 +387,25 @@ class NodeConnection implements Connection {
     return false
   }
 
+  takesFiles(): boolean {
+    const socket = this.#socket
+    if (this.#closed || !socket.writable || this.bytesWaiting > 0 || this.#released < this.#written) return false
+    return descriptorOf(socket) >= 0 && loadLinuxCalls() !== null
+  }
+
+  writeFiles(parts: readonly (Uint8Array | FileRange)[], done: () => void): void {
+    this.#files ??= new FileSender(this.#socket, loadLinuxCalls()!, () => this.#onFilesSent())
+    this.#files.add(parts, done)
+    if (this.bytesWaiting > 0) this.#wantsDrain = true
+    else if (this.#expects) this.#expectRequest()
+    this.#expects = false
+  }
+
+  #onFilesSent(): void {
+    if (this.#endsAfterFiles) this.#socket.end()
+    this.#reportDrain()
+  }
+
   expectRequest(): boolean {
     this.#expects = true
     return this.#pace?.isQuick ?? false
@@ -401,7 +431,11 @@ class NodeConnection implements Connection {
   #onWritten = (): void => {
     this.#reported++
     this.#release(this.#reported)
-    if (this.#wantsDrain && this.#socket.writableLength === 0 && !this.#closed) {
+    this.#reportDrain()
+  }
+
+  #reportDrain(): void {
+    if (this.#wantsDrain && this.bytesWaiting === 0 && !this.#closed) {
       this.#wantsDrain = false
       this.#handler!.onDrain()
     }
@@ -426,16 +460,18 @@ class NodeConnection implements Connection {
   }
 
   get bytesWaiting(): number {
-    return this.#socket.writableLength
+    return this.#socket.writableLength + (this.#files?.bytes ?? 0)
   }
 
   get bytesLeaving(): number {
     // `writableLength` counts a write until it is complete. The queue of the handle shrinks while the peer reads.
-    return (this.#socket as unknown as { _handle: Handle | null })._handle?.writeQueueSize ?? this.bytesWaiting
+    const queued = (this.#socket as unknown as { _handle: Handle | null })._handle?.writeQueueSize
+    return queued === undefined ? this.bytesWaiting : queued + (this.#files?.bytes ?? 0)
   }
 
   end(): void {
-    this.#socket.end()
+    if (this.#files?.isIdle === false) this.#endsAfterFiles = true
+    else this.#socket.end()
     // Discard further input, but notice the end of the connection.
     this.#socket.resume()
   }
@@ -449,6 +485,7 @@ class NodeConnection implements Connection {
     this.#closed = true
     if (this.#shared.lastReader === this) this.#shared.lastReader = null
     this.#release(this.#written)
+    this.#files?.abandon()
     this.#handler?.onClose(this.#error)
   }
 }

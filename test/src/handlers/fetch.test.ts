@@ -4,6 +4,7 @@ import { errorName } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { batchPositions, lastOffset } from '#protocol/records/batch.js'
+import type { Connection } from '#src/runtime/ports.js'
 import type { WireClient } from '../../support/wire-client.js'
 import { batchOf, produceRequest, produceTo, type ReplicaSetting, replicaSetting } from './replica-support.js'
 
@@ -483,7 +484,7 @@ test('a consumer that fetches again at once gets records that were read ahead', 
     return readInto(...args)
   }
   for (let offset = 0; offset < 60; ) {
-    const wanted = [{ offset, maxBytes: 40_000 }]
+    const wanted = [{ offset, maxBytes: 140_000 }]
     reads = 0
     const [answer] = fetchFrom(quick, wanted)
     assert.equal(reads, offset === 0 ? 1 : 0, `at ${offset}`)
@@ -491,4 +492,52 @@ test('a consumer that fetches again at once gets records that were read ahead', 
     offset = batchesOf(answer!.records).at(-1)!
     await clock.settle()
   }
+})
+
+/** Lets the connection take ranges of files. Returns the sizes of the ranges that it gets. */
+function takeFiles({ transport }: WireClient): number[] {
+  const sizes: number[] = []
+  const writeFiles: Connection['writeFiles'] = (parts, done) => {
+    for (const part of parts) if (!(part instanceof Uint8Array)) sizes.push(part.length)
+    const chunks = parts.map(part => (part instanceof Uint8Array ? part : part.read(0, part.length)))
+    void Promise.all(chunks).then(all => transport.write(all, done))
+  }
+  Object.assign(transport, { takesFiles: () => true, writeFiles })
+  return sizes
+}
+
+test("large slices of a consumer's response are sent from their files, with the same bytes", async () => {
+  const { broker, client, dial, clock } = await replicaSetting()
+  broker.createTopic('t', 3)
+  const batches = [140_000, 10, 50_000].map(bytes => batchOf(['x'.repeat(bytes)]))
+  const wanted = batches.map((_, partition) => ({ partition }))
+  const [direct, waiting] = [dial(), dial()]
+  const [directSizes, waitingSizes] = [takeFiles(direct), takeFiles(waiting)]
+  waiting.send(Fetch, 12, fetchRequest([{}], { maxWaitMs: 500 }))
+  for (const [partition, batch] of batches.entries()) produceTo(client, batch, { partition })
+  await clock.settle()
+  assert.deepEqual(answersOf(waiting.receive(Fetch, 12)), fetchFrom(client, [{}]))
+  assert.deepEqual(waitingSizes, [batches[0]!.length])
+  assert.equal(fetchFrom(waiting, [{ partition: 1 }]).length, 1, 'the connection continues')
+  for (const version of [4, 12]) {
+    direct.send(Fetch, version, fetchRequest(wanted))
+    await clock.settle()
+    assert.deepEqual(answersOf(direct.receive(Fetch, version)), fetchFrom(client, wanted, { version }))
+    assert.deepEqual(directSizes.splice(0), [batches[0]!.length, batches[2]!.length])
+  }
+  assert.equal(broker.budget.used, 0)
+})
+
+test('records are copied for a follower, and behind a response that has not been sent', async () => {
+  const { broker, client, clock } = await replicaSetting()
+  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
+  const sizes = takeFiles(client)
+  produceTo(client, batchOf(['x'.repeat(140_000)]), { acks: 1 })
+  const frames = [client.frame(Produce, 9, produceRequest(batchOf(['y']))), client.frame(Fetch, 12, fetchRequest([{}]))]
+  client.transport.feed(Buffer.concat(frames))
+  await clock.settle()
+  client.receive(Produce, 9)
+  assert.ok(answersOf(client.receive(Fetch, 12))[0]!.records.length > 140_000)
+  assert.ok(fetchFrom(client, [{}], { replicaId: 2 })[0]!.records.length > 140_000)
+  assert.deepEqual(sizes, [])
 })

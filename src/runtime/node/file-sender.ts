@@ -1,0 +1,147 @@
+import type net from 'node:net'
+import type { LinuxCalls } from '#storage/node-linux-calls.js'
+import type { FileRange } from '../ports.js'
+
+/** Node.js is given a copy of this much when the socket is full, so that it reports when there is room again. */
+const WAKING_BYTES = 16384
+/** Bytes that have left the page cache are read off the event loop in pieces of this size. */
+const COLD_BYTES = 131072
+
+interface Write {
+  readonly parts: readonly (Uint8Array | FileRange)[]
+  readonly done: (() => void) | undefined
+}
+
+/**
+ * Writes to a socket while ranges of files are among the waiting bytes. These go from the page cache to the descriptor
+ * of the socket with sendfile, past Node.js. Two rules make that safe:
+ *
+ * - The descriptor is used only while Node.js has nothing queued for it, so the bytes keep their order.
+ * - Its number is looked up before each call and never kept, so a closed socket's number cannot reach another peer.
+ *
+ * A range that can no longer be read destroys the connection, because the peer has already received its size.
+ */
+export class FileSender {
+  /** Bytes that neither Node.js nor the system has taken. */
+  bytes = 0
+  readonly #socket: net.Socket
+  readonly #calls: LinuxCalls
+  readonly #onIdle: () => void
+  readonly #writes: Write[] = []
+  /** The next byte of the first write is in this part, at this position. */
+  #part = 0
+  #from = 0
+  /** Chunks whose callback Node.js has not called yet. */
+  #unreported = 0
+  #isReading = false
+  #isSending = false
+
+  /** `onIdle` is called when all writes are done. The socket must have nothing queued when the first one is added. */
+  constructor(socket: net.Socket, calls: LinuxCalls, onIdle: () => void) {
+    this.#socket = socket
+    this.#calls = calls
+    this.#onIdle = onIdle
+  }
+
+  get isIdle(): boolean {
+    return this.#writes.length === 0
+  }
+
+  add(parts: readonly (Uint8Array | FileRange)[], done: (() => void) | undefined): void {
+    for (const part of parts) this.bytes += part.length
+    this.#writes.push({ parts, done })
+    this.#send()
+  }
+
+  /** The socket is closed: calls `done` of all writes. */
+  abandon(): void {
+    this.bytes = 0
+    this.#part = 0
+    this.#from = 0
+    for (const { done } of this.#writes.splice(0)) done?.()
+  }
+
+  #send(): void {
+    if (this.#isSending || this.isIdle) return
+    const socket = this.#socket
+    this.#isSending = true
+    while (!this.isIdle && !this.#isReading && !socket.destroyed && socket.writableLength === 0) this.#step()
+    this.#isSending = false
+    if (this.isIdle) this.#onIdle()
+  }
+
+  #step(): void {
+    const { parts, done } = this.#writes[0]!
+    const part = parts[this.#part]
+    if (part === undefined) {
+      this.#writes.shift()
+      this.#part = 0
+      done?.()
+    } else if (this.#from === part.length) {
+      this.#part++
+      this.#from = 0
+    } else if (!this.#socket.writable) {
+      this.#socket.destroy()
+    } else if (part instanceof Uint8Array) {
+      this.#sendBytes(this.#from === 0 ? part : part.subarray(this.#from), parts[this.#part + 1] !== undefined)
+    } else {
+      try {
+        this.#sendRange(part)
+      } catch (error) {
+        this.#socket.destroy(error as Error)
+      }
+    }
+  }
+
+  #sendBytes(bytes: Uint8Array, isFollowed: boolean): void {
+    const sent = isFollowed ? this.#calls.sendMore(descriptorOf(this.#socket), bytes) : 0
+    // After an error, Node.js meets the same error, and reports it.
+    if (sent > 0) this.#advance(sent)
+    else this.#hand(bytes)
+  }
+
+  #sendRange(range: FileRange): void {
+    const sent = range.send(descriptorOf(this.#socket), this.#from)
+    if (sent > 0) {
+      this.#advance(sent)
+      return
+    }
+    const left = range.length - this.#from
+    const copy = range.readCached(this.#from, Math.min(left, WAKING_BYTES))
+    if (copy !== null) {
+      this.#hand(copy)
+      return
+    }
+    this.#isReading = true
+    range.read(this.#from, Math.min(left, COLD_BYTES)).then(
+      bytes => {
+        this.#isReading = false
+        if (this.#socket.destroyed) return
+        this.#hand(bytes)
+        this.#send()
+      },
+      error => this.#socket.destroy(error),
+    )
+  }
+
+  /** Lets Node.js send the next bytes. */
+  #hand(bytes: Uint8Array): void {
+    this.#advance(bytes.length)
+    this.#unreported++
+    this.#socket.write(bytes, this.#onWritten)
+  }
+
+  readonly #onWritten = (): void => {
+    if (--this.#unreported === 0) this.#send()
+  }
+
+  #advance(bytes: number): void {
+    this.#from += bytes
+    this.bytes -= bytes
+  }
+}
+
+/** The descriptor of a socket; negative if it has none. */
+export function descriptorOf(socket: net.Socket): number {
+  return (socket as unknown as { _handle: { fd?: number } | null })._handle?.fd ?? -1
+}
