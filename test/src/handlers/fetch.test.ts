@@ -484,7 +484,7 @@ test('a consumer that fetches again at once gets records that were read ahead', 
     return readInto(...args)
   }
   for (let offset = 0; offset < 60; ) {
-    const wanted = [{ offset, maxBytes: 140_000 }]
+    const wanted = [{ offset, maxBytes: 40_000 }]
     reads = 0
     const [answer] = fetchFrom(quick, wanted)
     assert.equal(reads, offset === 0 ? 1 : 0, `at ${offset}`)
