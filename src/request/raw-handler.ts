@@ -71,6 +71,8 @@ export interface Channel {
    * has no buffer of its own.
    */
   keepBuffer?(buffer: Buffer): (() => void) | null
+  /** A hint: whether the request has so many partitions that it pays to read as many requests as possible at once. */
+  hasWideRequests?: boolean
   /** Whether requests or responses of any connection have to wait for memory. */
   readonly isMemoryShort?: boolean
 }

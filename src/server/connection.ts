@@ -42,6 +42,8 @@ export interface ConnectionHost {
   readonly frames: FrameHandler
   /** A small buffer for reads, shared by all connections. */
   readonly peekBuffer: Buffer
+  /** A large buffer for reads, shared by all connections. */
+  readonly wideBuffer: Buffer
   /** The time, exact to a few seconds. */
   readonly coarseNow: Millis
   /** The connection has responses to send: `responses.flush` is called in the stage 'response'. */
@@ -80,6 +82,12 @@ const DIRECT_BYTES_MIN = 32768
 const LARGE_FRAME_BYTES = 262144
 const PEEK_BYTES = 8192
 /**
+ * A Produce request with small batches for many partitions takes most of its time for one write to each of them. The
+ * batches of one read share these writes. So such a connection reads into a buffer for several requests, even though it
+ * then has to copy the parts of incomplete ones.
+ */
+const WIDE_BYTES = 1048576
+/**
  * A connection makes progress when it has moved this many bytes, or as many as it holds if that is less. When memory is
  * short, connections without progress are closed.
  */
@@ -90,6 +98,11 @@ const NO_BYTES = Buffer.alloc(0)
 /** Makes the `peekBuffer` of a host. */
 export function newPeekBuffer(): Buffer {
   return Buffer.allocUnsafeSlow(PEEK_BYTES)
+}
+
+/** Makes the `wideBuffer` of a host. */
+export function newWideBuffer(): Buffer {
+  return Buffer.allocUnsafeSlow(WIDE_BYTES)
 }
 
 /**
@@ -122,6 +135,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   lastActive: Millis
   /** When the connection last made progress; see `checkProgress`. */
   lastProgress: Millis
+  hasWideRequests = false
   closed = false
   isClosedByClient = false
   /** Whether the connection is in the server's lists of connections to flush and to resume at the end of the turn. */
@@ -161,6 +175,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** Nothing more is read. Responses to earlier requests are still sent. */
   #refused = false
   #isFollower = false
+  #isSecure = false
   /** Set while a quota keeps new requests from starting. */
   #unmute: Timer | null = null
   #mutedUntil: Millis = 0
@@ -221,6 +236,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   }
 
   onSecure(peerCertificate: Buffer | null): void {
+    this.#isSecure = true
     this.gate?.onSecure(this, peerCertificate)
   }
 
@@ -298,6 +314,9 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     const frame = this.#frame
     this.#direct = null
     if (this.#paused) return null
+    const isWide = this.hasWideRequests && Math.max(this.#lastFrameBytes, this.#frameSize) <= WIDE_BYTES / 2
+    // TLS gathers its records in a buffer of its own, but would pass them on one by one into this one.
+    if (isWide && !this.#isSecure) return this.#host.wideBuffer
     if (frame === null) return this.#lastFrameBytes >= LARGE_FRAME_BYTES ? this.#host.peekBuffer : null
     if (this.#frameSize - this.#filled < DIRECT_BYTES_MIN || this.#filled === frame.length) return null
     this.#direct = frame.subarray(this.#filled, Math.min(frame.length, this.#frameSize))

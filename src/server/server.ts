@@ -10,6 +10,7 @@ import {
   type ConnectionLimits,
   type FrameHandler,
   newPeekBuffer,
+  newWideBuffer,
   ServerConnection,
 } from './connection.js'
 import {
@@ -127,6 +128,7 @@ export class Server implements ConnectionHost {
   readonly #counts = new ConnectionCounts()
   #waiting: WaitingConnection[] = []
   #nextId = 1
+  #wideBuffer: Buffer | null = null
   #closing = false
   #sweepTimer: Timer | null = null
 
@@ -153,6 +155,10 @@ export class Server implements ConnectionHost {
     this.turn.add('response', () => this.#sendResponses())
     this.turn.add('input', () => this.#resumeConnections())
     this.#sweepLater()
+  }
+
+  get wideBuffer(): Buffer {
+    return (this.#wideBuffer ??= newWideBuffer())
   }
 
   get limits(): ServerLimits {

@@ -48,6 +48,9 @@ const ACKS_ALL = -1
 const METERED_BYTES_MIN = 32_768
 const METERED_PARTITIONS = 256
 
+/** See `Channel.hasWideRequests`. */
+const WIDE_PARTITIONS_MIN = 16
+
 /**
  * A request waits at least this long for its log directories. Kafka applies the timeout only to replication, so clients
  * that do not wait for replicas may send 0.
@@ -130,6 +133,7 @@ export class ProduceHandler {
     const { acks } = request
     const results = this.#results
     results.count = 0
+    raw.channel.hasWideRequests = request.partitionCount >= WIDE_PARTITIONS_MIN
     results.throttleMs = raw.channel.throttle?.onProduce(raw.end - raw.start, acks !== ACKS_NONE) ?? 0
     this.#hasErrors = false
     this.#mustWait = false
