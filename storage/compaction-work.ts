@@ -66,7 +66,8 @@ export class CompactionWork {
   async #inflate(type: CompressionType, bytes: Uint8Array, ignoreLz4HeaderChecksum: boolean): Promise<Uint8Array> {
     if (!isCompressionLoaded(type)) await loadCompression(type)
     const runJob = this.#runJob
-    const bytesMax = runJob === undefined ? inflatedBytesMaxDefault : inflatedOnLoopBytesMax(type, bytes.length)
+    const bytesMax =
+      runJob === undefined ? inflatedBytesMaxDefault : inflatedOnLoopBytesMax(type, bytes, 0, bytes.length)
     try {
       if (bytesMax > 0) {
         const plain = decompress(type, bytes, bytesMax, ignoreLz4HeaderChecksum)

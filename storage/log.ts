@@ -1,3 +1,4 @@
+import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { Appender } from './appender.js'
 import type { DirectoryIo } from './directory-io.js'
 import type { LogConfig } from './log-config.js'
@@ -306,15 +307,15 @@ export class PartitionLog {
 
   /**
    * The first record whose timestamp is at least `timestamp`; null if there is none below `maxOffset`. Throws
-   * CORRUPT_MESSAGE or INVALID_RECORD if the batch cannot be read.
+   * CORRUPT_MESSAGE or INVALID_RECORD if the batch cannot be read. `runJob` searches large batches.
    */
-  offsetForTime(timestamp: number, maxOffset: number): Promise<TimestampOffset | null> {
-    return offsetForTime(this.state, timestamp, maxOffset)
+  offsetForTime(timestamp: number, maxOffset: number, runJob?: RunBatchJob): Promise<TimestampOffset | null> {
+    return offsetForTime(this.state, timestamp, maxOffset, runJob)
   }
 
   /** The first record with the greatest timestamp of the log; null if the log is empty. */
-  offsetOfMaxTimestamp(): Promise<TimestampOffset | null> {
-    return offsetOfMaxTimestamp(this.state)
+  offsetOfMaxTimestamp(runJob?: RunBatchJob): Promise<TimestampOffset | null> {
+    return offsetOfMaxTimestamp(this.state, runJob)
   }
 
   /** Whether `lastStableOffset` and the leader epochs need no read that `loadHistory` could spare them. */

@@ -1,19 +1,7 @@
-import {
-  baseOffset,
-  baseTimestamp,
-  batchHeaderBytes,
-  compressionCode,
-  currentMagic,
-  isLogAppendTime,
-  magic,
-  maxTimestamp,
-  recordsCount,
-} from '#protocol/records/batch.js'
-import { compressionTypeOf, inflatedBytesMaxDefault } from '#protocol/records/compression.js'
-import { InvalidRecordError } from '#protocol/records/error.js'
-import { readLegacyRecords } from '#protocol/records/legacy.js'
-import { decompressInPieces } from '#protocol/records/pieces.js'
-import { RecordScanner } from '#protocol/records/scanner.js'
+import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
+import { type FoundRecord, findTimestamp, type TimestampQuery } from '#protocol/records/find-timestamp.js'
+import type { RunBatchJob } from '#protocol/records/jobs.js'
+import { searchedOnLoopBytesMax } from '#protocol/records/loop-limits.js'
 import { lastOffsetAt, leaderEpochAt, maxTimestampAt } from './any-batch.js'
 import { isMissing } from './disk-error.js'
 import { type ScannedBatch, scanHeaders } from './header-scan.js'
@@ -25,12 +13,17 @@ import type { Segment } from './segment.js'
 const attemptsMax = 3
 
 /** See PartitionLog.offsetForTime. */
-export function offsetForTime(state: LogState, timestamp: number, maxOffset: number): Promise<TimestampOffset | null> {
+export function offsetForTime(
+  state: LogState,
+  timestamp: number,
+  maxOffset: number,
+  runJob?: RunBatchJob,
+): Promise<TimestampOffset | null> {
   const { logStartOffset } = state
   return guarded(state, async () => {
     const isBatch = (buffer: Buffer, at: number) =>
       maxTimestampAt(buffer, at) >= timestamp && lastOffsetAt(buffer, at) >= logStartOffset
-    const isRecord = (found: number, offset: number) => found >= timestamp && offset >= logStartOffset
+    const wanted = { timestamp, isExact: false, offsetMin: logStartOffset }
     const startIn = (segment: Segment): number => {
       if (segment.isRemoved || state.isClosed || segment.largestTimestamp < timestamp) return -1
       const slot = segment.timeIndex.slotOf(timestamp)
@@ -40,7 +33,7 @@ export function offsetForTime(state: LogState, timestamp: number, maxOffset: num
     for (const segment of [...state.segments]) {
       const from = await state.environment.io.read(() => startIn(segment))
       if (from === -1) continue
-      const result = await findRecord(state, segment, from, isBatch, isRecord)
+      const result = await findRecord(state, segment, from, isBatch, wanted, runJob)
       // Without a result, go on to the next segment: the matching record here may be below the log start offset.
       if (result !== null) return result.offset < maxOffset ? result : null
     }
@@ -49,7 +42,7 @@ export function offsetForTime(state: LogState, timestamp: number, maxOffset: num
 }
 
 /** See PartitionLog.offsetOfMaxTimestamp. */
-export function offsetOfMaxTimestamp(state: LogState): Promise<TimestampOffset | null> {
+export function offsetOfMaxTimestamp(state: LogState, runJob?: RunBatchJob): Promise<TimestampOffset | null> {
   return guarded(state, async () => {
     const { io } = state.environment
     let latest = state.segments[0]!
@@ -63,18 +56,21 @@ export function offsetOfMaxTimestamp(state: LogState): Promise<TimestampOffset |
     const isGone = (): boolean => latest.isRemoved || state.isClosed
     const from = await io.read(() => (isGone() ? -1 : latest.offsetIndex.lookup(latest.maxTimestampOffset)))
     const isBatch = (buffer: Buffer, at: number) => maxTimestampAt(buffer, at) === greatest
-    return from === -1 ? null : findRecord(state, latest, from, isBatch, found => found === greatest)
+    const wanted = { timestamp: greatest, isExact: true, offsetMin: -Infinity }
+    return from === -1 ? null : findRecord(state, latest, from, isBatch, wanted, runJob)
   })
 }
 
-/** The first record that `isRecord` accepts. Searches the batches from `position` on that `isBatch` accepts. */
+/** The first wanted record. Searches the batches from `position` on that `isBatch` accepts. */
 async function findRecord(
   state: LogState,
   segment: Segment,
   position: number,
   isBatch: (buffer: Buffer, at: number) => boolean,
-  isRecord: (timestamp: number, offset: number) => boolean,
+  wanted: Omit<TimestampQuery, 'recordBytesMax'>,
+  runJob: RunBatchJob | undefined,
 ): Promise<TimestampOffset | null> {
+  const query = { ...wanted, recordBytesMax: state.config.maxDecompressedMessageBytes }
   let size = 0
   const isBefore = (batch: ScannedBatch): boolean => {
     if (isBatch(batch.buffer, batch.at)) size = batch.size
@@ -86,41 +82,25 @@ async function findRecord(
     if (position === -1 || size === 0) return null
     const batch = Buffer.allocUnsafe(size)
     if ((await segment.file.readIntoAsync(batch, 0, size, position)) < size) return null
-    const found = findInBatch(batch, state.config.maxDecompressedMessageBytes, isRecord)
-    if (found !== null) return found
+    const found = await findInBatch(batch, query, runJob)
+    if (found !== null) return { ...found, leaderEpoch: leaderEpochAt(batch, 0) }
+    if (state.isClosed || segment.isRemoved) return null
   }
   return null
 }
 
-/** The first record of a batch for which `isRecord` holds. Inflates no more of the batch than it needs. */
-function findInBatch(
-  batch: Buffer,
-  recordBytesMax: number,
-  isRecord: (timestamp: number, offset: number) => boolean,
-): TimestampOffset | null {
-  const leaderEpoch = leaderEpochAt(batch, 0)
-  if (magic(batch, 0) !== currentMagic) {
-    for (const { timestamp, offset } of readLegacyRecords(batch, 0, inflatedBytesMaxDefault)) {
-      if (isRecord(timestamp, offset)) return { timestamp, offset, leaderEpoch }
+/** Searches the start of a batch on the event loop, and leaves a longer search to a job. */
+async function findInBatch(bytes: Buffer, query: TimestampQuery, runJob?: RunBatchJob): Promise<FoundRecord | null> {
+  try {
+    const steps = findTimestamp(bytes, query, runJob === undefined ? Infinity : searchedOnLoopBytesMax)
+    for (;;) {
+      const step = steps.next()
+      if (step.done === true) return step.value
     }
-    return null
+  } catch (error) {
+    if (!(error instanceof LargeBatchError)) throw error
+    return runJob!({ kind: 'find', bytes, query })
   }
-  const type = compressionTypeOf(compressionCode(batch, 0))
-  const appendTime = isLogAppendTime(batch, 0) ? maxTimestamp(batch, 0) : null
-  let found: TimestampOffset | null = null
-  const limit = type === 'none' ? Infinity : recordBytesMax
-  const scanner = new RecordScanner(recordsCount(batch, 0), limit, ({ timestampDelta, offsetDelta }) => {
-    const timestamp = appendTime ?? baseTimestamp(batch, 0) + timestampDelta
-    const offset = baseOffset(batch, 0) + offsetDelta
-    if (found === null && isRecord(timestamp, offset)) found = { timestamp, offset, leaderEpoch }
-  })
-  if (recordsCount(batch, 0) === 0) return null
-  for (const piece of decompressInPieces(type, batch.subarray(batchHeaderBytes))) {
-    scanner.read(piece)
-    if (found !== null) return found
-  }
-  scanner.finish()
-  return null
 }
 
 async function guarded<T>(state: LogState, run: () => Promise<T | null>): Promise<T | null> {

@@ -6,6 +6,7 @@ import {
   inflatedBytesMaxDefault,
 } from './compression.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError, type RecordError } from './error.js'
+import { type FoundRecord, findTimestamp, type TimestampQuery } from './find-timestamp.js'
 import {
   type AppendContext,
   type AppendPolicy,
@@ -46,15 +47,26 @@ export interface DeflateJob {
   readonly type: CompressionType
 }
 
-export type BatchJob = CheckJob | InflateJob | DeflateJob
+/** Searches the batch in `bytes` for a timestamp. */
+export interface FindJob {
+  readonly kind: 'find'
+  readonly bytes: Uint8Array
+  readonly query: TimestampQuery
+}
 
-export type JobResult<Job extends BatchJob> = Job extends CheckJob ? CheckedRecords : Uint8Array
+export type BatchJob = CheckJob | InflateJob | DeflateJob | FindJob
+
+export type JobResult<Job extends BatchJob> = Job extends CheckJob
+  ? CheckedRecords
+  : Job extends FindJob
+    ? FoundRecord | null
+    : Uint8Array
 
 /** Runs a job, whose bytes must not change until it ends. Rejects with InvalidRecordError for invalid data. */
 export type RunBatchJob = <Job extends BatchJob>(job: Job) => Promise<JobResult<Job>>
 
 export type JobOutcome =
-  | { readonly is: 'done'; readonly result: CheckedRecords | Uint8Array }
+  | { readonly is: 'done'; readonly result: JobResult<BatchJob> }
   | { readonly is: 'huge' }
   | {
       readonly is: 'invalid'
@@ -67,6 +79,10 @@ export type JobOutcome =
 export function* jobSteps(job: BatchJob, isHuge: boolean): Generator<void, JobOutcome, void> {
   try {
     if (job.kind === 'check') return { is: 'done', result: yield* check(job, isHuge) }
+    if (job.kind === 'find') {
+      const bytesMax = isHuge ? Infinity : inflatedAtOnceBytesMax
+      return { is: 'done', result: yield* findTimestamp(job.bytes, job.query, bytesMax) }
+    }
     if (job.kind === 'inflate') return { is: 'done', result: inflate(job, isHuge) }
     if (!isHuge && job.bytes.length > inflatedAtOnceBytesMax) return { is: 'huge' }
     return { is: 'done', result: compress(job.type, job.bytes) }

@@ -1,4 +1,5 @@
 import type { CompressionType } from './compression.js'
+import { zstdInflatedBytesMax } from './zstd.js'
 
 /*
  * How much of one batch the event loop decompresses or compresses in one step. Each limit stands for about 20 ms of the
@@ -19,13 +20,18 @@ const inflating = {
   gzip: { compressed: 256 * KIB, inflated: 4 * MIB },
   snappy: { compressed: 2 * MIB, inflated: 8 * MIB },
   lz4: { compressed: 2 * MIB, inflated: 8 * MIB },
-  zstd: { compressed: 512 * KIB, inflated: 8 * MIB },
+  zstd: { compressed: 2 * MIB, inflated: 8 * MIB },
 } as const
 
-/** The size up to which the event loop decompresses `compressedBytes` of data; 0 if it does not try. */
-export function inflatedOnLoopBytesMax(type: CompressionType, compressedBytes: number): number {
-  const limits = inflating[type]
-  return compressedBytes > limits.compressed ? 0 : limits.inflated
+/** From this size on, the headers of zstd data are read first. They tell its size almost exactly. */
+const zstdMeasuredBytesMin = 128 * KIB
+
+/** The size up to which the event loop decompresses `buffer[start, end)`; 0 if it does not try. */
+export function inflatedOnLoopBytesMax(type: CompressionType, buffer: Uint8Array, start: number, end: number): number {
+  const { compressed, inflated } = inflating[type]
+  if (end - start > compressed) return 0
+  if (type !== 'zstd' || end - start < zstdMeasuredBytesMin) return inflated
+  return zstdInflatedBytesMax(buffer.subarray(start, end)) > inflated ? 0 : inflated
 }
 
 /** The size up to which the event loop compresses data. High levels take up to fifty times as long as the defaults. */
@@ -36,3 +42,6 @@ export function deflatedOnLoopBytesMax(type: CompressionType, level: number | un
   if (isHigh) return 16 * KIB
   return type === 'gzip' ? 256 * KIB : MIB
 }
+
+/** The size up to which the event loop searches a batch. That uses the slow decoders, and a request may need many. */
+export const searchedOnLoopBytesMax = 256 * KIB

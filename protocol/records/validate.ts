@@ -243,7 +243,11 @@ function inflatedBytesMaxOf(buffer: Uint8Array, position: number, policy: Append
   const source = compressionTypes[batch.compressionCode(buffer, position)]!
   const { compression } = policy
   const bytes = batch.sizeInBytes(buffer, position) - batch.batchHeaderBytes
-  let bytesMax = source === 'none' ? bytes : Math.min(policy.inflatedBytesMax, inflatedOnLoopBytesMax(source, bytes))
+  const start = position + batch.batchHeaderBytes
+  let bytesMax = bytes
+  if (source !== 'none') {
+    bytesMax = Math.min(policy.inflatedBytesMax, inflatedOnLoopBytesMax(source, buffer, start, start + bytes))
+  }
   if (compression !== 'producer' && compression !== source) {
     bytesMax = Math.min(bytesMax, deflatedOnLoopBytesMax(compression, policy.compressionLevel))
   }

@@ -278,6 +278,22 @@ function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: 
   }
 }
 
+/** The largest possible result of `zstdInflate`, from the headers of the blocks; Infinity if they are damaged. */
+export function zstdInflatedBytesMax(source: Uint8Array): number {
+  let bytes = 0
+  try {
+    for (let at = 0; at < source.length; ) {
+      const frame = walkFrame(source, at)
+      bytes += frame.bound
+      at = frame.end
+    }
+    return bytes
+  } catch (error) {
+    if (error instanceof InvalidRecordError) return Infinity
+    throw error
+  }
+}
+
 /**
  * Decompresses all frames of `source`. The result may be in the scratch memory. Throws CORRUPT_MESSAGE, or
  * MESSAGE_TOO_LARGE above `bytesMax`.

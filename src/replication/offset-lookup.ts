@@ -40,9 +40,11 @@ export async function findOffset(partition: Partition, query: OffsetQuery): Prom
   const answered = timestamp === LATEST && reader !== 'committed' ? answer() : lookUpIn(partition, answer)
   const known = answered instanceof Promise ? await answered : answered
   if ('offset' in known) return known
-  const { log } = partition
+  const { log, runJob } = partition
   const search =
-    timestamp === MAX_TIMESTAMP ? log.offsetOfMaxTimestamp() : log.offsetForTime(timestamp, log.logEndOffset)
+    timestamp === MAX_TIMESTAMP
+      ? log.offsetOfMaxTimestamp(runJob)
+      : log.offsetForTime(timestamp, log.logEndOffset, runJob)
   const found = await whileInPlace(partition, search)
   if (found === null) return NOTHING
   if (found.offset < known.end) return found

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { producerId as producerIdAt } from '#protocol/records/batch.js'
+import type { RunBatchJob } from '#protocol/records/jobs.js'
 import {
   type AppendContext,
   type AppendPolicy,
@@ -38,6 +39,8 @@ export interface PartitionHost {
   readonly brokers: BrokerView
   /** `transaction.partition.verification.enable`. */
   readonly verification: { readonly transactionVerification: boolean }
+  /** Runs work on a batch that takes too long for the event loop. */
+  readonly runJob?: RunBatchJob
   /** Monotonic time. */
   now(): Millis
   /** The partition has gathered records: the host calls `write` at the end of the turn. */
@@ -157,6 +160,10 @@ export class Partition {
     this.highWatermark = Math.min(Math.max(place.highWatermark, logStartOffset), logEndOffset)
     this.#context = { topicPartition: this.name, nowMs: 0, isFromClient: true }
     this.#options = { origin: 'client', verification: host.verification, leaderEpoch: -1, nowMs: 0, guard: null }
+  }
+
+  get runJob(): RunBatchJob | undefined {
+    return this.#host.runJob
   }
 
   get isLeader(): boolean {

@@ -17,11 +17,13 @@ function movable(bytes: Uint8Array): Uint8Array {
 
 function send(id: number, outcome: JobOutcome): void {
   let moved: Uint8Array | null = null
-  if (outcome.is === 'done') {
-    const { result } = outcome
-    const bytes = result instanceof Uint8Array ? result : result.rewritten
-    moved = bytes === null ? null : movable(bytes)
-    outcome = { is: 'done', result: result instanceof Uint8Array ? moved! : { ...result, rewritten: moved } }
+  const result = outcome.is === 'done' ? outcome.result : null
+  if (result instanceof Uint8Array) {
+    moved = movable(result)
+    outcome = { is: 'done', result: moved }
+  } else if (result !== null && 'rewritten' in result && result.rewritten !== null) {
+    moved = movable(result.rewritten)
+    outcome = { is: 'done', result: { ...result, rewritten: moved } }
   }
   const message: OutcomeMessage<JobOutcome> = { id, outcome }
   parentPort!.postMessage(message, moved === null ? [] : [moved.buffer as ArrayBuffer])

@@ -398,6 +398,34 @@ test('limits on what is inflated hold: of one record, of the whole batch', () =>
   append(buildBatch({ records: records(1, 'k', 1000) }), { recordBytesMax: 10 })
 })
 
+test('the event loop leaves a batch to a job if it would take long', () => {
+  const isLeft = (bytes: Buffer, changes: Partial<AppendPolicy> = {}): boolean => {
+    try {
+      append(Buffer.from(bytes), { messageBytesMax: 1e7, recordBytesMax: 1e8, isOnLoop: true, ...changes })
+      return false
+    } catch (error) {
+      if (error instanceof LargeBatchError) return true
+      throw error
+    }
+  }
+  const MIB = 1024 * 1024
+  for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
+    assert.equal(isLeft(buildBatch({ records: records(3, 'k', MIB), compression })), false, compression)
+    assert.equal(isLeft(buildBatch({ records: records(9, 'k', MIB), compression })), true, compression)
+  }
+  const plain = buildBatch({ records: records(100, 'k', 1000) })
+  assert.equal(isLeft(plain, { compression: 'gzip', compressionLevel: -1 }), false)
+  assert.equal(isLeft(plain, { compression: 'gzip', compressionLevel: 9 }), true)
+  assert.equal(isLeft(buildBatch({ records: records(300, 'k', 1000) }), { compression: 'gzip' }), true)
+  const many = Array.from({ length: 100_001 }, () => ({ timestamp: context.nowMs, key: null, value: null }))
+  assert.equal(isLeft(buildBatch({ records: many })), true)
+  // Without its end mark, the frame is refused before its size is known.
+  const cut = Buffer.from(buildBatch({ records: records(9, 'k', MIB), compression: 'lz4' }).subarray(0, -4))
+  batch.writeInt32(cut, 8, cut.length - batch.logOverheadBytes)
+  batch.stampCrc(cut, 0)
+  assert.equal(isLeft(cut), true)
+})
+
 test('a batch that is checked in pieces gives the same result as one that is checked at once', () => {
   const policies: Partial<AppendPolicy>[] = [
     {},

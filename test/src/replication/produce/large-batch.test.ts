@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { batchHeaderBytes, stampCrc } from '#protocol/records/batch.js'
+import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
@@ -14,6 +16,7 @@ import { batchOf, produceRequest, produceTo, replicaSetting } from '../../handle
 await loadCompression('zstd')
 
 const MIB = 1024 * 1024
+const MAX_TIMESTAMP = -3
 
 /** A clock that goes on by a millisecond whenever it is read, as if work took time. */
 function workingClock(): VirtualClock {
@@ -149,13 +152,29 @@ test('a batch is checked again if the options of its topic change during its job
   assert.equal(describeBatch(buffer, 0).compressionType, 'zstd')
 })
 
-test('a started node hands a large batch to a worker thread', async t => {
+test('a started node hands the check of a large batch, and a search in it, to a worker thread', async t => {
   const broker = await startBroker({ topics: { t: 1 } })
   t.after(() => broker.close())
   const { batchThreads } = embeddedPorts(false)
   const attempt = t.mock.method(batchThreads!, 'attempt')
-  const request = produceRequest(batchOf(['x'.repeat(5 * MIB)], { compression: 'gzip', timestamp: Date.now() }))
+  const now = Date.now()
+  const records = [0, 1, 2].map(age => ({ timestamp: now + age, key: null, value: Buffer.alloc(2 * MIB) }))
+  const request = produceRequest(buildBatch({ records, compression: 'gzip' }))
   const { responses } = await askAddress(broker.bootstrapServers, Produce, request, 9)
   assert.equal(responses[0]!.partitionResponses[0]!.errorCode, ErrorCode.NONE)
-  assert.equal((await attempt.mock.calls[0]!.result)!.is, 'done')
+  for (const [timestamp, offset] of [
+    [now + 1, 1],
+    [MAX_TIMESTAMP, 2],
+  ] as const) {
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp }] }]
+    const found = await askAddress(
+      broker.bootstrapServers,
+      ListOffsets,
+      { replicaId: -1, isolationLevel: 0, topics },
+      7,
+    )
+    assert.equal(found.topics[0]!.partitions[0]!.offset, offset)
+  }
+  const outcomes = attempt.mock.calls.map(async call => `${call.arguments[0]!.kind} ${(await call.result)!.is}`)
+  assert.deepEqual(await Promise.all(outcomes), ['check done', 'find done', 'find done'])
 })

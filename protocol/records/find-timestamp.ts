@@ -1,0 +1,69 @@
+import * as batch from './batch.js'
+import { compressionTypeOf, inflatedBytesMaxDefault } from './compression.js'
+import { InvalidRecordError, LargeBatchError } from './error.js'
+import { readLegacyRecords } from './legacy.js'
+import { decompressInPieces } from './pieces.js'
+import { RecordScanner } from './scanner.js'
+
+export interface TimestampQuery {
+  readonly timestamp: number
+  /** Whether only this timestamp matches. Otherwise greater ones do, too. */
+  readonly isExact: boolean
+  /** Records before this offset do not match. */
+  readonly offsetMin: number
+  /** `max.decompressed.message.bytes`. */
+  readonly recordBytesMax: number
+}
+
+export interface FoundRecord {
+  readonly timestamp: number
+  readonly offset: number
+}
+
+function matches(query: TimestampQuery, timestamp: number, offset: number): boolean {
+  return offset >= query.offsetMin && (query.isExact ? timestamp === query.timestamp : timestamp >= query.timestamp)
+}
+
+/**
+ * Finds the first matching record in `bytes`, one batch of any magic. It inflates no more of the batch than it needs,
+ * and yields after each piece. Throws InvalidRecordError, or LargeBatchError if it needs more than `inflatedBytesMax`.
+ */
+export function* findTimestamp(
+  bytes: Uint8Array,
+  query: TimestampQuery,
+  inflatedBytesMax: number,
+): Generator<void, FoundRecord | null, void> {
+  if (batch.magic(bytes, 0) !== batch.currentMagic) return findInLegacy(bytes, query, inflatedBytesMax)
+  const type = compressionTypeOf(batch.compressionCode(bytes, 0))
+  const appendTime = batch.isLogAppendTime(bytes, 0) ? batch.maxTimestamp(bytes, 0) : null
+  const count = batch.recordsCount(bytes, 0)
+  if (count === 0) return null
+  let found: FoundRecord | null = null
+  const recordBytesMax = type === 'none' ? Infinity : query.recordBytesMax
+  const scanner = new RecordScanner(count, recordBytesMax, ({ timestampDelta, offsetDelta }) => {
+    const timestamp = appendTime ?? batch.baseTimestamp(bytes, 0) + timestampDelta
+    const offset = batch.baseOffset(bytes, 0) + offsetDelta
+    if (found === null && matches(query, timestamp, offset)) found = { timestamp, offset }
+  })
+  for (const piece of decompressInPieces(type, bytes.subarray(batch.batchHeaderBytes))) {
+    if (scanner.bytesRead + piece.length > inflatedBytesMax) throw new LargeBatchError(inflatedBytesMax)
+    scanner.read(piece)
+    if (found !== null) return found
+    yield
+  }
+  scanner.finish()
+  return null
+}
+
+function findInLegacy(bytes: Uint8Array, query: TimestampQuery, inflatedBytesMax: number): FoundRecord | null {
+  const bytesMax = Math.min(inflatedBytesMax, inflatedBytesMaxDefault)
+  try {
+    for (const { timestamp, offset } of readLegacyRecords(bytes, 0, bytesMax)) {
+      if (matches(query, timestamp, offset)) return { timestamp, offset }
+    }
+    return null
+  } catch (error) {
+    const isTooLarge = error instanceof InvalidRecordError && error.kind === 'MESSAGE_TOO_LARGE'
+    throw isTooLarge && bytesMax === inflatedBytesMax ? new LargeBatchError(bytesMax) : error
+  }
+}
