@@ -9,8 +9,8 @@ import { type Code, instantiate, op, type WasmExports, type WasmFunction } from 
  * Bytes are copied in whole vectors, so a decoder reads and writes up to `slackBytes` beyond the end of its input and
  * output. Those bytes never become part of the result: a match may only begin in what this block has written.
  *
- * Most choices that depend on the data are computed, not branched on. With JSON, the processor mispredicts such branches
- * so often that they take more time than the copies.
+ * Most choices that depend on the data are computed, not branched on. With JSON, the processor mispredicts such
+ * branches so often that they take more time than the copies.
  */
 
 /** The room that the decoders need after their input and after their output. */
