@@ -624,7 +624,7 @@ export class ProduceHandler {
     if (this.#request.timeoutMs >= DIRECTORY_TIMEOUT_MS_MIN) return 0
     const needsAll = this.#request.acks === ACKS_ALL
     const waitsForQueue = (partition: Partition | null): boolean =>
-      partition === null || (partition.log.io.mode !== 'inline' && (!needsAll || partition.leader?.isAlone === true))
+      partition === null || (partition.log.io.mode !== 'inline' && (!needsAll || partition.isr.length === 1))
     return this.#partitions.slice(0, this.#results.count).every(waitsForQueue) ? DIRECTORY_TIMEOUT_MS_MIN : 0
   }
 }

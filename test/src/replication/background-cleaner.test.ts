@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchPositions, lastOffset, recordsCount } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
+import { SimDisk } from '../../support/sim-disk.js'
+import { StallingDisk } from '../../support/stalling-disk.js'
 import { produceTo, type ReplicaSetting, replicaSetting } from '../handlers/replica-support.js'
 
 function keyed(key: string, value: string): Buffer {
@@ -80,4 +82,25 @@ test('a round waits for its writes, and a stalled directory does not stop the cl
   await clock.settle()
   assert.ok(recordsOf(setting, 'stalled') < 25)
   await broker.close()
+})
+
+test('after a restart, a queued directory is compacted without a read on the event loop', async () => {
+  const config = { ...COMPACTED, segmentBytes: 100_000, retentionMs: -1 }
+  const first = await replicaSetting({ disk: new SimDisk('posix') })
+  const id = first.broker.createTopic('t', 1, { config })
+  for (let i = 0; i < 50; i++) produceTo(first.client, keyed(`key ${i % 3}`, 'x'.repeat(9000)))
+  await first.broker.replicas.close(1)
+  const disk = first.disk.killed()
+  const stalling = new StallingDisk(disk)
+  const setting = await replicaSetting({
+    disk,
+    ioMode: 'queued',
+    prepare: broker => broker.createTopic('t', 1, { id, config }),
+  })
+  await setting.clock.settle()
+  stalling.isCold = true
+  setting.broker.replicas.cleaner.start()
+  await setting.clock.advance(16_000)
+  assert.deepEqual(stalling.blockingReads, [])
+  assert.equal(recordsOf(setting, 't'), 3 + 6)
 })

@@ -4,6 +4,8 @@ import { ErrorCode, errorName } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
 import type { Partition } from '#src/replication/partition.js'
 import { LogError } from '#storage/log-error.js'
+import { SimDisk } from '../../../support/sim-disk.js'
+import { StallingDisk } from '../../../support/stalling-disk.js'
 import type { WireClient } from '../../../support/wire-client.js'
 import {
   type BrokerSettingOptions,
@@ -194,4 +196,39 @@ test('requests for a stalled directory use limited memory, and give it up for ot
   assert.deepEqual(resultsOf(clients[6]!), [0])
   await clock.advance(31_000)
   assert.deepEqual([broker.server.buffers.used, broker.budget.used], [0, 0])
+})
+
+test('producers fill the queue of a stalled directory only to its limit, and continue in order afterwards', async () => {
+  const disk = new SimDisk('posix')
+  const stalling = new StallingDisk(disk)
+  const { client, clock, slow } = await setting({ disk, ioMode: 'queued' })
+  await clock.settle()
+  stalling.stall(slow.directory.path)
+  const records = batchOf(['x'.repeat(1_000_000)])
+  const frames = Array.from({ length: 40 }, () => client.frame(Produce, 9, produceRequest(records)))
+  let unread = client.transport.feed(Buffer.concat(frames))
+  await clock.settle()
+  assert.ok(slow.log.io.isFull && slow.log.logEndOffset < 36, `${slow.log.logEndOffset} batches`)
+  assert.equal(client.receiveFrame(), null)
+  stalling.release()
+  for (let round = 0; round < frames.length && slow.highWatermark < frames.length; round++) {
+    unread = client.transport.feed(unread)
+    await clock.settle()
+  }
+  for (const offset of frames.keys()) assert.deepEqual(resultsOf(client), [offset])
+})
+
+test('a timeout of 0 does not fail a request that waits only for its queued write', async () => {
+  const disk = new SimDisk('posix')
+  const stalling = new StallingDisk(disk)
+  const { client, clock } = await setting({ disk, ioMode: 'queued' })
+  await clock.settle()
+  for (const [offset, acks] of [1, -1].entries()) {
+    stalling.stall()
+    client.send(Produce, 9, produceRequest(batchOf(['a']), { acks, timeoutMs: 0 }))
+    await clock.advance(100)
+    stalling.release()
+    await clock.settle()
+    assert.deepEqual(resultsOf(client), [offset])
+  }
 })
