@@ -22,12 +22,12 @@ import type { FetchPartition } from './fetch-partition.js'
 import { FetchPass, probableBytes, startLoad } from './fetch-pass.js'
 import { partOf, presenceCode, readBound } from './fetch-reading.js'
 import { type FetchRequestData, readFetchRequest } from './fetch-request.js'
-import { FetchResponse, isRange, type RecordPiece } from './fetch-response.js'
+import { FetchResponse, type RecordPiece } from './fetch-response.js'
 import { type FetchContext, type FetchSessions, withoutRepeats } from './fetch-session.js'
 import { LeaderThrottle } from './leader-throttle.js'
 import { PreferredReplicas } from './preferred-replicas.js'
 import { AHEAD_BYTES_MAX, ReadAhead } from './read-ahead.js'
-import { shortRead } from './record-load.js'
+import { type RecordLoad, shortRead } from './record-load.js'
 import { RecordLoads } from './record-loads.js'
 
 const ERROR_CODE_FROM = 7
@@ -342,10 +342,20 @@ export class FetchHandler {
       this.#respond(operation)
       return
     }
-    if (operation.parameters.replicaId >= 0) this.#throttle.record(response.pieces)
-    // The records of a throttled consumer stay loaded for its next fetch.
-    for (const asked of results) if (asked.load !== null) this.loads.release(asked.load)
-    this.#sendResponse(operation, response)
+    if (operation.parameters.replicaId >= 0) this.#throttle.record(partitions)
+    this.#sendResponse(operation, response, this.#takeLoads(partitions))
+  }
+
+  /** Returns the loads that the response uses; null for none. Those of a throttled consumer stay for its next fetch. */
+  #takeLoads(partitions: readonly FetchPartition[]): RecordLoad[] | null {
+    let taken: RecordLoad[] | null = null
+    for (const { load } of partitions) {
+      if (load === null) continue
+      this.loads.take(load)
+      taken ??= []
+      taken.push(load)
+    }
+    return taken
   }
 
   /** Copies the records into the response. Returns false if some partitions had to give up theirs. */
@@ -387,8 +397,11 @@ export class FetchHandler {
     return { results, sessionId, errorCode, throttleMs }
   }
 
-  #sendResponse(operation: FetchOperation, response: FetchResponse): void {
-    const release = (): void => this.#release(response)
+  #sendResponse(operation: FetchOperation, response: FetchResponse, loads: RecordLoad[] | null): void {
+    const release = (): void => {
+      this.#release(response)
+      if (loads !== null) for (const load of loads) this.loads.giveBack(load)
+    }
     countTraffic(operation)
     this.onTime?.(this.#options.clock.now() - operation.startedAt, operation.parameters.replicaId >= 0)
     const isBehind = operation.parkedAt === -1 && (response.hasRanges || response.bufferBytes >= CATCHING_UP_BYTES)
@@ -431,7 +444,10 @@ export class FetchHandler {
 function sendsFiles({ parameters, response, channel }: FetchOperation, partitions: readonly FetchPartition[]): boolean {
   // A small response is sent sooner from a buffer that was filled ahead.
   if (!isConsumer(parameters.replicaId) || totalBytes(partitions) <= AHEAD_BYTES_MAX) return false
-  return partitions.some(each => isRange(each, RANGE_BYTES_MIN)) && channel.responses.takesFiles?.(response) === true
+  return (
+    partitions.some(({ bytes, load }) => bytes >= RANGE_BYTES_MIN && load === null) &&
+    channel.responses.takesFiles?.(response) === true
+  )
 }
 
 function countTraffic({ partitions, parameters, outcome }: FetchOperation): void {

@@ -16,6 +16,8 @@ const LEADER_FROM = 16
 
 /** Size of the buffers for records. A larger response has several buffers. */
 const CHUNK_BYTES = 1048576
+/** Fewer records of a load are copied, because each buffer of a write has a cost too. */
+const LOADED_BYTES_MIN = 16384
 /** Maximum size of the fields of one partition, without records and aborted transactions. */
 const PARTITION_BYTES = 80
 const ABORTED_BYTES = 17
@@ -56,19 +58,22 @@ export interface RecordPiece {
  * The constructor writes everything but the records, and `pieces` lists the records to read and their place. So the
  * operating system copies a record only once, from the page cache. The records of a partition get no space if they have
  * at least `rangeBytesMin` bytes and are still in their file: `parts` has the range of the file in their place.
+ * Neither do large records of a load, whose buffer is sent as it is.
  */
 export class FetchResponse {
   readonly chunks: Buffer[] = []
   readonly pieces: RecordPiece[] = []
   /** Size of all buffers, for the memory budget. */
   bufferBytes = 0
+  hasRanges = false
   readonly #pool: BufferPool
   #chunk: Buffer
   #at = 0
   #leftBytes: number
   readonly #ends: number[] = []
   readonly #rangeBytesMin: number
-  readonly #ranges: { readonly range: FileRange; readonly chunk: Buffer; readonly at: number }[] = []
+  /** The records that have no space in the chunks, and where they belong. */
+  readonly #inserts: { readonly records: Buffer | FileRange; readonly chunk: Buffer; readonly at: number }[] = []
 
   constructor(
     pool: BufferPool,
@@ -83,24 +88,21 @@ export class FetchResponse {
     this.#write(head, partitions)
   }
 
-  /** The buffers to send, in order. */
+  /** The buffers to send, in order, for a response without ranges. */
   frames(): Buffer[] {
+    if (this.#inserts.length > 0) return this.parts() as Buffer[]
     return this.chunks.map((chunk, i) => chunk.subarray(0, this.#ends[i]))
   }
 
-  get hasRanges(): boolean {
-    return this.#ranges.length > 0
-  }
-
-  /** Like `frames`, for a response with ranges. */
+  /** The buffers and ranges to send, in order. */
   parts(): (Buffer | FileRange)[] {
     const parts: (Buffer | FileRange)[] = []
     let next = 0
     for (const [index, chunk] of this.chunks.entries()) {
       let from = 0
-      for (; this.#ranges[next]?.chunk === chunk; next++) {
-        const { range, at } = this.#ranges[next]!
-        parts.push(chunk.subarray(from, at), range)
+      for (; this.#inserts[next]?.chunk === chunk; next++) {
+        const { records, at } = this.#inserts[next]!
+        parts.push(chunk.subarray(from, at), records)
         from = at
       }
       if (from < this.#ends[index]!) parts.push(chunk.subarray(from, this.#ends[index]))
@@ -148,7 +150,7 @@ export class FetchResponse {
     if (flexible) this.#writeEndpoints(partitions, version)
     this.#ends.push(this.#at)
     let bytes = this.#ends.reduce((sum, end) => sum + end, 0)
-    for (const { range } of this.#ranges) bytes += range.length
+    for (const { records } of this.#inserts) bytes += records.length
     writeInt32(first, 0, bytes - 4)
   }
 
@@ -249,8 +251,11 @@ export class FetchResponse {
 
   /** Reserves space for the records, in as many buffers as they need. */
   #reserveRecords(partition: FetchPartition): void {
-    if (isRange(partition, this.#rangeBytesMin)) {
-      this.#ranges.push({ range: new LogRange(partition.log!, partition.location!), chunk: this.#chunk, at: this.#at })
+    if (isInserted(partition, this.#rangeBytesMin)) {
+      const { load, log, location, bytes } = partition
+      const records = load === null ? new LogRange(log!, location!) : load.buffer!.subarray(0, bytes)
+      this.#inserts.push({ records, chunk: this.#chunk, at: this.#at })
+      this.hasRanges ||= load === null
       return
     }
     for (let from = 0; from < partition.bytes; ) {
@@ -327,8 +332,8 @@ function countTopics(partitions: readonly FetchPartition[]): number {
   return count
 }
 
-export function isRange({ bytes, load }: FetchPartition, rangeBytesMin: number): boolean {
-  return bytes >= rangeBytesMin && load === null
+function isInserted({ bytes, load }: FetchPartition, rangeBytesMin: number): boolean {
+  return bytes >= (load === null ? rangeBytesMin : LOADED_BYTES_MIN)
 }
 
 /** Upper limit for the size of the buffers. */
@@ -340,7 +345,7 @@ function bytesMax(partitions: readonly FetchPartition[], head: FetchResponseHead
       bytes += TOPIC_BYTES + 3 * partition.topicName.length
     }
     bytes += PARTITION_BYTES + (partition.abortedTransactions?.length ?? 0) * ABORTED_BYTES
-    if (!isRange(partition, rangeBytesMin)) bytes += partition.bytes
+    if (!isInserted(partition, rangeBytesMin)) bytes += partition.bytes
   }
   if (head.version >= LEADER_FROM) {
     const leaders = leadersOf(partitions)

@@ -2,7 +2,7 @@ import type { Clock } from '../../runtime/ports.js'
 import type { Partition } from '../partition.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import { ReplicationQuota } from '../replication-quota.js'
-import type { RecordPiece } from './fetch-response.js'
+import type { FetchPartition } from './fetch-partition.js'
 
 export interface LeaderThrottleParts {
   readonly nodeId: number
@@ -34,10 +34,10 @@ export class LeaderThrottle {
   }
 
   /** Counts records that are sent to a follower. */
-  record(pieces: readonly RecordPiece[]): void {
-    for (const { partition: asked, length } of pieces) {
-      const partition = asked.topic?.hosted[asked.index]
-      if (partition !== undefined && this.#hasThrottle(partition)) this.#quota.record(length, this.#parts.clock.now())
+  record(results: readonly FetchPartition[]): void {
+    for (const { topic, index, bytes } of results) {
+      const partition = bytes > 0 ? topic?.hosted[index] : undefined
+      if (partition !== undefined && this.#hasThrottle(partition)) this.#quota.record(bytes, this.#parts.clock.now())
     }
   }
 

@@ -39,6 +39,8 @@ export class RecordLoad {
   /** The records are the first `bytes` of this buffer. */
   buffer: Buffer | null = null
   bytes = 0
+  /** The lane, and the responses that send the buffer. It is freed when the last of them lets go of it. */
+  owners = 1
   abortedTransactions: readonly AbortedTransaction[] = []
   /** Why the load failed; null if it did not. */
   error: unknown = null

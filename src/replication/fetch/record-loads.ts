@@ -14,6 +14,8 @@ const LANE_BYTES_MAX = 32 * 1048576
 const BUDGET_SHARE = 1 / 8
 /** One load reads at most this share of the memory of its lane, unless its first batch is larger. */
 const LOAD_SHARE = 1 / 4
+/** Loads that find everything in memory never wait, so the event loop gets a turn after this many. */
+const STARTS_MAX = 200
 /** Smaller buffers do not come from the pool, whose smallest buffer has about this size. */
 const POOLED_BYTES_MIN = 16384
 
@@ -54,6 +56,8 @@ export class RecordLoads {
   readonly #consumerLanes = new Map<DirectoryIo, Lane>()
   readonly #followerLanes = new Map<DirectoryIo, Lane>()
   #sweep: Timer | null = null
+  /** Loads that were started since the last pause. */
+  #starts = 0
   #isClosed = false
 
   constructor(options: RecordLoadsOptions) {
@@ -90,9 +94,21 @@ export class RecordLoads {
     return load
   }
 
-  /** A fetch has used a finished load. It is dropped, unless other fetches wait for it. */
-  release(load: RecordLoad): void {
+  /**
+   * A response has taken the records of a finished load. The load is dropped, unless other fetches wait for it. Its
+   * buffer stays valid until `giveBack`.
+   */
+  take(load: RecordLoad): void {
+    load.owners++
     if (load.waiters.size === 0) this.drop(load)
+  }
+
+  giveBack(load: RecordLoad): void {
+    const { buffer } = load
+    if (--load.owners > 0 || buffer === null) return
+    load.buffer = null
+    this.#options.pool.give(buffer)
+    this.#options.budget.give(buffer.length)
   }
 
   /** Frees a finished load. */
@@ -121,12 +137,19 @@ export class RecordLoads {
 
   #runQueued(lane: Lane): void {
     for (const load of lane.queued) {
-      if (lane.running.size >= RUNNING_MAX || !this.#hasRoom(lane, load.request.bytesMax)) return
+      if (this.#starts === STARTS_MAX || lane.running.size >= RUNNING_MAX) return
+      if (!this.#hasRoom(lane, load.request.bytesMax)) return
+      if (++this.#starts === STARTS_MAX) this.#options.clock.soon(this.#endPause)
       lane.queued.delete(load)
       lane.running.add(load)
       lane.bytes += load.request.bytesMax
       void load.run(bytes => this.#allocate(bytes)).then(() => this.#onDone(lane, load))
     }
+  }
+
+  readonly #endPause = (): void => {
+    this.#starts = 0
+    for (const lane of this.#lanes()) this.#runQueued(lane)
   }
 
   /** Loads leave memory for the responses that take their records. An empty lane always has room for one load. */
@@ -159,11 +182,8 @@ export class RecordLoads {
     const siblings = this.#byLog.get(log)!
     siblings.delete(keyOf(request.parameters, request.fetchOffset))
     if (siblings.size === 0) this.#byLog.delete(log)
-    if (buffer === null) return
-    load.buffer = null
-    lane.bytes -= buffer.length
-    this.#options.pool.give(buffer)
-    this.#options.budget.give(buffer.length)
+    lane.bytes -= buffer?.length ?? 0
+    this.giveBack(load)
   }
 
   #sweepLater(): void {
@@ -181,7 +201,8 @@ export class RecordLoads {
     }
     this.#runQueued(lane)
     for (const load of lane.held) {
-      const needsMemory = lane.queued.size > 0 && lane.running.size < RUNNING_MAX
+      const [next] = lane.queued
+      const needsMemory = next !== undefined && !this.#hasRoom(lane, next.request.bytesMax)
       if (!needsMemory || now - load.wantedAt < UNTAKEN_MS) return
       this.drop(load)
     }

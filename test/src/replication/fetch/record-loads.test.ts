@@ -250,6 +250,21 @@ test('records that were loaded before a truncation are not sent', async () => {
   assert.ok(Buffer.from(receive(client).parts[0]!.records!).includes('new'))
 })
 
+test('consumers of one offset share a load, whose buffer stays theirs until each has been sent', async () => {
+  const { client, dial, clock, cold, broker } = await restarted({ valueBytes: 30_000 })
+  const stuck = dial()
+  stuck.transport.isStuck = true
+  cold.stall()
+  for (const each of [stuck, client]) send(each, [['slow', 0, 0]])
+  cold.resume()
+  await clock.advance(11_000)
+  assert.deepEqual(receive(client).lines, ['slow-0 [0,1,2]'])
+  assert.ok(cold.bulkReadBytes < 100_000, `${cold.bulkReadBytes} bytes were read`)
+  assert.ok(broker.budget.used > 90_000)
+  stuck.transport.close(null)
+  assert.equal(broker.budget.used, 0)
+})
+
 test('loads that nobody takes stay within their memory, and give way to others', async () => {
   const memoryBytesMax = 4 << 20
   const { client, dial, clock, cold, broker } = await restarted({ partitions: 30, valueBytes: 30_000, memoryBytesMax })
@@ -270,7 +285,7 @@ test('loads that nobody takes stay within their memory, and give way to others',
 })
 
 test('one turn locates a limited number of partitions, and the others follow', async () => {
-  const count = 2010
+  const count = 2250
   const { client, clock, broker } = await replicaSetting()
   broker.createTopic('slow', count, { id: IDS.slow })
   await clock.settle()
@@ -278,7 +293,8 @@ test('one turn locates a limited number of partitions, and the others follow', a
     broker.replicas.partitionOf('slow', partition).appendFromCoordinator(batchOf(['x']), 0)
   }
   send(client, allOf(count))
-  assert.equal(client.receiveFrame(), null)
+  await new Promise(resolve => setImmediate(resolve))
+  assert.equal(client.receiveFrame(), null, 'the loads wait for a turn of the virtual clock')
   await clock.settle()
   assert.equal(receive(client).lines.filter(line => line.endsWith('[0]')).length, count)
 })
