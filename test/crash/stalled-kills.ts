@@ -1,4 +1,6 @@
+import assert from 'node:assert/strict'
 import { pause } from '../compat/cluster/started.js'
+import { eventually } from '../compat/suite.js'
 import { SlowDisk } from '../support/slow/disk.js'
 
 /** The load writes so much in a moment. Then its writes wait for the device, and no longer only fill the page cache. */
@@ -6,6 +8,7 @@ const DIRTY_MIB = 1
 /** Writes count as blocked when nothing was acknowledged for this time. */
 const SILENCE_MS = 100
 const STALL_MS_MAX = 2000
+const FLOW_MS_MAX = 60_000
 
 /** Stalls a slow disk before each kill, so that the broker dies with writes in its queue. */
 export class StalledKills {
@@ -31,6 +34,8 @@ export class StalledKills {
 
   /** Stalls until `acknowledged` stops growing, and kills. A broker that acknowledges too early is killed a bit later. */
   async killDuringStall(acknowledged: () => number, kill: () => Promise<unknown>): Promise<void> {
+    const start = acknowledged()
+    await eventually(async () => assert.ok(acknowledged() > start, 'nothing is acknowledged'), FLOW_MS_MAX, 10)
     await this.disk.stall()
     for (const deadline = performance.now() + STALL_MS_MAX; performance.now() < deadline; ) {
       const before = acknowledged()
