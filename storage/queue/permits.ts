@@ -3,21 +3,32 @@ interface Waiter {
   next: Waiter | null
 }
 
-/** Limits how many asynchronous tasks run at once. The others wait in the order of their arrival. */
+interface Line {
+  first: Waiter | null
+  last: Waiter | null
+}
+
+/**
+ * Limits how many asynchronous tasks run at once. The others wait in the order of their arrival, urgent ones in a line
+ * of their own. The two lines take turns, so that neither can starve the other.
+ */
 export class Permits {
   /** Tasks that wait or run. */
   demand = 0
   readonly #limit: number
-  #first: Waiter | null = null
-  #last: Waiter | null = null
+  readonly #usual: Line = { first: null, last: null }
+  readonly #urgent: Line = { first: null, last: null }
+  #wasUrgent = false
 
   constructor(limit: number) {
     this.#limit = limit
   }
 
-  /** Starts the task at once if a permit is free. An urgent task gets the next free one. */
+  /** Starts the task at once if a permit is free. */
   async run<T>(task: () => Promise<T>, isUrgent = false): Promise<T> {
-    if (this.demand++ >= this.#limit) await new Promise<void>(start => this.#wait({ start, next: null }, isUrgent))
+    if (this.demand++ >= this.#limit) {
+      await new Promise<void>(start => join(isUrgent ? this.#urgent : this.#usual, { start, next: null }))
+    }
     try {
       return await task()
     } finally {
@@ -26,24 +37,19 @@ export class Permits {
     }
   }
 
-  #wait(waiter: Waiter, isUrgent: boolean): void {
-    if (this.#first === null) {
-      this.#first = waiter
-      this.#last = waiter
-    } else if (isUrgent) {
-      waiter.next = this.#first
-      this.#first = waiter
-    } else {
-      this.#last!.next = waiter
-      this.#last = waiter
-    }
-  }
-
   #startNext(): void {
-    const waiter = this.#first
+    this.#wasUrgent = this.#urgent.first !== null && (!this.#wasUrgent || this.#usual.first === null)
+    const line = this.#wasUrgent ? this.#urgent : this.#usual
+    const waiter = line.first
     if (waiter === null) return
-    this.#first = waiter.next
-    if (this.#first === null) this.#last = null
+    line.first = waiter.next
+    if (line.first === null) line.last = null
     waiter.start()
   }
+}
+
+function join(line: Line, waiter: Waiter): void {
+  if (line.last === null) line.first = waiter
+  else line.last.next = waiter
+  line.last = waiter
 }

@@ -24,7 +24,7 @@ export class ThreadShare {
     return this.#permits.demand
   }
 
-  /** `work` may use one thread at a time. An urgent operation runs before all others that wait. */
+  /** `work` may use one thread at a time. For `isUrgent`, see Permits. */
   run<T>(work: () => Promise<T>, isUrgent = false): Promise<T> {
     return this.#permits.run(async () => {
       const startedAt = this.#now()

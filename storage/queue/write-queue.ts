@@ -28,6 +28,9 @@ export class Lane {
   readonly isIndependent: boolean
   first: Entry | null = null
   last: Entry | null = null
+  /** The number of operations, and whether it was above `shortLaneMax` since the lane was last empty. */
+  length = 0
+  isLong = false
   /** Operations of the kind 'sync' that have not completed. */
   syncs = 0
   /** The last barrier for which the lane waits or has waited. */
@@ -42,6 +45,8 @@ export class Lane {
 /** The queue is full at one of these limits, and has room again at half of both. */
 const bytesMax = 32 * 1024 * 1024
 const operationsMax = 16_384
+/** An append with its index entries has at most this many operations. A roll or a new log has more. */
+const shortLaneMax = 3
 
 const done = Promise.resolve()
 
@@ -164,6 +169,7 @@ export class WriteQueue {
   #push(lane: Lane, operation: Operation, bytes: number): void {
     const entry: Entry = { operation, bytes, isStarted: false, ended: null, next: null }
     if (operation.kind === 'sync') lane.syncs++
+    if (++lane.length > shortLaneMax) lane.isLong = true
     this.#grow(1, bytes)
     if (lane.last !== null) {
       lane.last.next = entry
@@ -192,7 +198,7 @@ export class WriteQueue {
     }
   }
 
-  #run({ shares }: Lane, entry: Entry): Promise<unknown> {
+  #run({ shares, isLong }: Lane, entry: Entry): Promise<unknown> {
     const { operation } = entry
     if (operation.kind === 'wait') return operation.run()
     const start = (): Promise<unknown> => {
@@ -201,14 +207,18 @@ export class WriteQueue {
       entry.isStarted = true
       return operation.run()
     }
-    // Appends wait behind a sync in a lane, so it goes before the syncs of the background.
-    return operation.kind === 'sync' ? shares.sync.run(start, true) : shares.write.run(start)
+    // Appends wait behind a sync in a lane, so it overtakes the syncs of the background.
+    if (operation.kind === 'sync') return shares.sync.run(start, true)
+    // A plain append overtakes long lanes. Otherwise it would wait for an operation of each log when thousands roll.
+    return shares.write.run(start, !isLong)
   }
 
   #complete(lane: Lane, entry: Entry): void {
     lane.first = entry.next
+    lane.length--
     if (lane.first === null) {
       lane.last = null
+      lane.isLong = false
       this.#busy.delete(lane)
     }
     if (entry.operation.kind === 'sync') lane.syncs--

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ThreadShare } from '#storage/queue/thread-share.js'
+import { Lane, WriteQueue } from '#storage/queue/write-queue.js'
+
+/** A queue with one thread, and the names of its operations in the order in which they ran. */
+function rig() {
+  const ignore = () => {}
+  const share = new ThreadShare(1, () => 0, ignore)
+  const queue = new WriteQueue(ignore)
+  const order: string[] = []
+  const fill = (
+    name: string,
+    operations: number,
+    lane = new Lane({ write: share, read: share, sync: share }, false),
+  ) => {
+    for (let count = 0; count < operations; count++)
+      queue.add(lane, { kind: 'write', run: async () => order.push(name) })
+    return lane
+  }
+  return { queue, order, fill }
+}
+
+test('an append does not wait for an operation of each log that rolls, until the last roll has ended', async () => {
+  const { queue, order, fill } = rig()
+  const lane = fill('earlier roll', 8)
+  await queue.whenWritten(lane)
+  for (let log = 0; log < 100; log++) fill('roll', 8)
+  let longestWait = 0
+  while (order.filter(name => name === 'roll').length < 800) {
+    const before = order.length
+    await queue.whenWritten(fill('append', 2, lane))
+    longestWait = Math.max(longestWait, order.length - before)
+  }
+  assert.ok(longestWait <= 8, `${longestWait} operations ran while an append waited`)
+})
+
+test('appends do not starve a log that rolls', async () => {
+  const { queue, order, fill } = rig()
+  for (let log = 0; log < 100; log++) fill('append', 1)
+  await queue.whenWritten(fill('roll', 8))
+  assert.ok(order.length <= 20, `the roll ended after ${order.length} operations`)
+})
