@@ -5,6 +5,7 @@
  */
 export class ColdRead extends Error {
   readonly code = 'EWOULDBLOCK'
+  readonly path: string
   /** Reads the missing part off the event loop, so that the next attempt gets further. Rejects with a disk error. */
   readonly load: () => Promise<void>
 
@@ -14,6 +15,7 @@ export class ColdRead extends Error {
     Error.stackTraceLimit = 0
     super(`${path} cannot be read without waiting for the device`)
     Error.stackTraceLimit = stackTraceLimit
+    this.path = path
     this.load = load
   }
 }

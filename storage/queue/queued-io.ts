@@ -32,6 +32,7 @@ const metadataThreads = { write: 1, read: 1, sync: 2 }
 const slowAppendMs = 50
 /** How many calls of `read` may be loading at once. More would evict each other's blocks from the cache. */
 const readersMax = 32
+const metadataReadersMax = 4
 /** After this many loads, `read` assumes that the code needs more than the cache holds, and lets it block. */
 const loadsMax = 256
 /** The cache is emptied when it has had no new block for this long. */
@@ -57,6 +58,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly #metadata: ThreadShares
   readonly #prober: ThreadShare
   readonly #readers = new Permits(readersMax)
+  /** Readers of the metadata log do not wait behind those of partitions. */
+  readonly #metadataReaders = new Permits(metadataReadersMax)
+  readonly #metadataPath: string
   #probe: Promise<void> | null = null
   #completedAt = -Infinity
   #readAt = -Infinity
@@ -68,6 +72,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.now = options.now
     this.wallTime = options.wallTime
     this.#path = options.path
+    this.#metadataPath = `${options.path}/${options.metadataFolder}`
     this.queue = new WriteQueue(options.onFailure)
     this.#data = this.#newShares(dataThreads)
     this.#metadata = this.#newShares(metadataThreads)
@@ -168,8 +173,13 @@ export class QueuedIo implements DirectoryIo, QueueContext {
       return this.withoutWaiting(read)
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error
+      return this.#readCold(read, error)
     }
-    return this.#readers.run(async () => {
+  }
+
+  #readCold<T>(read: () => T, { path }: ColdRead): Promise<T> {
+    const isMetadata = path === this.#metadataPath || path.startsWith(`${this.#metadataPath}/`)
+    return (isMetadata ? this.#metadataReaders : this.#readers).run(async () => {
       for (let loads = 0; loads < loadsMax; loads++) {
         try {
           return this.withoutWaiting(read)

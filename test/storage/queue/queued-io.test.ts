@@ -133,6 +133,18 @@ test('a read of an old file gives way, and succeeds after the file was read on a
   assert.equal(readNow(io, file), 'cold')
 })
 
+test('a cold read of the metadata log does not wait behind those of partitions', async () => {
+  const disk = new SimDisk('posix')
+  for (const folder of ['a', 'metadata']) {
+    disk.makeDirectory(`/data/${folder}`)
+    disk.writeFile(`/data/${folder}/old`, bytes(folder))
+  }
+  const { io } = queueOn(disk)
+  new HeldThreads(disk).holds = path => path.startsWith('/data/a/')
+  for (let count = 0; count < 100; count++) void io.read(() => io.disk.readFile('/data/a/old'))
+  assert.equal((await io.read(() => io.disk.readFile('/data/metadata/old'))).toString(), 'metadata')
+})
+
 test('a folder that another program has created is not written into', async () => {
   const { io, disk, threads, failures } = await stalled()
   disk.makeDirectory('/data/copied')
