@@ -20,6 +20,8 @@ export class SimConnection implements Connection {
   readonly remotePort: number
   readonly localPort: number
   peer!: SimConnection
+  /** Whether this is the end of the server. */
+  isAccepted = false
   /** Data travelling to this end. */
   readonly incoming = newLane()
   readonly #network: SimNetwork
@@ -120,7 +122,9 @@ export class SimConnection implements Connection {
       const { chunks, bytes, done } = this.#waiting.shift()!
       this.#waitingBytes -= bytes
       this.#unread += bytes
-      this.#transmit({ kind: 'data', bytes: Buffer.concat(chunks) })
+      const sent = Buffer.concat(chunks)
+      this.#network.onSent?.(this, sent)
+      this.#transmit({ kind: 'data', bytes: sent })
       done?.()
     }
     if (this.#waiting.length > 0 || this.#isGone) return

@@ -1,4 +1,5 @@
 import { GROUP_KINDS } from './group-plan.js'
+import { IO_FAULTS } from './io-plan.js'
 
 /** Faults and rare paths that must occur when many seeds are run. */
 const WANTED: readonly string[] = [
@@ -21,6 +22,14 @@ const WANTED: readonly string[] = [
   'fault: cut one way between nodes',
   'fault: replace a disk',
   'fault: directory fails',
+  ...IO_FAULTS.map(fault => `fault: ${fault}`),
+  'append failed after a stall',
+  'batch sent before it was written',
+  'slow lookup',
+  'replica handed over',
+  'drill: data directory stalled',
+  'drill: metadata log stalled',
+  'drill: stalled directory flooded',
   'I/O in a failed directory',
   'log directory offline',
   'AlterReplicaLogDirs accepted',

@@ -3,6 +3,8 @@ import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { SeededRandom } from '../support/random.js'
 import type { SimConnection } from './connection.js'
+import { IoFaults } from './io-faults.js'
+import { IO_FAULTS } from './io-plan.js'
 import { CLUSTER_ID, type SimNode } from './node.js'
 import { WALL_ZERO } from './process.js'
 import type { World } from './world.js'
@@ -12,6 +14,7 @@ export class FaultInjector {
   readonly #world: World
   readonly #random: SeededRandom
   readonly #clientHosts: readonly string[]
+  readonly #io: IoFaults
   #isOver = false
   #hasReplacedDisk = false
   #isPowerFailurePlanned = false
@@ -20,6 +23,7 @@ export class FaultInjector {
     this.#world = world
     this.#clientHosts = clientHosts
     this.#random = world.randomOf('faults')
+    this.#io = new IoFaults(world, this.#random)
   }
 
   start(): void {
@@ -48,6 +52,7 @@ export class FaultInjector {
   heal(): void {
     this.#isOver = true
     const { network, nodes, scheduler } = this.#world
+    this.#io.heal()
     network.openAll()
     network.healWays()
     for (const node of nodes) {
@@ -144,6 +149,7 @@ export class FaultInjector {
         return other !== node && this.#cut([node.hostName], [other.hostName], false)
       }
       default:
+        if (IO_FAULTS.includes(fault)) return this.#io.inject(fault, node)
         coverage.count(`unknown fault: ${fault}`)
         return false
     }

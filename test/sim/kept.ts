@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { type GroupKind, groupKindsOf } from './group-plan.js'
+import { type IoChoice, ioChoiceOf } from './io-plan.js'
 
 /** A run to repeat: its seed, and the options chosen by hand. */
 export interface KeptRun {
@@ -9,6 +10,8 @@ export interface KeptRun {
   readonly directories: number | null
   readonly transactions: boolean | null
   readonly groups: readonly GroupKind[] | null
+  readonly io: IoChoice
+  readonly drill: boolean | null
 }
 
 /** The runs in seeds.txt. */
@@ -18,7 +21,9 @@ export function keptRuns(): KeptRun[] {
     .map(line => line.replace(/#.*/, '').trim())
     .filter(line => line !== '')
     .map(line => {
-      const [seed, nodes, faults, directories, transactions, groups = 'no'] = line.split(';').map(part => part.trim())
+      const [seed, nodes, faults, directories, transactions, groups, io, drill] = line
+        .split(';')
+        .map(part => part.trim())
       return {
         seed: Number(seed),
         nodes: nodes === undefined || nodes === '' ? null : Number(nodes),
@@ -26,7 +31,9 @@ export function keptRuns(): KeptRun[] {
         // Older entries were found with one directory and without transactions.
         directories: directories === undefined || directories === '' ? 1 : Number(directories),
         transactions: transactions === 'transactions',
-        groups: groupKindsOf(groups),
+        groups: groupKindsOf(groups || 'no'),
+        io: ioChoiceOf(io || 'no'),
+        drill: drill === 'drill',
       }
     })
 }

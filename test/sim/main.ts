@@ -1,6 +1,7 @@
 /**
- * npm run sim -- [--seed S] [--runs N] [--nodes N] [--faults A,B] [--dirs N] [--transactions yes|no] [--first] [--twice] [--trace] [--debug]
- *   [--groups KIND,KIND|no] [--until TEXT] [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
+ * npm run sim -- [--seed S] [--runs N] [--nodes N] [--faults A,B] [--fault-ms N] [--dirs N] [--transactions yes|no]
+ *   [--groups KIND,KIND|no] [--io MODE|no] [--drill yes|no] [--first] [--twice] [--trace] [--debug]
+ *   [--until TEXT] [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
  * Runs clusters with simulated clocks, networks and disks. Each seed is one deterministic run. See docs/simulator.md.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -9,6 +10,7 @@ import { parseArgs } from 'node:util'
 import { loadCompression } from '#protocol/records/compression.js'
 import { Coverage } from './coverage.js'
 import { groupKindsOf } from './group-plan.js'
+import { ioChoiceOf } from './io-plan.js'
 import { type KeptRun, keptRuns } from './kept.js'
 import { runMutants } from './mutants.js'
 import { type RunResult, runSeed } from './run.js'
@@ -29,6 +31,9 @@ const { values: options } = parseArgs({
     dirs: { type: 'string' },
     transactions: { type: 'string' },
     groups: { type: 'string' },
+    io: { type: 'string', default: 'mixed' },
+    drill: { type: 'string' },
+    'fault-ms': { type: 'string' },
     mutants: { type: 'boolean', default: false },
     only: { type: 'string' },
     brief: { type: 'boolean', default: false },
@@ -57,6 +62,9 @@ function narrowed(run: KeptRun): string {
   if (run.directories !== null) parts.push(` --dirs ${run.directories}`)
   if (run.transactions !== null) parts.push(` --transactions ${run.transactions ? 'yes' : 'no'}`)
   if (run.groups !== null) parts.push(` --groups ${run.groups.join(',') || 'no'}`)
+  if (run.io !== 'mixed') parts.push(` --io ${run.io}`)
+  if (run.drill !== null) parts.push(` --drill ${run.drill ? 'yes' : 'no'}`)
+  if (options['fault-ms'] !== undefined) parts.push(` --fault-ms ${options['fault-ms']}`)
   return parts.join('')
 }
 
@@ -72,6 +80,7 @@ const nodes = options.nodes === undefined ? null : Number(options.nodes)
 const faults = options.faults?.split(',') ?? null
 const directories = options.dirs === undefined ? null : Number(options.dirs)
 const transactions = options.transactions === undefined ? null : options.transactions === 'yes'
+const duration = options['fault-ms'] === undefined ? {} : { safetyMs: Number(options['fault-ms']) }
 const drawn = Array.from({ length: Number(options.runs ?? 1) }, (_, i) => ({
   seed: Number(options.seed) + i,
   nodes,
@@ -79,6 +88,8 @@ const drawn = Array.from({ length: Number(options.runs ?? 1) }, (_, i) => ({
   directories,
   transactions,
   groups: options.groups === undefined ? null : groupKindsOf(options.groups),
+  io: ioChoiceOf(options.io),
+  drill: options.drill === undefined ? null : options.drill === 'yes',
 }))
 const runs: readonly KeptRun[] = options.kept ? keptRuns() : drawn
 /** With this many runs, report expected events that never occurred. */
@@ -95,7 +106,7 @@ for (const run of runs) {
   const { seed } = run
   const dump = options.dump === undefined ? {} : { dump: writeInto(options.dump) }
   const echo = options.trace ? { echo: (line: string) => console.log(line) } : {}
-  const result = await runSeed(seed, { ...run, debug: options.debug, ...echo, ...dump })
+  const result = await runSeed(seed, { ...run, ...duration, debug: options.debug, ...echo, ...dump })
   coverage.add(result.coverage)
   events += result.events
   virtualMs += result.virtualMs
@@ -108,7 +119,7 @@ for (const run of runs) {
     if (options.first || (options.until !== undefined && result.failure.message.includes(options.until))) break
   }
   if (options.twice) {
-    const again = await runSeed(seed, { ...run, debug: options.debug })
+    const again = await runSeed(seed, { ...run, ...duration, debug: options.debug })
     if (again.hash !== result.hash || again.events !== result.events) {
       failed.push(seed)
       console.log(

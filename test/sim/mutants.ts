@@ -8,6 +8,8 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { GROUP_MUTANTS } from './group-mutants.js'
+import { IO_MUTANTS } from './io-mutants.js'
+import type { IoChoice } from './io-plan.js'
 
 export interface Mutant {
   readonly name: string
@@ -21,6 +23,8 @@ export interface Mutant {
   readonly breaks?: string
   /** The kinds of groups besides classic ones; none by default. */
   readonly groups?: string
+  /** The I/O modes of the nodes. By default they are inline, on ideal devices. */
+  readonly io?: IoChoice
   /** Simulator options that make the bug visible sooner. */
   readonly focus?: readonly string[]
 }
@@ -268,6 +272,7 @@ export const MUTANTS: readonly Mutant[] = [
     focus: TRANSACTIONS,
   },
   ...GROUP_MUTANTS,
+  ...IO_MUTANTS,
 ]
 
 const RUNS = '60'
@@ -301,7 +306,7 @@ function silence(path: string): void {
 }
 
 function tryOne(folder: string, mutant: Mutant, seed: string, runs: string): string | null {
-  const { name, file, find, put, nodes, breaks = '', focus = [], groups = 'no' } = mutant
+  const { name, file, find, put, nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
   const path = join(folder, 'dist', file)
   const text = readFileSync(path, 'utf8')
   if (text.split(find).length !== 2) throw new Error(`${name}: the text to replace must occur exactly once: ${find}`)
@@ -310,7 +315,8 @@ function tryOne(folder: string, mutant: Mutant, seed: string, runs: string): str
     text.replace(find, () => put),
   )
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
-  const options = ['--seed', seed, '--runs', runs, ...many, '--brief', '--until', breaks, '--groups', groups, ...focus]
+  const cluster = [...many, '--groups', groups, '--io', io, ...focus]
+  const options = ['--seed', seed, '--runs', runs, '--brief', '--until', breaks, ...cluster]
   const run = spawnSync(process.execPath, ['dist/test/sim/main.js', ...options], { cwd: folder, encoding: 'utf8' })
   writeFileSync(path, text)
   const failures: readonly string[] = run.stdout.match(/seed \d+ FAILED .*/g) ?? []

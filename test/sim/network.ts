@@ -51,6 +51,8 @@ export class SimNetwork {
   readonly coverage: Coverage
   /** Set by a fault that aims at certain requests. Called before the bytes of each write travel. */
   onSending: ((connection: SimConnection, bytes: Buffer) => void) | null = null
+  /** Sees all bytes that processes send. */
+  onSent: ((connection: SimConnection, bytes: Buffer) => void) | null = null
   readonly #hosts = new Map<string, Host>()
   readonly #ways = new Map<string, Way>()
   readonly #connections = new Set<SimConnection>()
@@ -247,6 +249,7 @@ export class SimNetwork {
     const far = new SimConnection(this, server, to, from, clientPort, port)
     near.peer = far
     far.peer = near
+    far.isAccepted = true
     this.#connections.add(near)
     this.#connections.add(far)
     return [near, far]

@@ -1,4 +1,4 @@
-import { createBroker } from '#src/broker/create-broker.js'
+import { type Broker, createBroker } from '#src/broker/create-broker.js'
 import type { BrokerPorts } from '#src/broker/ports.js'
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import { brokerConfigFrom } from '#src/config/start.js'
@@ -6,8 +6,15 @@ import type { InitialQuorum } from '#src/metadata/bootstrap.js'
 import { format } from '#src/metadata/bootstrap.js'
 import { formatOptionsOf } from '#src/metadata/node-format.js'
 import type { Logger, LogLevel, Millis } from '#src/runtime/ports.js'
+import type { IoMode } from '#storage/directory-io.js'
+import type { Disk } from '#storage/disk.js'
 import type { SeededRandom } from '../support/random.js'
 import { type DiskChange, SimDisk } from '../support/sim-disk.js'
+import { directoryIn, IoChecker } from './checkers/io.js'
+import { Device } from './device.js'
+import { MachineDisk } from './machine-disk.js'
+import { withLookups } from './names.js'
+import { SimPageCache } from './page-cache.js'
 import { type MachineClock, machineClock, ProcessGone, SimClock, SimProcess, simRandom } from './process.js'
 import type { World } from './world.js'
 
@@ -22,6 +29,9 @@ export interface DiskMood {
 
 const AT_EFFECT = 'killed at an effect'
 
+/** Without `File.readCached`, a node relies on the page cache to keep what was written this recently, ms. */
+const RECENT_MS = 20_000
+
 const MOOD: DiskMood = { syncMs: [0.05, 1], errorOneIn: Infinity, isFull: false }
 
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
@@ -35,9 +45,14 @@ export class SimNode {
   readonly clock: MachineClock
   readonly mood: DiskMood = { ...MOOD }
   readonly config: BrokerConfig
+  readonly ioMode: IoMode
+  /** By the path of their directory. */
+  readonly devices = new Map<string, Device>()
   disk = new SimDisk()
   state: NodeState = 'off'
   process: SimProcess | null = null
+  /** The node in that process, once it has been created. */
+  broker: Broker | null = null
   /** Number of starts. */
   incarnation = 0
   /** The disk had an error or was full since the process started, so the process may end. */
@@ -53,9 +68,10 @@ export class SimNode {
   /** Paths of the data directories by id. */
   readonly #pathById = new Map<string, string>()
   readonly #world: World
+  readonly #cache: SimPageCache
+  readonly #tellsCached: boolean
   readonly #random: SeededRandom
   readonly #operatorRandom: SeededRandom
-  #stop: (() => Promise<void>) | null = null
   /** A restart because of a failed directory is scheduled. */
   #hasOperator = false
 
@@ -69,6 +85,13 @@ export class SimNode {
     const loaded = brokerConfigFrom({ properties })
     if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
     this.config = loaded.config
+    const io = world.plan.io?.nodes[id - 1]
+    this.ioMode = io?.mode ?? 'inline'
+    this.#tellsCached = io?.tellsCached ?? false
+    this.#cache = new SimPageCache(world.scheduler)
+    for (const path of [...this.config.node.logDirs, this.config.node.metadataLogDir]) {
+      this.devices.set(path, new Device(world.scheduler, world.randomOf(`device ${id} ${path}`)))
+    }
     world.network.addHost(this.hostName)
   }
 
@@ -131,10 +154,10 @@ export class SimNode {
   async #main(process: SimProcess): Promise<void> {
     const world = this.#world
     const ports = this.#ports(process)
-    let broker: ReturnType<typeof createBroker>
+    let broker: Broker
     try {
       broker = createBroker(this.config, ports)
-      this.#stop = () => broker.stop()
+      this.broker = broker
       await broker.start()
     } catch (error) {
       // A node that was stopped during its start ends after it has stopped.
@@ -156,10 +179,10 @@ export class SimNode {
   /** SIGTERM. Resolves when the process has ended. */
   async stop(): Promise<void> {
     const { process } = this
-    if (process === null || this.#stop === null || this.state === 'stopping') return
+    if (process === null || this.broker === null || this.state === 'stopping') return
     this.state = 'stopping'
     this.#world.note(`n${this.id}`, 'SIGTERM')
-    await this.#stop()
+    await this.broker.stop()
     if (!process.isDead) this.#die(process, 'exit')
   }
 
@@ -183,7 +206,7 @@ export class SimNode {
     if (process.isDead) return
     process.isDead = true
     this.process = null
-    this.#stop = null
+    this.broker = null
     this.state = 'off'
     this.#world.note(`n${this.id}`, `process ended: ${how}`)
     if (how === AT_EFFECT) this.#world.coverage.count('killed at an effect')
@@ -202,7 +225,7 @@ export class SimNode {
     if (process !== null) {
       process.isDead = true
       this.process = null
-      this.#stop = null
+      this.broker = null
     }
     this.state = 'off'
     this.disk.machine = null
@@ -212,6 +235,12 @@ export class SimNode {
     this.#world.note(`n${this.id}`, 'power failure')
     this.#world.afterPowerLoss(this)
     this.#world.onProcessGone(this)
+  }
+
+  /** Other programs push the files of this node out of the page cache. */
+  dropCache(): void {
+    this.#world.note(`n${this.id}`, 'the page cache is dropped')
+    this.#cache.evict(this.#tellsCached ? 0 : RECENT_MS)
   }
 
   powerOn(): void {
@@ -268,6 +297,13 @@ export class SimNode {
       this.#callOperator()
       throw Object.assign(new Error(`EIO: i/o error, ${what}`), { code: 'EIO', done: this.#random.below(bytes + 1) })
     }
+    if (bytes > 0 && what.endsWith('.log') && this.#deviceOf(what).failsNextAppend) {
+      this.#deviceOf(what).failsNextAppend = false
+      this.hadDiskFault = true
+      this.#callOperator()
+      this.#world.coverage.count('append failed after a stall')
+      throw Object.assign(new Error(`EIO: i/o error, ${what}`), { code: 'EIO', done: this.#random.below(bytes + 1) })
+    }
     const isGrowing = what.startsWith('write') || what.startsWith('create') || what.startsWith('makeDirectory')
     if (mood.isFull && isGrowing) {
       this.hadDiskFault = true
@@ -304,13 +340,26 @@ export class SimNode {
     })
   }
 
+  #diskOf(process: SimProcess): Disk {
+    if (this.#world.plan.io === null) return this.disk
+    const machine = { disk: this.disk, process, cache: this.#cache, tellsCached: this.#tellsCached }
+    const checker = new IoChecker(this.#world, this)
+    return new MachineDisk({ ...machine, checker, deviceOf: path => this.#deviceOf(path) })
+  }
+
+  #deviceOf(what: string): Device {
+    return this.devices.get(directoryIn(what)) ?? this.devices.get(this.config.node.metadataLogDir)!
+  }
+
   #ports(process: SimProcess): BrokerPorts {
     const world = this.#world
+    const clock = new SimClock(world.scheduler, process, this.clock)
+    const network = world.network.port(this.hostName, process)
     return {
-      clock: new SimClock(world.scheduler, process, this.clock),
+      clock,
       random: simRandom(this.#random.below(2 ** 31)),
-      network: world.network.port(this.hostName, process),
-      disk: this.disk,
+      network: world.plan.io === null ? network : withLookups(world, process, clock, network),
+      disk: this.#diskOf(process),
       logger: simLogger(world, process),
       loggers: { levels: () => new Map([['root', 'INFO']]), setLevel: () => {} },
       hostname: this.hostName,
@@ -319,11 +368,6 @@ export class SimNode {
       groupBytesMax: 64 * 1048576,
     }
   }
-}
-
-/** The log directory of an I/O operation. */
-function directoryIn(what: string): string {
-  return /\/[^/ ]+/.exec(what)?.[0] ?? ''
 }
 
 /** Adds log lines to the trace, which must be equal in two runs of one seed. */

@@ -4,6 +4,7 @@ import { SeededRandom } from '../support/random.js'
 import type { ProcessorOptions } from './client/processor.js'
 import type { ProducerOptions } from './client/producer.js'
 import { drawGroups, type GroupKind, type GroupPlan, QUEUE_TOPIC, SIDE_TOPIC } from './group-plan.js'
+import { drawIo, type IoChoice, type IoPlan } from './io-plan.js'
 
 /** Topics of the clients that process records exactly once. */
 export const INPUT_TOPIC = 'input'
@@ -55,6 +56,8 @@ export interface Plan {
   readonly assignedGroups: GroupPlan | null
   /** Null in seeds without transactions. */
   readonly transactions: TransactionPlan | null
+  /** Null if all nodes use the inline mode, and only syncs take time. */
+  readonly io: IoPlan | null
   /** An administrator changes topics, configurations and replicas. */
   readonly hasAdmin: boolean
   /** How long faults are injected, ms. */
@@ -94,10 +97,15 @@ export interface Wanted {
   readonly directories: number | null
   readonly transactions: boolean | null
   readonly groups: readonly GroupKind[] | null
+  readonly io: IoChoice
+  readonly drill: boolean | null
 }
 
 export function drawPlan(seed: number, wanted: Wanted): Plan {
-  const plan = drawCluster(seed, wanted)
+  const cluster = drawCluster(seed, wanted)
+  const io = drawIo(seed, cluster.nodes, wanted.io, wanted.drill)
+  const faults = io === null || wanted.faults !== null ? cluster.faults : new Map([...cluster.faults, ...io.faults])
+  const plan = { ...cluster, io, faults }
   const groups = drawGroups(seed, plan.nodes, wanted.groups)
   return groups === null ? plan : withGroups(plan, groups)
 }
@@ -229,6 +237,7 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
     producers,
     groups,
     assignedGroups: null,
+    io: null,
     transactions,
     hasAdmin: initialVoters !== null || random.below(3) > 0,
     safetyMs: 5000 + random.below(25_000),

@@ -17,8 +17,10 @@ import type { Coverage } from './coverage.js'
 import { FaultInjector } from './faults.js'
 import { DEAD_LETTER_TOPIC, type GroupKind } from './group-plan.js'
 import { GroupRun } from './groups.js'
+import type { IoChoice } from './io-plan.js'
 import { CLUSTER_ID, SimNode } from './node.js'
 import { drawPlan, type TopicPlan } from './plan.js'
+import { StallDrill } from './stall-drill.js'
 import { TransactionRun } from './transactions.js'
 import { World } from './world.js'
 
@@ -37,6 +39,10 @@ export interface RunOptions {
   readonly transactions?: boolean | null
   /** The kinds of groups besides classic ones. By default, every fourth seed has all. */
   readonly groups?: readonly GroupKind[] | null
+  /** The I/O modes of the nodes. By default, the seed draws one for each. */
+  readonly io?: IoChoice
+  /** Whether the run ends with a stall drill. By default, a third of the seeds do. */
+  readonly drill?: boolean | null
   /** Duration of the fault phase instead of the seed's, ms. */
   readonly safetyMs?: number
 }
@@ -69,7 +75,8 @@ process.on('unhandledRejection', error => {
 /** Runs one seed. Never rejects: the result contains the failure. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
-  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups })
+  const { io = 'mixed', drill = null } = options
+  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill })
   const plan = options.safetyMs === undefined ? drawn : { ...drawn, safetyMs: options.safetyMs }
   // Nodes load it at first use, which would take real time.
   if (plan.assignedGroups !== null) await import('re2js')
@@ -170,6 +177,8 @@ class Phases {
       await Promise.all(this.#running)
       world.note('sim', 'final checks')
       await this.#finalChecks()
+      await this.#drill()
+      director.close()
     })
     await whole
   }
@@ -200,6 +209,7 @@ class Phases {
             ? []
             : [['metadata.log.dir', plan.metadataDirectory] as const]),
           ...(plan.racks > 0 ? [['broker.rack', `rack${id % plan.racks}`] as const] : []),
+          ['log.dir.io.mode', plan.io?.nodes[id - 1]?.mode ?? 'inline'],
           ...plan.options,
         ]),
       )
@@ -339,7 +349,13 @@ class Phases {
       await this.#expectEqualReplicas()
     }
     await this.#transactions?.check(this.#director, LIVENESS_MS)
-    this.#director.close()
+  }
+
+  async #drill(): Promise<void> {
+    const world = this.#world
+    const nodes = world.nodes.filter(({ ioMode }) => ioMode !== 'inline')
+    if (world.plan.io?.hasDrill !== true || nodes.length === 0) return
+    await new StallDrill(world, this.#director, world.randomOf('stalling node').pick(nodes)).run()
   }
 
   /**

@@ -5,10 +5,12 @@ import { FencingChecker } from './checkers/fencing.js'
 import { History, type PartitionHistory, Violation } from './checkers/history.js'
 import { LogWatcher } from './checkers/logs.js'
 import { METADATA_PARTITION, MetadataTruth } from './checkers/metadata.js'
+import { PromiseChecker } from './checkers/promises.js'
 import { ReplicaChecker } from './checkers/replicas.js'
 import { TransactionHistory } from './checkers/transactions.js'
 import { type Address, ClusterClient } from './client/cluster-client.js'
 import { Coverage } from './coverage.js'
+import type { SlowName } from './names.js'
 import { SimNetwork } from './network.js'
 import { describe, type SimNode } from './node.js'
 import { INPUT_TOPIC, OUTPUT_TOPIC, type Plan } from './plan.js'
@@ -32,6 +34,8 @@ export class World {
   readonly truth: MetadataTruth
   readonly replicas = new ReplicaChecker(this)
   readonly nodes: SimNode[] = []
+  /** The host names for which the name server is slow. */
+  readonly slowNames = new Map<string, SlowName>()
   readonly logsDebug: boolean
   /** The first failure. */
   failure: Error | null = null
@@ -48,6 +52,8 @@ export class World {
     this.plan = plan
     this.logsDebug = logsDebug
     this.network = new SimNetwork(this.scheduler, this.randomOf('network'), this.coverage)
+    const promises = new PromiseChecker(this)
+    if (plan.io !== null) this.network.onSent = (connection, bytes) => promises.sending(connection, bytes)
     this.scheduler.onThrow = (owner, error) => this.onUncaught(owner, error)
     const directoryOf = (nodeId: number) => this.nodes[nodeId - 1]?.directoryId ?? ''
     this.truth = new MetadataTruth(this.logs, this.coverage, directoryOf, delta => this.replicas.changed(delta))
@@ -57,6 +63,7 @@ export class World {
         if (partition === METADATA_PARTITION) this.truth.written(nodeId, found, bytes, position)
         else if (plan.transactions !== null) this.fencing.written(partition, found, bytes, position)
       },
+      served: () => this.coverage.count('batch sent before it was written'),
       cutOff: (nodeId, partition, batches) => {
         if (partition !== METADATA_PARTITION) return this.coverage.count('log truncated')
         for (const each of batches) this.truth.cutOff(nodeId, each)

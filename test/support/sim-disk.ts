@@ -217,7 +217,12 @@ export class SimDisk implements Disk {
   }
 
   threads(): DiskThreads | null {
-    return this.windows === null ? simThreads(this, path => this.waitForThread(path)) : null
+    return this.windows === null ? simThreads(this, (path, run) => this.waitForThread(path).then(run)) : null
+  }
+
+  /** An object that stands for a file or folder under all its names, until the machine crashes. */
+  inodeOf(path: string): object | undefined {
+    return this.#find(path)
   }
 
   /** Relative paths are in one folder. */

@@ -1,11 +1,10 @@
-import type { Disk, DiskThreads } from '#storage/disk.js'
+import type { Disk, DiskThreads, File } from '#storage/disk.js'
+
+/** Runs an operation on a path when its time has come. `file` is the open file that it changes. */
+export type Later = <T>(path: string, run: () => T, file?: File) => Promise<T>
 
 /** The threads of a simulated disk: each operation waits, and then takes effect at once. */
-export function simThreads(disk: Disk, wait: (path: string) => Promise<void>): DiskThreads {
-  const later = async <T>(path: string, run: () => T): Promise<T> => {
-    await wait(path)
-    return run()
-  }
+export function simThreads(disk: Disk, later: Later): DiskThreads {
   const makeDirectory = (path: string): void => {
     if (disk.exists(path)) throw Object.assign(new Error(`EEXIST: simulated, ${path}`), { code: 'EEXIST' })
     disk.makeDirectory(path)
@@ -14,14 +13,14 @@ export function simThreads(disk: Disk, wait: (path: string) => Promise<void>): D
     disk.exists(path) ? { size: disk.fileSize(path), modifiedMs: disk.modifiedTime(path) } : null
   return {
     open: (path, options) => later(path, () => disk.open(path, options)),
-    append: (file, chunks) => later(file.path, () => file.append(chunks)),
-    truncate: (file, size) => later(file.path, () => file.truncate(size)),
+    append: (file, chunks) => later(file.path, () => file.append(chunks), file),
+    truncate: (file, size) => later(file.path, () => file.truncate(size), file),
     close: file => later(file.path, () => file.close()),
     rename: (from, to) => later(to, () => disk.rename(from, to)),
     makeDirectory: path => later(path, () => makeDirectory(path)),
     stat: path => later(path, () => stat(path)),
     setModifiedTime: (path, timeMs) => later(path, () => disk.setModifiedTime(path, timeMs)),
     space: path => later(path, () => disk.space(path)),
-    probe: path => wait(path),
+    probe: path => later(path, () => {}),
   }
 }

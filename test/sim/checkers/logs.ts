@@ -136,11 +136,21 @@ interface NodeLogs {
   readonly logs: HeldLogs
   /** Future replicas (AlterReplicaLogDirs). */
   readonly futures: HeldLogs
+  readonly reached: Map<string, Reached>
+}
+
+/** How far a log of a node has ever reached since its machine started. Truncations do not lower these offsets. */
+interface Reached {
+  /** The highest base offset of a segment. */
+  baseOffset: number
+  readonly endByEpoch: Map<number, number>
 }
 
 export interface LogEvents {
   /** A node wrote a batch. */
   written(nodeId: number, partition: string, found: LoggedBatch, bytes: Buffer, position: number): void
+  /** A node sent a batch that nobody has written yet. */
+  served(): void
   /** A node truncated these batches. */
   cutOff(nodeId: number, partition: string, batches: readonly LoggedBatch[]): void
   /** A node synced a part of a log. */
@@ -156,7 +166,7 @@ export interface LogEvents {
  * One leader per epoch: the new batches of an epoch always appear first on the same node.
  */
 export class LogWatcher {
-  events: LogEvents = { written: () => {}, cutOff: () => {}, synced: () => {}, promoted: () => {} }
+  events: LogEvents = { written: () => {}, served: () => {}, cutOff: () => {}, synced: () => {}, promoted: () => {} }
   /** The directory that the controller knows for a replica. */
   directoryOf: (nodeId: number, partition: string) => string = () => ''
   readonly #nodes = new Map<number, NodeLogs>()
@@ -192,9 +202,26 @@ export class LogWatcher {
     }
   }
 
+  /**
+   * The highest end offset that a node has written, with records of this epoch if it has any. A response may leave the
+   * node after the log was truncated, so the present end would not do.
+   */
+  reachedEnd(nodeId: number, partition: string, epoch: number): number {
+    const { baseOffset, endByEpoch } = this.#reached(nodeId, partition)
+    return Math.max(baseOffset, endByEpoch.get(epoch) ?? Math.max(...endByEpoch.values()))
+  }
+
+  #reached(nodeId: number, partition: string): Reached {
+    const { reached } = this.#of(nodeId)
+    let found = reached.get(partition)
+    if (found === undefined) reached.set(partition, (found = { baseOffset: 0, endByEpoch: new Map() }))
+    return found
+  }
+
   #of(nodeId: number): NodeLogs {
     let found = this.#nodes.get(nodeId)
-    if (found === undefined) this.#nodes.set(nodeId, (found = { logs: new Map(), futures: new Map() }))
+    if (found === undefined)
+      this.#nodes.set(nodeId, (found = { logs: new Map(), futures: new Map(), reached: new Map() }))
     return found
   }
 
@@ -221,6 +248,18 @@ export class LogWatcher {
       if (cut.length > 0 && !isFuture) this.events.cutOff(nodeId, partition, cut)
     } else if (change.position === file.size) {
       this.#append(nodeId, place, file, change.bytes, !(isFuture && isCompacted(partition)))
+    }
+  }
+
+  /** A node sends records. A leader may send them before it has written them, so this may be their first appearance. */
+  served(nodeId: number, partition: string, records: Buffer): void {
+    for (const at of batch.batchPositions(records)) {
+      const found = batchAt(records, at, 0)
+      const known = this.#seen.get(partition)?.get(found.baseOffset)
+      const isNew = known?.some(({ leaderEpoch }) => leaderEpoch === found.leaderEpoch) !== true
+      if (isNew) this.events.served()
+      // The compacted form of a batch is known only when its segment has been renamed.
+      if (isNew || !isCompacted(partition)) this.#match(nodeId, partition, found)
     }
   }
 
@@ -282,6 +321,8 @@ export class LogWatcher {
     if (file === undefined) {
       file = { baseOffset, size: 0, synced: 0, batches: [], rest: Buffer.alloc(0) }
       files.set(baseOffset, file)
+      const reached = this.#reached(nodeId, place.partition)
+      reached.baseOffset = Math.max(reached.baseOffset, baseOffset)
     }
     return file
   }
@@ -296,15 +337,10 @@ export class LogWatcher {
       const size = batch.sizeInBytes(all, at)
       if (size < batch.batchHeaderBytes || at + size > all.length) break
       if (batch.storedCrc(all, at) !== batch.computedCrc(all, at)) break
-      const found = {
-        baseOffset: batch.baseOffset(all, at),
-        lastOffset: batch.lastOffset(all, at),
-        leaderEpoch: batch.partitionLeaderEpoch(all, at),
-        crc: batch.storedCrc(all, at),
-        endsTransactionOf: batch.isControl(all, at) ? batch.producerId(all, at) : -1,
-        end: start + at + size,
-      }
+      const found = batchAt(all, at, start + at + size)
       file.batches.push(found)
+      const { endByEpoch } = this.#reached(nodeId, partition)
+      endByEpoch.set(found.leaderEpoch, Math.max(endByEpoch.get(found.leaderEpoch) ?? 0, found.lastOffset + 1))
       if (matches) this.#match(nodeId, partition, found)
       else this.#thinned.add(thinnedKey(partition, found))
       if (!isFuture) this.events.written(nodeId, partition, found, all, at)
@@ -379,6 +415,17 @@ export class LogWatcher {
     }
     const folder = folderOf(path)
     if (folder !== null) this.#held(nodeId, folder).delete(folder.directory)
+  }
+}
+
+function batchAt(bytes: Buffer, at: number, end: number): LoggedBatch {
+  return {
+    baseOffset: batch.baseOffset(bytes, at),
+    lastOffset: batch.lastOffset(bytes, at),
+    leaderEpoch: batch.partitionLeaderEpoch(bytes, at),
+    crc: batch.storedCrc(bytes, at),
+    endsTransactionOf: batch.isControl(bytes, at) ? batch.producerId(bytes, at) : -1,
+    end,
   }
 }
 

@@ -88,7 +88,11 @@ export class MetadataTruth {
   #voters(): readonly VoterKey[] {
     const leader = this.#leaders.get(this.#newestEpoch)
     const log = leader === undefined ? undefined : this.#logs.log(leader, METADATA_PARTITION)
-    const last = this.#votersBatches.findLast(each => log?.find(each.baseOffset)?.leaderEpoch === each.leaderEpoch)
+    // A follower may write a batch of the newest epoch before the leader does.
+    const last = this.#votersBatches.findLast(
+      ({ baseOffset, leaderEpoch }) =>
+        leaderEpoch === this.#newestEpoch || log?.find(baseOffset)?.leaderEpoch === leaderEpoch,
+    )
     return last === undefined || last.lastOffset < this.committedEnd ? this.#committedVoters : last.voters
   }
 
@@ -111,7 +115,8 @@ export class MetadataTruth {
         const { leaderId } = messageCodec(LeaderChangeMessage, 0).read(new Reader(value))
         this.#isLeader(leaderId, found.leaderEpoch)
         this.#coverage.count('quorum leader elected')
-        if (leaderId === nodeId) this.#expectComplete(nodeId, found)
+        // A follower may write the batch before the leader does. Its log equals that of the leader up to there.
+        this.#expectComplete(nodeId, found)
       } else if (type === 'KRAFT_VOTERS') {
         const { voters } = messageCodec(VotersRecord, 0).read(new Reader(value))
         const keys = voters.map(voter => ({ id: voter.voterId, directoryId: voter.voterDirectoryId }))
@@ -137,7 +142,7 @@ export class MetadataTruth {
     const last = this.#committed.findLast(each => each.leaderEpoch < first.leaderEpoch)
     if (last === undefined || this.#has(nodeId, last)) return
     throw new Violation(
-      `leader completeness: node ${nodeId} leads epoch ${first.leaderEpoch} without all committed records, ` +
+      `leader completeness: node ${nodeId} begins epoch ${first.leaderEpoch} without all committed records, ` +
         `which end at offset ${this.committedEnd}`,
     )
   }
@@ -229,6 +234,11 @@ export class MetadataTruth {
       )
     }
     this.#votes.set(key, state.votedId)
+  }
+
+  /** The candidate that a node has had in its quorum-state file in an epoch. */
+  voteOf(nodeId: number, epoch: number): number | undefined {
+    return this.#votes.get(`${nodeId}/${epoch}`)
   }
 
   /** A node has a new snapshot, its own or one from the leader. */

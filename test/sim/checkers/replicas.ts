@@ -1,5 +1,5 @@
 import { type MetadataDelta, partitionChange } from '#src/metadata/delta.js'
-import { isOnlineDirectory } from '#src/metadata/directory-id.js'
+import { DirectoryId, isOnlineDirectory } from '#src/metadata/directory-id.js'
 import type { PartitionImage } from '#src/metadata/image.js'
 import type { World } from '../world.js'
 import { type PartitionHistory, Violation } from './history.js'
@@ -91,11 +91,24 @@ export class ReplicaChecker {
     if (after.addingReplicas.length === 0 && before.addingReplicas.length > 0) coverage.count('reassignment completed')
     if (after.leader >= 0 && after.leaderEpoch !== before.leaderEpoch) this.#elected(name, before, after)
     else if (after.leader < 0 && before.leader >= 0) coverage.count('partition without a leader')
+    this.#checkHandOver(name, before, after)
     // Only a process started after the power failure can have caught up. Otherwise the change is older than the
     // failure.
     for (const nodeId of after.isr) {
       const isBack = doubtful.get(nodeId)?.brokerEpoch !== this.#brokerEpoch(nodeId)
       if (!before.isr.includes(nodeId) && isBack) doubtful.delete(nodeId)
+    }
+  }
+
+  /** A broker hands a replica over by assigning it to the directory LOST. */
+  #checkHandOver(name: string, before: PartitionImage, after: PartitionImage): void {
+    for (const [index, nodeId] of after.replicas.entries()) {
+      const directory = before.directories[before.replicas.indexOf(nodeId)]
+      if (after.directories[index] !== DirectoryId.LOST || directory === DirectoryId.LOST) continue
+      this.#world.coverage.count('replica handed over')
+      if (before.leader !== nodeId || before.isr.includes(after.leader)) continue
+      const change = JSON.stringify([before, after])
+      throw new Violation(`the last in-sync replica is not given up: node ${nodeId} hands over ${name}: ${change}`)
     }
   }
 
