@@ -1,8 +1,9 @@
 import type { Millis } from '../../runtime/ports.js'
 import type { FetchPass } from './fetch-pass.js'
 import type { LoadWaiter, RecordLoad } from './record-load.js'
+import type { RecordLoads } from './record-loads.js'
 
-/** A consumer's records that are ready wait this long for those of loads that have just begun. */
+/** A consumer's records that are ready wait this long for those of loads that are moving. */
 const LINGER_MS: Millis = 50
 /** A fetch without records waits this long for its loads even with a shorter `maxWaitMs`, as it would in Kafka. */
 const EMPTY_WAIT_MS: Millis = 500
@@ -21,31 +22,31 @@ export interface ColdWaitTerms {
  *
  *   no records          until `maxWaitMs` is over, but at least EMPTY_WAIT_MS
  *   too few records     until `maxWaitMs` is over
- *   enough records      a consumer waits for young loads, at most LINGER_MS; a follower does not wait
+ *   enough records      a consumer waits for moving loads, at most LINGER_MS; a follower does not wait
  *
- * A load that is not young has been slow already. So a stalled directory delays a consumer's other records only once.
+ * A load is moving if it has just begun, or if its directory has just finished another one. So a stalled directory
+ * delays a consumer's other records only once, and a busy one does not cause a response for each load.
  */
 export class ColdWait {
   readonly #terms: ColdWaitTerms
+  readonly #lanes: RecordLoads
   readonly #waiter: LoadWaiter
-  readonly #youngFrom: Millis
+  readonly #movedSince: Millis
   readonly #lingersUntil: Millis
-  /** The loads of the last pass, and how many of them, and of the young ones, have not ended. */
+  /** The loads of the last pass, how many of them have not ended, and the moving ones among these. */
   #loads: readonly RecordLoad[] = []
   #pending = 0
-  #pendingYoung = 0
+  readonly #moving = new Set<RecordLoad>()
   #bytes = 0
   #loadedBytes = 0
-  /** The directory holds little more than this for all fetches, so waiting for `minBytes` beyond it is useless. */
-  readonly #loadedBytesMax: number
   /** A load has failed, or a load of a follower has ended. */
   #hasNews = false
 
-  constructor(terms: ColdWaitTerms, waiter: LoadWaiter, loadedBytesMax: number, now: Millis) {
+  constructor(terms: ColdWaitTerms, waiter: LoadWaiter, lanes: RecordLoads, now: Millis) {
     this.#terms = terms
     this.#waiter = waiter
-    this.#loadedBytesMax = loadedBytesMax
-    this.#youngFrom = now - LINGER_MS
+    this.#lanes = lanes
+    this.#movedSince = now - LINGER_MS
     this.#lingersUntil = terms.isFollower ? now : now + LINGER_MS
   }
 
@@ -62,13 +63,13 @@ export class ColdWait {
     this.#loadedBytes = pass.loadedBytes
     for (const load of pass.pending) {
       load.waiters.add(this.#waiter)
-      if (load.createdAt > this.#youngFrom) this.#pendingYoung++
+      if (this.#lanes.isMoving(load, this.#movedSince)) this.#moving.add(load)
     }
   }
 
   onLoaded(load: RecordLoad): void {
     this.#pending--
-    if (load.createdAt > this.#youngFrom) this.#pendingYoung--
+    this.#moving.delete(load)
     this.#bytes += load.bytes
     this.#loadedBytes += load.bytes
     this.#hasNews ||= load.error !== null || this.#terms.isFollower
@@ -79,8 +80,9 @@ export class ColdWait {
     const { startedAt, waitsUntil, minBytes } = this.#terms
     if (this.#hasNews) return -Infinity
     if (this.#bytes === 0) return Math.max(waitsUntil, startedAt + EMPTY_WAIT_MS)
-    const lingersUntil = this.#pendingYoung > 0 ? this.#lingersUntil : -Infinity
-    const isEnough = this.#bytes >= minBytes || this.#loadedBytes >= this.#loadedBytesMax
+    const lingersUntil = this.#moving.size > 0 ? this.#lingersUntil : -Infinity
+    // A lane holds little more than this for all fetches, so it is useless to wait for a larger `minBytes`.
+    const isEnough = this.#bytes >= minBytes || this.#loadedBytes >= this.#lanes.laneBytesMax / 2
     return isEnough ? lingersUntil : Math.max(waitsUntil, lingersUntil)
   }
 
@@ -88,6 +90,6 @@ export class ColdWait {
     for (const load of this.#loads) load.waiters.delete(this.#waiter)
     this.#loads = []
     this.#pending = 0
-    this.#pendingYoung = 0
+    this.#moving.clear()
   }
 }

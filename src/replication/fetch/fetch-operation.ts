@@ -82,7 +82,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     if (this.#mustRespondNow || (partitions.length === 0 && this.followerSession === null)) return now
     if (pass.pending.length === 0) return isWoken || pass.bytes >= parameters.minBytes ? now : waitsUntil
     const terms = { startedAt, waitsUntil, minBytes: parameters.minBytes, isFollower: parameters.replicaId >= 0 }
-    this.#cold ??= new ColdWait(terms, this, this.#handler.loads.laneBytesMax / 2, now)
+    this.#cold ??= new ColdWait(terms, this, this.#handler.loads, now)
     this.#cold.watch(pass)
     return this.#cold.deadline
   }

@@ -33,6 +33,8 @@ class Lane {
   readonly held = new Set<RecordLoad>()
   /** What the running loads may read, and the buffers of the held ones. */
   bytes = 0
+  /** When a load last ended. */
+  doneAt: Millis = -Infinity
 }
 
 export interface RecordLoadsOptions {
@@ -92,6 +94,11 @@ export class RecordLoads {
     this.#sweepLater()
     this.#runQueued(lane)
     return load
+  }
+
+  /** Whether the load began after `since`, or its lane has finished another load since then. */
+  isMoving(load: RecordLoad, since: Millis): boolean {
+    return load.createdAt > since || this.#laneOf(load).doneAt > since
   }
 
   /**
@@ -169,7 +176,8 @@ export class RecordLoads {
     lane.held.add(load)
     lane.bytes += (load.buffer?.length ?? 0) - load.request.bytesMax
     load.isDone = true
-    load.wantedAt = this.#options.clock.now()
+    lane.doneAt = this.#options.clock.now()
+    load.wantedAt = lane.doneAt
     if (this.#isClosed || (load.request.bytesMax === 0 && load.error === null)) this.#remove(lane, load)
     if (!this.#isClosed) for (const waiter of [...load.waiters]) waiter.onLoaded(load)
     this.#runQueued(lane)

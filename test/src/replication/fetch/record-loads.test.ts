@@ -33,9 +33,14 @@ class ColdDisk {
     this.#isStalled = true
   }
 
+  /** Completes the reads that wait now, and goes on stalling. */
+  step(): void {
+    for (const run of this.#waiting.splice(0)) run()
+  }
+
   resume(): void {
     this.#isStalled = false
-    for (const run of this.#waiting.splice(0)) run()
+    this.step()
   }
 
   #wait(path: string): Promise<void> {
@@ -186,6 +191,26 @@ test('a stalled directory delays the records of another once, and its own come l
   await clock.settle()
   const last = receive(client)
   assert.deepEqual([last.lines, last.parts[0]!.lastStableOffset], [['slow-0 [0]'], 3])
+})
+
+test('a consumer collects the records of a busy directory for a moment, however long they were queued', async () => {
+  const { client, clock, cold, broker } = await restarted({ partitions: 40 })
+  cold.stall()
+  send(client, allOf(40))
+  await clock.advance(500)
+  receive(client)
+  while (broker.budget.used === 0) {
+    cold.step()
+    await clock.settle()
+  }
+  for (let round = 0; round < 3; round++) {
+    cold.step()
+    await clock.settle()
+  }
+  send(client, allOf(40))
+  cold.resume()
+  await clock.settle()
+  assert.equal(receive(client).lines.filter(line => line.endsWith('[0,1,2]')).length, 40)
 })
 
 test('a follower does not wait for a stalled directory, and counts only where its log was compared', async () => {
