@@ -1,6 +1,7 @@
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
 import { InvalidRecordError } from './error.js'
 import { tooLarge } from './inflate-limit.js'
+import { enableKeptDecoders, hasKeptDecoder, inflateKept, type RuntimeVersions } from './kept-decoders.js'
 import { lz4Deflate, lz4DeflatedBytesMax, lz4Inflate, lz4LevelFast } from './lz4.js'
 import { decompressInPieces } from './pieces.js'
 import { isScratch, scratchBytesMax, takeScratch } from './scratch.js'
@@ -16,7 +17,6 @@ import {
   zstdLevelMax,
   zstdLevelMin,
 } from './zstd.js'
-import { enableNativeZstd, type RuntimeVersions } from './zstd-native.js'
 
 /** The compression types. The index is the code in the batch header. */
 export const compressionTypes = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
@@ -51,11 +51,11 @@ export function areCompressionsAtHand(): boolean {
 
 /**
  * Loads compression types on first use, without `loadCompression`. `read` reads a file of a package. `versions` decide
- * whether the fastest decoder of zstd can be used.
+ * whether the fastest decoders of gzip and zstd can be used.
  */
 export function loadCompressionsWhenNeeded(read: (path: string) => Uint8Array, versions: RuntimeVersions): void {
   loadZstdWhenNeeded(read)
-  enableNativeZstd(versions)
+  enableKeptDecoders(versions)
 }
 
 /** Loads a compression type. If a package is missing, rejects with a message that names it. May be called often. */
@@ -67,6 +67,11 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
   // The last four bytes are the size of the decompressed data. Trust them only up to the highest possible ratio.
   const hint =
     source.length < 18 ? 0 : new DataView(source.buffer, source.byteOffset + source.length - 4).getUint32(0, true)
+  if (hint > 0 && hint <= bytesMax && hint < scratchBytesMax && hasKeptDecoder('gzip')) {
+    const target = takeScratch(hint + 1)
+    const length = inflateKept('gzip', source, target, hint + 1)
+    if (length >= 0) return target.subarray(0, length)
+  }
   const chunkSize = Math.max(64, Math.min(hint + 1, source.length * 1032, bytesMax, scratchBytesMax))
   try {
     const plain = gunzipSync(source, { maxOutputLength: Math.max(1, bytesMax), chunkSize })

@@ -2,13 +2,13 @@ import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
 import { InvalidRecordError } from './error.js'
 import { tooLarge } from './inflate-limit.js'
+import { hasKeptDecoder, inflateKept } from './kept-decoders.js'
 import { isScratch, takeScratch } from './scratch.js'
 import { webAssembly } from './wasm.js'
-import { hasNativeZstd, inflateFrameNatively } from './zstd-native.js'
 
 /*
  * Zstandard with node:zlib if Node.js has it (22.15 and later), or with @bokuweb/zstd-wasm. Decompression uses the
- * first of these that is available: a native decoder that is kept (zstd-native.ts), the package, and
+ * first of these that is available: a native decoder that is kept (kept-decoders.ts), the package, and
  * `zstdDecompressSync`. A frame that the kept decoder refuses goes to the next one, which defines the error. Native
  * code, like Kafka's, overlooks some damage in Huffman-coded literals that the package refuses.
  *
@@ -233,7 +233,7 @@ function walkFrame(source: Uint8Array, start: number): Frame {
  * window therefore gets a larger one, unless that would also raise the size limit of its blocks.
  */
 function inflateWithKeptDecoder(bytes: Uint8Array, { bound, windowBytes }: Frame): Uint8Array | null {
-  if (!hasNativeZstd()) return null
+  if (!hasKeptDecoder('zstd')) return null
   if (windowBytes !== null && Math.max(windowBytes, bound) > keptWindowBytesMax) return null
   if (windowBytes !== null && bound > windowBytes) {
     if (windowBytes < blockBytesMax) return null
@@ -241,7 +241,7 @@ function inflateWithKeptDecoder(bytes: Uint8Array, { bound, windowBytes }: Frame
     bytes[windowCodeAt] = (Math.log2(keptWindowBytesMax) - 10) << 3
   }
   const target = takeScratch(bound + 1)
-  const length = inflateFrameNatively(bytes, target, bound + 1)
+  const length = inflateKept('zstd', bytes, target, bound + 1)
   return length < 0 ? null : target.subarray(0, length)
 }
 
@@ -299,7 +299,8 @@ export function zstdInflatedBytesMax(source: Uint8Array): number {
  * MESSAGE_TOO_LARGE above `bytesMax`.
  */
 export function zstdInflate(source: Uint8Array, bytesMax: number): Uint8Array {
-  if (!hasNativeZstd() && !isZstdLoaded()) throw new InvalidRecordError('UNSUPPORTED_COMPRESSION_TYPE', missingZstd)
+  if (!hasKeptDecoder('zstd') && !isZstdLoaded())
+    throw new InvalidRecordError('UNSUPPORTED_COMPRESSION_TYPE', missingZstd)
   const parts: Uint8Array[] = []
   let length = 0
   for (let at = 0; at < source.length; ) {

@@ -13,7 +13,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { decompressInPieces } from '#protocol/records/pieces.js'
 import { SeededRandom } from './random.js'
 
-export type SampleType = 'lz4' | 'snappy' | 'zstd'
+export type SampleType = 'gzip' | 'lz4' | 'snappy' | 'zstd'
 
 export interface Sample {
   readonly bytes: Buffer
@@ -101,6 +101,11 @@ const zstdFrame: Writer = (random, plain) => compress('zstd', plain, random.pick
 const zstdStream: Writer = (random, plain) => withWindow(zstdFrame(random, plain), random.pick([10, 17, 21, 21, 27]))
 
 const writers: Readonly<Record<SampleType, readonly Writer[]>> = {
+  gzip: [
+    (random, plain) => compress('gzip', plain, random.pick([1, 6, 9])),
+    (_, plain) => Buffer.concat([compress('gzip', plain.subarray(0, 9)), compress('gzip', plain)]),
+    (random, plain) => Buffer.concat([compress('gzip', plain), Buffer.from([random.below(2), 0xff, 0xff, 0, 0])]),
+  ],
   lz4: [(_, plain) => compress('lz4', plain), (_, plain) => compressFrameSync(plain), randomLz4],
   snappy: [(_, plain) => compress('snappy', plain), (_, plain) => compressSync(plain), randomSnappy],
   zstd: [

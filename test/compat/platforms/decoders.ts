@@ -4,7 +4,7 @@ import { runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 
-const TESTS = ['zstd-native', 'compression'].map(name => `dist/test/protocol/records/${name}.test.js`)
+const TESTS = ['kept-decoders', 'compression'].map(name => `dist/test/protocol/records/${name}.test.js`)
 
 function checkOf(version: string): ProjectCheck {
   return {
@@ -18,7 +18,7 @@ function checkOf(version: string): ProjectCheck {
   }
 }
 
-/** The tests of decompression on each version of Node.js whose native zstd decoder Ottla keeps (zstd-native.ts). */
+/** The tests of decompression on the later versions of Node.js whose native decoders Ottla keeps (kept-decoders.ts). */
 export const decoders: Runtime = {
   name: 'decoders',
   install: async () => ({ checks: versions.nodesWithZstd.map(checkOf) }),

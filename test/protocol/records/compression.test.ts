@@ -15,12 +15,12 @@ import {
   loadCompression,
 } from '#protocol/records/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { enableNativeZstd } from '#protocol/records/zstd-native.js'
+import { enableKeptDecoders } from '#protocol/records/kept-decoders.js'
 import { heapTest, liveMemory } from '../../support/heap.js'
 import { SeededRandom } from '../../support/random.js'
 
 await loadCompression('zstd')
-enableNativeZstd(process.versions)
+enableKeptDecoders(process.versions)
 
 const codecs = compressionTypes.filter(type => type !== 'none')
 const generous = 16 * 1024 * 1024

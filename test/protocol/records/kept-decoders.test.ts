@@ -1,16 +1,23 @@
-// Node.js 20 has no native decoder. `npm run compat -- platforms --only decoders` runs this file on later versions.
+// Node.js 20 has no zstd. `npm run compat -- platforms --only decoders` runs this file on later versions.
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
 import * as zlib from 'node:zlib'
-import { compress, decompress, loadCompression } from '#protocol/records/compression.js'
+import { compress, decompress, decompressTransient, loadCompression } from '#protocol/records/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { enableNativeZstd, hasNativeZstd, inflateFrameNatively } from '#protocol/records/zstd-native.js'
-import { compressedSamples, mixedBytes, withWindow, writtenByKafka } from '../../support/compressed-samples.js'
+import { enableKeptDecoders, hasKeptDecoder, inflateKept } from '#protocol/records/kept-decoders.js'
+import { isScratch } from '#protocol/records/scratch.js'
+import {
+  compressedSamples,
+  mixedBytes,
+  outcomesOf,
+  withWindow,
+  writtenByKafka,
+} from '../../support/compressed-samples.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 
 await loadCompression('zstd')
-enableNativeZstd(process.versions)
+enableKeptDecoders(process.versions)
 
 /** Set SAMPLES for a longer search. */
 const SAMPLES = Number(process.env.SAMPLES ?? 2000)
@@ -30,17 +37,17 @@ function inflateByPackage(frames: Buffer, bytesMax: number): Buffer | null {
   }
 }
 
-test('the native decoder is used on the tested versions of Node.js, also after a frame that it refused', () => {
-  assert.equal(hasNativeZstd(), /^v(22\.(1[5-9]|[2-9]\d)|24|26)\./.test(process.version))
-  if (!hasNativeZstd()) return
+test('the decoder of zstd is used on the tested versions of Node.js, also after a frame that it refused', () => {
+  assert.equal(hasKeptDecoder('zstd'), /^v(22\.(1[5-9]|[2-9]\d)|24|26)\./.test(process.version))
+  if (!hasKeptDecoder('zstd')) return
   const target = Buffer.alloc(generous)
   for (const frame of writtenByKafka('zstd').slice(0, 40)) {
     const plain = inflateByPackage(frame, generous)!
     for (let round = 0; round < 2; round++) {
-      assert.ok(target.subarray(0, inflateFrameNatively(frame, target, plain.length + 1)).equals(plain))
+      assert.ok(target.subarray(0, inflateKept('zstd', frame, target, plain.length + 1)).equals(plain))
     }
-    assert.equal(inflateFrameNatively(frame, target, plain.length - 1), -1)
-    assert.equal(inflateFrameNatively(frame.subarray(1), target, generous), -1)
+    assert.equal(inflateKept('zstd', frame, target, plain.length - 1), -1)
+    assert.equal(inflateKept('zstd', frame.subarray(1), target, generous), -1)
   }
 })
 
@@ -56,15 +63,32 @@ function resultOf(bytes: Buffer, bytesMax: number): Buffer | InvalidRecordError 
   }
 }
 
-test('Bun, Deno and untested versions of Node.js do not get the native decoder', t => {
-  t.after(() => enableNativeZstd(process.versions))
+test('Bun, Deno and untested versions of Node.js do not get the kept decoders', t => {
+  t.after(() => enableKeptDecoders(process.versions))
   for (const versions of [{ node: '24.3.0', bun: '1.5.0' }, { node: '24.2.0', deno: '2.9.6' }, { node: '99.0.0' }]) {
-    enableNativeZstd(versions)
-    assert.equal(hasNativeZstd(), false)
+    enableKeptDecoders(versions)
+    assert.deepEqual([hasKeptDecoder('gzip'), hasKeptDecoder('zstd')], [false, false])
   }
 })
 
-test('results are those of the package; only what node:zlib accepts is accepted besides', t => {
+test('gzip gives the same results and errors with and without its kept decoder', t => {
+  const seed = testSeed()
+  t.diagnostic(`SEED=${seed}`)
+  enableKeptDecoders({})
+  const expected = outcomesOf('gzip', seed, SAMPLES / 2)
+  enableKeptDecoders(process.versions)
+  assert.deepEqual(outcomesOf('gzip', seed, SAMPLES / 2), expected)
+})
+
+test('gzip is decompressed into the reused memory, batch after batch', () => {
+  for (const text of ['one', 'two', 'three']) {
+    const plain = decompressTransient('gzip', compress('gzip', Buffer.from(text)), generous)
+    assert.equal(Buffer.from(plain).toString(), text)
+    assert.equal(isScratch(plain), /^v2[0246]\./.test(process.version))
+  }
+})
+
+test('zstd gives the results of the package; only what node:zlib accepts is accepted besides', t => {
   const seed = testSeed()
   t.diagnostic(`SEED=${seed}`)
   const { zstdDecompressSync } = zlib as { zstdDecompressSync?: (bytes: Buffer) => Buffer }
@@ -79,7 +103,7 @@ test('results are those of the package; only what node:zlib accepts is accepted 
       assert.ok(result.equals(expected), name)
       accepted++
     } else {
-      assert.ok(hasNativeZstd(), name)
+      assert.ok(hasKeptDecoder('zstd'), name)
       // Some versions stop after the first frame.
       const first = zstdDecompressSync!(bytes)
       assert.ok(result.subarray(0, first.length).equals(first), name)

@@ -1,0 +1,66 @@
+import * as zlib from 'node:zlib'
+
+/*
+ * Decompresses gzip and zstd with native decoders of node:zlib that are kept, into memory of the caller.
+ *
+ * `gunzipSync` and `zstdDecompressSync` allocate a decoder, its window and the result for each call, which can take as
+ * long as decompressing a batch. No public function avoids that, so this module calls the handle inside a stream, as
+ * those functions do. A handle that is called with the wrong arguments ends the process, so only the tested major
+ * versions of Node.js get here, and neither Bun nor Deno.
+ */
+const testedMajorVersions = [20, 22, 24, 26]
+
+type KeptType = 'gzip' | 'zstd'
+type Write = (flush: number, from: Uint8Array, at: number, bytes: number, ...to: [Uint8Array, number, number]) => void
+
+interface Stream {
+  readonly _handle: { readonly writeSync: Write }
+  /** After a write: the room that is left in the output, and the bytes that are left in the input. */
+  readonly _writeState: Uint32Array
+  /** An error of the decoder destroys the stream. */
+  readonly destroyed: boolean
+  on(event: 'error', listener: () => void): void
+  reset(): void
+  destroy(): void
+}
+
+const { createGunzip, createZstdDecompress } = zlib as unknown as Record<string, (() => Stream) | undefined>
+const creators = { gzip: createGunzip, zstd: createZstdDecompress }
+/** Z_FINISH makes incomplete gzip data an error. The caller knows that a frame of zstd is complete. */
+const flushes = { gzip: zlib.constants.Z_FINISH, zstd: 0 }
+const streams: Record<KeptType, Stream | null> = { gzip: null, zstd: null }
+let isEnabled = false
+
+/** The content of `process.versions`. */
+export type RuntimeVersions = Readonly<Record<string, string | undefined>>
+
+/** Enables the decoders if this runtime is a tested one. Nothing is allocated before their first use. */
+export function enableKeptDecoders({ node = '', bun, deno }: RuntimeVersions): void {
+  isEnabled = bun === undefined && deno === undefined && testedMajorVersions.includes(Number.parseInt(node, 10))
+}
+
+/** Whether `inflateKept` may be called for this type. */
+export function hasKeptDecoder(type: KeptType): boolean {
+  return isEnabled && creators[type] !== undefined
+}
+
+/**
+ * Decompresses gzip data, or one complete frame of zstd, to `target[0, room)` and returns the decompressed length.
+ * Returns -1 if the data is invalid, is followed by other bytes, or leaves no byte of the room unused.
+ */
+export function inflateKept(type: KeptType, source: Uint8Array, target: Uint8Array, room: number): number {
+  let stream = streams[type]
+  if (stream === null) {
+    stream = streams[type] = creators[type]!()
+    stream.on('error', () => {})
+  }
+  // The decoder of zstd resets itself after a frame, and `reset` would allocate it anew.
+  if (type === 'gzip') stream.reset()
+  stream._handle.writeSync(flushes[type], source, 0, source.length, target, 0, room)
+  const roomLeft = stream._writeState[0]!
+  if (!stream.destroyed && roomLeft > 0 && stream._writeState[1] === 0) return room - roomLeft
+  // The decoder has stopped inside the data, so it cannot begin other data.
+  stream.destroy()
+  streams[type] = null
+  return -1
+}
