@@ -145,11 +145,11 @@ test('a batch is checked again if the options of its topic change during its job
   broker.createTopic('t', 1, { config: { compressionType: 'gzip' } })
   client.send(Produce, 9, produceRequest(batchOf(['x'.repeat(500_000)])))
   assert.equal(client.receiveFrame(), null)
-  broker.setConfig('t', { compressionType: 'zstd' })
+  broker.setConfig('t', { compressionType: 'producer' })
   await clock.settle()
   assert.equal(client.receive(Produce, 9).responses[0]!.partitionResponses[0]!.errorCode, ErrorCode.NONE)
   const { buffer } = broker.replicas.partitionOf('t', 0).log.read(0, MIB, 1, true)!
-  assert.equal(describeBatch(buffer, 0).compressionType, 'zstd')
+  assert.equal(describeBatch(buffer, 0).compressionType, 'none')
 })
 
 test('a started node hands the check of a large batch, and a search in it, to a worker thread', async t => {
