@@ -23,6 +23,11 @@ export class HeldSlice {
     return this.#segment === null
   }
 
+  /** The held bytes, which are valid until the next `fill`; null if there are none. */
+  get bytes(): Buffer | null {
+    return this.#segment === null ? null : this.#buffer!.subarray(0, this.#length)
+  }
+
   clear(): void {
     this.#segment = null
   }

@@ -336,6 +336,11 @@ export class PartitionLog {
     return Math.min(highWatermark, Math.max(unstable, this.state.logStartOffset))
   }
 
+  /** Lets the next `locate` of a batch do without reads. A batch must begin at the location, which has these bytes. */
+  rememberBatch({ segment, position }: ReadLocation, bytes: Buffer): void {
+    this.#reader.rememberBatch(segment!, position, bytes)
+  }
+
   /** An offset behind the located slice. It may be somewhat larger than necessary, because the index is sparse. */
   offsetBehind(location: ReadLocation): number {
     return this.#reader.offsetBehind(location)

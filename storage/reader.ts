@@ -1,3 +1,4 @@
+import { baseOffsetAt, completeSizeAt, headerBytesMax, lastOffsetAt } from './any-batch.js'
 import type { Appender } from './appender.js'
 import { ColdRead } from './cold-read.js'
 import { isMissing } from './disk-error.js'
@@ -11,11 +12,19 @@ export function readLocation(): ReadLocation {
   return { segment: null, position: 0, length: 0, firstBatchOffset: 0, isRecent: false }
 }
 
+interface KnownBatch extends Readonly<FoundBatch> {
+  readonly segment: Segment
+  readonly truncations: number
+  readonly lastOffset: number
+}
+
 /** Finds and reads slices of a log. */
 export class Reader {
   readonly #state: LogState
   readonly #appender: Appender
   readonly #found: FoundBatch = { position: 0, size: 0, baseOffset: 0 }
+  /** The batch that a reader will probably ask for next. */
+  #known: KnownBatch | null = null
 
   constructor(state: LogState, appender: Appender) {
     this.#state = state
@@ -77,6 +86,15 @@ export class Reader {
     return true
   }
 
+  /** See PartitionLog.rememberBatch. */
+  rememberBatch(segment: Segment, position: number, bytes: Buffer): void {
+    const size = bytes.length < headerBytesMax ? 0 : completeSizeAt(bytes, 0, segment.size - position)
+    if (size === 0) return
+    const { truncations } = segment
+    const baseOffset = baseOffsetAt(bytes, 0)
+    this.#known = { segment, truncations, position, size, baseOffset, lastOffset: lastOffsetAt(bytes, 0) }
+  }
+
   /** Finds the first batch whose last offset is at least `offset`. */
   #find(segment: Segment, offset: number, into: FoundBatch): boolean {
     if (segment === this.#state.active) {
@@ -89,7 +107,13 @@ export class Reader {
         return true
       }
     }
-    return segment.find(offset, into)
+    const known = this.#known
+    if (known?.segment !== segment || known.truncations !== segment.truncations) return segment.find(offset, into)
+    if (offset < known.baseOffset || offset > known.lastOffset) return segment.find(offset, into)
+    into.position = known.position
+    into.size = known.size
+    into.baseOffset = known.baseOffset
+    return true
   }
 
   /** The position in the segment where the batches below `limit` end. Overwrites `#found`. */

@@ -192,3 +192,28 @@ test('an index that is wrong is made anew when it is used', async () => {
   assert.equal(String(records(now.log, 150)[0]?.value), 'value 150')
   assert.equal(records(now.log).length, 300)
 })
+
+test('a remembered batch is located without reading the file, until the segment is truncated', async () => {
+  let now = rig()
+  for (let index = 0; index < 3; index++) put(now.log, ['a', 'b'])
+  now = await restarted(now)
+  const { log } = now
+  const [known, location] = [readLocation(), readLocation()]
+  log.locate(2, 1000, 6, true, known)
+  log.rememberBatch(known, log.read(2, 1000, 6, true)!.buffer)
+  const { file } = log.state.active
+  const { readInto } = file
+  file.readInto = () => assert.fail('the file was read')
+  log.locate(3, 1000, 6, true, location)
+  assert.deepEqual(location, known)
+  file.readInto = readInto
+  assert.deepEqual(
+    [1, 4].map(offset => log.read(offset, 1000, 6, true)!.firstBatchOffset),
+    [0, 4],
+  )
+  log.truncateTo(0)
+  put(log, ['a', 'b', 'c', 'd'])
+  // The log finds its latest batches in memory, so the first one must not be among them.
+  for (let index = 0; index < 20; index++) put(log, ['e'])
+  assert.equal(log.read(3, 1000, 6, true)!.firstBatchOffset, 0)
+})

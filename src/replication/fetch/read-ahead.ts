@@ -25,7 +25,7 @@ export class ReadAhead {
   readonly #onUnexpected: (error: unknown) => void
   readonly #held = new HeldSlice(AHEAD_BYTES_MAX)
   /** The records to read after the response is sent. */
-  #wanted: { readonly log: PartitionLog; readonly location: ReadLocation } | null = null
+  #wanted: { readonly log: PartitionLog; readonly location: ReadLocation; readonly truncations: number } | null = null
   #vain = 0
   #pause = 0
 
@@ -54,11 +54,12 @@ export class ReadAhead {
     }
     if (this.#wanted === null) this.#clock.soon(this.#read)
     const position = location.position + wholeBytes(buffer, at, at + location.length)
-    this.#wanted = { log, location: { ...location, position, firstBatchOffset: -1 } }
+    const { truncations } = location.segment!
+    this.#wanted = { log, location: { ...location, position, firstBatchOffset: -1 }, truncations }
   }
 
   readonly #read = (): void => {
-    const { log, location } = this.#wanted!
+    const { log, location, truncations } = this.#wanted!
     this.#wanted = null
     if (!this.#held.isEmpty && ++this.#vain === VAIN_MAX) {
       this.#vain = 0
@@ -68,6 +69,9 @@ export class ReadAhead {
     }
     try {
       log.io.withoutWaiting(() => this.#held.fill(log, location))
+      const { bytes } = this.#held
+      // After a truncation, the position may be in the middle of a batch.
+      if (bytes !== null && location.segment!.truncations === truncations) log.rememberBatch(location, bytes)
     } catch (error) {
       // No consumer is waiting for these records. The next fetch loads them, or gets the error.
       if (!(error instanceof LogError || error instanceof ColdRead)) this.#onUnexpected(error)
