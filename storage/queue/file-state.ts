@@ -15,6 +15,8 @@ interface Piece {
 
 /** One system call writes at most this many pieces. */
 const piecesMax = 512
+/** The most that the event loop writes to empty a lane. */
+const catchUpBytesMax = 4 * 1024 * 1024
 
 /**
  * A file of a queued directory, as its callers see it. All handles of the file share this.
@@ -175,16 +177,21 @@ export class FileState {
   async #write(pieces: readonly Piece[]): Promise<void> {
     const { threads, now } = this.#context
     if (this.#append?.pieces === pieces) this.#append = null
-    await this.stored.use(file => {
+    await this.stored.use(async file => {
       // Nothing may be written behind a gap, or behind bytes that this process does not know.
       if (file.size !== pieces[0]!.position) {
         const text = `EIO: the file has ${file.size} bytes instead of ${pieces[0]!.position}, '${file.path}'`
         throw Object.assign(new Error(text), { code: 'EIO' })
       }
-      return threads.append(
-        file,
-        pieces.map(({ bytes }) => bytes),
-      )
+      const chunks = pieces.map(({ bytes }) => bytes)
+      // Under steady load, new appends would arrive during each write on a thread, and the lane would never be empty
+      // again. So a fast directory catches up on the event loop, after which appends are inline.
+      const last = pieces[pieces.length - 1]!
+      const isSmall = last.position + last.bytes.length - file.size <= catchUpBytesMax
+      if (!this.#context.isFast || !isSmall || this.#lane.length > 1) return threads.append(file, chunks)
+      const startedAt = now()
+      file.append(chunks)
+      this.#context.onInlineAppend(startedAt, now())
     })
     const kept = pieces.filter(({ length }) => length > 0)
     this.#pieces.splice(0, kept.length)

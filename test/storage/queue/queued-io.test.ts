@@ -57,6 +57,20 @@ test('the adaptive mode appends inline only while the directory is fast and the 
   assert.deepEqual([stored('a'), a.reserveInline!()], ['12', true])
 })
 
+test('under steady load, a directory that is fast again returns to inline appends', async () => {
+  const { io, threads, a, stored } = await stalled('adaptive')
+  io.isSlow = true
+  a.append([bytes('1')])
+  await threads.step(() => {
+    // The next append arrives while the first one is on its thread.
+    io.isSlow = false
+    assert.equal(a.reserveInline!(), false)
+    a.append([bytes('2')])
+    return 0
+  })
+  assert.deepEqual([stored('a'), threads.waiting.length, a.reserveInline!()], ['12', 0, true])
+})
+
 test('an inline append that takes long marks the directory as slow', async () => {
   const { io, disk, time, a } = await stalled('adaptive')
   const { writeNode } = disk
