@@ -42,8 +42,8 @@ const ACKS_LEADER = 1
 const ACKS_ALL = -1
 
 /**
- * Reading the clock would slow down small, uncompressed batches. They ask the budget only from this size on, and at
- * every so many partitions of a request.
+ * Reading the clock would slow down small, uncompressed batches. They ask the budget only from this size on, or in a
+ * request with so many partitions. Each of those may roll its log, which takes far longer than the append.
  */
 const METERED_BYTES_MIN = 32_768
 const METERED_PARTITIONS = 256
@@ -521,14 +521,14 @@ export class ProduceHandler {
 
   /** What the batch needs before its records are validated. Throws InvalidRecordError. */
   #needOf(raw: RawRequest, i: number, partition: Partition): Need | null {
-    const { recordsAt, recordsBytes } = this.#request
+    const { recordsAt, recordsBytes, partitionCount } = this.#request
     const checksSchemas = this.#needsSchemaCheck(i, partition)
     const isMetered =
       checksSchemas ||
       batch.compressionCode(raw.buffer, recordsAt[i]!) !== 0 ||
       partition.policy.compression !== 'producer' ||
       recordsBytes[i]! >= METERED_BYTES_MIN ||
-      i % METERED_PARTITIONS === METERED_PARTITIONS - 1
+      partitionCount >= METERED_PARTITIONS
     if (isMetered && !this.#options.work.admit()) return 'time'
     if (!checksSchemas) return null
     return this.#options.schemaCheck().acceptsAtOnce(this.#schemaCheckedBatch(raw, i, partition)) ? null : 'schemas'

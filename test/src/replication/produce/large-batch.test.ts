@@ -178,3 +178,16 @@ test('a started node hands the check of a large batch, and a search in it, to a 
   const outcomes = attempt.mock.calls.map(async call => `${call.arguments[0]!.kind} ${(await call.result)!.is}`)
   assert.deepEqual(await Promise.all(outcomes), ['check done', 'find done', 'find done'])
 })
+
+test('a request with hundreds of small batches asks the budget from its first one on', async () => {
+  const clock = workingClock()
+  const { broker, client } = await replicaSetting({ clock })
+  broker.createTopic('t', 1)
+  await clock.settle()
+  const { log } = broker.replicas.partitionOf('t', 0)
+  const partitionData = Array.from({ length: 300 }, () => ({ index: 0, records: batchOf(['a']) }))
+  client.send(Produce, 9, { ...produceRequest(null), topicData: [{ name: 't', partitionData }] })
+  assert.ok(log.logEndOffset > 0 && log.logEndOffset < 20, `${log.logEndOffset} batches in the first turn`)
+  await clock.settle()
+  assert.equal(client.receive(Produce, 9).responses[0]!.partitionResponses.at(-1)!.baseOffset, 299)
+})
