@@ -141,11 +141,11 @@ export class Snapshotter {
         }
       }
       await writer.finish()
-      if (!log.isWritten) await log.whenWritten()
       snapshots.add(id, writer.sizeInBytes, content.lastContainedLogTimestamp)
       // A snapshot from the leader was installed in the meantime, and the log starts after it. Drop this older one.
       const isLate = id.endOffset < log.logStartOffset
       if (isLate) snapshots.removeDeleted(snapshots.forgetBefore(snapshots.latest!))
+      if (!log.isWritten) await log.whenWritten()
       const tookMs = Math.round(clock.now() - began)
       const what = isLate
         ? 'dropped a metadata snapshot, because the leader sent a newer one'
