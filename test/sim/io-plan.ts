@@ -18,6 +18,8 @@ export interface IoPlan {
   readonly nodes: readonly NodeIoPlan[]
   /** Additional faults, with weights. */
   readonly faults: ReadonlyMap<string, number>
+  /** `log.segment.delete.delay.ms`. With the default of a minute, few runs would remove a file. */
+  readonly deleteDelayMs: number
   /** Whether the run ends with a stall in the otherwise healthy cluster. */
   readonly hasDrill: boolean
 }
@@ -49,5 +51,6 @@ export function drawIo(seed: number, nodes: number, choice: IoChoice, hasDrill: 
     const drawn = random.pick(MODES)
     return { mode: choice === 'mixed' ? drawn : choice, tellsCached: random.below(3) > 0 }
   }
-  return { faults, hasDrill: hasDrill ?? isDrillDrawn, nodes: Array.from({ length: nodes }, drawNode) }
+  const plans = Array.from({ length: nodes }, drawNode)
+  return { faults, hasDrill: hasDrill ?? isDrillDrawn, nodes: plans, deleteDelayMs: random.pick([0, 1000, 60_000]) }
 }

@@ -217,12 +217,14 @@ class MachineFile implements File {
   readonly #disk: MachineDisk
   readonly #inner: File
   readonly #inode: object
+  readonly #evictions: number
   #isClosed = false
 
   constructor(disk: MachineDisk, file: File, inode: object) {
     this.#disk = disk
     this.#inner = file
     this.#inode = inode
+    this.#evictions = disk.machine.cache.evictions
   }
 
   get path(): string {
@@ -231,6 +233,11 @@ class MachineFile implements File {
 
   get size(): number {
     return this.#inner.size
+  }
+
+  /** Every other time that the page cache is dropped, the descriptors are closed too. */
+  get isEvicted(): boolean {
+    return this.#disk.machine.cache.evictions >> 1 !== this.#evictions >> 1
   }
 
   /** Operations that a thread began before the file was closed still end. */

@@ -17,7 +17,7 @@ import { type RunResult, runSeed } from './run.js'
 
 const { values: options } = parseArgs({
   options: {
-    seed: { type: 'string', default: '1' },
+    seed: { type: 'string' },
     runs: { type: 'string' },
     nodes: { type: 'string' },
     twice: { type: 'boolean', default: false },
@@ -82,7 +82,7 @@ const directories = options.dirs === undefined ? null : Number(options.dirs)
 const transactions = options.transactions === undefined ? null : options.transactions === 'yes'
 const duration = options['fault-ms'] === undefined ? {} : { safetyMs: Number(options['fault-ms']) }
 const drawn = Array.from({ length: Number(options.runs ?? 1) }, (_, i) => ({
-  seed: Number(options.seed) + i,
+  seed: Number(options.seed ?? 1) + i,
   nodes,
   faults,
   directories,

@@ -13,6 +13,8 @@ import type { IoChoice } from './io-plan.js'
 
 export interface Mutant {
   readonly name: string
+  /** The first seed to try, by default 1. It only saves time: if the code changes, a later seed finds the bug. */
+  readonly seed?: number
   /** Path below dist. */
   readonly file: string
   readonly find: string
@@ -66,6 +68,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ignores diverging epochs in a fetch',
+    seed: 4,
     file: 'src/replication/fetch/fetch-reading.js',
     find: 'if (end.epoch < asked.lastFetchedEpoch || end.endOffset < asked.fetchOffset) {',
     put: 'if (false) {',
@@ -81,6 +84,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'applies metadata from before its registration',
+    seed: 13,
     file: 'src/broker/registered-gate.js',
     find: 'if (isOpen)',
     put: 'if (true)',
@@ -105,6 +109,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'votes twice in an epoch',
+    seed: 5,
     file: 'src/raft/election.js',
     find: 'if (role.voted !== null) {',
     put: 'if (false) {',
@@ -129,6 +134,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'acknowledges unsynced records despite flush.messages',
+    seed: 6,
     file: 'src/replication/sync-progress.js',
     find: 'return this.#requiredEnd <= this.#syncedEnd || endOffset <= this.#syncedEnd;',
     put: 'return true;',
@@ -137,6 +143,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'counts unsynced records of a killed process despite flush.messages',
+    seed: 4,
     file: 'src/replication/partition.js',
     find: 'if (!this.log.needsSync)',
     put: 'if (true)',
@@ -145,6 +152,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'appends retried batches of an idempotent producer',
+    seed: 4,
     file: 'storage/producer-state.js',
     find: 'if (slot < 0)',
     put: 'if (true)',
@@ -169,6 +177,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'responds to an offset commit before it is replicated',
+    seed: 8,
     file: 'src/coordinator/shard.js',
     find: 'if (this.#nextOffset <= this.#committedOffset) {',
     put: 'if (true) {',
@@ -177,6 +186,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'writes transaction markers before the decision is replicated',
+    seed: 3,
     file: 'src/coordinator/shard.js',
     find: 'if (this.#nextOffset <= this.#committedOffset) {',
     put: "if (this.#kind.topic === '__transaction_state' || this.#nextOffset <= this.#committedOffset) {",
@@ -201,6 +211,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'accepts transaction markers of an earlier coordinator',
+    seed: 3,
     file: 'storage/producer-state.js',
     find: 'if (coordinatorEpoch >= entry.coordinatorEpoch)',
     put: 'if (true)',
@@ -225,6 +236,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'does not verify transactions',
+    seed: 2,
     file: 'src/broker/replication-config.js',
     find: "return this.#config().get('transaction.partition.verification.enable');",
     put: 'return false;',
@@ -233,6 +245,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'completes transactions before their markers are written',
+    seed: 3,
     file: 'src/coordinator/transaction/transaction-finisher.js',
     find: '(await this.#parts.markers.send(order))',
     put: '(this.#parts.markers.send(order), true)',
@@ -249,6 +262,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'does not fence the producer of a timed-out transaction',
+    seed: 2,
     file: 'src/coordinator/transaction/transaction-machine.js',
     find: 'const next = fenced(metadata, ',
     put: 'const next = ((...all) => ({ ...fenced(...all), producerEpoch: metadata.producerEpoch }))(metadata, ',
@@ -278,7 +292,7 @@ export const MUTANTS: readonly Mutant[] = [
 const RUNS = '60'
 
 /** Tries the mutants one by one. Returns the names of those that were not found. */
-export function runMutants(only: string | undefined, seed: string, runs: string | undefined): string[] {
+export function runMutants(only: string | undefined, seed: string | undefined, runs: string | undefined): string[] {
   const survivors: string[] = []
   const folder = mkdtempSync(join(tmpdir(), 'sim-mutant-'))
   try {
@@ -288,7 +302,7 @@ export function runMutants(only: string | undefined, seed: string, runs: string 
     for (const file of SILENCED) silence(join(folder, 'dist', file))
     for (const mutant of MUTANTS) {
       if (only !== undefined && !mutant.name.includes(only)) continue
-      const found = tryOne(folder, mutant, seed, runs ?? RUNS)
+      const found = tryOne(folder, mutant, seed ?? String(mutant.seed ?? 1), runs ?? RUNS)
       console.log(`${found === null ? 'NOT FOUND' : 'found    '}  ${mutant.name}${found === null ? '' : `: ${found}`}`)
       if (found === null) survivors.push(mutant.name)
     }

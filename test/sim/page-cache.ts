@@ -26,6 +26,10 @@ export class SimPageCache {
     this.#scheduler = scheduler
   }
 
+  get evictions(): number {
+    return this.#evictions
+  }
+
   /** Drops everything, except what was written in the last `keptMs`. */
   evict(keptMs: Millis): void {
     this.#evictions++

@@ -105,7 +105,9 @@ export function drawPlan(seed: number, wanted: Wanted): Plan {
   const cluster = drawCluster(seed, wanted)
   const io = drawIo(seed, cluster.nodes, wanted.io, wanted.drill)
   const faults = io === null || wanted.faults !== null ? cluster.faults : new Map([...cluster.faults, ...io.faults])
-  const plan = { ...cluster, io, faults }
+  const options = new Map(cluster.options)
+  if (io !== null) options.set('log.segment.delete.delay.ms', String(io.deleteDelayMs))
+  const plan = { ...cluster, io, faults, options }
   const groups = drawGroups(seed, plan.nodes, wanted.groups)
   return groups === null ? plan : withGroups(plan, groups)
 }
