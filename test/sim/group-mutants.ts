@@ -95,6 +95,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'share group: prunes state that is still needed',
+    seed: 12,
     file: 'src/coordinator/share/stored-states.js',
     find: 'offset = before?.offset ?? offset;',
     put: 'this.#byKey.delete(id);',
