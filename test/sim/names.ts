@@ -41,7 +41,6 @@ export function withLookups(world: World, process: SimProcess, clock: Clock, net
         reject(new Error(`cannot connect to ${host}:${port}: ${why}`))
       }
       const timers = [clock.at(deadline, () => abort(`no response within ${timeoutMs} ms`))]
-      if (found.has(host)) timers.push(clock.at(clock.now() + KNOWN_NAME_MS, () => fail(`waits for the name ${host}`)))
       const onFound = async (): Promise<void> => {
         if (isWaiting) await network.connect({ ...options, timeoutMs: deadline - clock.now() }).then(resolve, reject)
         isWaiting = false
@@ -52,6 +51,8 @@ export function withLookups(world: World, process: SimProcess, clock: Clock, net
           for (const timer of timers) timer.cancel()
         })
         .then(onFound, error => abort(error.message))
+      // After a pause, timers fire in the order of their creation, so this one must be set last.
+      if (found.has(host)) timers.push(clock.at(clock.now() + KNOWN_NAME_MS, () => fail(`waits for the name ${host}`)))
     })
   return { ...network, connect }
 }
