@@ -7,10 +7,10 @@ import { CompiledScripts } from './cli/compiled-scripts.js'
 const UNFINISHED = 13
 
 /**
- * The threads of the pool of Node.js for a node: enough for the queues of two stalled log directories, beside name
- * lookups, crypto and zlib.
+ * The threads of the pool of Node.js for a node: enough for a busy log directory beside name lookups, crypto and zlib.
+ * Each further thread would delay the start, and workers take over when a stalled directory holds the pool.
  */
-const POOL_THREADS = '64'
+const POOL_THREADS = '16'
 const NODE_COMMANDS = ['start', 'docker-start']
 
 /** A function, because the bundled command is CommonJS: the loader of ES modules takes 6 ms of a start. */

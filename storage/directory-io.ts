@@ -12,6 +12,13 @@ export type IoMode = 'inline' | 'adaptive' | 'queued'
 /** The kinds of operations that run off the event loop. Each has its own threads, so none waits for another kind. */
 export type IoKind = 'write' | 'read' | 'sync' | 'probe'
 
+/** Lends buffers for queued bytes. New ones would cost more than the write, because the system maps them page by page. */
+export interface BufferSource {
+  /** Returns a buffer of at least `bytes`. */
+  take(bytes: number): Buffer
+  give(buffer: Buffer): void
+}
+
 /** What a directory is doing. Times are on the monotonic clock, in ms, and are Infinity if nothing waits. */
 export interface IoLoad {
   /** Operations that wait or run, of all kinds. */

@@ -1,7 +1,7 @@
 import { formatPartitionMetadata, readPartitionMetadata } from './checkpoint.js'
 import { type CleanShutdown, readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './clean-shutdown.js'
 import { DirectoryCheckpoints } from './directory-checkpoints.js'
-import { type DirectoryIo, type IoMode, inlineIo } from './directory-io.js'
+import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from './directory-io.js'
 import type { Disk, Lock } from './disk.js'
 import { makeDurableDirectory } from './durable-directory.js'
 import {
@@ -34,7 +34,12 @@ export interface LogDirectoryOptions {
   /** Records are assumed to be in the page cache until this many bytes were appended after them. Default: 1 GiB. */
   readonly recentBytesMax?: number
   /** The default mode is inline, and so is the mode on a disk without `threads`. The times are in ms. */
-  readonly io?: { readonly mode: IoMode; readonly now: () => number; readonly wallTime: () => number }
+  readonly io?: {
+    readonly mode: IoMode
+    readonly now: () => number
+    readonly wallTime: () => number
+    readonly buffers?: BufferSource
+  }
 }
 
 export interface LoadReport {

@@ -1,5 +1,5 @@
 import { takeFallbackNotes } from '#protocol/records/native-package.js'
-import type { IoMode } from '#storage/directory-io.js'
+import type { BufferSource, IoMode } from '#storage/directory-io.js'
 import { type LogDirectory, openLogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { expectOwner, readMetaProperties } from '#storage/meta-properties.js'
@@ -26,6 +26,7 @@ export interface NodeDirectories {
 export function openDirectories(
   config: BrokerConfig,
   ports: BrokerPorts,
+  buffers: BufferSource,
   onFailure: (directory: LogDirectory, error: Error) => void,
 ): NodeDirectories {
   const { node } = config
@@ -37,7 +38,7 @@ export function openDirectories(
     const onRestored = (file: string, reason: string): void =>
       ports.logger.warn({ file, reason }, 'cannot read a checkpoint file: rebuilding its content from the log')
     const { clock } = ports
-    const io = { mode, now: () => clock.now(), wallTime: () => clock.wallTime() }
+    const io = { mode, buffers, now: () => clock.now(), wallTime: () => clock.wallTime() }
     for (const path of paths) opened.push(openLogDirectory({ disk: ports.disk, path, io, onFailure, onRestored }))
     for (const note of takeFallbackNotes()) ports.logger.debug({}, note)
     for (const directory of opened) {

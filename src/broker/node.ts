@@ -95,7 +95,9 @@ export class Node {
     this.#fail = fail
     this.#budget = new MemoryBudget(ports.flightBytesMax)
     expectNoTieredLogs(config.node, ports.disk)
-    this.#directories = openDirectories(config, ports, (directory, error) => this.#onDirectoryFailure(directory, error))
+    this.#directories = openDirectories(config, ports, this.#pool, (directory, error) =>
+      this.#onDirectoryFailure(directory, error),
+    )
     this.clusterId = this.#directories.clusterId
     this.#watches = this.#makeWatches()
     this.#publisher = new MetadataPublisher(fail, { waitsToCatchUp: true })

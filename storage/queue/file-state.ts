@@ -10,11 +10,15 @@ import type { Lane, Operation } from './write-queue.js'
 interface Piece {
   readonly position: number
   readonly bytes: Buffer
+  /** The buffer that contains `bytes`, if it is borrowed. */
+  readonly borrowed: Buffer | null
   length: number
 }
 
 /** One system call writes at most this many pieces. */
 const piecesMax = 512
+/** Smaller pieces would waste most of a borrowed buffer. */
+const borrowedBytesMin = 12 * 1024
 /** The most that the event loop writes to empty a lane. */
 const catchUpBytesMax = 4 * 1024 * 1024
 
@@ -156,22 +160,35 @@ export class FileState {
   }
 
   #queueAppend(chunks: readonly Uint8Array[]): void {
-    // The caller reuses its buffers, so the queue needs a copy.
-    const bytes = Buffer.concat(chunks)
-    if (bytes.length === 0) return
-    const piece: Piece = { position: this.size, bytes, length: bytes.length }
+    const piece = this.#copyOf(chunks)
+    if (piece.length === 0) return
+    const heldBytes = (piece.borrowed ?? piece.bytes).length
     const last = this.#append
     const { queue } = this.#context
-    if (last !== null && last.pieces.length < piecesMax && queue.tryExtend(this.#lane, last, bytes.length)) {
+    if (last !== null && last.pieces.length < piecesMax && queue.tryExtend(this.#lane, last, heldBytes)) {
       last.pieces.push(piece)
     } else {
       const pieces = [piece]
       const operation = { ...this.#operation('write', () => this.#write(pieces)), pieces }
-      this.#add(operation, bytes.length)
+      this.#add(operation, heldBytes)
       this.#append = operation
     }
     this.#pieces.push(piece)
     this.stored.modifiedMs = Number.NaN
+  }
+
+  /** The caller reuses its buffers, so the queue needs a copy. */
+  #copyOf(chunks: readonly Uint8Array[]): Piece {
+    const position = this.size
+    const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
+    const borrowed = length < borrowedBytesMin ? null : (this.#context.buffers?.take(length) ?? null)
+    const bytes = borrowed?.subarray(0, length) ?? Buffer.allocUnsafe(length)
+    let at = 0
+    for (const chunk of chunks) {
+      bytes.set(chunk, at)
+      at += chunk.length
+    }
+    return { position, bytes, borrowed, length }
   }
 
   async #write(pieces: readonly Piece[]): Promise<void> {
@@ -195,6 +212,7 @@ export class FileState {
     })
     const kept = pieces.filter(({ length }) => length > 0)
     this.#pieces.splice(0, kept.length)
+    for (const { borrowed } of pieces) if (borrowed !== null) this.#context.buffers!.give(borrowed)
     const { modifiedMs } = this.stored
     for (const { length } of kept) this.stored.grow(length, now())
     // A time that was set after these appends still applies.

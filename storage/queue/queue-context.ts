@@ -1,3 +1,4 @@
+import type { BufferSource } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import type { ReadCache } from './read-cache.js'
 import type { WriteQueue } from './write-queue.js'
@@ -9,6 +10,7 @@ export interface QueueContext {
   readonly threads: DiskThreads
   readonly queue: WriteQueue
   readonly cache: ReadCache
+  readonly buffers: BufferSource | null
   /** Monotonic time, ms. */
   readonly now: () => number
   /** Time since 1970, ms. */

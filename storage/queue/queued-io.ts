@@ -1,5 +1,5 @@
 import { ColdRead } from '../cold-read.js'
-import type { DirectoryIo, IoKind, IoLoad } from '../directory-io.js'
+import type { BufferSource, DirectoryIo, IoKind, IoLoad } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import { metaPropertiesName } from '../meta-properties.js'
 import { Permits } from './permits.js'
@@ -20,6 +20,7 @@ export interface QueuedIoOptions {
   readonly ignoresCase: boolean
   readonly now: () => number
   readonly wallTime: () => number
+  readonly buffers?: BufferSource
   /** An operation in the queue has failed. */
   readonly onFailure: (error: Error) => void
 }
@@ -48,6 +49,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly threads: DiskThreads
   readonly queue: WriteQueue
   readonly cache = new ReadCache()
+  readonly buffers: BufferSource | null
   readonly now: () => number
   readonly wallTime: () => number
   isSlow = false
@@ -69,6 +71,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.mode = options.mode
     this.system = options.system
     this.threads = options.threads
+    this.buffers = options.buffers ?? null
     this.now = options.now
     this.wallTime = options.wallTime
     this.#path = options.path

@@ -52,6 +52,8 @@ export function queueOn(disk: SimDisk, mode: 'adaptive' | 'queued' = 'queued', i
     path: '/data',
     metadataFolder: 'metadata',
     ignoresCase,
+    // A buffer is overwritten as soon as it is given back, so that a later use of it shows.
+    buffers: { take: bytes => Buffer.alloc(bytes), give: buffer => void buffer.fill('?') },
     now: () => time.now,
     wallTime: () => disk.nowMs,
     onFailure: error => failures.push(error),
