@@ -217,14 +217,16 @@ export class SimReader {
     const isCommitted = this.#isolationLevel === READ_COMMITTED
     const { name } = this.#history
     const { logStartOffset, lastStableOffset, highWatermark } = data
-    if (logStartOffset > lastStableOffset || lastStableOffset > highWatermark) {
+    // A node whose disk has not delivered the producer state yet responds without records, and with -1 for "unknown".
+    const isUnknown = lastStableOffset === -1 && this.#world.plan.io !== null && (data.records?.length ?? 0) === 0
+    if (logStartOffset > (isUnknown ? highWatermark : lastStableOffset) || lastStableOffset > highWatermark) {
       const offsets = `start ${logStartOffset}, last stable offset ${lastStableOffset}, high watermark ${highWatermark}`
       throw new Violation(`offsets are in order: node ${source} reports ${name} with ${offsets}`)
     }
     if (source === leader) {
       this.#watermark = notDecreased('high watermark', name, this.#watermark, epoch, data.highWatermark)
     }
-    if (source === leader && isCommitted) {
+    if (source === leader && isCommitted && !isUnknown) {
       this.#stable = notDecreased('last stable offset', name, this.#stable, epoch, data.lastStableOffset)
     }
     const aborted = isCommitted ? data.abortedTransactions : null
