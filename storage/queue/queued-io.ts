@@ -58,6 +58,8 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly #path: string
   readonly #data: ThreadShares
   readonly #metadata: ThreadShares
+  /** For the checkpoint files and the names of folders. */
+  readonly #root: ThreadShares
   readonly #prober: ThreadShare
   readonly #readers = new Permits(readersMax)
   /** Readers of the metadata log do not wait behind those of partitions. */
@@ -79,11 +81,15 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.queue = new WriteQueue(options.onFailure)
     this.#data = this.#newShares(dataThreads)
     this.#metadata = this.#newShares(metadataThreads)
+    this.#root = { ...this.#data, sync: this.#newShare('sync', 1) }
     this.#prober = this.#newShare('probe', 1)
     this.disk = new QueuedDisk(options.path, {
       context: this,
       ignoresCase: options.ignoresCase,
-      newLane: name => (name === options.metadataFolder ? new Lane(this.#metadata, true) : new Lane(this.#data, false)),
+      newLane: name => {
+        if (name === options.metadataFolder) return new Lane(this.#metadata, true)
+        return new Lane(name === options.path ? this.#root : this.#data, false)
+      },
     })
     this.disk.measureSpace()
   }
@@ -107,8 +113,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   get load(): IoLoad {
     const data = this.#data
     const metadata = this.#metadata
+    const syncs = data.sync.size + metadata.sync.size + this.#root.sync.size
     return {
-      operations: this.queue.operations + data.read.size + data.sync.size + metadata.read.size + metadata.sync.size,
+      operations: this.queue.operations + data.read.size + metadata.read.size + syncs,
       bytes: this.queue.bytes,
       writingSince: Math.min(data.write.busySince, metadata.write.busySince),
       readingSince: Math.min(data.read.busySince, metadata.read.busySince),
@@ -117,8 +124,12 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     }
   }
 
+  /**
+   * A sync commits the journal of the file system, and an append during a commit waits for the device. The metadata log
+   * and the checkpoints are synced so often that a stall would usually meet such a commit before it meets a probe.
+   */
   get isFast(): boolean {
-    return this.mode === 'adaptive' && !this.isSlow
+    return this.mode === 'adaptive' && !this.isSlow && this.#metadata.sync.size === 0 && this.#root.sync.size === 0
   }
 
   get isFull(): boolean {

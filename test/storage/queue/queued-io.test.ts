@@ -71,6 +71,21 @@ test('under steady load, a directory that is fast again returns to inline append
   assert.deepEqual([stored('a'), threads.waiting.length, a.reserveInline!()], ['12', 0, true])
 })
 
+test('appends are queued while the metadata log or a checkpoint is being synced', async () => {
+  const { io, disk, threads, a, metadata } = await stalled('adaptive')
+  await threads.release()
+  for (const sync of [() => metadata.sync(), () => io.disk.replaceFileAsync('/data/checkpoint', bytes('x'))]) {
+    const endSyncs = disk.holdSyncs()
+    const synced = sync()
+    await threads.step()
+    assert.equal(a.reserveInline!(), false)
+    endSyncs()
+    await synced
+    await threads.step()
+    assert.equal(a.reserveInline!(), true)
+  }
+})
+
 test('an inline append that takes long marks the directory as slow', async () => {
   const { io, disk, time, a } = await stalled('adaptive')
   const { writeNode } = disk
