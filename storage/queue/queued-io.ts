@@ -31,6 +31,8 @@ const metadataThreads = { write: 1, read: 1, sync: 2 }
 
 /** An append on the event loop that takes this long marks the directory as slow. */
 const slowAppendMs = 50
+/** Appends are queued while a probe has been running for this long. */
+const lateProbeMs = 25
 /** How many calls of `read` may be loading at once. More would evict each other's blocks from the cache. */
 const readersMax = 32
 const metadataReadersMax = 4
@@ -129,7 +131,10 @@ export class QueuedIo implements DirectoryIo, QueueContext {
    * and the checkpoints are synced so often that a stall would usually meet such a commit before it meets a probe.
    */
   get isFast(): boolean {
-    return this.mode === 'adaptive' && !this.isSlow && this.#metadata.sync.size === 0 && this.#root.sync.size === 0
+    if (this.mode !== 'adaptive' || this.isSlow || this.#metadata.sync.size + this.#root.sync.size > 0) return false
+    // The watch needs several ticks to be sure of a wait. A wrong suspicion here costs only a few queued appends.
+    const { busySince } = this.#prober
+    return busySince === Infinity || this.now() - busySince < lateProbeMs
   }
 
   get isFull(): boolean {

@@ -86,6 +86,17 @@ test('appends are queued while the metadata log or a checkpoint is being synced'
   }
 })
 
+test('appends are queued while a probe is late', async () => {
+  const { io, threads, time, a } = await stalled('adaptive')
+  void io.probe()
+  time.now += 24
+  assert.equal(a.reserveInline!(), true)
+  time.now += 1
+  assert.equal(a.reserveInline!(), false)
+  await threads.release()
+  assert.equal(a.reserveInline!(), true)
+})
+
 test('an inline append that takes long marks the directory as slow', async () => {
   const { io, disk, time, a } = await stalled('adaptive')
   const { writeNode } = disk
