@@ -87,6 +87,8 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   #waiting: Request[] = []
   /** Requests that wait for a commit. */
   readonly #held = new Set<Request>()
+  /** Since when they have waited without a commit, and without an extension of the broker sessions. */
+  #heldSince: Millis = 0
   #committedOffset = -1
   #appendedOffset = -1
   #timer: Timer | null = null
@@ -111,6 +113,17 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
 
   onCommitted(batch: CommittedBatch): void {
     this.#committedOffset = batch.lastOffset
+    this.#excuseHeldTime()
+  }
+
+  /**
+   * A connection answers in order. So while a heartbeat waits for a commit, for example on a stalled disk, its broker
+   * cannot be heard. That time does not count against the sessions.
+   */
+  #excuseHeldTime(): void {
+    const now = this.#parts.clock.now()
+    if (this.#held.size > 0) this.#controller?.stalled(now - this.#heldSince, now)
+    this.#heldSince = now
   }
 
   onLeaderChange({ leaderId, epoch }: LeaderAndEpoch): void {
@@ -212,6 +225,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       this.#settle(request, () => request.resolve(response))
       return
     }
+    if (this.#held.size === 0) this.#heldSince = clock.now()
     this.#held.add(request)
     this.#whenDone(request, this.#appendedOffset).then(
       () => this.#settle(request, () => request.resolve(response)),
@@ -263,7 +277,8 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     this.#timerAt = Number.POSITIVE_INFINITY
     const controller = this.#controller
     if (controller === null) return
-    controller.stalled(lateMs, now)
+    const heldMs = this.#held.size > 0 ? now - this.#heldSince : 0
+    if (controller.stalled(Math.max(lateMs, heldMs), now)) this.#heldSince = now
     try {
       const task = controller.nextTask(now)
       if (task !== null) {

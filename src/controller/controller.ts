@@ -94,12 +94,13 @@ export class Controller {
 
   /**
    * Extends broker sessions after this process stalled for `ms` (it was paused or busy). Heartbeats of that time are
-   * still unread, so the brokers' silence means nothing.
+   * still unread, so the brokers' silence means nothing. Returns false if the stall was too short to matter.
    */
-  stalled(ms: Millis, now: Millis): void {
+  stalled(ms: Millis, now: Millis): boolean {
     const sessionTimeoutMs = this.#config.get('broker.session.timeout.ms')
     const graceMs = sessionTimeoutMs / stallsPerSession
     if (ms > graceMs) this.#sessions.prolong(this.#state, ms, now - sessionTimeoutMs + graceMs)
+    return ms > graceMs
   }
 
   /** The periodic task that is due; null if none is. One at a time, so that requests run in between. */

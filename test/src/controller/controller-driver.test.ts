@@ -432,6 +432,23 @@ test('after a stall of this process, broker sessions are extended', async () => 
   assert.equal(isFenced(), true)
 })
 
+test('the time for which a heartbeat waits for a commit does not count against the session', async () => {
+  const world = await active()
+  const epoch = await joined(world)
+  const isFenced = () => world.publisher.image.cluster.broker(2)!.fenced
+  world.log.commitsByItself = false
+  world.ask(create('waits'))
+  const held = world.ask(heartbeat(2, epoch))
+  await world.clock.advance(30_000)
+  assert.equal(held.answer, undefined)
+  world.log.commitsByItself = true
+  world.log.commit()
+  await world.clock.advance(7000)
+  assert.equal(isFenced(), false)
+  await world.clock.advance(2000)
+  assert.equal(isFenced(), true)
+})
+
 test('after the extension, a broker without heartbeats is fenced', async () => {
   const world = await active()
   await joined(world)
