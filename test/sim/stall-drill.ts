@@ -170,6 +170,9 @@ export class StallDrill {
 
   #expectAcknowledgement(partition: PartitionHistory): () => void {
     const text = `${partition.name} has acknowledged nothing`
+    // Without this voter there may be no majority, and then the controller can move nothing.
+    const { truth } = this.#world
+    if (this.#hasMetadata && truth.isNeededVoter(this.#node.id)) return () => {}
     // A node whose metadata log is stalled hands over all its replicas.
     const isHandedOver = partition.topic === REPLICATED && (this.#hasMetadata || this.#needsStalled(partition))
     if (isHandedOver) {

@@ -84,6 +84,11 @@ export class MetadataTruth {
     return this.#committedVoters.length
   }
 
+  /** Whether the other voters are no majority. */
+  isNeededVoter(nodeId: number): boolean {
+    return this.#committedVoters.length <= 2 && this.#committedVoters.some(({ id }) => id === nodeId)
+  }
+
   /** The newest voters in the log of the newest leader, committed or not. */
   #voters(): readonly VoterKey[] {
     const leader = this.#leaders.get(this.#newestEpoch)

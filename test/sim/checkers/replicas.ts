@@ -204,6 +204,18 @@ export class ReplicaChecker {
     }
   }
 
+  /**
+   * The lowest log start offset of all replicas. Segments may have deleted records below it, and these may differ: as in
+   * Kafka, a leader has no epochs for them, so a returning replica truncates only to the leader's log start offset.
+   */
+  #readableFrom(topic: string, partition: number): number {
+    const replicas = this.#world.truth.image.topics.partition(topic, partition)!.replicas
+    const startOn = (nodeId: number): number =>
+      this.#world.nodes[nodeId - 1]!.broker?.parts?.broker?.replicas.topics.byName(topic)?.hosted[partition]?.log
+        .logStartOffset ?? 0
+    return Math.min(...replicas.map(startOn))
+  }
+
   /** All replicas are in sync, so their logs must be equal. */
   expectSameLogs(): string | null {
     const { truth, logs, history } = this.#world
@@ -217,7 +229,9 @@ export class ReplicaChecker {
         if (isCompacted(name)) continue
         // Deletion removes whole segments, which differ between replicas.
         const isWhole = topic.name !== '__share_group_state' && (history.partitions.get(name)?.deletedEnd ?? 0) === 0
-        const from = isWhole ? 0 : Math.max(...found.map(log => log?.start ?? 0))
+        const from = isWhole
+          ? 0
+          : Math.max(...found.map(log => log?.start ?? 0), this.#readableFrom(topic.name, number))
         const texts = found.map(log => {
           const batches = (log?.batches() ?? []).filter(({ baseOffset }) => baseOffset >= from)
           return batches.map(each => `${each.baseOffset}/${each.leaderEpoch}/${each.crc}`).join(' ')
