@@ -58,9 +58,10 @@ export class FetcherManager {
    * that has no leader, only stops fetching.
    */
   update(partitions: readonly Partition[], image: MetadataImage): void {
-    // Reads the leader epochs now, because the fetcher needs them. If that fails, the log directory goes offline.
+    // The fetcher needs the leader epochs. The inline mode reads them now, and if that fails, the log directory goes
+    // offline. In the other modes, the fetcher waits for them.
     for (const partition of partitions) {
-      if (isFollower(partition)) guard(() => void partition.log.latestEpoch)
+      if (isFollower(partition) && partition.log.io.mode === 'inline') guard(() => void partition.log.latestEpoch)
     }
     const leaving = new Map<Fetcher, FollowerPartition[]>()
     const joining = new Map<Fetcher, Place[]>()
