@@ -60,8 +60,8 @@ export const IO_MUTANTS: readonly Mutant[] = [
   {
     name: 'queues the buffer of a request instead of a copy',
     file: 'storage/queue/file-state.js',
-    find: 'Buffer.concat(chunks)',
-    put: '(chunks.length === 1 && Buffer.isBuffer(chunks[0]) ? chunks[0] : Buffer.concat(chunks))',
+    find: 'borrowed?.subarray(0, length) ??',
+    put: '(chunks.length === 1 && Buffer.isBuffer(chunks[0]) ? chunks[0] : borrowed?.subarray(0, length)) ??',
     nodes: 1,
     io: 'queued',
     focus: PLAIN,
