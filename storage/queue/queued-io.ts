@@ -131,7 +131,10 @@ export class QueuedIo implements DirectoryIo, QueueContext {
    * and the checkpoints are synced so often that a stall would usually meet such a commit before it meets a probe.
    */
   get isFast(): boolean {
-    if (this.mode !== 'adaptive' || this.isSlow || this.#metadata.sync.size + this.#root.sync.size > 0) return false
+    if (this.mode !== 'adaptive' || this.isSlow) return false
+    // While a full segment is synced, all other syncs and probes are late on any device. Only the watch decides then.
+    if (this.#data.sync.size > 0) return true
+    if (this.#metadata.sync.size + this.#root.sync.size > 0) return false
     // The watch needs several ticks to be sure of a wait. A wrong suspicion here costs only a few queued appends.
     const { busySince } = this.#prober
     return busySince === Infinity || this.now() - busySince < lateProbeMs

@@ -97,6 +97,16 @@ test('appends are queued while a probe is late', async () => {
   assert.equal(a.reserveInline!(), true)
 })
 
+test('a probe that is late behind the sync of a segment queues no appends', async () => {
+  const { io, disk, threads, time, a, b } = await stalled('adaptive')
+  disk.holdSyncs()
+  void b.sync()
+  await threads.step()
+  void io.probe()
+  time.now += 50
+  assert.equal(a.reserveInline!(), true)
+})
+
 test('an inline append that takes long marks the directory as slow', async () => {
   const { io, disk, time, a } = await stalled('adaptive')
   const { writeNode } = disk
