@@ -12,7 +12,7 @@ export type IoMode = 'inline' | 'adaptive' | 'queued'
 /** The kinds of operations that run off the event loop. Each has its own threads, so none waits for another kind. */
 export type IoKind = 'write' | 'read' | 'sync' | 'probe'
 
-/** Lends buffers for queued bytes. New ones would cost more than the write, because the system maps them page by page. */
+/** Lends buffers for queued bytes. A new one costs more than the write, because the system maps it page by page. */
 export interface BufferSource {
   /** Returns a buffer of at least `bytes`. */
   take(bytes: number): Buffer
