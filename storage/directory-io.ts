@@ -63,8 +63,6 @@ export interface DirectoryIo {
   whenWritten(folder: string): Promise<void>
   /** The same for all folders. */
   whenAllWritten(): Promise<void>
-  /** Whether `replaceFile`, `syncNow` or `syncDirectory` has returned for the folder but is still in the queue. */
-  owesSync(folder: string): boolean
   /** Resolves when the queue is not full, or when the directory has failed. */
   whenRoom(): Promise<void>
 
@@ -75,8 +73,6 @@ export interface DirectoryIo {
   withoutWaiting<T>(read: () => T): T
   /** Whether the caller runs within `withoutWaiting`. Long scans ask this, and throw a ColdRead that does the scan. */
   readonly mustNotWait: boolean
-  /** Lets code that must not be interrupted wait for the device, even inside `withoutWaiting`. */
-  blocking<T>(read: () => T): T
   /** Repeats `withoutWaiting` until it succeeds, and loads what is missing off the event loop. */
   read<T>(read: () => T): Promise<T>
   /** Makes the device answer a small read. At most one probe runs at a time. Never rejects. */
@@ -108,10 +104,8 @@ export function inlineIo(disk: Disk): DirectoryIo {
     isWritten: () => true,
     whenWritten: () => done,
     whenAllWritten: () => done,
-    owesSync: () => false,
     whenRoom: () => done,
     withoutWaiting: read => read(),
-    blocking: read => read(),
     read: async read => read(),
     probe: () => done,
     abandon: () => {},

@@ -164,20 +164,12 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     await this.queue.whenAllWritten(true)
   }
 
-  owesSync(folder: string): boolean {
-    return !this.queue.isEmpty && (this.disk.folderAt(folder)?.lane.syncs ?? 0) > 0
-  }
-
   whenRoom(): Promise<void> {
     return this.queue.whenRoom()
   }
 
   withoutWaiting<T>(read: () => T): T {
     return this.#runWith(true, read)
-  }
-
-  blocking<T>(read: () => T): T {
-    return this.#runWith(false, read)
   }
 
   #runWith<T>(mustNotWait: boolean, read: () => T): T {
@@ -210,7 +202,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
           await error.load()
         }
       }
-      return this.blocking(read)
+      return this.#runWith(false, read)
     })
   }
 

@@ -31,8 +31,6 @@ export class Lane {
   /** The number of operations, and whether it was above `shortLaneMax` since the lane was last empty. */
   length = 0
   isLong = false
-  /** Operations of the kind 'sync' that have not completed. */
-  syncs = 0
   /** The last barrier for which the lane waits or has waited. */
   barrier: Promise<void> | null = null
 
@@ -168,7 +166,6 @@ export class WriteQueue {
 
   #push(lane: Lane, operation: Operation, bytes: number): void {
     const entry: Entry = { operation, bytes, isStarted: false, ended: null, next: null }
-    if (operation.kind === 'sync') lane.syncs++
     if (++lane.length > shortLaneMax) lane.isLong = true
     this.#grow(1, bytes)
     if (lane.last !== null) {
@@ -221,7 +218,6 @@ export class WriteQueue {
       lane.isLong = false
       this.#busy.delete(lane)
     }
-    if (entry.operation.kind === 'sync') lane.syncs--
     this.#grow(-1, -entry.bytes)
     entry.ended?.resolve()
   }

@@ -141,12 +141,12 @@ test('a checkpoint is written after all earlier changes and before all later one
   b.append([bytes('later')])
   metadata.append([bytes('free')])
   await io.whenWritten('/data/metadata')
-  assert.deepEqual([disk.exists('/data/checkpoint'), stored('b'), io.owesSync('/data')], [false, '', true])
+  assert.deepEqual([disk.exists('/data/checkpoint'), stored('b'), io.isWritten('/data')], [false, '', false])
   threads.holds = path => path.startsWith('/data/checkpoint')
   await threads.step()
   assert.deepEqual([stored('a'), disk.exists('/data/checkpoint'), stored('b')], ['earlier', false, ''])
   await threads.release()
-  assert.deepEqual([disk.exists('/data/checkpoint'), stored('b'), io.owesSync('/data')], [true, 'later', false])
+  assert.deepEqual([disk.exists('/data/checkpoint'), stored('b'), io.isWritten('/data')], [true, 'later', true])
 })
 
 test('stalled partitions use at most four threads, and the metadata log has its own', async () => {
