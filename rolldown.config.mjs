@@ -36,7 +36,7 @@ const external = ['@node-rs/crc32', 'fs-native-extensions', '@bokuweb/zstd-wasm'
  * are loaded only by the nodes that use them.
  */
 const brokerModules =
-  /dist\/(protocol|storage)\/|dist\/src\/(?!(cli|console|doctor|http|kafka-client|metrics|registry|serde|telemetry|test-controls|testing)\/|index\.|node-servers\.|main\.|security\/(tls|sasl)\/|runtime\/node\/tls)/
+  /dist\/(protocol|storage)\/|dist\/src\/(?!(balance|cli|console|doctor|http|kafka-client|metrics|planner|registry|serde|telemetry|test-controls|testing)\/|index\.|node-servers\.|main\.|security\/(tls|sasl)\/|runtime\/node\/tls)/
 
 /** Other commands use these, too. As scripts of their own, they would make each start read more files. */
 const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|say|signals)\.js/

@@ -1,0 +1,64 @@
+/** What a plan is to achieve. An empty goal gives an empty plan. */
+export interface Goal {
+  /**
+   * - `all`: repair racks, and even out replicas, preferred leaders and bytes over nodes and over their directories.
+   * - `leaders`: even out only the preferred leaders, which copies nothing.
+   * - Omitted: move only what the other fields require, to the places that keep the cluster most even.
+   */
+  readonly evens?: 'all' | 'leaders' | undefined
+  /** Only these nodes get replicas from other nodes. With `evens: 'all'`, that fills them and changes nothing else. */
+  readonly onto?: readonly number[] | undefined
+  /** Only the partitions of these topics count and move. */
+  readonly topics?: readonly string[] | undefined
+  /** Nodes, or single directories of nodes, that must lose all replicas. They may be down. */
+  readonly leaving?: readonly Place[] | undefined
+  /** New replication factors by topic. */
+  readonly factors?: ReadonlyMap<string, number> | undefined
+  /** Whether to move replicas out of full directories. */
+  readonly relieves?: boolean | undefined
+  /** From this use on, a file system is full. The default is FULL_PERCENT. */
+  readonly fullPercent?: number | undefined
+}
+
+export interface Place {
+  readonly node: number
+  readonly directory?: string | undefined
+}
+
+export const FULL_PERCENT = 90
+/**
+ * Balancing fills a directory only to this many percent below full, and relief empties it to there. The gap keeps
+ * growing partitions from moving back and forth. Only a replica that has no other place goes into it.
+ */
+export const HEADROOM_PERCENT = 10
+
+export interface Plan {
+  readonly moves: readonly Move[]
+  /** Partitions for which `leaving` or `factors` cannot be met. */
+  readonly obstacles: readonly Obstacle[]
+}
+
+/** The change of one partition: other nodes, another order of the same nodes, other directories, or all of that. */
+export interface Move {
+  readonly topic: string
+  readonly partition: number
+  /** The size of one replica. */
+  readonly bytes: number
+  readonly from: readonly number[]
+  readonly to: readonly number[]
+  /** For each node of `to`, the directory into which its replica must be copied; null if there is nothing to choose. */
+  readonly directories: readonly (string | null)[]
+}
+
+export interface Obstacle {
+  readonly topic: string
+  readonly partition: number
+  /**
+   * - `moving`: the partition is moving already.
+   * - `offline`: it has no leader to copy from.
+   * - `nodes`: too few nodes run and have a directory that is not cordoned.
+   * - `space`: no such node has room.
+   * - `min-isr`: it would have fewer replicas in sync than min.insync.replicas.
+   */
+  readonly reason: 'moving' | 'offline' | 'nodes' | 'space' | 'min-isr'
+}
