@@ -1,3 +1,4 @@
+import { autoBalanceOptions } from './broker-options/auto-balance.js'
 import { consoleOptions } from './broker-options/console.js'
 import { groupsOptions } from './broker-options/groups.js'
 import { httpOptions } from './broker-options/http.js'
@@ -54,6 +55,7 @@ export const brokerOptions = {
   ...httpOptions,
   ...registryOptions,
   ...noWaitingOptions,
+  ...autoBalanceOptions,
 }
 
 type BrokerOptions = typeof brokerOptions
