@@ -1,0 +1,120 @@
+/**
+ * Evens out a count over holders: of replicas, or of preferred leaders. The fullest holder gives to the emptiest that
+ * can take. Where none can, a chain passes one unit on through others, whose counts stay:
+ *
+ *     7 --> 6 --> 5      becomes      6     6     6
+ *
+ * Each step lowers the sum of squares, so this ends. If no chain is left, no other placement has a lower sum.
+ */
+import { entryOf, sortedBy } from '../base/lists.js'
+import type { Holder, Placement } from './placement.js'
+import type { Steps } from './steps.js'
+
+export interface Counted {
+  readonly holders: readonly Holder[]
+  countOf(holder: Holder): number
+  canShift(from: Holder, to: Holder): boolean
+  /** Returns false if no unit can go that way. */
+  shift(from: Holder, to: Holder): boolean
+}
+
+export function* evenCounts(placement: Placement, counted: Counted): Steps {
+  // Shifts of one chain can exclude each other, if they move replicas of the same partition.
+  const broken = new Map<Holder, Set<Holder>>()
+  do yield* shiftDirectly(counted)
+  while (yield* shiftAlongChains(placement, counted, broken))
+}
+
+/** What the sum of squares gains if a holder with this count takes one more, or loses if it then gives one. */
+export function marginOf(count: number, { weight }: Holder): number {
+  return (2 * count + 1) / weight
+}
+
+function helps(counted: Counted, from: Holder, to: Holder): boolean {
+  return marginOf(counted.countOf(to), to) < marginOf(counted.countOf(from) - 1, from)
+}
+
+function* shiftDirectly(counted: Counted): Steps {
+  const givers = new Map(counted.holders.map(holder => [holder, new Set<Holder>()]))
+  const { holders, countOf } = counted
+  while (givers.size > 0) {
+    let from = holders[0]!
+    let margin = -Infinity
+    for (const holder of givers.keys()) {
+      const own = marginOf(countOf(holder) - 1, holder)
+      if (own > margin) [from, margin] = [holder, own]
+    }
+    const refusing = givers.get(from)!
+    let to: Holder | null = null
+    for (const holder of holders) {
+      const own = marginOf(countOf(holder), holder)
+      if (own < margin && !refusing.has(holder)) [to, margin] = [holder, own]
+    }
+    if (to === null) givers.delete(from)
+    else if (!counted.shift(from, to)) refusing.add(to)
+    yield
+  }
+}
+
+/** Returns whether it found a chain. */
+function* shiftAlongChains(placement: Placement, counted: Counted, broken: Map<Holder, Set<Holder>>): Steps<boolean> {
+  let hasFound = false
+  for (;;) {
+    const chain = yield* findChain(counted, broken)
+    if (chain === null) return hasFound
+    hasFound = true
+    const [first, last] = [chain[0]!, chain.at(-1)!]
+    // A long way is used several times, but not so often that its ends would have to give units back.
+    const times = Math.ceil((counted.countOf(first) - counted.countOf(last)) / 8)
+    for (let time = 0; time < Math.max(times, 1) && helps(counted, first, last); time++) {
+      if (time > 0 && chain.some((to, at) => at > 0 && !counted.canShift(chain[at - 1]!, to))) break
+      const end = placement.trial()
+      const failed = chain.findLastIndex((to, at) => at > 0 && !counted.shift(chain[at - 1]!, to))
+      end(failed < 0)
+      yield
+      if (failed < 0) continue
+      entryOf(broken, chain[failed - 1]!, () => new Set()).add(chain[failed]!)
+      break
+    }
+  }
+}
+
+/** Searches breadth first, from the fullest holder down. What a fuller one has reached is of no use to the others. */
+function* findChain(counted: Counted, broken: ReadonlyMap<Holder, ReadonlySet<Holder>>): Steps<Holder[] | null> {
+  const { holders, countOf } = counted
+  const emptiestFirst = sortedBy(holders, holder => marginOf(countOf(holder), holder))
+  const reached = new Map<Holder, Holder | null>()
+  for (const first of sortedBy(holders, holder => -marginOf(countOf(holder) - 1, holder))) {
+    if (!helps(counted, first, emptiestFirst[0]!)) break
+    if (reached.has(first)) continue
+    reached.set(first, null)
+    const queue = [first]
+    for (const from of queue) {
+      for (const to of emptiestFirst) {
+        if (reached.has(to) || broken.get(from)?.has(to)) continue
+        yield
+        if (!counted.canShift(from, to)) continue
+        reached.set(to, from)
+        queue.push(to)
+        if (!helps(counted, first, to)) continue
+        const chain = [to]
+        for (let one: Holder | null = from; one !== null; one = reached.get(one)!) chain.unshift(one)
+        return chain
+      }
+    }
+  }
+  return null
+}
+
+/** Tries this many replicas or leaderships for each shift, and takes the one that spreads its topic best. */
+export const SAMPLES = 6
+
+/** How much better a topic is spread if a holder with `given` of it gives one to a holder with `taken`. */
+export function spreadGain(given = 0, taken = 0): number {
+  return (given - taken - 1) / (given + taken)
+}
+
+/** The n-th of a series of positions from 0 to 1 that cover that range evenly. */
+export function positionOf(n: number): number {
+  return (n * 0.6180339887498949) % 1
+}

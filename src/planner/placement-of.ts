@@ -1,0 +1,109 @@
+import { FULL_PERCENT, type Goal, HEADROOM_PERCENT } from './goal.js'
+import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
+import { type Directory, type Holder, type Item, Placement } from './placement.js'
+import { isPause, type Steps } from './steps.js'
+
+/** Directories count as equal if the smallest has this part of the size of the largest. */
+const EQUAL_SIZE_SHARE = 0.9
+
+/** The placement before a plan. `weights`: by node; 1 by default. */
+export function* placementOf(layout: Layout, goal: Goal, weights?: ReadonlyMap<number, number>): Steps<Placement> {
+  const topics = goal.topics && new Set(goal.topics)
+  const sources = yield* bySize(topics ? layout.partitions.filter(({ topic }) => topics.has(topic)) : layout.partitions)
+  const words = Math.ceil(sources.length / 32)
+  const holders = new Map(layout.nodes.map(node => [node.id, holderOf(node, goal, words, weights?.get(node.id) ?? 1)]))
+  const items: Item[] = []
+  for (const source of sources) {
+    const own = source.replicas.map(id => {
+      if (!holders.has(id)) holders.set(id, holderOf({ id, rack: null, isUp: false, directories: [] }, goal, words, 1))
+      return holders.get(id)!
+    })
+    items.push(itemOf(source, items.length, own))
+    if (isPause(items.length)) yield
+  }
+  return new Placement([...holders.values()], items)
+}
+
+/** A stable sort that pauses. Only the numbers are sorted at once, which takes a fraction of the time. */
+function* bySize(partitions: readonly PartitionLayout[]): Steps<PartitionLayout[]> {
+  const sizes = new Float64Array(partitions.length)
+  for (let at = 0; at < sizes.length; at++) sizes[at] = partitions[at]!.bytes
+  yield
+  sizes.sort()
+  const taken = new Int32Array(sizes.length)
+  const sorted = new Array<PartitionLayout>(sizes.length)
+  for (let at = 0; at < sizes.length; at++) {
+    if (isPause(at)) yield
+    const partition = partitions[at]!
+    let first = 0
+    for (let end = sizes.length; first < end; ) {
+      const middle = (first + end) >> 1
+      if (sizes[middle]! < partition.bytes) first = middle + 1
+      else end = middle
+    }
+    sorted[first + taken[first]!++] = partition
+  }
+  return sorted
+}
+
+function itemOf(source: PartitionLayout, rank: number, holders: Holder[]): Item {
+  const { bytes, topic } = source
+  const homes = holders.map((holder, at) => {
+    const { directories } = holder
+    holder.held[rank >> 5]! |= 1 << rank
+    holder.original[rank >> 5]! |= 1 << rank
+    holder.count++
+    holder.bytes += bytes
+    holder.topics.set(topic, (holder.topics.get(topic) ?? 0) + 1)
+    const home = directories.find(({ path }) => path === source.directories[at]) ?? directories.at(-1)!
+    home.count++
+    return home
+  })
+  const leader = holders[0] ?? null
+  if (leader !== null) leader.leaders++
+  const isFixed = source.isMoving || source.leader === null
+  return { rank, source, bytes, homes, isFixed, holders, directories: [...homes], leader }
+}
+
+function holderOf(node: NodeLayout, goal: Goal, words: number, weight: number): Holder {
+  const { id, rack } = node
+  const leaving = goal.leaving?.filter(place => place.node === id).map(place => place.directory) ?? []
+  const isLeaving = (path: string | null) => leaving.some(one => one === undefined || one === path)
+  const sizes = node.directories.filter(one => one.isOnline).map(({ space }) => space?.totalBytes ?? 0)
+  const largest = Math.max(...sizes)
+  const areEqual = sizes.includes(0) || sizes.every(size => size >= EQUAL_SIZE_SHARE * largest)
+  const known = node.directories.map(one =>
+    directoryFrom(one, isLeaving(one.path), areEqual ? 1 : (one.space?.totalBytes ?? largest) / largest, goal),
+  )
+  // The last directory has the replicas whose place is not known.
+  const unknown = { path: null, isOnline: true, isCordoned: known.length > 0, space: null }
+  const isActive = node.isUp && !isLeaving(null)
+  const directories = [...known, directoryFrom(unknown, isLeaving(null), 1, goal)]
+  const receives = isActive && directories.some(({ isOpen }) => isOpen) && (goal.onto?.includes(id) ?? true)
+  const sums = { count: 0, bytes: 0, leaders: 0, gained: 0, lost: 0, version: 0 }
+  const bits = { held: new Int32Array(words), original: new Int32Array(words) }
+  return { id, rack, weight, directories, isActive, receives, topics: new Map(), ...bits, ...sums }
+}
+
+function directoryFrom(
+  { path, isOnline, isCordoned, space }: Omit<DirectoryLayout, 'path'> & Pick<Directory, 'path'>,
+  isLeaving: boolean,
+  weight: number,
+  { fullPercent = FULL_PERCENT }: Goal,
+): Directory {
+  const usedBytes = space === null ? 0 : space.totalBytes - space.freeBytes
+  const limitOf = (percent: number) => (space === null ? Infinity : (space.totalBytes * percent) / 100)
+  const fillBytesMax = limitOf(fullPercent - HEADROOM_PERCENT)
+  return {
+    path,
+    isOnline,
+    isLeaving,
+    isOpen: isOnline && !isCordoned && !isLeaving,
+    weight,
+    fillBytesMax,
+    fullBytes: limitOf(fullPercent),
+    returnBytesMax: Math.max(fillBytesMax, usedBytes),
+    usedBytes,
+    count: 0,
+  }
+}

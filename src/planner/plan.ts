@@ -1,0 +1,113 @@
+/** The planner: a pure function from a layout and a goal to moves. docs/balancing.md has its rules. */
+import { sum } from '../base/lists.js'
+import { evenBytes } from './even-bytes.js'
+import { evenDirectories } from './even-directories.js'
+import { evenLeaders, tradeLeaders } from './even-leaders.js'
+import { evenReplicas } from './even-replicas.js'
+import type { Goal, Move, Obstacle, Plan } from './goal.js'
+import type { Layout, PartitionLayout } from './layout.js'
+import { applying } from './outcome.js'
+import { directoryOf, type Item, type Placement } from './placement.js'
+import { placementOf } from './placement-of.js'
+import { meetDemands, relieve, repairRacks } from './required-moves.js'
+import { finished, isPause, type Steps } from './steps.js'
+
+/** Only a bound: the second pass is empty unless the first has made room on nearly full disks. */
+const PASSES_MAX = 20
+
+export function plan(layout: Layout, goal: Goal): Plan {
+  return finished(planning(layout, goal))
+}
+
+/** Plans again for its own result until that needs nothing. So the plan after this one is empty. */
+export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
+  const haveChoice = new Set(layout.nodes.filter(node => node.directories.length > 1).map(({ id }) => id))
+  let result = layout
+  let obstacles: readonly Obstacle[] = []
+  for (let passes = 0; passes < PASSES_MAX; passes++) {
+    const placement = yield* placementOf(result, goal)
+    obstacles = yield* pass(placement, goal)
+    const moves: Move[] = []
+    for (const item of placement.items) {
+      const move = isChanged(item) ? moveBetween(item.source, arrangementOf(item), haveChoice) : null
+      if (move !== null) moves.push(move)
+      if (isPause(item.rank)) yield
+    }
+    if (moves.length === 0) break
+    result = yield* applying(result, moves)
+  }
+  const moves: Move[] = []
+  for (let at = 0; at < layout.partitions.length; at++) {
+    const [before, after] = [layout.partitions[at]!, result.partitions[at]!]
+    const move = before === after ? null : moveBetween(before, after, haveChoice)
+    if (move !== null) moves.push(move)
+    if (isPause(at)) yield
+  }
+  return { moves, obstacles }
+}
+
+/** Each step keeps what those before it have reached. */
+function* pass(placement: Placement, goal: Goal): Steps<Obstacle[]> {
+  const { evens, onto } = goal
+  const mayCopy = evens === 'all'
+  const obstacles = yield* meetDemands(placement, goal)
+  if (goal.relieves === true) yield* relieve(placement)
+  if (mayCopy) yield* repairRacks(placement)
+  yield* evenReplicas(placement, mayCopy)
+  const leaders = () => evenLeaders(placement, evens === undefined ? null : ({ id }) => onto?.includes(id) ?? true)
+  if (mayCopy && onto === undefined && hasSeveralFactors(placement)) yield* evenLeadersThenBytes(placement, leaders)
+  else {
+    yield* evenBytes(placement, { mayCopy, keepsLeaders: false })
+    yield* leaders()
+  }
+  yield* evenDirectories(placement, mayCopy && onto === undefined)
+  return obstacles
+}
+
+/** With a single replication factor, even replica counts always allow even leaders. With several, they need not. */
+function hasSeveralFactors({ items }: Placement): boolean {
+  return items.some(({ holders }) => holders.length !== items[0]!.holders.length)
+}
+
+function* evenLeadersThenBytes(placement: Placement, leaders: () => Steps): Steps {
+  do yield* leaders()
+  while (yield* tradeLeaders(placement))
+  const unevenness = () => sum(placement.holders.map(holder => holder.leaders ** 2))
+  const reached = unevenness()
+  const end = placement.trial()
+  yield* evenBytes(placement, { mayCopy: true, keepsLeaders: false })
+  yield* leaders()
+  const isAsEven = unevenness() <= reached
+  end(isAsEven)
+  if (!isAsEven) yield* evenBytes(placement, { mayCopy: true, keepsLeaders: true })
+}
+
+type Arrangement = Pick<PartitionLayout, 'replicas' | 'directories'>
+
+function isChanged({ source, leader, directories, homes }: Item): boolean {
+  const isAtHome = directories.length === homes.length && directories.every(directory => homes.includes(directory))
+  return !isAtHome || leader?.id !== source.replicas[0]
+}
+
+/** The leader comes first. Replicas that stay keep their order, and new ones take the places of those that go. */
+function arrangementOf(item: Item): Arrangement {
+  const { source, holders, leader } = item
+  const arriving = holders.filter(({ id }) => !source.replicas.includes(id))
+  const placed = source.replicas.flatMap(id => holders.find(holder => holder.id === id) ?? arriving.shift() ?? [])
+  const ordered = [leader!, ...[...placed, ...arriving].filter(holder => holder !== leader)]
+  return { replicas: ordered.map(({ id }) => id), directories: ordered.map(one => directoryOf(item, one).path) }
+}
+
+/** Null if nothing worth a reassignment changes, such as only the order of the followers. */
+function moveBetween(before: PartitionLayout, after: Arrangement, haveChoice: ReadonlySet<number>): Move | null {
+  const { topic, partition, bytes, replicas: from } = before
+  const directories = after.replicas.map((id, at) => {
+    const path = after.directories[at] ?? null
+    return haveChoice.has(id) && path !== before.directories[from.indexOf(id)] ? path : null
+  })
+  const { replicas: to } = after
+  const isSame = to.length === from.length && to[0] === from[0] && to.every(id => from.includes(id))
+  if (!isSame) return { topic, partition, bytes, from, to, directories }
+  if (directories.every(path => path === null)) return null
+  return { topic, partition, bytes, from, to: from, directories: from.map(id => directories[to.indexOf(id)] ?? null) }
+}
