@@ -1,0 +1,154 @@
+/**
+ * The changes of options that throttle moves, and that take this back. Nobody remembers what was set: each value says
+ * who set it, so any later run can remove it, wherever an earlier one has ended.
+ *
+ *   a rate             ends in the three digits of its owner                  52428773
+ *   a listed replica   has a twin with a partition that cannot exist          7:2,1000000007:2
+ *   the claim          a rate of the whole cluster, too high to limit         1000123456789773
+ *
+ * Everything else belongs to a user and is never changed. The claim tells that a command is at work, and which one.
+ */
+import { type ConfigOperation, OPERATIONS } from '../config/alter.js'
+import type { ConfigMap } from '../config/layers.js'
+import type { Move } from './goal.js'
+
+export type Owner = 'command' | 'auto'
+export type ThrottledMove = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>
+
+/** A claim takes the first of these that no user has set. */
+export const RATE_OPTIONS = [
+  'replica.alter.log.dirs.io.max.bytes.per.second',
+  'follower.replication.throttled.rate',
+  'leader.replication.throttled.rate',
+] as const
+const LEADERS = 'leader.replication.throttled.replicas'
+const FOLLOWERS = 'follower.replication.throttled.replicas'
+export const LIST_OPTIONS = [LEADERS, FOLLOWERS] as const
+
+/** People choose round numbers and powers of two, which are even. */
+const RATE_ENDINGS: Readonly<Record<Owner, number>> = { command: 773, auto: 779 }
+const TWIN_OFFSETS: Readonly<Record<Owner, number>> = { command: 1_000_000_000, auto: 2_000_000_000 }
+const UNLIMITED = 1e15
+
+/** Null for the rate of a user, and for none. */
+export function ownerOfRate(value: string | undefined): Owner | null {
+  if (value?.endsWith(String(RATE_ENDINGS.command))) return 'command'
+  return value?.endsWith(String(RATE_ENDINGS.auto)) ? 'auto' : null
+}
+
+export function isUsersRate(value: string | undefined): boolean {
+  return value !== undefined && ownerOfRate(value) === null
+}
+
+/** The value with which a command claims the cluster. `run` is a random number below a billion. */
+export function claimValue(run: number): string {
+  return String(UNLIMITED + run * 1000 + RATE_ENDINGS.command)
+}
+
+/**
+ * The claim of the command that is moving replicas, or was interrupted while it did; null if there is none. `cluster`
+ * has the dynamic options of all brokers.
+ */
+export function claimOf(cluster: ConfigMap): string | null {
+  return RATE_OPTIONS.map(name => cluster.get(name)).find(value => ownerOfRate(value) === 'command') ?? null
+}
+
+/** The changes of the options of all brokers that replace the claim. Null removes it. */
+export function claimChanges(cluster: ConfigMap, claim: string | null): ConfigOperation[] {
+  const place = claim === null ? undefined : RATE_OPTIONS.find(name => !isUsersRate(cluster.get(name)))
+  return RATE_OPTIONS.flatMap(name => {
+    if (name === place) return cluster.get(name) === claim ? [] : [set(name, claim!)]
+    return ownerOfRate(cluster.get(name)) === 'command' ? [remove(name)] : []
+  })
+}
+
+/**
+ * The changes of one node's dynamic options that limit it to `bytesPerSecond`. Null removes the owner's rates. A user's
+ * rate for the node stays, and so does a lower one for the cluster. A command overrides automatic balancing.
+ */
+export function rateChanges(
+  owner: Owner,
+  current: { readonly node: ConfigMap; readonly cluster: ConfigMap },
+  bytesPerSecond: number | null,
+): ConfigOperation[] {
+  return RATE_OPTIONS.flatMap(name => {
+    const [own, shared] = [current.node.get(name), current.cluster.get(name)]
+    const holder = ownerOfRate(own)
+    if (bytesPerSecond === null || (isUsersRate(shared) && Number(shared) <= bytesPerSecond)) {
+      return holder === owner ? [remove(name)] : []
+    }
+    if (isUsersRate(own) || (holder === 'command' && owner === 'auto')) return []
+    const value = String(Math.floor(Math.min(bytesPerSecond, UNLIMITED) / 1000) * 1000 + RATE_ENDINGS[owner])
+    return own === value ? [] : [set(name, value)]
+  })
+}
+
+/**
+ * The changes of one topic's dynamic options that bring the owner's entries closer to those for `moves`, which are of
+ * this topic. One request can only add to a list or subtract from it, so repeat this until nothing is left to change.
+ * Entries are added first. The controller applies both to its latest value, so concurrent changes are not lost.
+ */
+export function listChanges(owner: Owner, topic: ConfigMap, moves: readonly ThrottledMove[]): ConfigOperation[] {
+  const added = ({ from, to }: ThrottledMove) => to.filter(id => !from.includes(id))
+  const copying = moves.filter(move => added(move).length > 0)
+  const entries = (nodesOf: (move: ThrottledMove) => readonly number[]) =>
+    new Set(copying.flatMap(move => nodesOf(move).map(id => `${move.partition}:${id}`)))
+  // Each old replica may become the leader during the move.
+  const wanted = { [LEADERS]: entries(({ from }) => from), [FOLLOWERS]: entries(added) }
+  return LIST_OPTIONS.flatMap(name => listChange(owner, name, entriesOf(topic, name), wanted[name]) ?? [])
+}
+
+function listChange(
+  owner: Owner,
+  name: string,
+  listed: ReadonlySet<string>,
+  wanted: ReadonlySet<string>,
+): ConfigOperation | null {
+  if (listed.has('*')) return null
+  const other = owner === 'command' ? 'auto' : 'command'
+  const isOf = (one: Owner, entry: string) => listed.has(twinOf(one, entry))
+  const missing = [...wanted].filter(entry => !listed.has(entry) || (isOf(other, entry) && !isOf(owner, entry)))
+  if (missing.length > 0) {
+    const value = missing.flatMap(entry => [entry, twinOf(owner, entry)]).join()
+    return { name, configOperation: OPERATIONS.append, value }
+  }
+  const surplus = ownedEntries(owner, listed)
+    .filter(entry => !wanted.has(entry))
+    .flatMap(entry => (listed.has(entry) && !isOf(other, entry) ? [entry] : []).concat(twinOf(owner, entry)))
+  if (surplus.length === 0) return null
+  if (surplus.length === listed.size) return remove(name)
+  return { name, configOperation: OPERATIONS.subtract, value: surplus.join() }
+}
+
+/** The partitions of a topic whose moves the owner has throttled. */
+export function throttledPartitions(owner: Owner, topic: ConfigMap): Set<number> {
+  const entries = LIST_OPTIONS.flatMap(name => ownedEntries(owner, entriesOf(topic, name)))
+  return new Set(entries.map(entry => Number.parseInt(entry, 10)))
+}
+
+function entriesOf(topic: ConfigMap, name: string): Set<string> {
+  const entries = topic.get(name)?.split(',') ?? []
+  return new Set(entries.map(entry => entry.trim()).filter(entry => entry !== ''))
+}
+
+function twinOf(owner: Owner, entry: string): string {
+  const [partition, node] = entry.split(':')
+  return `${Number(partition) + TWIN_OFFSETS[owner]}:${node}`
+}
+
+/** The entries whose twins are listed. */
+function ownedEntries(owner: Owner, listed: ReadonlySet<string>): string[] {
+  return [...listed].flatMap(twin => {
+    const [number, node] = twin.split(':')
+    const partition = Number(number) - TWIN_OFFSETS[owner]
+    return partition >= 0 && partition < TWIN_OFFSETS.command ? [`${partition}:${node}`] : []
+  })
+}
+
+function set(name: string, value: string): ConfigOperation {
+  return { name, configOperation: OPERATIONS.set, value }
+}
+
+function remove(name: string): ConfigOperation {
+  return { name, configOperation: OPERATIONS.delete, value: null }
+}
