@@ -95,6 +95,18 @@ export async function goCommand(): Promise<{ go: string; env: Record<string, str
   return { go: (await runOrThrow(python, ['-c', where])).stdout.trim(), env }
 }
 
+/** Installs programs from conda-forge with `micromamba`, and returns the folder that contains them. */
+export async function condaPackages(name: string, packages: Readonly<Record<string, string>>): Promise<string> {
+  const directory = await installed(`conda-${name}`, packages, async partial => {
+    const wanted = Object.entries(packages).map(([dependency, version]) => `${dependency}=${version}`)
+    if (!(await succeeds('micromamba', ['--version'])))
+      throw new Error(`install micromamba, which gets ${wanted.join(', ')} from conda-forge`)
+    const place = ['--prefix', join(partial, 'env'), '--override-channels', '--channel', 'conda-forge']
+    await runOrThrow('micromamba', ['create', '--yes', '--quiet', ...place, ...wanted], { timeoutMs: 900_000 })
+  })
+  return join(directory, 'env', 'bin')
+}
+
 interface SystemPackage {
   readonly packages: readonly string[]
   /** Whether the programs of the packages are already installed. */

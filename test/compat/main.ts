@@ -13,6 +13,7 @@ import { diskMain } from './disk/main.js'
 import { dockerMain } from './docker/main.js'
 import { doctorMain } from './doctor/main.js'
 import { groupsMain } from './groups/main.js'
+import { kubernetesMain } from './kubernetes/main.js'
 import { manualMain } from './manual/main.js'
 import { memoryMain } from './memory/main.js'
 import { mixedMain } from './mixed/main.js'
@@ -60,6 +61,7 @@ npm run compat -- docker      tests the container image, Docker Compose and Test
 npm run compat -- doctor      tests ottla doctor with Apache Kafka and with containers
 npm run compat -- groups      tests all group types: tools, migration, directories, mixed clusters, failures
 npm run compat -- install     installs the package into projects with test runners and TypeScript, on each Node.js
+npm run compat -- kubernetes  tests the Helm chart on a real API server and kubelets
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
@@ -206,6 +208,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   readme: readmeMain,
   docker: dockerMain,
   doctor: doctorMain,
+  kubernetes: kubernetesMain,
   manual: manualMain,
   memory: memoryMain,
   groups: groupsMain,

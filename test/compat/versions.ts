@@ -27,6 +27,11 @@ export const versions = {
   flink: '2.2.1',
   debezium: '3.7.1.Final',
   flinkKafka: '5.0.0-2.2',
+  /** From 1.35 on, the kubelet refuses cgroup v1 by default. */
+  kubernetes: '1.34',
+  helm: '4.2.0',
+  etcd: '3.4.16',
+  coredns: '1.8.4',
   /** franz-go's own versions stand in clients/franz-go/go.mod. */
   goAtLeast: '1.26',
   goBin: '1.27.3',
