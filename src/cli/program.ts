@@ -192,6 +192,12 @@ function addContainer(program: Command): void {
     process.exitCode = await runTool(name, words, process)
   })
 
+  // The containers and hooks of the Helm chart call this command.
+  program.command('pod <step>', { hidden: true }).action(async (step: string) => {
+    const { runStep } = await import('./pod/run-step.js')
+    process.exitCode = await runStep(step)
+  })
+
   program
     .command('health')
     .description('check that a node serves clients; exit status 0 if it does')

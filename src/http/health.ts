@@ -1,9 +1,11 @@
 import type { Broker } from '../broker/create-broker.js'
 import type { NodeParts } from '../broker/node-parts.js'
+import { NO_LEADER } from '../metadata/image.js'
+import { isVoter, replicaKey } from '../metadata/voters.js'
 
 /** Why a node is not ready. Anybody can read it, so it has no names, paths or addresses. */
 export interface Reason {
-  readonly code: 'starting' | 'stopping' | 'failed' | 'no-controller' | 'fenced' | 'disk-stalled'
+  readonly code: 'starting' | 'stopping' | 'failed' | 'no-controller' | 'fenced' | 'disk-stalled' | 'catching-up'
   readonly message: string
 }
 
@@ -26,7 +28,7 @@ const DISK_STALLED: Reason = {
 export class Health {
   readonly #broker: () => Broker | null
   /** What was seen of each run of the node. */
-  readonly #runs = new WeakMap<Broker, { hasServed: boolean; hasFailed: boolean }>()
+  readonly #runs = new WeakMap<Broker, { hasServed: boolean; hasFailed: boolean; wasInSync: boolean }>()
   /** The node has started and has applied its seed. */
   hasStarted = false
 
@@ -63,8 +65,22 @@ export class Health {
     return reasons
   }
 
+  /**
+   * Like `whyNotReady`, but the node must also have caught up once since its start. A later lag does not count: it is
+   * often the fault of the leader, and would make all its followers unready.
+   */
+  whyNotInSync(): readonly Reason[] {
+    const reasons = this.whyNotReady()
+    if (reasons.length > 0) return reasons
+    const broker = this.#broker()!
+    const run = this.#runOf(broker)
+    const lag = run.wasInSync ? null : lagOf(broker.nodeId, broker.parts!)
+    run.wasInSync = lag === null
+    return lag === null ? [] : [{ code: 'catching-up', message: `the node is catching up: ${lag}` }]
+  }
+
   #runOf(broker: Broker) {
-    const run = this.#runs.get(broker) ?? { hasServed: false, hasFailed: false }
+    const run = this.#runs.get(broker) ?? { hasServed: false, hasFailed: false, wasInSync: false }
     if (!this.#runs.has(broker)) {
       this.#runs.set(broker, run)
       void broker.failed.then(() => (run.hasFailed = true))
@@ -72,6 +88,21 @@ export class Health {
     run.hasServed ||= broker.isServing
     return run
   }
+}
+
+function lagOf(nodeId: number, { config, directories, image, quorum }: NodeParts): string | null {
+  const own = replicaKey(nodeId, directories.metadata.metaProperties?.directoryId ?? undefined)
+  const joins = config().get('controller.quorum.auto.join.enable') && config().node.roles.controller
+  if (joins && quorum.kraftVersion > 0 && !isVoter(quorum.voters, own)) return 'it is not a voter yet'
+  let behind = 0
+  for (const { partitions } of image().topics.all()) {
+    for (const { replicas, isr, addingReplicas, leader } of partitions) {
+      // Nobody can catch up without a leader, and a replica that is being added has never been in sync.
+      if (leader === NO_LEADER || addingReplicas.includes(nodeId)) continue
+      if (replicas.includes(nodeId) && !isr.includes(nodeId)) behind++
+    }
+  }
+  return behind === 0 ? null : `${behind} of its replicas ${behind === 1 ? 'is' : 'are'} not in sync`
 }
 
 function starting(step: string): Reason {

@@ -14,7 +14,12 @@ export function healthRoutes(health: Health, nodeTag: string): readonly Route[] 
   }
   return [
     { method: 'GET', path: '/livez', isPublic: true, handle: () => respond(health.whyNotAlive()) },
-    { method: 'GET', path: '/readyz', isPublic: true, handle: () => respond(health.whyNotReady()) },
+    {
+      method: 'GET',
+      path: '/readyz',
+      isPublic: true,
+      handle: ({ query }) => respond(query.has('in-sync') ? health.whyNotInSync() : health.whyNotReady()),
+    },
   ]
 }
 

@@ -1,0 +1,92 @@
+{{/* Refuses contradictions that values.schema.json cannot express. */}}
+{{- define "ottla.check" -}}
+{{- $replicas := int .Values.replicas -}}
+{{- if gt (int .Values.replicationFactor) $replicas -}}
+{{- fail "replicationFactor cannot be greater than replicas" -}}
+{{- end -}}
+{{- if gt (add (int .Values.external.firstNodePort) $replicas) 65536 -}}
+{{- fail "external.firstNodePort leaves no port for the last pod" -}}
+{{- end -}}
+{{- $external := .Values.external -}}
+{{- if and (eq $external.type "LoadBalancer") $external.host (gt $replicas 1) (not (contains "{id}" $external.host)) -}}
+{{- fail "external.host must contain {id}, because each pod has a load balancer of its own" -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The label that pods read from their Kubernetes node through the API; empty if they read none. */}}
+{{- define "ottla.rackLabel" -}}
+{{- $rack := .Values.rack -}}
+{{- $isCopied := has $rack.label (list "topology.kubernetes.io/zone" "topology.kubernetes.io/region") -}}
+{{- $isOnPod := and $isCopied (semverCompare ">=1.35.0-0" .Capabilities.KubeVersion.Version) -}}
+{{- if or (eq $rack.source "node") (and (eq $rack.source "auto") (not $isOnPod)) }}{{ $rack.label }}{{ end -}}
+{{- end -}}
+
+{{- define "ottla.readsNodes" -}}
+{{- if or (include "ottla.rackLabel" .) (eq .Values.external.nodeAddress "ExternalIP") }}true{{ end -}}
+{{- end -}}
+
+{{- define "ottla.readsServices" -}}
+{{- with .Values.external -}}
+{{- if or (and (eq .type "LoadBalancer") (not .host)) (and (eq .type "NodePort") (not .firstNodePort)) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The options that follow from values, overridden by `options`, as JSON. */}}
+{{- define "ottla.options" -}}
+{{- $factor := int .Values.replicationFactor | default (min 3 (int .Values.replicas)) -}}
+{{- $options := dict "min.insync.replicas" 2 "connections.max.reauth.ms" 3600000 -}}
+{{- range list "default" "offsets.topic" "transaction.state.log" "share.coordinator.state.topic" -}}
+{{- $_ := set $options (print . ".replication.factor") $factor -}}
+{{- end -}}
+{{- if .Values.autoBalance.enabled }}{{ $_ := set $options "auto.balance.enable" true }}{{ end -}}
+{{- if .Values.registry.enabled }}{{ $_ := set $options "registry.listener" ":8081" }}{{ end -}}
+{{- if .Values.console.enabled }}{{ $_ := set $options "console.listener" ":8080" }}{{ end -}}
+{{- if .Values.console.readOnly }}{{ $_ := set $options "console.read.only" true }}{{ end -}}
+{{- range $name, $value := .Values.options }}{{ $_ := set $options $name $value }}{{ end -}}
+{{- toJson $options -}}
+{{- end -}}
+
+{{/* The JSON for `ottla pod`. PodSettings in src/cli/pod/settings.ts describes its fields. */}}
+{{- define "ottla.settings" -}}
+{{- $values := .Values -}}
+{{- $name := include "ottla.name" . -}}
+{{- $namespace := .Release.Namespace -}}
+{{- $domain := include "ottla.serviceDomain" . -}}
+{{- $hosts := list "localhost" "127.0.0.1" -}}
+{{- range list $name (print $name "-headless") (print $name "-console") -}}
+{{- $hosts = concat $hosts (list . (print . "." $namespace) (print . "." $namespace ".svc") (print . "." $domain)) -}}
+{{- end -}}
+{{- $logDirs := list -}}
+{{- range until (int $values.persistence.volumes) -}}
+{{- $logDirs = append $logDirs (print "/var/lib/kafka/" (include "ottla.volume" .) "/log") -}}
+{{- end -}}
+{{- $settings := dict
+  "name" $name
+  "namespace" $namespace
+  "domain" (print $name "-headless." $domain)
+  "replicas" $values.replicas
+  "paused" $values.paused
+  "nodeUser" $values.auth.nodeUser
+  "superUsers" $values.auth.superUsers
+  "hasAuthority" (empty $values.tls.existingSecret)
+  "hosts" (concat $hosts $values.tls.extraHosts)
+  "logDirs" $logDirs
+  "options" (include "ottla.options" . | fromJson)
+  "logLevel" $values.logLevel
+  "hasSeed" (include "ottla.seedSecret" . | empty | not)
+  "rackLabel" (include "ottla.rackLabel" . | default nil)
+  "external" nil
+  "stopWaitSeconds" $values.shutdown.safeWaitSeconds
+  "removeArguments" (empty $values.scaleDown.throttle | ternary list (list "--throttle" $values.scaleDown.throttle))
+-}}
+{{- if ne $values.external.type "none" -}}
+{{- $external := pick $values.external "type" "host" "port" "nodeAddress" -}}
+{{- $_ := set $settings "external" (set $external "firstNodePort" ($values.external.firstNodePort | default nil)) -}}
+{{- end -}}
+{{- toPrettyJson $settings -}}
+{{- end -}}
+
+{{/* The name of the data volume with this index. The logs are in a folder of it, apart from lost+found. */}}
+{{- define "ottla.volume" -}}
+data{{ if . }}-{{ . }}{{ end }}
+{{- end -}}

@@ -1,0 +1,9 @@
+{{- if .Values.podDisruptionBudget.enabled -}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "ottla.metadata" (dict "root" .) | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "ottla.selector" . | nindent 6 }}
+{{- end }}

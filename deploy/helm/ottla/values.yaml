@@ -1,0 +1,198 @@
+# The manual is docs/kubernetes.md. values.schema.json refuses values that are not listed here.
+
+# The number of nodes: 1 for development, or 3 and more. The first three are also the controllers.
+replicas: 3
+
+image:
+  # No image is published. Build one from the Dockerfile, and push it or load it into the cluster.
+  repository: ottla
+  # Empty for the appVersion of the chart.
+  tag: ""
+  # sha256:..., instead of the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
+# For example [{name: my-registry}].
+imagePullSecrets: []
+
+# The name of the StatefulSet, with which all other names begin. By default RELEASE-ottla, or RELEASE if it has "ottla".
+fullnameOverride: ""
+# The DNS domain of the Kubernetes cluster.
+clusterDomain: cluster.local
+
+# The default for new topics, internal ones included. 0 means 3, or 1 with a single node.
+replicationFactor: 0
+# Further options of all nodes (config/REFERENCE.md), for example {num.partitions: 6}.
+options: {}
+# A Secret whose keys are names of options. Options with passwords or keys belong there.
+optionsSecret: ""
+# trace, debug, info, warn or error.
+logLevel: info
+
+autoBalance:
+  # The controller fills new nodes, relieves full disks and replaces lost replicas. Tune it with auto.balance.* options.
+  enabled: false
+
+auth:
+  # A Secret with the keys admin-password, node-password and metrics-token, and optionally node2-password.
+  # Empty: the chart generates one.
+  existingSecret: ""
+  # The user with which nodes log in: node or node2. Switch it to change the password of the other one.
+  nodeUser: node
+  # Further principals to which no ACL applies, for example [User:alice].
+  superUsers: []
+
+# With neither Secret, the chart generates an authority. Both have the keys tls.crt, tls.key and optionally ca.crt.
+tls:
+  # A Secret with one certificate for all pods.
+  existingSecret: ""
+  # A Secret with an authority, with which each pod issues its own certificate.
+  existingAuthority: ""
+  # Further names and addresses in the certificates that pods issue.
+  extraHosts: []
+
+# Kubernetes does not let an upgrade change these values.
+persistence:
+  # The number of volumes of each pod. The first also has the metadata log.
+  volumes: 1
+  # The size of each volume.
+  size: 20Gi
+  # Empty for the default class; "-" for volumes without a class.
+  storageClass: ""
+  annotations: {}
+
+rack:
+  # The label of the Kubernetes node whose value becomes broker.rack.
+  label: topology.kubernetes.io/zone
+  # node: read it through the API, which needs a ClusterRole.
+  # pod: read the copy on the pod, which Kubernetes 1.35 and later make of the zone and the region.
+  # auto: pod where that works, otherwise node.
+  # none: set no rack.
+  source: auto
+
+# Whether the pods must be spread evenly (required), should be (preferred), or need not be (none).
+spread:
+  # Over the values of rack.label. topologySpreadConstraints replaces this rule.
+  racks: preferred
+  # One pod on each Kubernetes node. affinity.podAntiAffinity replaces this rule.
+  nodes: preferred
+
+# Access from outside of Kubernetes, through one Service for each pod.
+external:
+  # none, NodePort or LoadBalancer.
+  type: none
+  # The advertised host, in which {id} stands for the node id: kafka-{id}.example.com.
+  # Empty for the address of the load balancer, or of the pod's Kubernetes node.
+  host: ""
+  # LoadBalancer: the port.
+  port: 9095
+  # LoadBalancer: the networks that may connect; empty for all.
+  loadBalancerSourceRanges: []
+  # LoadBalancer: the implementation; empty for the default.
+  loadBalancerClass: ""
+  # NodePort: the port of node 0; the others follow. With 0, Kubernetes chooses the ports.
+  firstNodePort: 0
+  # NodePort without a host: InternalIP, or ExternalIP, which needs a ClusterRole.
+  nodeAddress: InternalIP
+  # Cluster, or Local, which keeps the addresses of clients for ACLs and quotas.
+  externalTrafficPolicy: Cluster
+  # Annotations of each Service. {id} stands for the node id.
+  annotations: {}
+
+# The Service for clients inside Kubernetes.
+service:
+  annotations: {}
+
+registry:
+  # Serves the schema registry with HTTPS on port 8081 of the Service for clients.
+  enabled: false
+
+console:
+  # Serves the web console with HTTPS on port 8080 of the Service NAME-console. People log in as Kafka users.
+  enabled: false
+  # Refuses all changes.
+  readOnly: false
+
+# Topics, users, ACLs, schemas and records that each node applies at its start (docs/seed.md).
+seed:
+  # The seed as a map, or as text from --set-file seed.content=seed.yaml. The chart stores it in a Secret.
+  content:
+  # A Secret with the key seed.yaml.
+  existingSecret: ""
+
+serviceMonitor:
+  # Needs the Prometheus Operator.
+  enabled: false
+  interval: 30s
+  # The labels by which Prometheus selects it.
+  labels: {}
+
+shutdown:
+  # How long a pod waits until the cluster can do without it. After that it stops anyway. 0 turns the wait off.
+  safeWaitSeconds: 300
+  # How long the node may then take to hand over its partitions and to sync its logs.
+  graceSeconds: 120
+
+# The Job that moves the data off the leaving pods before an upgrade or a rollback.
+scaleDown:
+  # Without it, run `ottla cluster remove` yourself before you lower replicas.
+  enabled: true
+  # The --throttle of `ottla cluster remove`, such as 100MB or none. Empty for its default.
+  throttle: ""
+  resources:
+    requests: {cpu: 50m, memory: 128Mi}
+    limits: {memory: 512Mi}
+
+# The ids of nodes whose pods wait at their next start, so that you can repair their volumes.
+paused: []
+
+podDisruptionBudget:
+  # Lets Kubernetes evict only one pod at a time.
+  enabled: true
+
+rbac:
+  # Creates the roles that rack.source and external need, if any. Otherwise grant them to the service account yourself.
+  create: true
+serviceAccount:
+  # An existing service account. Empty: the chart creates one.
+  existing: ""
+  annotations: {}
+
+# A node uses about one core, and sizes its buffers by the memory limit. The page cache counts toward that limit.
+resources:
+  requests: {cpu: 250m, memory: 1Gi}
+  limits: {memory: 2Gi}
+
+# The timing of the probes.
+startupProbe: {periodSeconds: 2, timeoutSeconds: 10, failureThreshold: 150}
+livenessProbe: {periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
+readinessProbe: {periodSeconds: 3, timeoutSeconds: 5, failureThreshold: 4}
+
+# These two meet the Pod Security Standard "restricted". On OpenShift, set the three ids to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
+# Labels of all objects but the volume claims.
+commonLabels: {}
+# These go into the pods of the nodes as they are. The Job gets nodeSelector, tolerations and priorityClassName too.
+podLabels: {}
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+topologySpreadConstraints: []
+priorityClassName: ""
+# For example NODE_OPTIONS. KAFKA_* variables set no options here, so they are refused, except for KAFKA_OPTS.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+extraInitContainers: []
+extraContainers: []

@@ -1,0 +1,19 @@
+import { complain } from '../start.js'
+import { complainOfUsage } from '../usage.js'
+import { Pod } from './settings.js'
+import { shrink } from './shrink.js'
+import { place, start } from './start.js'
+import { stop } from './stop.js'
+
+const STEPS = new Map(Object.entries({ place, start, stop, shrink }))
+
+/** `ottla pod STEP`, which the containers and hooks of the Helm chart run. Resolves with the exit status. */
+export async function runStep(name: string): Promise<number> {
+  const step = STEPS.get(name)
+  if (step === undefined) return complainOfUsage([`pod ${name}: allowed are ${[...STEPS.keys()].join(', ')}`])
+  try {
+    return await step(new Pod())
+  } catch (error) {
+    return complain([(error as Error).message])
+  }
+}

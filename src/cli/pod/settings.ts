@@ -1,0 +1,90 @@
+/** What the Helm chart in deploy/helm/ottla tells a pod. `ottla.settings` in its templates writes the same fields. */
+import { readFileSync } from 'node:fs'
+
+export interface PodSettings {
+  /** The name of the StatefulSet. The pod NAME-N runs the node N. */
+  readonly name: string
+  readonly namespace: string
+  /** The full name of the headless Service. */
+  readonly domain: string
+  readonly replicas: number
+  /** The nodes that do not start, so that their volumes can be repaired. */
+  readonly paused: readonly number[]
+  /** The user with which the nodes log in. */
+  readonly nodeUser: string
+  readonly superUsers: readonly string[]
+  /** Whether the TLS Secret has an authority, with which the pod issues its own certificate. */
+  readonly hasAuthority: boolean
+  /** The names of the Services and further hosts that an issued certificate covers. */
+  readonly hosts: readonly string[]
+  readonly logDirs: readonly string[]
+  readonly options: Readonly<Record<string, string | number | boolean>>
+  readonly logLevel: 'trace' | 'debug' | 'info' | 'warn' | 'error'
+  readonly hasSeed: boolean
+  /** The label of the Kubernetes node that the pod must read through the API; null if it reads none. */
+  readonly rackLabel: string | null
+  readonly external: ExternalSettings | null
+  /** How long a pod waits until it is safe to stop. */
+  readonly stopWaitSeconds: number
+  /** Further arguments of `ottla cluster remove`. */
+  readonly removeArguments: readonly string[]
+}
+
+export interface ExternalSettings {
+  readonly type: 'NodePort' | 'LoadBalancer'
+  /** The advertised host, in which {id} stands for the node id; empty for the address that Kubernetes has assigned. */
+  readonly host: string
+  /** The port of a load balancer. */
+  readonly port: number
+  /** The node port of node 0; null if Kubernetes chooses the ports. */
+  readonly firstNodePort: number | null
+  readonly nodeAddress: 'InternalIP' | 'ExternalIP'
+}
+
+export const PORTS = { CLIENT: 9092, CONTROLLER: 9093, INTERNAL: 9094, EXTERNAL: 9095, HTTP: 9404 } as const
+
+/** The nodes with lower ids are controllers. The number is fixed, so that no change of size changes a role. */
+export const CONTROLLERS = 3
+
+/** A pod of the chart: its settings, and the places of its files. */
+export class Pod {
+  /** The folder with the mounted ConfigMap and Secrets. */
+  readonly mounts: string
+  /** The folder for the files that the pod writes. It is in memory, because they contain secrets. */
+  readonly run: string
+
+  constructor(mounts = '/etc/ottla', run = '/mnt/shared/config') {
+    this.mounts = mounts
+    this.run = run
+  }
+
+  /** Kubernetes updates the file while the pod runs, so each call reads it again. */
+  settings(): PodSettings {
+    return JSON.parse(readFileSync(`${this.mounts}/settings/pod.json`, 'utf8')) as PodSettings
+  }
+
+  /** The text of a key of a mounted Secret; null if the Secret has no such key. */
+  secret(volume: 'auth' | 'tls' | 'options', key: string): string | null {
+    try {
+      return readFileSync(`${this.mounts}/${volume}/${key}`, 'utf8')
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
+      throw error
+    }
+  }
+}
+
+export function hostOf({ name, domain }: PodSettings, nodeId: number): string {
+  return `${name}-${nodeId}.${domain}`
+}
+
+/** The ids from 0 to `count` - 1. */
+export function idsBelow(count: number): number[] {
+  return Array.from({ length: count }, (_, id) => id)
+}
+
+export function nodeIdOf({ name }: PodSettings, podName = ''): number {
+  const ordinal = podName.startsWith(`${name}-`) ? podName.slice(name.length + 1) : ''
+  if (!/^\d+$/.test(ordinal)) throw new Error(`POD_NAME='${podName}' is not a pod of the StatefulSet ${name}`)
+  return Number(ordinal)
+}
