@@ -92,6 +92,11 @@ export class Client implements Transport {
     return this.#connections.send(address, api, request)
   }
 
+  /** One attempt, with a controller or with a broker that the metadata no longer lists. */
+  toAddress<Q extends Fields, R extends Fields>(address: Address, api: Api<Q, R>, request: Encodable<Q>) {
+    return this.#connections.send(address, api, request)
+  }
+
   async toLeader<Q extends Fields, R extends Fields>(
     [first]: readonly LedPartition[],
     api: Api<Q, R>,

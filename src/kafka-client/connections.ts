@@ -31,7 +31,8 @@ const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
  * The responses on a connection come in order. So requests that may wait for another node get their own connection,
  * where they delay no others.
  */
-const CHANGES = /^(Create|Delete|Alter|Incremental|Elect|Update|Unregister|Produce|InitProducerId|OffsetCommit)/
+const CHANGES =
+  /^(Create|Delete|Alter|Incremental|Elect|Update|Unregister|AddRaft|RemoveRaft|Produce|InitProducerId|OffsetCommit)/
 const FORWARDED_READS = ['DescribeQuorum', 'ListPartitionReassignments', 'DescribeShareGroupOffsets']
 
 interface Link {

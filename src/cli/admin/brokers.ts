@@ -6,6 +6,7 @@ import { groupBy, sortedBy } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import { brokersOf, logDirOf } from '../../kafka-client/brokers.js'
 import { topicConfigs } from '../../kafka-client/configs.js'
+import { endpointText } from '../../kafka-client/controllers.js'
 import { electPreferred, lacksPreferredLeader } from '../../kafka-client/elections.js'
 import { checked } from '../../kafka-client/failure.js'
 import { HEALTHS, healthOf, worstHealth } from '../../kafka-client/partition-health.js'
@@ -13,7 +14,7 @@ import { findTopics, getTopics, nameOf } from '../../kafka-client/partitions.js'
 import { describeQuorum } from '../../kafka-client/quorum.js'
 import { moving } from '../../kafka-client/reassignments.js'
 import type { Session } from './session.js'
-import { counted, sizeText, table } from './table.js'
+import { type Columns, counted, sizeText, table } from './table.js'
 
 const POLL_MS = 500
 
@@ -42,19 +43,22 @@ export async function describe(session: Session): Promise<void> {
   ])
 }
 
-export async function quorum(session: Session): Promise<void> {
-  const rows = (await describeQuorum(session.client)).nodes.map(({ node, role, lag, end }) => ({
-    node,
-    role,
-    lag,
-    end,
-  }))
-  await session.showTable(rows, {
+export async function quorum(session: Session, options: { readonly verbose?: boolean }): Promise<void> {
+  const { nodes, isStatic } = await describeQuorum(session.client)
+  const rows = nodes.map(({ node, role, lag, end, directoryId, endpoints }) => {
+    return { node, role, lag, end, directoryId, endpoints: endpoints.map(endpointText), static: isStatic }
+  })
+  const columns: Columns<(typeof rows)[number]> = {
     NODE: row => row.node,
     ROLE: row => row.role,
     LAG: row => row.lag,
     END: row => row.end,
-  })
+  }
+  if (!options.verbose) return session.showTable(rows, columns)
+  await session.show(rows, [
+    `The quorum is ${isStatic ? 'static (kraft.version 0)' : 'dynamic'}.`,
+    ...table(rows, { ...columns, DIRECTORY: row => row.directoryId, ENDPOINTS: row => row.endpoints }),
+  ])
 }
 
 export async function logDirs(session: Session, _options: unknown, names: readonly string[]): Promise<void> {

@@ -16,6 +16,7 @@ import { addExamples } from './examples.js'
 import * as features from './features.js'
 import { addFlagHints } from './flag-hints.js'
 import * as groups from './groups.js'
+import { addNodeCommands } from './nodes/commands.js'
 import * as profiles from './profiles.js'
 import { addConsume } from './records/consume-command.js'
 import { addProduce } from './records/produce-command.js'
@@ -308,7 +309,10 @@ function addProfiles(parent: Command, host: Host): void {
 
 function addCluster(add: (syntax: string) => Command, run: Run): void {
   add('describe').description('show the brokers and the health of a running cluster').action(run(brokers.describe))
-  add('quorum').description('show the nodes that replicate the metadata, with their lag').action(run(brokers.quorum))
+  add('quorum')
+    .description('show the nodes that replicate the metadata, with their lag')
+    .option('--verbose', 'also directory ids, endpoints, and whether the quorum is static')
+    .action(run(brokers.quorum))
   add('log-dirs [topics...]').description('show used and free disk space').action(run(brokers.logDirs))
   add('elect-leaders [topics...]')
     .description('return partitions to their preferred leaders')
@@ -317,4 +321,5 @@ function addCluster(add: (syntax: string) => Command, run: Run): void {
     .description('show the partitions that are moving between brokers')
     .option('--wait', 'wait until all have moved')
     .action(run(brokers.reassignments))
+  addNodeCommands(add, run)
 }

@@ -100,6 +100,12 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
     '--resource-pattern-type': 'use `--prefixed`',
     '--force': 'use `--yes`',
   },
+  cluster: {
+    ...ANYWHERE,
+    '--controller-id -i': 'name the node after the command, as in `ottla cluster remove-voter 3`',
+    '--controller-directory-id -d': 'leave it out; the command finds the directory id',
+    '--status --replication': 'use `ottla cluster quorum --verbose`',
+  },
   features: { ...ANYWHERE, '--feature --metadata': 'use `ottla features upgrade NAME=LEVEL`' },
   schemas: {
     '-b --bootstrap-server --url --schema-registry --schema-registry-url': 'use `--registry URL`; no broker is needed',

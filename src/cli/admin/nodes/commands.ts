@@ -1,0 +1,30 @@
+/** The subcommands of `ottla cluster` that change its voters and nodes. docs/quorum.md explains them. */
+import { type Command, InvalidArgumentError } from 'commander'
+import { endpointOf } from '../../../kafka-client/controllers.js'
+import { integer, listed, nonEmpty, once, timeout } from '../../../kafka-client/values.js'
+import { careful, lazy, numbers, type Run } from '../definition.js'
+
+export function addNodeCommands(add: (syntax: string) => Command, run: Run): void {
+  add('safe-to-stop')
+    .description('check that nodes can stop without an outage; exit status 0 if they can')
+    .argument('<nodes...>', 'node ids', numbers)
+    .option('--wait [duration]', 'wait until they can; default: without a limit', timeout)
+    .option('--accept-downtime', 'accept partitions and quorums that have no spare replica or voter')
+    .action(run(lazy(async () => (await import('./safe-to-stop.js')).safeToStop)))
+  careful(add('add-voter'))
+    .description('make a running controller a voter, also after its disk was replaced')
+    .argument('<node>', 'a node id', integer(0))
+    .option('--endpoint <name://host:port>', 'its controller listeners; default: ask the cluster', listed(endpoint))
+    .option('--directory-id <id>', 'the directory.id of its metadata; default: ask the cluster', once(nonEmpty))
+    .action(run(lazy(async () => (await import('./voters.js')).add)))
+  careful(add('remove-voter'))
+    .description('remove a node from the voters; it stays a broker')
+    .argument('<node>', 'a node id', integer(0))
+    .action(run(lazy(async () => (await import('./voters.js')).remove)))
+}
+
+function endpoint(text: string) {
+  const parsed = endpointOf(text)
+  if (parsed !== null && parsed.host !== '' && parsed.port > 0) return parsed
+  throw new InvalidArgumentError('Allowed is a listener, such as CONTROLLER://kafka-4:9093.')
+}

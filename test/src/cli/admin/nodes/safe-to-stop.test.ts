@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { startBroker, startCluster } from '#src/index.js'
+import { commandsFor } from '../run.js'
+
+const reasonsOf = (stdout: string) => JSON.parse(stdout).reasons.map(({ reason }: { reason: string }) => reason)
+
+test('safe-to-stop follows a rolling restart', async context => {
+  const kafka = await startCluster({ brokers: 3 })
+  context.after(() => kafka.close())
+  const { ok, fails, json } = commandsFor(kafka)
+  await ok('topics create orders -p 3 -r 3 -c min.insync.replicas=2')
+  assert.deepEqual(await json('cluster safe-to-stop 1'), { nodes: [1], safe: true, reasons: [] })
+  const both = await fails('cluster safe-to-stop 1 2 --wait --json', 1, /not safe to stop nodes 1 and 2/)
+  assert.deepEqual(reasonsOf(both.stdout), ['too-many-nodes', 'too-many-nodes'])
+  assert.equal((await fails('cluster safe-to-stop 7 --wait', 1, /not safe/)).stdout, 'The cluster has no node 7.\n')
+
+  // Right after its death, a node is in all ISRs and has no lag.
+  const [dead, next] = kafka.nodes.filter(({ nodeId }) => nodeId !== kafka.activeControllerId)
+  dead!.kill()
+  const { stdout } = await fails(`cluster safe-to-stop ${next!.nodeId} --json`, 1, /not safe/)
+  assert.deepEqual(reasonsOf(stdout), ['quorum', 'under-min-isr'])
+  assert.match(stdout, new RegExp(`3 partitions \\(orders-0, orders-1, orders-2\\).*Not in sync: node ${dead!.nodeId}`))
+
+  let started: Promise<void> | undefined
+  const onOutput = () => {
+    started ??= dead!.start()
+  }
+  assert.match(await ok(`cluster safe-to-stop ${next!.nodeId} --wait 2m`, { onOutput }), /^It is safe to stop node/)
+  await started
+  assert.match(await ok('cluster describe'), /all healthy/)
+})
+
+test('safe-to-stop does not wait for a spare that does not exist', async context => {
+  const kafka = await startBroker()
+  context.after(() => kafka.close())
+  const { ok, fails } = commandsFor(kafka)
+  await ok('topics create orders')
+  const { stdout } = await fails('cluster safe-to-stop 1 --wait --json', 1, /not safe/)
+  assert.deepEqual(reasonsOf(stdout), ['no-spare-voter', 'no-spare-replica'])
+  await ok('cluster safe-to-stop 1 --accept-downtime')
+  await fails('cluster safe-to-stop one', 2, /whole numbers/)
+  await kafka.close()
+  await fails('cluster safe-to-stop 1', 3, /cannot connect/)
+})
