@@ -55,9 +55,7 @@ export async function listGroups(survey: Survey): Promise<ListedGroup[]> {
 /** The lag of all groups, in total and by topic. `knownEnds`: the end offsets, if the caller has read them already. */
 export async function groupLags(survey: Survey, knownEnds?: Offsets): Promise<GroupLag[]> {
   const groups = await listGroups(survey)
-  const offsets = await inBatches(groups, ({ type, coordinator }, names) =>
-    (type === 'share' ? startOffsets : committedOffsets)(survey, coordinator, names),
-  )
+  const offsets = await offsetsOfGroups(survey, groups)
   const ends = knownEnds ?? (await surveyEnds(survey, [...offsets.values()].flat()))
   return groups.map(group => {
     const topics = [...groupBy(offsets.get(group.group) ?? [], ({ topic }) => topic)].map(([topic, partitions]) => ({
@@ -66,6 +64,13 @@ export async function groupLags(survey: Survey, knownEnds?: Offsets): Promise<Gr
     }))
     return { ...group, lag: totalLag(topics.map(({ lag }) => lag)), topics }
   })
+}
+
+/** The committed offsets by group. Leaves out the groups whose coordinator does not tell them. */
+export function offsetsOfGroups(survey: Survey, groups: readonly ListedGroup[]): Promise<Map<string, Committed[]>> {
+  return inBatches(groups, ({ type, coordinator }, names) =>
+    (type === 'share' ? startOffsets : committedOffsets)(survey, coordinator, names),
+  )
 }
 
 /** The number of members by group. Leaves out the groups that their coordinator does not describe. */

@@ -19,6 +19,8 @@ export const LATEST = -1
 export const EARLIEST = -2
 
 const CONSUMER = -1
+/** With this replica id, followers respond too, and with the end of their log instead of the high watermark. */
+const DEBUGGING_CONSUMER = -2
 const UNKNOWN = -1
 const ALL_REPLICAS = -1
 /** Only brokers with tiered storage use the timeout of ListOffsets. */
@@ -31,17 +33,41 @@ export type LeaderTransport = Pick<Transport, 'toLeader'>
 export interface Listed extends Outcome {
   /** -1 if no record is as new as the timestamp. */
   readonly offset: number
+  /** Those of the record, if the offset was found by time. */
+  readonly timestamp?: number
+  readonly leaderEpoch?: number
 }
 
 /** `isCommitted`: a partition ends where its oldest open transaction begins. */
-export async function listFromLeader(
+export function listFromLeader(
   transport: LeaderTransport,
   partitions: readonly LedPartition[],
   timestamp: number,
   isCommitted = false,
 ): Promise<Listed[]> {
+  return list(transport, partitions, timestamp, isCommitted, CONSUMER)
+}
+
+/** Asks a node about its own replicas, which need not lead. */
+export function listFromReplica(
+  transport: LeaderTransport,
+  node: number,
+  partitions: readonly TopicPartition[],
+  timestamp: number,
+): Promise<Listed[]> {
+  const hosted = partitions.map(({ topic, partition }) => ({ topic, partition, leader: node }))
+  return list(transport, hosted, timestamp, false, DEBUGGING_CONSUMER)
+}
+
+async function list(
+  transport: LeaderTransport,
+  partitions: readonly LedPartition[],
+  timestamp: number,
+  isCommitted: boolean,
+  replicaId: number,
+): Promise<Listed[]> {
   const { topics } = await transport.toLeader(partitions, ListOffsets, {
-    replicaId: CONSUMER,
+    replicaId,
     isolationLevel: Number(isCommitted),
     timeoutMs: LOOKUP_MS_MAX,
     topics: byTopic(partitions, ({ partition, leaderEpoch = UNKNOWN }) => ({

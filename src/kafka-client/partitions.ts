@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../base/concurrency.js'
 import { groupBy, sortedBy, unique } from '../base/lists.js'
-import { Failure, missing, refusal } from './failure.js'
+import { Failure, missing, refusal, usage } from './failure.js'
 import type { LedPartition, Transport } from './transport.js'
 
 export interface TopicPartition {
@@ -63,6 +63,13 @@ export async function getPartitions(transport: Transport, names: readonly string
   return topics.flatMap(topic =>
     numbers ? unique(numbers).map(number => partitionOf(topic, number)) : topic.partitions,
   )
+}
+
+/** Like `getPartitions`, but no names stand for all topics, including the internal ones. */
+export async function choosePartitions(transport: Transport, names: readonly string[], numbers?: readonly number[]) {
+  if (names.length > 0) return getPartitions(transport, names, numbers)
+  if (numbers) throw usage('--partition needs the name of a topic')
+  return (await findTopics(transport, null)).flatMap(({ partitions }) => partitions)
 }
 
 export function partitionOf({ name, partitions }: Topic, number: number): Partition {

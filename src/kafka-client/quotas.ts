@@ -1,6 +1,7 @@
 import { AlterClientQuotas, type AlterClientQuotasRequest } from '#protocol/messages/alter-client-quotas.js'
 import { DescribeClientQuotas } from '#protocol/messages/describe-client-quotas.js'
 import { sortedBy } from '../base/lists.js'
+import { addressBits } from '../metadata/acl-hosts.js'
 import type { Client } from './client.js'
 import type { ConfigChange, ConfigResource } from './configs.js'
 import { checked, suggestion, usage } from './failure.js'
@@ -8,16 +9,23 @@ import { checked, suggestion, usage } from './failure.js'
 export interface QuotaOwner {
   readonly user?: string
   readonly client?: string
+  readonly ip?: string
 }
 
-/** Stands for each user or client without its own quota. */
-const DEFAULT_NAME = '<default>'
+/** Stands for each user, client or address without its own quota. */
+export const DEFAULT_NAME = '<default>'
 const Match = { EXACT: 0, DEFAULT: 1 } as const
 export const QUOTAS = ['producer_byte_rate', 'consumer_byte_rate', 'request_percentage', 'controller_mutation_rate']
+const IP_QUOTAS = ['connection_creation_rate']
 
 /** Quotas have their own requests. `ottla configs` shows them as options, like kafka-configs. */
 export function quotaResource(client: Client, owner: QuotaOwner): ConfigResource {
-  const parts = Object.entries({ user: owner.user, 'client-id': owner.client }).filter(([, name]) => name !== undefined)
+  const { user, client: clientId, ip } = owner
+  // Apache Kafka would look a host name up.
+  if (ip !== undefined && ip !== DEFAULT_NAME && addressBits(ip) === null)
+    throw usage(`--ip ${ip}: allowed is an IP address`)
+  const known = ip === undefined ? QUOTAS : IP_QUOTAS
+  const parts = Object.entries({ user, 'client-id': clientId, ip }).filter(([, name]) => name !== undefined)
   const subject = parts.map(part => part.join(' ')).join(' with ')
   const entity = parts.map(([entityType, name]) => ({ entityType, entityName: name === DEFAULT_NAME ? null : name! }))
   const source = 'quota'
@@ -35,7 +43,7 @@ export function quotaResource(client: Client, owner: QuotaOwner): ConfigResource
       return values.map(({ key, value }) => ({ name: key, value: String(value), source, sensitive: false }))
     },
     change: (changes, validateOnly) =>
-      alterQuotas(client, subject, { entity, ops: changes.map(operationOf) }, validateOnly),
+      alterQuotas(client, subject, { entity, ops: changes.map(one => operationOf(one, known)) }, validateOnly),
   }
 }
 
@@ -57,8 +65,9 @@ export async function alterQuotas(
   await client.toController(subject, AlterClientQuotas, { entries: [entry], validateOnly }, ({ entries }) => entries)
 }
 
-function operationOf({ name, value }: ConfigChange) {
-  if (!QUOTAS.includes(name)) throw usage(`there is no quota '${name}'${suggestion(name, QUOTAS)}`)
+function operationOf({ name, value }: ConfigChange, known: readonly string[]) {
+  if (!known.includes(name))
+    throw usage(`there is no quota '${name}'${suggestion(name, known) || `, only ${known.join(', ')}`}`)
   if (value !== null && !/^\d+(\.\d+)?$/.test(value)) throw usage(`${name}=${value}: allowed is a positive number`)
   return { key: name, value: Number(value), remove: value === null }
 }

@@ -54,6 +54,12 @@ export function timeout(text: string): number {
   throw new InvalidArgumentError('Allowed is a duration from 1ms to 1d, such as 30s.')
 }
 
+export function duration(text: string): number {
+  const ms = durationOf(text)
+  if (Number.isNaN(ms)) throw new InvalidArgumentError('Allowed is a duration, such as 90s, 5m or 2h.')
+  return ms
+}
+
 export function position(text: string): Position {
   if (text === 'earliest') return { offset: 0 }
   if (text === 'latest') return { beforeEnd: 0 }

@@ -139,10 +139,16 @@ export class TransactionalProducer {
   }
 
   async send(topic: string, partition: number, values: readonly string[]): Promise<void> {
-    const { transactionalId } = this
     const key = `${topic}-${partition}`
     if (this.#version === 0 && !this.#added.has(key)) await this.#addPartition(topic, partition)
     this.#added.add(key)
+    await this.sendLate(topic, partition, values)
+  }
+
+  /** Writes without telling the coordinator, like a batch that the network has delayed. */
+  async sendLate(topic: string, partition: number, values: readonly string[]): Promise<void> {
+    const { transactionalId } = this
+    const key = `${topic}-${partition}`
     const baseSequence = this.#sequences.get(key) ?? 0
     const records = buildBatch({
       records: values.map(value => ({ timestamp: Date.now(), key: null, value: Buffer.from(value) })),

@@ -1,16 +1,14 @@
 /** The subcommands of `ottla cluster`. */
 
-import { errorName } from '#protocol/errors.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { groupBy, sortedBy } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import { brokersOf, logDirOf } from '../../kafka-client/brokers.js'
 import { topicConfigs } from '../../kafka-client/configs.js'
 import { endpointText } from '../../kafka-client/controllers.js'
-import { electPreferred, lacksPreferredLeader } from '../../kafka-client/elections.js'
 import { checked } from '../../kafka-client/failure.js'
 import { HEALTHS, healthOf, worstHealth } from '../../kafka-client/partition-health.js'
-import { findTopics, getTopics, nameOf } from '../../kafka-client/partitions.js'
+import { findTopics, getTopics } from '../../kafka-client/partitions.js'
 import { describeQuorum } from '../../kafka-client/quorum.js'
 import { moving } from '../../kafka-client/reassignments.js'
 import type { Session } from './session.js'
@@ -83,27 +81,6 @@ export async function logDirs(session: Session, _options: unknown, names: readon
     FREE: row => (row.freeBytes === null ? null : sizeText(row.freeBytes)),
     DIRECTORY: row => row.directory,
   })
-}
-
-export async function electLeaders(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
-  const { client } = session
-  const topics = await (names.length > 0 ? getTopics(client, names) : findTopics(client, null))
-  const moved = topics.flatMap(({ partitions }) => partitions).filter(lacksPreferredLeader)
-  if (moved.length === 0) return session.show([], ['All partitions have their preferred leader.'])
-  const failures = await electPreferred(client, moved)
-  const rows = moved.map(({ topic, partition, leader, replicas }) => {
-    const failure = failures.get(nameOf({ topic, partition }))
-    const error = failure ? errorName(failure.errorCode) : null
-    return { topic, partition, previous: leader, leader: failure ? leader : replicas[0]!, error }
-  })
-  await session.showTable(rows, {
-    TOPIC: row => row.topic,
-    PARTITION: row => row.partition,
-    PREVIOUS: row => row.previous,
-    LEADER: row => row.leader,
-    ERROR: row => row.error,
-  })
-  for (const [name, failure] of failures) checked(failure, name)
 }
 
 export async function reassignments(session: Session, options: { readonly wait?: boolean }): Promise<void> {

@@ -12,18 +12,21 @@ import * as brokers from './brokers.js'
 import { addCompletion } from './completion.js'
 import * as configs from './configs.js'
 import { type Add, careful, numbers, POSITIONS, type Run, registryOption, type Task } from './definition.js'
+import { addElections } from './elections/commands.js'
 import { addExamples } from './examples.js'
 import * as features from './features.js'
 import { addFlagHints } from './flag-hints.js'
 import * as groups from './groups.js'
 import { addNodeCommands } from './nodes/commands.js'
 import * as profiles from './profiles.js'
+import * as quotas from './quotas.js'
 import { addConsume } from './records/consume-command.js'
 import { addProduce } from './records/produce-command.js'
 import { addSchemas, listSubjects } from './schemas/commands.js'
 import { reportFailure, runSession } from './session.js'
 import { type Stdio, Terminal } from './terminal.js'
 import * as topics from './topics.js'
+import { addTransactions, listTransactions } from './transactions/commands.js'
 import * as users from './users.js'
 
 /** What commands use of `process`. */
@@ -59,7 +62,12 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   connecting(schemas, host, undefined, registryOption()).configureHelp({ showGlobalOptions: true })
   addSchemas(listing(schemas, run(listSubjects)), run)
   addGroups(family('groups', 'show the lag of groups, and reset their offsets', groups.list), run)
+  addTransactions(family('transactions', 'list and abort transactions, and find hanging ones', listTransactions), run)
   addConfigs(family('configs', 'show and change options and quotas'), run)
+  family('quotas', 'list the quotas of users, clients and addresses', quotas.list)
+    .command('list')
+    .description('list all quotas; `ottla configs` changes them')
+    .action(run(quotas.list))
   addAcls(family('acls', 'list, create and delete ACLs', acls.list), run)
   addUsers(family('users', 'list, set and delete SCRAM passwords', users.list), run)
   addFeatures(family('features', 'show, upgrade and downgrade feature levels', features.list), run)
@@ -207,6 +215,7 @@ function addConfigs(parent: Command, run: Run): void {
       .option('--group <group>', 'options of a group', once(nonEmpty))
       .option('--user <name>', "quotas of a user, or of '<default>'", once(nonEmpty))
       .option('--client <id>', "quotas of a client id, or of '<default>'", once(nonEmpty))
+      .option('--ip <address>', "quotas of an IP address, or of '<default>'", once(nonEmpty))
   add('list [names...]')
     .description('show the options that are set, or the named ones')
     .option('--all', 'include defaults')
@@ -314,9 +323,7 @@ function addCluster(add: (syntax: string) => Command, run: Run): void {
     .option('--verbose', 'also directory ids, endpoints, and whether the quorum is static')
     .action(run(brokers.quorum))
   add('log-dirs [topics...]').description('show used and free disk space').action(run(brokers.logDirs))
-  add('elect-leaders [topics...]')
-    .description('return partitions to their preferred leaders')
-    .action(run(brokers.electLeaders))
+  addElections(add, run)
   add('reassignments')
     .description('show the partitions that are moving between brokers')
     .option('--wait', 'wait until all have moved')

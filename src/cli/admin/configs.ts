@@ -92,8 +92,9 @@ async function warnOfUnknown({ client, terminal }: Session, changes: readonly Co
 
 async function resourceOf(client: Client, options: ResourceOptions): Promise<ConfigResource> {
   const { topic, broker, cluster, group } = options
-  if ([topic, broker, cluster, group, options.user ?? options.client].filter(one => one !== undefined).length !== 1) {
-    throw usage('choose one of --topic, --broker, --cluster and --group, or --user and --client for quotas')
+  const chosen = [topic, broker, cluster, group, options.user ?? options.client, options.ip]
+  if (chosen.filter(one => one !== undefined).length !== 1) {
+    throw usage('choose one of --topic, --broker, --cluster and --group, or for quotas --ip, or --user and --client')
   }
   if (topic !== undefined) {
     await getTopics(client, [topic])

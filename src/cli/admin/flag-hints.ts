@@ -90,6 +90,20 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
       'use `--topic TOPIC`, `--broker ID`, `--group GROUP`, `--user NAME` or `--client ID`',
     '--entity-default --broker-defaults': "use `--cluster`, or the name '<default>' for a user or client",
   },
+  transactions: {
+    ...ANYWHERE,
+    '--transactional-id --transactionalId': 'name it after the command, as in `ottla transactions describe ID`',
+    '--duration-filter': 'use `--longer-than 5m`',
+    '--topic': 'name the topic after the command: `ottla transactions hanging TOPIC`',
+    '--broker-id --max-transaction-timeout':
+      'leave it out; `ottla transactions hanging` examines all open transactions',
+    '--producer-id --producer-epoch --coordinator-epoch': 'use `--start-offset OFFSET`; the rest is looked up',
+  },
+  quotas: {
+    ...ANYWHERE,
+    '--describe --entity-type --entity-name': 'use `ottla quotas list`, or `ottla configs list --user NAME`',
+    '--alter --add-config --delete-config': 'use `ottla configs set --user NAME producer_byte_rate=5MiB`',
+  },
   acls: {
     ...ANYWHERE,
     '--list': 'use `ottla acls list`',

@@ -1,3 +1,4 @@
+import { dateOf } from '../../runtime/node/real-time.js'
 import { printable } from '../../runtime/printable.js'
 
 export { counted } from '../../runtime/counted.js'
@@ -33,4 +34,16 @@ function cellText(cell: Cell): string {
 export function sizeText(bytes: number): string {
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 5)
   return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMGTP'[power - 1]}iB`
+}
+
+/** '45 s', '12 min', '3.5 h' */
+export function durationText(ms: number): string {
+  if (ms < 120_000) return `${Math.round(ms / 1000)} s`
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`
+}
+
+/** A producer may have given a record any timestamp, also one that is no date. */
+export function instantText(timestamp: number): string {
+  const date = dateOf(timestamp)
+  return timestamp < 0 || Number.isNaN(date.getTime()) ? String(timestamp) : date.toISOString()
 }

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { examples, prepareExamples, stable } from '../../src/cli/admin/manual.js'
+import { CASES } from '../../src/cli/admin/transactions/cases.js'
+import { UNVERIFIED } from '../../support/hanging-transaction.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { freePortOfTwo, oracleScript } from '../broker.js'
 import { javaPackages } from '../cache.js'
@@ -10,6 +12,7 @@ import { run, runOrThrow } from '../process.js'
 import { check, eventually } from '../suite.js'
 import { checkJavaClients } from './java-clients.js'
 import { checkShells } from './shells.js'
+import { checkElectionOnKafka } from './unclean-election.js'
 
 export async function cliMain(): Promise<number> {
   await javaPackages()
@@ -19,7 +22,10 @@ export async function cliMain(): Promise<number> {
   const results = new PrintedResults()
   const context = { bootstrap: `localhost:${port}`, prefix: '', match: '', report: results.report }
   try {
-    const options = place.options.flatMap(option => ['--set', option])
+    const options = [...place.options, ...Object.entries(UNVERIFIED).map(pair => pair.join('='))].flatMap(option => [
+      '--set',
+      option,
+    ])
     await runOrThrow('bash', [oracleScript, 'start', '--port', String(port), ...directory, ...options], {
       timeoutMs: 900_000,
     })
@@ -28,11 +34,13 @@ export async function cliMain(): Promise<number> {
       // Kafka confirms a change before its brokers have it.
       await check(context, command, () => (/ (list|describe|quorum)\b/.test(command) ? eventually(compare) : compare()))
     }
+    for (const [name, body] of Object.entries(CASES)) await check(context, name, () => body(context.bootstrap))
     await checkJavaClients(context)
     await checkShells(context, place)
   } finally {
     await run('bash', [oracleScript, 'stop', ...directory])
     place.remove()
   }
+  await checkElectionOnKafka(context)
   return results.end()
 }

@@ -1,0 +1,23 @@
+import type { Command } from 'commander'
+import { careful, lazy, numbers, type Run } from '../definition.js'
+
+export interface ElectionOptions {
+  readonly unclean?: boolean
+  readonly partition?: readonly number[]
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+}
+
+export function addElections(add: (syntax: string) => Command, run: Run): void {
+  const preferred = lazy(async () => (await import('./preferred.js')).electPreferredLeaders)
+  const unclean = lazy(async () => (await import('./unclean.js')).electUncleanLeaders)
+  careful(add('elect-leaders [topics...]'))
+    .description('return partitions to their preferred leaders')
+    .option('--unclean', 'instead, give partitions without a leader one that is out of sync, which loses records')
+    .option('-p, --partition <numbers>', 'only these partitions', numbers)
+    .action(
+      run((session, options, ...args) =>
+        ((options as ElectionOptions).unclean ? unclean : preferred)(session, options, ...args),
+      ),
+    )
+}

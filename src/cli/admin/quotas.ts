@@ -1,0 +1,21 @@
+import { sortedBy } from '../../base/lists.js'
+import { allQuotas, DEFAULT_NAME } from '../../kafka-client/quotas.js'
+import type { Session } from './session.js'
+
+/** The names are those that `ottla configs` takes. */
+export async function list(session: Session): Promise<void> {
+  const all = (await allQuotas(session.client)).flatMap(({ entity, values }) => {
+    const [user = null, client = null, ip = null] = ['user', 'client-id', 'ip'].map(type =>
+      entity[type] === null ? DEFAULT_NAME : entity[type],
+    )
+    return Object.entries(values).map(([name, value]) => ({ user, client, ip, name, value }))
+  })
+  const rows = sortedBy(all, ({ user, client, ip, name }) => [ip, user, client, name].join('\0'))
+  await session.showTable(rows, {
+    USER: row => row.user,
+    CLIENT: row => row.client,
+    IP: row => row.ip,
+    QUOTA: row => row.name,
+    VALUE: row => row.value,
+  })
+}

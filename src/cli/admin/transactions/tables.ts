@@ -1,0 +1,38 @@
+import type { JudgedTransaction } from '../../../kafka-client/hanging-transactions.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
+import type { Transaction } from '../../../kafka-client/transactions.js'
+import { wallTime } from '../../../runtime/node/real-time.js'
+import { durationText, instantText, table } from '../table.js'
+
+/** `openMs` compares this machine's clock with that of the coordinator. */
+export function withAge(transaction: Transaction) {
+  const { startedAt } = transaction
+  return { ...transaction, openMs: startedAt === null ? null : Math.max(wallTime() - startedAt, 0) }
+}
+
+export function transactionLines(transaction: ReturnType<typeof withAge>): string[] {
+  const { transactionalId, state, openMs, timeoutMs, producerId, producerEpoch, coordinator, partitions } = transaction
+  return [
+    `Transactional id ${transactionalId}: ${state}${openMs === null ? '' : `, open for ${durationText(openMs)}`}`,
+    `  producer ${producerId}, epoch ${producerEpoch}, timeout ${durationText(timeoutMs)}, coordinator ${coordinator}`,
+    ...(partitions.length === 0 ? [] : [`  partitions: ${partitions.map(nameOf).join(', ')}`]),
+  ]
+}
+
+export function hangingRow(hanging: JudgedTransaction) {
+  const { topic, partition, startOffset, producerId, producerEpoch, lastTimestamp, known } = hanging
+  const transactionalId = known?.transactionalId ?? null
+  return { topic, partition, startOffset, producerId, producerEpoch, lastTimestamp, transactionalId }
+}
+
+export function hangingLines(rows: readonly ReturnType<typeof hangingRow>[]): string[] {
+  return table(rows, {
+    TOPIC: row => row.topic,
+    PARTITION: row => row.partition,
+    START: row => row.startOffset,
+    PRODUCER: row => row.producerId,
+    EPOCH: row => row.producerEpoch,
+    'LAST RECORD': row => instantText(row.lastTimestamp),
+    ID: row => row.transactionalId,
+  })
+}
