@@ -4,6 +4,7 @@ import { askMain } from './ask/main.js'
 import { assignorsMain } from './assignors/main.js'
 import { attachToBroker, type StartedBroker, startKafka, startOttla } from './broker.js'
 import { cacheDirectory } from './cache.js'
+import { chartMain } from './chart/main.js'
 import { cliMain } from './cli/main.js'
 import { clusterMain } from './cluster/main.js'
 import { connectMain } from './connect/main.js'
@@ -52,6 +53,7 @@ const suites: readonly Suite[] = [
 const usage = `npm run compat -- [options]
 npm run compat -- ask         compares responses of Ottla and Apache Kafka
 npm run compat -- assignors   compares the assignors with the classes of Apache Kafka
+npm run compat -- chart       renders the Helm chart with many values, and validates the results
 npm run compat -- cli         runs the commands for topics, groups and users against Apache Kafka
 npm run compat -- cluster     tests three nodes with clients while nodes fail
 npm run compat -- connect     tests Kafka Connect and MirrorMaker 2 while workers and nodes fail
@@ -208,6 +210,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   readme: readmeMain,
   docker: dockerMain,
   doctor: doctorMain,
+  chart: chartMain,
   kubernetes: kubernetesMain,
   manual: manualMain,
   memory: memoryMain,

@@ -32,6 +32,7 @@ export const versions = {
   helm: '4.2.0',
   etcd: '3.4.16',
   coredns: '1.8.4',
+  prometheusOperatorModels: '6.0.0',
   /** franz-go's own versions stand in clients/franz-go/go.mod. */
   goAtLeast: '1.26',
   goBin: '1.27.3',

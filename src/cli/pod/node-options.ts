@@ -37,14 +37,21 @@ export function writeCommandConfig(pod: Pod, who: 'admin' | 'node'): string {
   const settings = pod.settings()
   const [user, port] = who === 'admin' ? [who, PORTS.CLIENT] : [settings.nodeUser, PORTS.INTERNAL]
   const servers = idsBelow(settings.replicas).map(id => `${hostOf(settings, id)}:${port}`)
+  const [password, trust] = [passwordOf(pod, user), trustOptions(pod, settings)]
   const options = {
     'bootstrap.servers': servers.join(','),
     'security.protocol': 'SASL_SSL',
-    ...trustOptions(pod, settings),
+    ...trust,
     'sasl.mechanism': 'PLAIN',
-    'sasl.jaas.config': plainModule({ username: user, password: passwordOf(pod, user) }),
+    'sasl.jaas.config': plainModule({ username: user, password }),
   }
-  return writeRunFile(pod, `${who}.properties`, renderProperties(Object.entries(options), []))
+  const registry = {
+    'schema.registry.url': `https://${hostOf(settings, 0)}:${PORTS.REGISTRY}`,
+    'basic.auth.user.info': `${user}:${password}`,
+    ...Object.fromEntries(Object.entries(trust).map(([name, value]) => [`schema.registry.${name}`, value])),
+  }
+  const all = who === 'admin' && 'registry.listener' in settings.options ? { ...options, ...registry } : options
+  return writeRunFile(pod, `${who}.properties`, renderProperties(Object.entries(all), []))
 }
 
 function topologyOptions(settings: PodSettings, nodeId: number, { external }: Placement): Options {

@@ -41,7 +41,14 @@ export interface ExternalSettings {
   readonly nodeAddress: 'InternalIP' | 'ExternalIP'
 }
 
-export const PORTS = { CLIENT: 9092, CONTROLLER: 9093, INTERNAL: 9094, EXTERNAL: 9095, HTTP: 9404 } as const
+export const PORTS = {
+  CLIENT: 9092,
+  CONTROLLER: 9093,
+  INTERNAL: 9094,
+  EXTERNAL: 9095,
+  REGISTRY: 8081,
+  HTTP: 9404,
+} as const
 
 /** The nodes with lower ids are controllers. The number is fixed, so that no change of size changes a role. */
 export const CONTROLLERS = 3

@@ -4,15 +4,15 @@
  * Helm renders the hook of a rollback long before it runs, so the chart cannot know whether pods will leave. The Job
  * runs before every upgrade and asks the cluster. It must not block the upgrade that repairs a broken cluster.
  */
-import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { ascending } from '../../base/lists.js'
-import { checked } from '../../kafka-client/failure.js'
+import { registeredBrokers } from '../../kafka-client/registrations.js'
 import { say } from '../say.js'
-import { complain } from '../start.js'
+import { onSignals } from '../signals.js'
 import { writeCommandConfig } from './node-options.js'
-import { runCommand } from './own-command.js'
 import { isGone, withClient } from './peers.js'
-import { hostOf, type Pod, type PodSettings } from './settings.js'
+import { CONTROLLERS, hostOf, type Pod, type PodSettings } from './settings.js'
 
 export interface ShrinkSteps {
   /** The registered brokers, fenced ones included. Rejects if the cluster does not respond. */
@@ -36,23 +36,26 @@ export async function removeLeavingNodes(settings: PodSettings, steps: ShrinkSte
   const own = brokers.filter(({ brokerId, host }) => host.startsWith(`${name}-${brokerId}.`))
   const leaving = ascending(own.map(({ brokerId }) => brokerId).filter(id => id >= replicas))
   if (leaving.length === 0) return steps.say('No node leaves.')
+  // A controller would add itself to the voters again, and the quorum would lose its majority when the pods stop.
+  if (leaving[0]! < CONTROLLERS) throw new Error(`a cluster with ${CONTROLLERS} controllers cannot shrink to one node`)
   if ((await steps.remove(leaving)) !== 0) throw new Error(`cannot remove ${leaving.join(', ')}, so all pods stay`)
 }
 
 /** Resolves with the exit status. */
-export function shrink(pod: Pod): Promise<number> {
+export async function shrink(pod: Pod): Promise<number> {
   const settings = pod.settings()
   const config = (): string => writeCommandConfig(pod, 'node')
-  const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
-  return removeLeavingNodes(settings, {
-    brokers: async () =>
-      withClient(config(), async client => checked(await client.toAny(DescribeCluster, request), 'cluster').brokers),
-    isGone,
-    remove: ids =>
-      runCommand(['cluster', 'remove', ...ids.map(String), '--yes', ...settings.removeArguments], config(), 'inherit'),
-    say,
-  }).then(
-    () => 0,
-    (error: Error) => complain([error.message]),
-  )
+  const remove = async (ids: readonly number[]): Promise<number> => {
+    const command = ['cluster', 'remove', ...ids.map(String), '--yes', '--command-config', config()]
+    const child = spawn(process.execPath, [process.argv[1]!, ...command, ...settings.removeArguments], {
+      stdio: 'inherit',
+    })
+    // Process 1 of a container gets only the signals that it listens for.
+    onSignals(['SIGTERM'], () => child.kill('SIGINT'))
+    const [status] = (await once(child, 'exit')) as [number | null]
+    return status ?? 1
+  }
+  const brokers = async () => withClient(config(), registeredBrokers)
+  await removeLeavingNodes(settings, { brokers, isGone, remove, say })
+  return 0
 }

@@ -1,8 +1,8 @@
 /** `ottla pod stop`: the preStop hook, which delays the stop of a node until the cluster can do without it. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { risksOfStopping } from '../../kafka-client/stop-survey.js'
 import { complain } from '../start.js'
-import { runCommand } from './own-command.js'
-import { isGone, type Readiness, readinessOf } from './peers.js'
+import { isGone, type Readiness, readinessOf, withClient } from './peers.js'
 import { hostOf, nodeIdOf, PORTS, type Pod } from './settings.js'
 
 /** An election or a short fencing ends within this time. A node that is unready for longer serves nobody. */
@@ -15,7 +15,6 @@ export interface StopChecks {
   ownReadiness(): Promise<Readiness | null>
   /** Whether the headless Service has been deleted. */
   isUninstalled(): Promise<boolean>
-  /** Waits a few seconds for the cluster to become safe. */
   isSafe(): Promise<boolean>
 }
 
@@ -34,18 +33,24 @@ export async function waitUntilSafe(waitMs: number, checks: StopChecks): Promise
 /** Resolves with the exit status. Kubernetes stops the pod after any status, and shows a failure as an event. */
 export async function stop(pod: Pod): Promise<number> {
   const settings = pod.settings()
-  const { replicas, stopWaitSeconds } = settings
+  const { stopWaitSeconds } = settings
   const nodeId = nodeIdOf(settings, process.env.POD_NAME)
-  // No other node will ever take over from a single one.
-  if (replicas === 1 || stopWaitSeconds === 0) return 0
-  const command = ['cluster', 'safe-to-stop', String(nodeId), '--wait', '5s', '--timeout', '5s']
+  // This is the check of `ottla cluster safe-to-stop`. Waiting gives no partition a spare replica.
+  const question = { stopping: [nodeId], acceptsDowntime: true }
+  let obstacles: readonly string[] = []
   const isDone = await waitUntilSafe(stopWaitSeconds * 1000, {
     now: () => performance.now(),
     pause: () => sleep(PAUSE_MS),
     ownReadiness: () => readinessOf('127.0.0.1', PORTS.HTTP),
     isUninstalled: () => isGone(hostOf(settings, nodeId)),
-    isSafe: async () => (await runCommand(command, `${pod.run}/node.properties`, 'ignore')) === 0,
+    isSafe: async () => {
+      obstacles = await withClient(`${pod.run}/node.properties`, client => risksOfStopping(client, question)).then(
+        risks => risks.filter(({ mayPass }) => mayPass).map(({ message }) => message),
+        (error: Error) => [error.message],
+      )
+      return obstacles.length === 0
+    },
   })
-  if (isDone) return 0
-  return complain([`node ${nodeId} stops although that was not safe for ${stopWaitSeconds} s`])
+  if (isDone || obstacles.length === 0) return 0
+  return complain([`node ${nodeId} stops after ${stopWaitSeconds} s, although that is not safe`, ...obstacles])
 }

@@ -33,7 +33,7 @@ missing is generated. The first call stores the result in the values, so that al
 
 {{/*
 Changes when a node must restart. It leaves out the settings that pods read when they need them, and the TLS Secret,
-which they reload. The passwords are part of it, so the hash tells nothing about a short secret in the seed.
+which they reload.
 */}}
 {{- define "ottla.checksum" -}}
 {{- $root := . -}}

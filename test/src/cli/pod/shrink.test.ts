@@ -34,3 +34,15 @@ test('a cluster that does not respond may be upgraded, but may not lose a pod', 
   assert.deepEqual(await removed({ brokers: unreachable, isGone: async host => host === pod(3).host }), [])
   await assert.rejects(removed({ brokers: unreachable }), /shop-3 would leave with its data.*connection refused/)
 })
+
+test('controllers stay, but pods that never joined may leave', async () => {
+  const steps = (ids: readonly number[]) => ({
+    brokers: async () => ids.map(pod),
+    isGone: async () => false,
+    remove: () => assert.fail('nothing may move'),
+    say: () => {},
+  })
+  const single = { ...SETTINGS, replicas: 1 }
+  await assert.rejects(removeLeavingNodes(single, steps([0, 1, 2, 3])), /cannot shrink to one node/)
+  await removeLeavingNodes(single, steps([0]))
+})

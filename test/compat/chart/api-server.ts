@@ -1,0 +1,85 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { generateKeyPairSync, randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePort } from '../../support/spawned-broker.js'
+import { logDirectory } from '../cache.js'
+import { flags } from '../kubernetes/rig/daemon.js'
+import { runOrThrow } from '../process.js'
+import { eventually } from '../suite.js'
+
+export const apiServerLog = join(logDirectory, 'chart-api-server.log')
+
+/** A real API server on loopback, without controllers and kubelets. It validates and stores objects. */
+export class ApiServer {
+  readonly kubeconfig: string
+  readonly #programs: string
+  readonly #folder: string
+  readonly #children: ChildProcess[] = []
+
+  constructor(programs: string, folder: string) {
+    this.#programs = programs
+    this.#folder = folder
+    this.kubeconfig = join(folder, 'kubeconfig')
+  }
+
+  async start(): Promise<void> {
+    const path = (name: string): string => join(this.#folder, name)
+    const port = await freePort(3)
+    const [etcd, peers] = [`http://127.0.0.1:${port + 1}`, `http://127.0.0.1:${port + 2}`]
+    const token = randomUUID()
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    writeFileSync(path('tokens.csv'), `${token},admin,admin,system:masters\n`)
+    writeFileSync(path('accounts.key'), privateKey.export({ type: 'sec1', format: 'pem' }))
+    const cluster = { server: `https://127.0.0.1:${port}`, 'certificate-authority': path('apiserver.crt') }
+    const config = {
+      clusters: [{ name: 'test', cluster }],
+      users: [{ name: 'admin', user: { token } }],
+      contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
+      'current-context': 'test',
+    }
+    writeFileSync(this.kubeconfig, JSON.stringify(config), { mode: 0o600 })
+    const etcdFlags = {
+      'data-dir': path('etcd'),
+      'unsafe-no-fsync': true,
+      'listen-client-urls': etcd,
+      'advertise-client-urls': etcd,
+      'listen-peer-urls': peers,
+      'initial-advertise-peer-urls': peers,
+      'initial-cluster': `default=${peers}`,
+    }
+    const serverFlags = {
+      'etcd-servers': etcd,
+      'bind-address': '127.0.0.1',
+      'advertise-address': '127.0.0.1',
+      'endpoint-reconciler-type': 'none',
+      'secure-port': port,
+      'cert-dir': this.#folder,
+      'token-auth-file': path('tokens.csv'),
+      'authorization-mode': 'RBAC',
+      'service-cluster-ip-range': '10.96.0.0/16',
+      'service-account-issuer': 'https://kubernetes.default.svc',
+      'service-account-key-file': path('accounts.key'),
+      'service-account-signing-key-file': path('accounts.key'),
+    }
+    mkdirSync(logDirectory, { recursive: true })
+    const log = openSync(apiServerLog, 'w')
+    for (const [name, given] of Object.entries({ etcd: etcdFlags, 'kube-apiserver': serverFlags })) {
+      this.#children.push(spawn(join(this.#programs, name), flags(given), { stdio: ['ignore', log, log] }))
+    }
+    closeSync(log)
+    await eventually(() => this.kubectl(['get', '--raw', '/readyz']), 120_000, 500)
+  }
+
+  /** Rejects also if the server warns, as it does of pods that break the Pod Security Standard of their namespace. */
+  async kubectl(args: readonly string[], input = ''): Promise<string> {
+    const own = ['--kubeconfig', this.kubeconfig, '--cache-dir', join(this.#folder, 'cache'), '--warnings-as-errors']
+    return (await runOrThrow(join(this.#programs, 'kubectl'), [...own, ...args], { input })).stdout
+  }
+
+  async stop(): Promise<void> {
+    const running = this.#children.filter(child => child.exitCode === null && child.signalCode === null)
+    await Promise.all(running.map(child => child.kill('SIGKILL') && once(child, 'exit')))
+  }
+}

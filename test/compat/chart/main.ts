@@ -1,0 +1,116 @@
+/** `npm run compat -- chart`: renders the Helm chart with many values, and validates the results. It runs no pod. */
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { condaPackages, npmPackages } from '../cache.js'
+import { PrintedResults } from '../printed-results.js'
+import { check, type SuiteContext } from '../suite.js'
+import { versions } from '../versions.js'
+import { ApiServer, apiServerLog } from './api-server.js'
+import { CHART, Helm, type Manifest, NAMESPACE, only } from './helm.js'
+import { HARD_TEXT, REFUSED, RELEASES } from './releases.js'
+import {
+  expectNodesStart,
+  expectSecretsOnlyInSecrets,
+  expectSelectorsMatch,
+  expectValidServiceMonitor,
+  expectVersionsAgree,
+  settingsIn,
+} from './rendered.js'
+import { expectUpgradesKeepSecrets } from './upgrades.js'
+
+type Rendered = Record<keyof typeof RELEASES, Manifest[]>
+
+/** Returns the exit status. */
+export async function chartMain(): Promise<number> {
+  const [programs, schemas] = await Promise.all([
+    condaPackages('chart', {
+      'kubernetes-server': versions.kubernetes,
+      'kubernetes-client': versions.kubernetes,
+      'kubernetes-helm': versions.helm,
+      etcd: versions.etcd,
+    }),
+    npmPackages('chart', { '@kubernetes-models/prometheus-operator': versions.prometheusOperatorModels }),
+  ])
+  const results = new PrintedResults()
+  const context: SuiteContext = { bootstrap: '', prefix: '', match: '', report: results.report }
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-chart-'))
+  const server = new ApiServer(programs, folder)
+  const helm = new Helm(programs, folder, server.kubeconfig)
+  try {
+    const [rendered] = await Promise.all([checkRendering(context, helm), server.start()])
+    await checkContents(context, helm, rendered, schemas)
+    await checkWithServer(context, helm, server, rendered)
+  } finally {
+    await server.stop()
+    rmSync(folder, { recursive: true, force: true })
+  }
+  return results.end(apiServerLog)
+}
+
+async function checkRendering(context: SuiteContext, helm: Helm): Promise<Rendered> {
+  await check(context, 'helm lint finds nothing, and the chart has the version of the package', async () => {
+    await helm.succeed(['lint', '--strict', CHART])
+    expectVersionsAgree()
+  })
+  const rendered: Record<string, Manifest[]> = {}
+  for (const [name, release] of Object.entries(RELEASES)) {
+    await check(context, `${name}: nodes accept their options and stores, and Services find them`, async () => {
+      rendered[name] = await helm.render(release)
+      await expectNodesStart(rendered[name])
+      expectSelectorsMatch(rendered[name])
+    })
+  }
+  await check(context, `${REFUSED.length} unknown or contradictory values are refused`, async () => {
+    for (const [values, message] of REFUSED) {
+      const { code, stderr } = await helm.run(['template', CHART, '--values', '-'], values)
+      assert.ok(code === 1 && message.test(stderr), `${JSON.stringify(values)}: status ${code}: ${stderr}`)
+    }
+  })
+  return rendered as Rendered
+}
+
+async function checkContents(context: SuiteContext, helm: Helm, rendered: Rendered, schemas: string): Promise<void> {
+  await check(context, 'the default is three nodes, three replicas and two in sync', async () => {
+    const { replicas, options } = settingsIn(rendered.defaults)
+    assert.deepEqual([replicas, options['default.replication.factor'], options['min.insync.replicas']], [3, 3, 2])
+    assert.equal(settingsIn(rendered['one node']).options['offsets.topic.replication.factor'], 1)
+  })
+  await check(context, 'only Secrets contain secrets', async () => expectSecretsOnlyInSecrets(rendered.everything))
+  await check(context, 'Kubernetes 1.35 needs no ClusterRole for racks', async () => {
+    assert.ok(rendered['load balancers'].every(({ kind }) => kind !== 'ClusterRole'))
+  })
+  await check(context, 'text from values stays text', async () => {
+    const manifests = rendered['hard texts']
+    const { values } = RELEASES['hard texts']
+    const { annotations } = only(manifests, 'Service', '-2-external').metadata as { annotations?: object }
+    assert.deepEqual(annotations, { text: `2${HARD_TEXT}` })
+    assert.equal(settingsIn(manifests).options['broker.rack'], values.options['broker.rack'])
+    assert.equal(Buffer.from(only(manifests, 'Secret', '-seed').data!['seed.yaml']!, 'base64').toString(), HARD_TEXT)
+    assert.equal(only(manifests, 'StatefulSet').spec.template.metadata.annotations.text, values.podAnnotations.text)
+  })
+  await check(context, 'with existing Secrets, each rendering is the same until an option changes', async () => {
+    const { values } = RELEASES['existing Secrets']
+    assert.deepEqual(await helm.render({ values }), rendered['existing Secrets'])
+    const changed = await helm.render({ values: { ...values, options: { 'num.partitions': 2 } } })
+    assert.notDeepEqual(only(changed, 'StatefulSet'), only(rendered['existing Secrets'], 'StatefulSet'))
+  })
+  await check(context, 'the ServiceMonitor is valid', async () => {
+    await expectValidServiceMonitor(only(rendered.everything, 'ServiceMonitor'), schemas)
+  })
+}
+
+async function checkWithServer(context: SuiteContext, helm: Helm, server: ApiServer, rendered: Rendered) {
+  const create = (items: readonly object[], ...args: string[]) =>
+    server.kubectl(['create', '--filename', '-', ...args], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }))
+  const labels = { 'pod-security.kubernetes.io/warn': 'restricted' }
+  await create([{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: NAMESPACE, labels } }])
+  await check(context, 'the API server accepts all objects, and their pods as "restricted"', async () => {
+    const objects = Object.values(rendered).flatMap(all => all.filter(({ kind }) => kind !== 'ServiceMonitor'))
+    await create(objects, '--dry-run=server', '--validate=strict')
+  })
+  await check(context, 'upgrades keep the generated Secrets, and restart pods only for changes', () =>
+    expectUpgradesKeepSecrets(helm, server),
+  )
+}

@@ -1,0 +1,61 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { loadConfig } from '#src/cli/load-config.js'
+import { writeNodeOptions } from '#src/cli/pod/node-options.js'
+import type { Placement } from '#src/cli/pod/placement.js'
+import { Pod, type PodSettings } from '#src/cli/pod/settings.js'
+
+export const NOWHERE: Placement = { rack: null, external: null }
+
+export const POD_SETTINGS: PodSettings = {
+  name: 'shop',
+  namespace: 'default',
+  domain: 'shop-headless.default.svc.cluster.local',
+  replicas: 3,
+  paused: [],
+  nodeUser: 'node',
+  superUsers: [],
+  hasAuthority: true,
+  hosts: ['shop'],
+  logDirs: ['/var/lib/kafka/data/log'],
+  options: {},
+  logLevel: 'info',
+  hasSeed: false,
+  rackLabel: null,
+  external: null,
+  stopWaitSeconds: 300,
+  removeArguments: [],
+}
+
+/** Writes files as Kubernetes mounts them. The keys are paths such as auth/admin-password. */
+export function mount(pod: Pod, files: Readonly<Record<string, string>>): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(pod.mounts, name)), { recursive: true })
+    writeFileSync(join(pod.mounts, name), text)
+  }
+}
+
+/** A pod in a temporary folder, with passwords and two volumes. */
+export function temporaryPod(context: Pick<TestContext, 'after'>, settings: Partial<PodSettings> = {}): Pod {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-pod-'))
+  context.after(() => rmSync(folder, { recursive: true, force: true }))
+  const pod = new Pod(join(folder, 'mounts'), folder)
+  const logDirs = ['data', 'data-1'].map(volume => join(folder, volume, 'log'))
+  mount(pod, {
+    'settings/pod.json': JSON.stringify({ ...POD_SETTINGS, logDirs, ...settings }),
+    'auth/admin-password': 'admin-secret',
+    'auth/node-password': 'node-secret',
+    'auth/metrics-token': 'metrics-secret',
+  })
+  return pod
+}
+
+/** The options of a node of the pod. Throws if the node would refuse them, or warn of them. */
+export function configOfPod(pod: Pod, nodeId: number, placement = NOWHERE) {
+  const loaded = loadConfig(writeNodeOptions(pod, nodeId, placement), { override: {} })
+  const problems = loaded.ok ? loaded.warnings : loaded.lines
+  if (!loaded.ok || problems.length > 0) throw new Error(problems.join('\n'))
+  return loaded.config
+}
