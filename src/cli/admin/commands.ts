@@ -17,6 +17,7 @@ import { addExamples } from './examples.js'
 import * as features from './features.js'
 import { addFlagHints } from './flag-hints.js'
 import * as groups from './groups.js'
+import { addBalancing } from './moves/commands.js'
 import { addNodeCommands } from './nodes/commands.js'
 import * as profiles from './profiles.js'
 import * as quotas from './quotas.js'
@@ -328,5 +329,6 @@ function addCluster(add: (syntax: string) => Command, run: Run): void {
     .description('show the partitions that are moving between brokers')
     .option('--wait', 'wait until all have moved')
     .action(run(brokers.reassignments))
+  addBalancing(add, run)
   addNodeCommands(add, run)
 }

@@ -116,6 +116,10 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
   },
   cluster: {
     ...ANYWHERE,
+    '--generate --topics-to-move-json-file --broker-list':
+      'use `ottla cluster balance TOPIC --dry-run` or `ottla cluster drain 4 --dry-run`',
+    '--cancel --preserve-throttles': 'use `ottla cluster cancel`, which keeps the throttles that you have set',
+    '--replica-alter-log-dirs-throttle': 'use `--throttle 50MiB`, which also limits moves between disks',
     '--controller-id -i': 'name the node after the command, as in `ottla cluster remove-voter 3`',
     '--controller-directory-id -d': 'leave it out; the command finds the directory id',
     '--status --replication': 'use `ottla cluster quorum --verbose`',

@@ -1,0 +1,113 @@
+/** `ottla cluster balance`, `drain`, `uncordon` and `cancel`. */
+import { balancing } from '../../../balance/balance.js'
+import { cancelAll, needsItsMove } from '../../../balance/cancel.js'
+import { carryOut, isElectable } from '../../../balance/carry-out.js'
+import { isClaimed, removeThrottles, unlessDenied } from '../../../balance/claim.js'
+import { knownPlaces, placeText, uncordon as uncordonPlace } from '../../../balance/cordon.js'
+import { drain as drainPlaces, drainPlan, expectAllVisible, placesToCordon } from '../../../balance/drain.js'
+import { readLayout } from '../../../balance/read-layout.js'
+import { partitionsText } from '../../../balance/texts.js'
+import { groupBy, unique } from '../../../base/lists.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import { getTopics } from '../../../kafka-client/partitions.js'
+import type { Place } from '../../../planner/goal.js'
+import type { Session } from '../session.js'
+import { counted } from '../table.js'
+import type { MoveFlags } from './flags.js'
+import { runPlan } from './run-plan.js'
+
+interface BalanceFlags extends MoveFlags {
+  readonly leaders?: boolean
+  readonly fullPercent?: number
+}
+
+interface PlaceFlags extends MoveFlags {
+  readonly dir?: string
+}
+
+export async function balance(session: Session, flags: BalanceFlags, names: readonly string[]): Promise<void> {
+  const { client } = session
+  await getTopics(client, names)
+  const { leaders, fullPercent } = flags
+  const { planOf, options } = balancing({ topics: names.length > 0 ? names : undefined, leaders, fullPercent })
+  const subject = names.length > 0 ? names.join(', ') : 'the cluster'
+  await runPlan(session, flags, {
+    action: `balance ${leaders ? 'the leaders of ' : ''}${subject}`,
+    done: `The ${leaders ? 'leaders' : 'replicas'} of ${subject} are balanced.`,
+    planOf,
+    stepsOf: ({ partitions }) => {
+      const { length } = partitions.filter(one => isElectable(one) && options.elects(one))
+      return length > 0 ? [`Returns ${counted(length, 'partition')} to the preferred leader.`] : []
+    },
+    carry: given => carryOut(client, planOf, { ...given, ...options }),
+  })
+}
+
+export async function drain(session: Session, flags: PlaceFlags, nodes: readonly number[]): Promise<void> {
+  const { client } = session
+  const places = placesOf(nodes, flags)
+  const subject = places.map(placeText).join(', ')
+  await runPlan(session, flags, {
+    action: `drain ${subject}`,
+    done: `No replica is left on ${subject}.`,
+    planOf: drainPlan(places),
+    stepsOf: async layout => {
+      await expectAllVisible(client, layout, knownPlaces(layout, places))
+      return placesToCordon(layout, places).map(
+        place => `Cordons ${placeText(place)}, until \`ottla cluster uncordon\`.`,
+      )
+    },
+    carry: options => drainPlaces(client, places, options),
+  })
+}
+
+export async function uncordon(session: Session, flags: PlaceFlags, nodes: readonly number[]): Promise<void> {
+  const { client } = session
+  const layout = await readLayout(client, [])
+  const cordoned = []
+  for (const place of knownPlaces(layout, placesOf(nodes, flags))) {
+    const node = layout.nodes.find(({ id }) => id === place.node)!
+    if (!node.isUp) throw new Failure(`node ${node.id} is down. Only a running node can change its options.`)
+    if (await uncordonPlace(client, node, place, true)) cordoned.push({ node, place })
+  }
+  const places = cordoned.map(({ place }) => place)
+  const subject = places.map(placeText).join(', ')
+  if (places.length === 0) return session.show([], ['Nothing is cordoned there.'])
+  if (!(await session.confirm(`uncordon ${subject}`, places, []))) return
+  for (const { node, place } of cordoned) await uncordonPlace(client, node, place, false)
+  await session.show(places, [`Uncordoned ${subject}. To move replicas there, run \`ottla cluster balance\`.`])
+}
+
+export async function cancel(session: Session, flags: MoveFlags): Promise<void> {
+  const { client } = session
+  const moving = (await readLayout(client)).partitions.filter(({ isMoving }) => isMoving)
+  const isTaken = await isClaimed(client)
+  if (moving.length > 0 || isTaken || flags.dryRun) {
+    const kept = moving.filter(needsItsMove)
+    const lines = [
+      moving.length > 0 ? `Moving: ${partitionsText(moving)}.` : 'No partition is moving.',
+      ...(kept.length > 0 ? [`These need their new replicas, and continue: ${partitionsText(kept)}.`] : []),
+      ...(isTaken ? ['The command that has started moves stops if it still runs.'] : []),
+    ]
+    const action = `cancel ${counted(moving.length - kept.length, 'move')} and remove the throttles of commands`
+    const data = moving.map(({ topic, partition }) => ({ topic, partition }))
+    if (!(await session.confirm(action, data, lines))) return
+  }
+  if (moving.length === 0 && !isTaken) {
+    // A node that was down may have kept a throttle.
+    await removeThrottles(client).catch(unlessDenied)
+    return session.show([], ['No partition is moving.'])
+  }
+  const cancellations = await cancelAll(client)
+  const byError = groupBy(cancellations, ({ error }) => error)
+  const count = byError.get(null)?.length ?? 0
+  const line = cancellations.length > 0 ? `Cancelled ${counted(count, 'move')}.` : 'No partition is moving.'
+  await session.show(cancellations, [line])
+  byError.delete(null)
+  const failures = [...byError].map(([error, some]) => `the moves of ${partitionsText(some)} continue: ${error}`)
+  if (failures.length > 0) throw new Failure(failures.join('; '))
+}
+
+function placesOf(nodes: readonly number[], { dir }: PlaceFlags): Place[] {
+  return unique(nodes).map(node => ({ node, directory: dir }))
+}

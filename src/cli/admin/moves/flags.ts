@@ -1,0 +1,35 @@
+/** The options of all commands that move replicas. */
+import { type Command, InvalidArgumentError } from 'commander'
+import { DEFAULT_PARALLEL, DEFAULT_THROTTLE, THROTTLE_MIN } from '../../../balance/settings.js'
+import { withoutUnit } from '../../../config/units.js'
+import { integer } from '../../../kafka-client/values.js'
+import { PARALLEL_MAX } from '../../../planner/schedule.js'
+import { careful } from '../definition.js'
+import { sizeText } from '../table.js'
+
+export interface MoveFlags {
+  /** Bytes per second. */
+  readonly throttle?: number | 'none'
+  readonly parallel?: number
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+}
+
+/** Adds --dry-run, --yes, --throttle and --parallel to a command that calls `runPlan`. */
+export function moving(command: Command): Command {
+  const rate = `bytes per second for each node, such as 200MiB, or none (default: ${sizeText(DEFAULT_THROTTLE)})`
+  const count = `partitions that copy at the same time (default: ${DEFAULT_PARALLEL})`
+  return careful(command)
+    .option('--throttle <rate>', rate, throttle)
+    .option('--parallel <count>', count, integer(1, PARALLEL_MAX))
+}
+
+function throttle(text: string): number | 'none' {
+  if (text === 'none') return text
+  const converted = withoutUnit('.throttled.rate', text)
+  if (!converted.ok)
+    throw new InvalidArgumentError(`${converted.message.replace(/^[^:]*: (.)/, (_, first) => first.toUpperCase())}.`)
+  const rate = Number(converted.text)
+  if (Number.isSafeInteger(rate) && rate >= THROTTLE_MIN) return rate
+  throw new InvalidArgumentError('Allowed are none, and bytes per second from 1KiB on, such as 200MiB.')
+}

@@ -1,0 +1,85 @@
+/** What all commands that move replicas do: show the plan, ask, carry it out, and show the progress. */
+import {
+  type Carried,
+  type CarryOptions,
+  carryOut,
+  expectNoObstacles,
+  type PlanOf,
+} from '../../../balance/carry-out.js'
+import { isClaimed } from '../../../balance/claim.js'
+import type { Progress } from '../../../balance/progress.js'
+import { type ClusterLayout, readLayout } from '../../../balance/read-layout.js'
+import { DEFAULT_THROTTLE } from '../../../balance/settings.js'
+import { summaryOf } from '../../../balance/summary.js'
+import { now } from '../../../runtime/node/real-time.js'
+import { interruptible, type Session } from '../session.js'
+import { counted, sizeText } from '../table.js'
+import type { Terminal } from '../terminal.js'
+import type { MoveFlags } from './flags.js'
+import { planLines, progressText } from './plan-text.js'
+
+export interface Job {
+  /** Completes the question, as in "On localhost:9092, drain node 3?". */
+  readonly action: string
+  /** The state when the work is done, such as "Node 3 is empty.". It is also said if there is nothing to do. */
+  readonly done: string
+  readonly planOf: PlanOf
+  /** Sentences for the changes besides the moves that are still to be made. It may refuse the job with a Failure. */
+  readonly stepsOf?: (layout: ClusterLayout) => readonly string[] | Promise<readonly string[]>
+  /** Replaces `carryOut(client, planOf, options)`. */
+  readonly carry?: (options: CarryOptions) => Promise<Carried>
+}
+
+/** Where standard error is no terminal, a line of progress is written this often. */
+const LINE_INTERVAL_MS = 10_000
+
+/** Refuses a plan with obstacles. With --json, prints the summary of the plan, and `result` unless it is a dry run. */
+export async function runPlan(session: Session, flags: MoveFlags, job: Job): Promise<void> {
+  const { client, terminal } = session
+  const throttle = flags.throttle === 'none' ? null : (flags.throttle ?? DEFAULT_THROTTLE)
+  terminal.progress('Reading the cluster')
+  const layout = await readLayout(client)
+  const agreed = job.planOf(layout)
+  const steps = (await job.stepsOf?.(layout)) ?? []
+  const summary = { ...summaryOf(layout, agreed, throttle), steps }
+  if (flags.dryRun && agreed.obstacles.some(({ reason }) => reason !== 'moving')) await session.show(summary, [])
+  expectNoObstacles(agreed)
+  const isTaken = await isClaimed(client)
+  const hasWork = agreed.moves.length + summary.inProgress + steps.length > 0
+  if (!hasWork && flags.dryRun) return session.show(summary, [`${job.done} Nothing to do.`])
+  if (hasWork) {
+    const takeOver = isTaken ? ['Takes over from an earlier command, which stops if it still runs.'] : []
+    const lines = [...planLines(summary, throttle), ...steps, ...takeOver]
+    if (!(await session.confirm(job.action, summary, lines))) return
+    // With --yes, nothing was shown yet.
+    if (flags.yes) for (const line of lines) terminal.note(line)
+  }
+  const { carry = options => carryOut(client, job.planOf, options) } = job
+  let result: Carried = { moves: 0, copiedBytes: 0, elections: 0, leftMoves: 0 }
+  await interruptible(async signal => {
+    if (!hasWork && !isTaken) return
+    const reports = { onProgress: progressReporter(terminal), onNote: (sentence: string) => terminal.note(sentence) }
+    result = await carry({ throttle, parallel: flags.parallel, signal, agreed, ...reports })
+  })
+  const cleaned = isTaken ? 'Removed the throttles of an earlier command.' : 'Nothing to do.'
+  await session.show({ ...summary, result }, [hasWork ? resultText(result, job) : `${job.done} ${cleaned}`])
+}
+
+function resultText({ moves, copiedBytes, elections, leftMoves }: Carried, { done }: Job): string {
+  const parts = [
+    moves > 0 ? `Moved ${counted(moves, 'partition')} and copied ${sizeText(copiedBytes)}.` : '',
+    elections > 0 ? `Elected ${counted(elections, 'preferred leader')}.` : '',
+    leftMoves > 0 ? `The cluster has changed meanwhile; another run would make ${counted(leftMoves, 'move')}.` : done,
+  ]
+  return parts.filter(Boolean).join(' ')
+}
+
+function progressReporter(terminal: Terminal): (progress: Progress) => void {
+  if (terminal.stdio.stderr.isTTY) return progress => terminal.progress(progressText(progress))
+  let writtenAt = now()
+  return progress => {
+    if (now() - writtenAt < LINE_INTERVAL_MS) return
+    writtenAt = now()
+    terminal.note(progressText(progress))
+  }
+}
