@@ -1,12 +1,5 @@
 /** The rules for moving a replica, and the search for replicas that may move. */
-import { type Directory, type Holder, hasBit, type Item, lowestRank, type Placement } from './placement.js'
-
-/** How many replicas of the item are in the holder's rack. */
-export function inRackOf(item: Item, { rack }: Holder): number {
-  let count = 0
-  for (const holder of item.holders) if (holder.rack === rack) count++
-  return count
-}
+import { type Directory, type Holder, hasBit, type Item, inRackOf, lowestRank, type Placement } from './placement.js'
 
 /** The rack rule: no move crowds the replicas of a partition into racks more than they are. */
 export function keepsRacks(item: Item, from: Holder, to: Holder): boolean {
@@ -37,57 +30,46 @@ export function placeFor(item: Item, holder: Holder, limit: Limit = 'fillBytesMa
 /** By how many replicas a move raises those that the plan copies: 1, 0 if it redirects a copy, -1 if it saves one. */
 export type Cost = -1 | 0 | 1
 
-export class Candidates {
-  readonly #placement: Placement
-  /** Racks to which a holder can give nothing. That is found out once for all nodes of the rack. */
-  #closed = { from: null as Holder | null, version: -1, racks: new Set<string | null>() }
+/** The replicas that one holder can give to another. */
+export interface Way {
+  readonly from: Holder
+  readonly to: Holder
+  readonly costMax: Cost
+}
 
-  constructor(placement: Placement) {
-    this.#placement = placement
-  }
+/** The smallest first. */
+export function allCandidates(placement: Placement, way: Way): Item[] {
+  const items: Item[] = []
+  findCandidate(placement, way, 0, item => items.push(item) < 0)
+  return items
+}
 
-  /** The smallest first. */
-  all(from: Holder, to: Holder, costMax: Cost): Item[] {
-    const items: Item[] = []
-    this.#scan(from, to, costMax, 0, item => items.push(item) < 0)
-    return items
-  }
-
-  /** The first one from a position on, which is a part of all ranks from 0 to 1. The search wraps around. */
-  next(from: Holder, to: Holder, costMax: Cost, position: number): Item | null {
-    return this.#scan(from, to, costMax, Math.floor(position * this.#placement.items.length), () => true)
-  }
-
-  #scan(from: Holder, to: Holder, costMax: Cost, start: number, isLast: (item: Item) => boolean): Item | null {
-    const mayReturn = to.lost > 0
-    const mayArrive = to.receives && (costMax === 1 || (costMax === 0 && from.gained > 0))
-    if (!(mayReturn || mayArrive) || (!mayReturn && openDirectory(to, 0, 'fillBytesMax') === null)) return null
-    if (costMax === -1 && from.gained === 0) return null
-    if (this.#closedRacks(from).has(to.rack)) return null
-    const { items } = this.#placement
-    const words = from.held.length
-    const firstBits = -1 << start
-    let passedRacks = false
-    for (let step = 0; step <= words; step++) {
-      const word = ((start >> 5) + step) % words
-      let bits = from.held[word]! & (step === 0 ? firstBits : step === words ? ~firstBits : -1)
-      if (costMax === 0) bits &= ~from.original[word]! | to.original[word]!
-      else if (costMax === -1) bits &= ~from.original[word]! & to.original[word]!
-      for (; bits !== 0; bits &= bits - 1) {
-        const item = items[lowestRank(word, bits)]!
-        if (item.isFixed || !keepsRacks(item, from, to)) continue
-        passedRacks = true
-        if (!hasBit(to.held, item.rank) && placeFor(item, to) !== null && isLast(item)) return item
-      }
+/** The first one that passes the test, from a position on: 0 is the smallest item, 1 the largest. It wraps around. */
+export function findCandidate({ items }: Placement, way: Way, position = 0, test?: (item: Item) => boolean) {
+  const { from, to, costMax } = way
+  const mayArrive = to.receives && (costMax === 1 || (costMax === 0 && from.gained > 0))
+  if (to.lost === 0 && !(mayArrive && openDirectory(to, 0, 'fillBytesMax') !== null)) return null
+  if (costMax === -1 && from.gained === 0) return null
+  const { held, original } = from
+  const [, fromTwo, fromThree] = from.rack
+  const [toOne, toTwo] = to.rack
+  const isAcrossRacks = from.rack !== to.rack
+  const start = Math.floor(position * items.length)
+  const firstBits = -1 << start
+  // Most items fail for the same few reasons, which are checked for 32 of them at once.
+  for (let step = 0, word = start >> 5; step <= held.length; step++, word = word + 1 < held.length ? word + 1 : 0) {
+    let bits = held[word]! & ~to.held[word]!
+    if (bits === 0) continue
+    if (isAcrossRacks) bits &= ~toOne[word]! | (fromTwo[word]! & ~toTwo[word]!) | fromThree[word]!
+    if (costMax === 0) bits &= ~original[word]! | to.original[word]!
+    else if (costMax === -1) bits &= ~original[word]! & to.original[word]!
+    if (step === 0) bits &= firstBits
+    else if (step === held.length) bits &= ~firstBits
+    for (; bits !== 0; bits &= bits - 1) {
+      const item = items[lowestRank(word, bits)]!
+      if (item.isFixed || (isAcrossRacks && hasBit(fromThree, item.rank) && !keepsRacks(item, from, to))) continue
+      if (placeFor(item, to) !== null && (test === undefined || test(item))) return item
     }
-    if (!passedRacks && costMax === 1) this.#closedRacks(from).add(to.rack)
-    return null
   }
-
-  #closedRacks(from: Holder): Set<string | null> {
-    const { version } = this.#placement
-    if (this.#closed.from !== from || this.#closed.version !== version)
-      this.#closed = { from, version, racks: new Set() }
-    return this.#closed.racks
-  }
+  return null
 }

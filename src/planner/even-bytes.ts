@@ -3,9 +3,10 @@
  * takes a small one for it. Each trade lowers the sum of squares, so this ends.
  */
 import { sortedBy, sum } from '../base/lists.js'
-import { Candidates, type Cost, placeFor } from './candidates.js'
+import { allCandidates, type Cost, placeFor } from './candidates.js'
 import { marginOf } from './even-counts.js'
-import type { Holder, Item, Placement } from './placement.js'
+import { bestTrade, byHome, byRole, type Market } from './market.js'
+import type { Holder, Placement } from './placement.js'
 import type { Steps } from './steps.js'
 
 /** Two holders are uneven if one has more than this times the bytes of the other. */
@@ -14,6 +15,7 @@ const UNEVEN = 1.1
 const AIM = 1.08
 /** The same for trades that copy no additional replica. */
 const FREE_AIM = 1.02
+const DETOUR_AIMS = [1.05, 1.01]
 /** Smaller differences are ignored. */
 const DIFFERENCE_BYTES_MIN = 64 * 1024
 /** A trade must shift this part of an average replica. That limits the work beside a partition too large to even out. */
@@ -41,45 +43,58 @@ export interface ByteRules {
 
 export function* evenBytes(placement: Placement, { mayCopy, keepsLeaders }: ByteRules): Steps {
   const trader = new Trader(placement, keepsLeaders)
+  const all = [...FREE, ...PAID]
+  const isEven = () => haveEvenBytes(placement.members)
   yield* trader.evenOut(FREE_AIM, FREE)
-  if (!mayCopy || !(yield* trader.evenOut(UNEVEN, [...FREE, ...PAID]))) return
-  yield* trader.evenOut(FREE_AIM, FREE)
-  yield* trader.evenOut(AIM, [...FREE, ...PAID])
+  if (!mayCopy || isEven()) return
+  if (yield* trader.evenOut(UNEVEN, all)) {
+    yield* trader.evenOut(FREE_AIM, FREE)
+    yield* trader.evenOut(AIM, all)
+  }
+  if (isEven() || (placement.items.at(-1)?.bytes ?? 0) > UNEVEN * trader.meanLoad) return
+  // The heaviest and the lightest cannot trade, but trades among the others may open a way. Otherwise they are useless.
+  const end = placement.trial()
+  for (const ratio of DETOUR_AIMS) yield* trader.evenOut(ratio, all, isEven)
+  end(isEven())
 }
 
-function loadOf({ bytes, weight }: Holder): number {
+type Loaded = Pick<Holder, 'bytes' | 'weight'>
+
+export function haveEvenBytes(all: readonly Loaded[]): boolean {
+  const lightestFirst = sortedBy(all, loadOf)
+  return all.length < 2 || !isUneven(lightestFirst.at(-1)!, lightestFirst[0]!, UNEVEN)
+}
+
+function loadOf({ bytes, weight }: Loaded): number {
   return bytes / weight
 }
 
-function isUneven(heavy: Holder, light: Holder, ratio: number): boolean {
+function isUneven(heavy: Loaded, light: Loaded, ratio: number): boolean {
   return loadOf(heavy) > ratio * loadOf(light) && loadOf(heavy) - loadOf(light) > DIFFERENCE_BYTES_MIN
 }
 
 class Trader {
   readonly #placement: Placement
-  readonly #candidates: Candidates
-  /** Whether a replica leads, for each kind of replicas that may be traded for each other; null for any. */
-  readonly #roles: readonly (boolean | null)[]
-  readonly #meanLoad: number
+  readonly #keepsLeaders: boolean
+  readonly meanLoad: number
   readonly #gainBytesMin: number
 
   constructor(placement: Placement, keepsLeaders: boolean) {
     const total = (key: 'bytes' | 'count' | 'weight') => sum(placement.members.map(holder => holder[key]))
     this.#placement = placement
-    this.#candidates = new Candidates(placement)
-    this.#roles = keepsLeaders ? [false, true] : [null]
-    this.#meanLoad = total('bytes') / total('weight')
+    this.#keepsLeaders = keepsLeaders
+    this.meanLoad = total('bytes') / total('weight')
     this.#gainBytesMin = Math.max((GAIN_SHARE_MIN * total('bytes')) / total('count'), 1)
   }
 
   /** Trades until no uneven pair can. Returns whether anything changed. */
-  *evenOut(ratio: number, costs: readonly Costs[]): Steps<boolean> {
+  *evenOut(ratio: number, costs: readonly Costs[], isDone = () => false): Steps<boolean> {
     const placement = this.#placement
     const { members, version: first } = placement
     const indexes = new Map(members.map((holder, at) => [holder, at]))
     /** For each pair, the version at which it had nothing to trade. */
     const failed = new Float64Array(members.length ** 2).fill(-1)
-    search: for (;;) {
+    search: while (!isDone()) {
       const lightestFirst = sortedBy(members, loadOf)
       for (const heavy of lightestFirst.toReversed()) {
         for (const light of lightestFirst) {
@@ -92,35 +107,37 @@ class Trader {
           failed[pair] = version
         }
       }
-      return placement.version !== first
+      break
     }
+    return placement.version !== first
   }
 
   *#tradeCheapest(heavy: Holder, light: Holder, ratio: number, costs: readonly Costs[]): Steps {
-    const { version } = this.#placement
+    const placement = this.#placement
+    const { version } = placement
     for (const [givenCost, takenCost] of costs) {
+      const listTaken = () => allCandidates(placement, { from: light, to: heavy, costMax: takenCost })
       // The list with the lower cost is the shorter one, and mostly empty.
-      const isTakenCheaper = takenCost < givenCost
-      const cheap = isTakenCheaper ? this.#candidates.all(light, heavy, takenCost) : null
-      yield
-      if (cheap?.length === 0) continue
-      const given = this.#candidates.all(heavy, light, givenCost)
+      const cheap = takenCost < givenCost ? listTaken() : null
+      const given = cheap?.length === 0 ? [] : allCandidates(placement, { from: heavy, to: light, costMax: givenCost })
       yield
       if (given.length === 0) continue
-      const taken = cheap ?? this.#candidates.all(light, heavy, takenCost)
-      for (const leads of this.#roles) {
-        const of = (items: Item[], holder: Holder) =>
-          leads === null ? items : items.filter(item => (item.leader === holder) === leads)
-        const mayGiveAlone = !isTakenCheaper && (leads !== true || heavy.leaders > light.leaders)
-        yield* this.#trade({ heavy, light, given: of(given, heavy), taken: of(taken, light) }, ratio, mayGiveAlone)
-        if (this.#placement.version !== version) return
+      const whole = { heavy, light, given, taken: cheap ?? listTaken(), mayGiveAlone: cheap === null }
+      const giver = givenCost === -1 ? light : takenCost === -1 ? heavy : null
+      for (const market of this.#keepsLeaders ? byRole(whole) : [whole]) {
+        for (const part of byHome(market, giver)) yield* this.#trade(part, ratio)
+        // Replicas from different directories make those uneven, which is not worth a small gain.
+        const isDivided = giver !== null && giver.directories.length > 2
+        if (placement.version === version && (!isDivided || isUneven(heavy, light, AIM)))
+          yield* this.#trade(market, ratio)
+        if (placement.version !== version) return
       }
     }
   }
 
-  *#trade(market: Market, ratio: number, mayGiveAlone: boolean): Steps {
-    const { heavy, light, given, taken } = market
-    const mean = this.#meanLoad
+  *#trade(market: Market, ratio: number): Steps {
+    const { heavy, light, given, taken, mayGiveAlone } = market
+    const mean = this.meanLoad
     const toMean = () => Math.min(heavy.bytes - mean * heavy.weight, mean * light.weight - light.bytes)
     // A holder that passes the mean would have to pass on what it gets.
     const stopsAtMean = toMean() > 0
@@ -141,36 +158,4 @@ class Trader {
       if (here !== undefined) this.#placement.move(small!, light, heavy, here)
     }
   }
-}
-
-/** What two holders could give each other, the smallest first. */
-interface Market {
-  readonly heavy: Holder
-  readonly light: Holder
-  readonly given: Item[]
-  readonly taken: Item[]
-}
-
-/** The positions of the two replicas whose difference is closest to `wanted`. -1 stands for taking none. */
-function bestTrade({ given, taken }: Market, wanted: number, range: { min: number; max: number }, isAlone: boolean) {
-  const first = isAlone ? -1 : 0
-  if (given.length === 0 || taken.length === first) return null
-  const takenBytes = (at: number) => (at < 0 ? 0 : taken[at]!.bytes)
-  const largest = given.length - 1
-  let best: { given: number; taken: number } | null = null
-  let bestMiss = Infinity
-  // If the largest difference is not enough, there is nothing to search.
-  const start = given[largest]!.bytes - takenBytes(first) <= wanted ? largest : 0
-  for (let at = start, near = first; at <= largest; at++) {
-    const { bytes } = given[at]!
-    while (near + 1 < taken.length && takenBytes(near + 1) < bytes - wanted) near++
-    for (let other = near; other <= near + 1 && other < taken.length; other++) {
-      const gain = bytes - takenBytes(other)
-      // Of two trades that are about as good, the one that copies less wins.
-      const miss = Math.abs(gain - wanted) + (bytes + takenBytes(other)) / 100
-      if (gain >= range.min && gain <= range.max && miss < bestMiss)
-        [best, bestMiss] = [{ given: at, taken: other }, miss]
-    }
-  }
-  return best
 }

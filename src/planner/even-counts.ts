@@ -26,7 +26,7 @@ export function* evenCounts(placement: Placement, counted: Counted): Steps {
 }
 
 /** What the sum of squares gains if a holder with this count takes one more, or loses if it then gives one. */
-export function marginOf(count: number, { weight }: Holder): number {
+export function marginOf(count: number, { weight }: Pick<Holder, 'weight'>): number {
   return (2 * count + 1) / weight
 }
 
@@ -42,13 +42,17 @@ function* shiftDirectly(counted: Counted): Steps {
     let margin = -Infinity
     for (const holder of givers.keys()) {
       const own = marginOf(countOf(holder) - 1, holder)
-      if (own > margin) [from, margin] = [holder, own]
+      if (own <= margin) continue
+      from = holder
+      margin = own
     }
     const refusing = givers.get(from)!
     let to: Holder | null = null
     for (const holder of holders) {
       const own = marginOf(countOf(holder), holder)
-      if (own < margin && !refusing.has(holder)) [to, margin] = [holder, own]
+      if (own >= margin || refusing.has(holder)) continue
+      to = holder
+      margin = own
     }
     if (to === null) givers.delete(from)
     else if (!counted.shift(from, to)) refusing.add(to)
@@ -107,10 +111,10 @@ function* findChain(counted: Counted, broken: ReadonlyMap<Holder, ReadonlySet<Ho
 }
 
 /** Tries this many replicas or leaderships for each shift, and takes the one that spreads its topic best. */
-export const SAMPLES = 6
+export const SAMPLES = 4
 
 /** How much better a topic is spread if a holder with `given` of it gives one to a holder with `taken`. */
-export function spreadGain(given = 0, taken = 0): number {
+export function spreadGain(given: number, taken: number): number {
   return (given - taken - 1) / (given + taken)
 }
 

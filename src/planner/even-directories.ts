@@ -1,4 +1,5 @@
-import { evenBytes } from './even-bytes.js'
+import { evenBytes, haveEvenBytes } from './even-bytes.js'
+import { marginOf } from './even-counts.js'
 import { evenReplicas } from './even-replicas.js'
 import type { NodeLayout, PartitionLayout } from './layout.js'
 import { type Directory, directoryOf, type Holder, type Item, type Placement } from './placement.js'
@@ -12,7 +13,7 @@ import { isPause, type Steps } from './steps.js'
 export function* evenDirectories(placement: Placement, mayCopy: boolean): Steps {
   for (const holder of placement.members) {
     const open = holder.directories.filter(({ isOpen }) => isOpen)
-    if (open.length < 2 || (!mayCopy && holder.version === 0)) continue
+    if (open.length < 2 || (holder.version === 0 && (!mayCopy || areEven(open)))) continue
     const items = placement.itemsOf(holder).filter(item => directoryOf(item, holder).isOpen)
     const partitions: PartitionLayout[] = []
     for (const item of items) {
@@ -47,6 +48,11 @@ export function* evenDirectories(placement: Placement, mayCopy: boolean): Steps 
       if (isPause(rank)) yield
     }
   }
+}
+
+function areEven(directories: readonly Directory[]): boolean {
+  const highest = Math.max(...directories.map(one => marginOf(one.count - 1, one)))
+  return directories.every(one => marginOf(one.count, one) >= highest) && haveEvenBytes(directories)
 }
 
 function nodeOf(_directory: Directory, id: number): NodeLayout {

@@ -1,7 +1,7 @@
-import { entryOf, sortedBy, sum } from '../base/lists.js'
-import { Candidates, placeFor } from './candidates.js'
+import { entryOf } from '../base/lists.js'
+import { findCandidate, placeFor } from './candidates.js'
 import { evenCounts, positionOf, SAMPLES, spreadGain } from './even-counts.js'
-import { type Holder, hasBit, type Item, isReassigned, type Placement } from './placement.js'
+import { type Holder, type Item, isReassigned, type Placement, willBeInSync } from './placement.js'
 import { isPause, type Steps } from './steps.js'
 
 /**
@@ -41,7 +41,7 @@ class Offers {
   readonly #isAllowed: (item: Item, to: Holder) => boolean
   /** By giver and taker. A list may still have items that the giver no longer leads. */
   readonly #lists = new Map<Holder, Map<Holder, Item[]>>()
-  readonly #topics = new Map<Holder, Map<string, number>>()
+  readonly #topics = new Map<Holder, Int32Array>()
   #samples = 0
 
   constructor(isAllowed: (item: Item, to: Holder) => boolean) {
@@ -50,15 +50,14 @@ class Offers {
 
   /** Notes the leader of the item. */
   add(item: Item, previous?: Holder): void {
-    const { leader, source } = item
+    const { leader, topic } = item
     if (leader === null) return
-    this.#count(leader, source.topic, 1)
-    if (previous !== undefined) this.#count(previous, source.topic, -1)
+    this.#topicsOf(leader)[topic]!++
+    if (previous !== undefined) this.#topicsOf(previous)[topic]!--
     if (item.isFixed) return
     const lists = entryOf(this.#lists, leader, () => new Map<Holder, Item[]>())
     for (const to of item.holders) {
-      const willBeInSync = !hasBit(to.original, item.rank) || source.isr.includes(to.id)
-      if (to !== leader && willBeInSync && this.#isAllowed(item, to)) entryOf(lists, to, () => []).push(item)
+      if (to !== leader && this.#isAllowed(item, to) && willBeInSync(item, to)) entryOf(lists, to, () => []).push(item)
     }
   }
 
@@ -75,48 +74,49 @@ class Offers {
         continue
       }
       tried++
-      const { topic, replicas } = item.source
-      const spread = spreadGain(this.#topics.get(from)!.get(topic), this.#topics.get(to)?.get(topic))
+      const spread = spreadGain(this.#topicsOf(from)[item.topic]!, this.#topicsOf(to)[item.topic]!)
       // Giving a leadership back takes a change out of the plan.
-      const gain = replicas[0] === to.id ? 2 : spread
+      const gain = item.source.replicas[0] === to.id ? 2 : spread
       if (gain > bestGain) [best, bestGain] = [item, gain]
     }
     return best
   }
 
-  #count(holder: Holder, topic: string, change: number): void {
-    const topics = entryOf(this.#topics, holder, () => new Map<string, number>())
-    topics.set(topic, (topics.get(topic) ?? 0) + change)
+  /** How many partitions of each topic it leads. */
+  #topicsOf(holder: Holder): Int32Array {
+    return entryOf(this.#topics, holder, () => new Int32Array(holder.topics.length))
   }
 }
 
 /**
- * For what reordering cannot even out, as when one node has all partitions with a single replica. A holder that leads
- * too much gives a replica with its leadership, and takes a follower for it. Returns whether anything changed.
+ * For what reordering cannot even out, as when one node has all partitions with a single replica. A holder may then
+ * also give a replica with its leadership, and take a follower for it.
  */
-export function* tradeLeaders(placement: Placement): Steps<boolean> {
-  const { members, version } = placement
-  const candidates = new Candidates(placement)
-  const mean = sum(members.map(({ leaders }) => leaders)) / members.length
-  for (const from of sortedBy(members, ({ leaders }) => -leaders)) {
-    for (const to of sortedBy(members, ({ leaders }) => leaders)) {
-      const isNeeded = () => from.leaders - to.leaders >= 2 && from.leaders > mean && to.leaders < mean
-      if (!isNeeded()) continue
-      const led = candidates.all(from, to, 1).filter(item => item.leader === from)
-      const followed = led.length === 0 ? [] : candidates.all(to, from, 1).filter(item => item.leader !== to)
-      followed.reverse()
-      for (const item of led) {
-        yield
-        if (!isNeeded() || placeFor(item, to) === null) break
-        if (from.count <= to.count) {
-          const other = followed.pop()
-          if (other === undefined || placeFor(other, from) === null) break
-          placement.move(other, to, from, placeFor(other, from)!)
-        }
-        placement.move(item, from, to, placeFor(item, to)!)
-      }
-      yield
+export function* tradeLeaders(placement: Placement): Steps {
+  const stepOf = (from: Holder, to: Holder): (() => void) | null => {
+    const isLed = (item: Item) => item.leader === from && !item.isFixed
+    const shared = placement.findShared(from, to, item => isLed(item) && willBeInSync(item, to))
+    if (shared !== null) return () => placement.lead(shared, to)
+    const led = findCandidate(placement, { from, to, costMax: 1 }, 0, isLed)
+    if (led === null) return null
+    const give = () => placement.move(led, from, to, placeFor(led, to)!)
+    if (from.count > to.count) return give
+    const followed = findCandidate(placement, { from: to, to: from, costMax: 1 }, 0, item => item.leader !== to)
+    if (followed === null) return null
+    return () => {
+      const here = placeFor(followed, from)!
+      give()
+      placement.move(followed, to, from, here)
     }
   }
-  return placement.version !== version
+  yield* evenCounts(placement, {
+    holders: placement.members,
+    countOf: ({ leaders }) => leaders,
+    canShift: (from, to) => stepOf(from, to) !== null,
+    shift: (from, to) => {
+      const step = stepOf(from, to)
+      step?.()
+      return step !== null
+    },
+  })
 }

@@ -1,26 +1,49 @@
+import { entryOf } from '../base/lists.js'
 import { FULL_PERCENT, type Goal, HEADROOM_PERCENT } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
-import { type Directory, type Holder, type Item, Placement } from './placement.js'
+import { count, type Directory, type Holder, type Item, Placement, type Rack } from './placement.js'
 import { isPause, type Steps } from './steps.js'
 
 /** Directories count as equal if the smallest has this part of the size of the largest. */
 const EQUAL_SIZE_SHARE = 0.9
+/** Bounds the counts by topic. Topics that share a number are merely spread as if they were one. */
+const TOPIC_NUMBERS = 16_384
 
 /** The placement before a plan. `weights`: by node; 1 by default. */
 export function* placementOf(layout: Layout, goal: Goal, weights?: ReadonlyMap<number, number>): Steps<Placement> {
   const topics = goal.topics && new Set(goal.topics)
   const sources = yield* bySize(topics ? layout.partitions.filter(({ topic }) => topics.has(topic)) : layout.partitions)
   const words = Math.ceil(sources.length / 32)
-  const holders = new Map(layout.nodes.map(node => [node.id, holderOf(node, goal, words, weights?.get(node.id) ?? 1)]))
+  const bits = () => new Int32Array(words)
+  const racks = new Map<string | null, Rack>()
+  const holderOf = (node: NodeLayout): Holder => ({
+    id: node.id,
+    rack: entryOf(racks, node.rack, () => [bits(), bits(), bits()] as const),
+    weight: weights?.get(node.id) ?? 1,
+    ...disksOf(node, goal),
+    held: bits(),
+    original: bits(),
+    topics: new Int32Array(Math.min(sources.length, TOPIC_NUMBERS)),
+    count: 0,
+    bytes: 0,
+    leaders: 0,
+    gained: 0,
+    lost: 0,
+    version: 0,
+  })
+  const holders = new Map(layout.nodes.map(node => [node.id, holderOf(node)]))
+  const holderWith = (id: number) =>
+    holders.get(id) ?? entryOf(holders, id, () => holderOf({ id, rack: null, isUp: false, directories: [] }))
+  const numbers = new Map<string, number>()
+  const nextNumber = () => numbers.size % TOPIC_NUMBERS
   const items: Item[] = []
   for (const source of sources) {
-    const own = source.replicas.map(id => {
-      if (!holders.has(id)) holders.set(id, holderOf({ id, rack: null, isUp: false, directories: [] }, goal, words, 1))
-      return holders.get(id)!
-    })
-    items.push(itemOf(source, items.length, own))
+    items.push(
+      itemOf(source, items.length, entryOf(numbers, source.topic, nextNumber), source.replicas.map(holderWith)),
+    )
     if (isPause(items.length)) yield
   }
+  for (const { original, held } of holders.values()) original.set(held)
   return new Placement([...holders.values()], items)
 }
 
@@ -46,27 +69,23 @@ function* bySize(partitions: readonly PartitionLayout[]): Steps<PartitionLayout[
   return sorted
 }
 
-function itemOf(source: PartitionLayout, rank: number, holders: Holder[]): Item {
-  const { bytes, topic } = source
-  const homes = holders.map((holder, at) => {
-    const { directories } = holder
-    holder.held[rank >> 5]! |= 1 << rank
-    holder.original[rank >> 5]! |= 1 << rank
-    holder.count++
-    holder.bytes += bytes
-    holder.topics.set(topic, (holder.topics.get(topic) ?? 0) + 1)
-    const home = directories.find(({ path }) => path === source.directories[at]) ?? directories.at(-1)!
-    home.count++
-    return home
+function itemOf(source: PartitionLayout, rank: number, topic: number, all: readonly Holder[]): Item {
+  const homes = all.map(({ directories }, at) => {
+    let index = 0
+    while (index < directories.length - 1 && directories[index]!.path !== source.directories[at]) index++
+    return directories[index]!
   })
-  const leader = holders[0] ?? null
+  const leader = all[0] ?? null
   if (leader !== null) leader.leaders++
   const isFixed = source.isMoving || source.leader === null
-  return { rank, source, bytes, homes, isFixed, holders, directories: [...homes], leader }
+  const holders: Holder[] = []
+  const item = { rank, source, topic, bytes: source.bytes, homes, isFixed, holders, directories: homes.slice(), leader }
+  for (const holder of all) count(item, holder, homes[holders.push(holder) - 1]!, 1)
+  return item
 }
 
-function holderOf(node: NodeLayout, goal: Goal, words: number, weight: number): Holder {
-  const { id, rack } = node
+function disksOf(node: NodeLayout, goal: Goal): Pick<Holder, 'directories' | 'isActive' | 'receives'> {
+  const { id } = node
   const leaving = goal.leaving?.filter(place => place.node === id).map(place => place.directory) ?? []
   const isLeaving = (path: string | null) => leaving.some(one => one === undefined || one === path)
   const sizes = node.directories.filter(one => one.isOnline).map(({ space }) => space?.totalBytes ?? 0)
@@ -80,9 +99,7 @@ function holderOf(node: NodeLayout, goal: Goal, words: number, weight: number): 
   const isActive = node.isUp && !isLeaving(null)
   const directories = [...known, directoryFrom(unknown, isLeaving(null), 1, goal)]
   const receives = isActive && directories.some(({ isOpen }) => isOpen) && (goal.onto?.includes(id) ?? true)
-  const sums = { count: 0, bytes: 0, leaders: 0, gained: 0, lost: 0, version: 0 }
-  const bits = { held: new Int32Array(words), original: new Int32Array(words) }
-  return { id, rack, weight, directories, isActive, receives, topics: new Map(), ...bits, ...sums }
+  return { directories, isActive, receives }
 }
 
 function directoryFrom(
@@ -105,5 +122,6 @@ function directoryFrom(
     returnBytesMax: Math.max(fillBytesMax, usedBytes),
     usedBytes,
     count: 0,
+    bytes: 0,
   }
 }

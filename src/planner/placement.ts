@@ -18,12 +18,16 @@ export interface Directory {
   /** Of the whole file system. */
   usedBytes: number
   count: number
+  bytes: number
 }
+
+/** One bit for each rank: whether the rack has at least one, two and three replicas of that item. */
+export type Rack = readonly [Int32Array, Int32Array, Int32Array]
 
 /** A node, as a plan changes it. To even out the directories of a node, each of them is a Holder too. */
 export interface Holder {
   readonly id: number
-  readonly rack: string | null
+  readonly rack: Rack
   readonly weight: number
   readonly directories: readonly Directory[]
   /** Whether it runs and stays. */
@@ -33,8 +37,8 @@ export interface Holder {
   /** One bit for each rank: the replicas that it has now, and those that it had before the plan. */
   readonly held: Int32Array
   readonly original: Int32Array
-  /** Replicas by topic. */
-  readonly topics: Map<string, number>
+  /** Replicas by `Item.topic`. */
+  readonly topics: Int32Array
   count: number
   bytes: number
   leaders: number
@@ -50,6 +54,8 @@ export interface Item {
   /** Its position among all items, from the smallest to the largest. */
   readonly rank: number
   readonly source: PartitionLayout
+  /** A number for its topic. In a cluster with very many topics, some have the same. */
+  readonly topic: number
   readonly bytes: number
   /** Where the replicas were before the plan, in the order of `source.replicas`. */
   readonly homes: readonly Directory[]
@@ -142,17 +148,44 @@ export class Placement {
     return items
   }
 
-  #count({ rank, bytes, source }: Item, holder: Holder, directory: Directory, change: 1 | -1): void {
-    holder.held[rank >> 5]! ^= 1 << rank
-    holder.count += change
-    holder.bytes += change * bytes
-    holder.topics.set(source.topic, (holder.topics.get(source.topic) ?? 0) + change)
-    if (hasBit(holder.original, rank)) holder.lost -= change
+  /** The smallest item that both holders have, and that passes the test. */
+  findShared(one: Holder, other: Holder, test: (item: Item) => boolean): Item | null {
+    for (let word = 0; word < one.held.length; word++) {
+      for (let bits = one.held[word]! & other.held[word]!; bits !== 0; bits &= bits - 1) {
+        const item = this.items[lowestRank(word, bits)]!
+        if (test(item)) return item
+      }
+    }
+    return null
+  }
+
+  #count(item: Item, holder: Holder, directory: Directory, change: 1 | -1): void {
+    count(item, holder, directory, change)
+    if (hasBit(holder.original, item.rank)) holder.lost -= change
     else holder.gained += change
     holder.version = ++this.#version
-    directory.count += change
-    directory.usedBytes += change * bytes
+    directory.usedBytes += change * item.bytes
   }
+}
+
+/** Updates the sums after a replica was added to `item.holders`, or removed from it. */
+export function count(item: Item, holder: Holder, directory: Directory, change: 1 | -1): void {
+  const { rank } = item
+  const level = holder.rack[inRackOf(item, holder) - (change > 0 ? 1 : 0)]
+  if (level !== undefined) level[rank >> 5]! ^= 1 << rank
+  holder.held[rank >> 5]! ^= 1 << rank
+  holder.count += change
+  holder.bytes += change * item.bytes
+  holder.topics[item.topic]! += change
+  directory.count += change
+  directory.bytes += change * item.bytes
+}
+
+/** How many replicas of the item are in the holder's rack. */
+export function inRackOf(item: Item, { rack }: Holder): number {
+  let replicas = 0
+  for (const holder of item.holders) if (holder.rack === rack) replicas++
+  return replicas
 }
 
 export function lowestRank(word: number, bits: number): number {
@@ -161,6 +194,11 @@ export function lowestRank(word: number, bits: number): number {
 
 export function directoryOf(item: Item, holder: Holder): Directory {
   return item.directories[item.holders.indexOf(holder)]!
+}
+
+/** Whether the holder's replica will be in sync when the plan has been carried out. */
+export function willBeInSync({ rank, source }: Item, { id, original }: Holder): boolean {
+  return !hasBit(original, rank) || source.isr.includes(id)
 }
 
 /** Whether the plan gives the item other nodes. */

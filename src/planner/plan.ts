@@ -10,6 +10,7 @@ import { applying } from './outcome.js'
 import { directoryOf, type Item, type Placement } from './placement.js'
 import { placementOf } from './placement-of.js'
 import { meetDemands, relieve, repairRacks } from './required-moves.js'
+import { endsBelowMinIsr } from './safety.js'
 import { finished, isPause, type Steps } from './steps.js'
 
 /** Only a bound: the second pass is empty unless the first has made room on nearly full disks. */
@@ -26,15 +27,18 @@ export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
   let obstacles: readonly Obstacle[] = []
   for (let passes = 0; passes < PASSES_MAX; passes++) {
     const placement = yield* placementOf(result, goal)
-    obstacles = yield* pass(placement, goal)
+    const remaining = yield* pass(placement, goal)
     const moves: Move[] = []
     for (const item of placement.items) {
       const move = isChanged(item) ? moveBetween(item.source, arrangementOf(item), haveChoice) : null
       if (move !== null) moves.push(move)
       if (isPause(item.rank)) yield
     }
-    if (moves.length === 0) break
-    result = yield* applying(result, moves)
+    const next = moves.length === 0 ? result : yield* applying(result, moves)
+    if (passes > 0 && next !== result && !(yield* isSafe(layout, next))) break
+    obstacles = remaining
+    if (next === result) break
+    result = next
   }
   const moves: Move[] = []
   for (let at = 0; at < layout.partitions.length; at++) {
@@ -44,6 +48,19 @@ export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
     if (isPause(at)) yield
   }
   return { moves, obstacles }
+}
+
+/**
+ * A later pass may put a replica on a node from which an earlier one has taken it. In one reassignment, that replica
+ * would just stay, also if it is behind. Such a change must be left to the next plan.
+ */
+function* isSafe(before: Layout, after: Layout): Steps<boolean> {
+  for (let at = 0; at < before.partitions.length; at++) {
+    const [was, is] = [before.partitions[at]!, after.partitions[at]!]
+    if (was !== is && endsBelowMinIsr(was, is.replicas)) return false
+    if (isPause(at)) yield
+  }
+  return true
 }
 
 /** Each step keeps what those before it have reached. */
@@ -70,8 +87,8 @@ function hasSeveralFactors({ items }: Placement): boolean {
 }
 
 function* evenLeadersThenBytes(placement: Placement, leaders: () => Steps): Steps {
-  do yield* leaders()
-  while (yield* tradeLeaders(placement))
+  yield* leaders()
+  yield* tradeLeaders(placement)
   const unevenness = () => sum(placement.holders.map(holder => holder.leaders ** 2))
   const reached = unevenness()
   const end = placement.trial()

@@ -1,8 +1,17 @@
 /** The moves that a goal demands, whatever they do to the balance. Each picks the emptiest place that the racks allow. */
 import { sortedBy, sum, unique } from '../base/lists.js'
-import { inRackOf, keepsRacks, type Limit, openDirectory, placeFor } from './candidates.js'
+import { keepsRacks, type Limit, openDirectory, placeFor } from './candidates.js'
 import type { Goal, Obstacle } from './goal.js'
-import { type Directory, directoryOf, type Holder, hasBit, type Item, type Placement } from './placement.js'
+import {
+  type Directory,
+  directoryOf,
+  type Holder,
+  hasBit,
+  type Item,
+  inRackOf,
+  type Placement,
+  willBeInSync,
+} from './placement.js'
 import { endsBelowMinIsr } from './safety.js'
 import { isPause, type Steps } from './steps.js'
 
@@ -48,7 +57,7 @@ function resettle(placement: Placement, item: Item, factor: number): Obstacle['r
     placement.add(item, place.holder, place.directory)
   }
   if (item.leader === null) {
-    const inSync = holders.filter(({ id, original }) => source.isr.includes(id) || !hasBit(original, item.rank))
+    const inSync = holders.filter(holder => willBeInSync(item, holder))
     placement.lead(item, sortedBy(inSync, ({ leaders }) => leaders)[0] ?? holders[0]!)
   }
   const replicas = holders.map(({ id }) => id)

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict'
+import { parseArgs } from 'node:util'
+import { sum } from '#src/base/lists.js'
+import type { Goal } from '#src/planner/goal.js'
+import { applied, loadsOf } from '#src/planner/outcome.js'
+import { plan } from '#src/planner/plan.js'
+import { racksOf, randomCluster, type Shape, spread } from '../src/planner/clusters.js'
+import { SeededRandom } from '../support/random.js'
+import { median } from './works.js'
+
+const usage = `npm run bench -- planner [options]
+
+Measures plans for random clusters whose partitions have from 1 MiB to 1 GiB. Times are medians of alternating runs.
+
+  --nodes N        default 100
+  --partitions N   default 100000
+  --rounds N       default 5
+`
+
+const BALANCE: Goal = { evens: 'all', relieves: true }
+
+export function plannerBench(args: readonly string[]): void {
+  const options = {
+    nodes: { type: 'string', default: '100' },
+    partitions: { type: 'string', default: '100000' },
+    rounds: { type: 'string', default: '5' },
+    help: { type: 'boolean' },
+  } as const
+  const { values } = parseArgs({ args: [...args], options })
+  if (values.help) return void console.log(usage)
+  const [nodes = 0, partitions = 0, rounds = 0] = [values.nodes, values.partitions, values.rounds].map(Number)
+  assert.ok(nodes >= 6 && partitions > 0 && rounds > 0, usage)
+  const cases = casesOf(nodes, partitions).map(one => ({ ...one, times: [] as number[] }))
+  for (let round = 0; round < rounds; round++) {
+    for (const { layout, goal, times } of cases) {
+      const start = performance.now()
+      plan(layout, goal)
+      times.push(performance.now() - start)
+    }
+  }
+  console.log('| Cluster | Time | Replicas copied | Replicas differ by | Leaders | Bytes |\n|---|---|---|---|---|---|')
+  for (const { name, layout, goal, times } of cases) {
+    const { moves } = plan(layout, goal)
+    const copies = sum(moves.map(({ from, to }) => to.filter(id => !from.includes(id)).length))
+    const loads = loadsOf(applied(layout, moves)).filter(({ replicas }) => replicas > 0)
+    const of = (key: 'replicas' | 'leaders' | 'bytes') => loads.map(load => load[key])
+    const percent = (100 * spread(of('bytes'))) / Math.min(...of('bytes'))
+    const cells = [`${(median(times) / 1000).toFixed(1)} s`, copies.toLocaleString('en-US')]
+    console.log(`| ${[name, ...cells, spread(of('replicas')), spread(of('leaders'))].join(' | ')} | ${percent.toFixed(0)} % |`)
+  }
+}
+
+function casesOf(nodes: number, partitions: number) {
+  const clusterOf = (shape: Partial<Shape>) =>
+    randomCluster(new SeededRandom(1), { racks: racksOf(nodes, 0), partitions, factors: [3], sizes: 'skewed', ...shape })
+  const uneven = clusterOf({})
+  const even = applied(uneven, plan(uneven, BALANCE).moves)
+  const half = clusterOf({ filled: Math.ceil(nodes / 2), placing: 'striped' })
+  const worst = clusterOf({ racks: racksOf(nodes, 4), factors: [1, 2, 3, 3], directories: 4 })
+  return [
+    { name: 'balanced', layout: even, goal: BALANCE },
+    { name: 'one node is added', layout: { ...even, nodes: [...even.nodes, { ...even.nodes[0]!, id: 0 }] }, goal: BALANCE },
+    { name: 'one node is drained', layout: even, goal: { leaving: [{ node: 1 }] } },
+    { name: 'half of the nodes are new', layout: half, goal: BALANCE },
+    { name: 'placed at random', layout: uneven, goal: BALANCE },
+    { name: 'the same with 4 racks, 4 disks per node and 3 replication factors', layout: worst, goal: BALANCE },
+  ]
+}
