@@ -7,6 +7,7 @@
  * npm run bench -- testing [options]     writes the table of docs/testing.md
  * npm run bench -- registry [options]    measures the schema registry with 100,000 schemas
  * npm run bench -- filter [options]      compares a filter over Avro records with a Python consumer
+ * npm run bench -- planner [options]     measures plans for 100 nodes and 100,000 partitions
  * npm run bench -- scaling [options]     writes the table of docs/scaling.md
  * npm run bench -- --against REV         compares this version with an older commit
  */
@@ -16,6 +17,7 @@ import { clusterBench } from './cluster/main.js'
 import { filterBench } from './filter/main.js'
 import { groupsBench } from './groups/main.js'
 import { brokerBench } from './one-broker.js'
+import { plannerBench } from './planner.js'
 import { registryBench } from './registry.js'
 import { scalingBench } from './scaling.js'
 import { securityBench } from './security.js'
@@ -34,4 +36,5 @@ else if (args[0] === 'testing') await testingBench(args.slice(1))
 else if (args[0] === 'scaling') await scalingBench(args.slice(1))
 else if (args[0] === 'registry') await registryBench(args.slice(1))
 else if (args[0] === 'filter') await filterBench(args.slice(1))
+else if (args[0] === 'planner') plannerBench(args.slice(1))
 else await brokerBench(args)

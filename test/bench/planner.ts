@@ -46,20 +46,32 @@ export function plannerBench(args: readonly string[]): void {
     const of = (key: 'replicas' | 'leaders' | 'bytes') => loads.map(load => load[key])
     const percent = (100 * spread(of('bytes'))) / Math.min(...of('bytes'))
     const cells = [`${(median(times) / 1000).toFixed(1)} s`, copies.toLocaleString('en-US')]
-    console.log(`| ${[name, ...cells, spread(of('replicas')), spread(of('leaders'))].join(' | ')} | ${percent.toFixed(0)} % |`)
+    console.log(
+      `| ${[name, ...cells, spread(of('replicas')), spread(of('leaders'))].join(' | ')} | ${percent.toFixed(0)} % |`,
+    )
   }
 }
 
 function casesOf(nodes: number, partitions: number) {
   const clusterOf = (shape: Partial<Shape>) =>
-    randomCluster(new SeededRandom(1), { racks: racksOf(nodes, 0), partitions, factors: [3], sizes: 'skewed', ...shape })
+    randomCluster(new SeededRandom(1), {
+      racks: racksOf(nodes, 0),
+      partitions,
+      factors: [3],
+      sizes: 'skewed',
+      ...shape,
+    })
   const uneven = clusterOf({})
   const even = applied(uneven, plan(uneven, BALANCE).moves)
   const half = clusterOf({ filled: Math.ceil(nodes / 2), placing: 'striped' })
   const worst = clusterOf({ racks: racksOf(nodes, 4), factors: [1, 2, 3, 3], directories: 4 })
   return [
     { name: 'balanced', layout: even, goal: BALANCE },
-    { name: 'one node is added', layout: { ...even, nodes: [...even.nodes, { ...even.nodes[0]!, id: 0 }] }, goal: BALANCE },
+    {
+      name: 'one node is added',
+      layout: { ...even, nodes: [...even.nodes, { ...even.nodes[0]!, id: 0 }] },
+      goal: BALANCE,
+    },
     { name: 'one node is drained', layout: even, goal: { leaving: [{ node: 1 }] } },
     { name: 'half of the nodes are new', layout: half, goal: BALANCE },
     { name: 'placed at random', layout: uneven, goal: BALANCE },
