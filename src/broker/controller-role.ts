@@ -78,13 +78,14 @@ export class ControllerRole {
 
   /** Keeps this controller registered. This is separate from the constructor, because the channel needs the driver. */
   registerBy(channel: QuorumControllerChannel): MetadataSubscriber {
-    const { config, ports, identity, incarnationId } = this.#parts
+    const { config, ports, identity, incarnationId, quorum } = this.#parts
     const { clock, logger } = ports
     this.#registrar = new ControllerRegistrar({
       controllerId: config.node.nodeId,
       incarnationId,
       listeners: () => identity.controllerListeners,
       register: request => channel.call(ControllerRegistration, request, clock.now() + REGISTRATION_MS_MAX),
+      isVoter: () => quorum.voters.some(({ key }) => key.id === config.node.nodeId),
       clock,
       logger,
     })

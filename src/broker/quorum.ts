@@ -89,7 +89,11 @@ function raftConfigOf(
       return localEndpoints().map(({ name, host, port }) => ({ name, host, port }))
     },
     staticVoters: voterSet(voters),
-    bootstrapServers: node.quorumBootstrapServers,
+    // As in Kafka, the static list leads to the leader also after the log has named other voters.
+    bootstrapServers:
+      node.quorumBootstrapServers.length > 0
+        ? node.quorumBootstrapServers
+        : node.quorumVoters.filter(({ nodeId }) => nodeId !== node.nodeId),
     electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),
     electionBackoffMsMax: config.get('controller.quorum.election.backoff.max.ms'),
     fetchTimeoutMs: config.get('controller.quorum.fetch.timeout.ms'),

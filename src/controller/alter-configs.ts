@@ -13,11 +13,11 @@ import {
   unknownResourceType,
 } from '../config/alter.js'
 import type { OptionScope } from '../config/option.js'
-import { ResourceType } from '../metadata/image.js'
+import { type MetadataImage, ResourceType } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { ALL_PERMISSIONS, type Permissions } from '../security/acl/authorizer.js'
 import { configDenial } from '../security/acl/config-resources.js'
-import { isElrEnabled } from './cluster-view.js'
+import { isCordoned, isElrEnabled } from './cluster-view.js'
 import {
   type Command,
   type ControllerContext,
@@ -73,6 +73,22 @@ export function legacyAlterConfigs(
   return alter(resources, validateOnly, asked, permissions, alterLegacy)
 }
 
+/**
+ * Whether AlterConfigs deletes all options of a broker that leaves: it is cordoned, fenced or unregistered. Kafka
+ * accepts that only from the broker itself or at a controller listener, and only while the node is registered. Its
+ * cordon would have to go first, and it could get new replicas.
+ */
+export function clearsLeavingBroker(
+  { cluster, configs }: MetadataImage,
+  { resourceType, resourceName, configs: entries }: Resource<unknown>,
+  apply: unknown,
+): boolean {
+  if (apply !== alterLegacy || resourceType !== ResourceType.BROKER || entries.length > 0) return false
+  if (!/^\d+$/.test(resourceName) || configs.of(resourceType, resourceName).size === 0) return false
+  const id = Number(resourceName)
+  return (cluster.broker(id)?.fenced ?? true) || isCordoned(cluster, id)
+}
+
 function alter<Entry extends NamedValue>(
   resources: readonly Resource<Entry>[],
   validateOnly: boolean,
@@ -121,11 +137,12 @@ function alterOne<Entry extends NamedValue>(
   const { image, config } = context
   const scope = scopeOfResourceType(resourceType)
   if (scope === null) return refused(entriesProblem(configs) ?? unknownResourceType(resourceType))
-  if (scope === 'broker' && asked === 'controller') {
+  const isClearing = clearsLeavingBroker(image, { resourceType, resourceName, configs }, apply)
+  if (scope === 'broker' && asked === 'controller' && !isClearing) {
     const problem = brokerProblem(context, resourceName)
     if (problem !== null) return problem
   }
-  const isOfOtherBroker = asked === 'controller' && isOtherNode(context, scope, resourceName)
+  const isOfOtherBroker = isClearing || (asked === 'controller' && isOtherNode(context, scope, resourceName))
   const target: AlterTarget = {
     scope,
     // The checks compare the name with this node's id.

@@ -6,8 +6,8 @@ import { clusterHandler } from '../request/handler.js'
 
 /**
  * UnregisterBroker 0.
- * Behaviour: the controller removes a broker for good. BROKER_ID_NOT_REGISTERED for an unknown one. If the broker is
- *            alive, it registers again.
+ * Behaviour: the controller removes a broker for good. BROKER_ID_NOT_REGISTERED for an unknown one. A broker that
+ *            is alive stays unregistered until it restarts.
  * Needs:     ALTER on the cluster.
  */
 export const unregisterBroker = clusterHandler(

@@ -291,6 +291,9 @@ export class BrokerLifecycle {
 
   #failed(error: unknown): Millis {
     const { logger, heartbeatIntervalMs } = this.#parts
+    // A broker that was unregistered leads nothing, and the controller would never release it.
+    const isUnregistered = error instanceof ApiError && error.code === ErrorCode.STALE_BROKER_EPOCH
+    if (isUnregistered && this.#state === 'stopping') this.#end(true)
     if (this.#state === 'stopped') return heartbeatIntervalMs
     const reason = error instanceof ApiError ? errorName(error.code) : String(error)
     const what = this.#state === 'registering' ? 'registration' : 'heartbeat'

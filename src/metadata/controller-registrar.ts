@@ -17,19 +17,27 @@ export interface ControllerRegistrarParts {
   readonly listeners: () => ControllerRegistrationRequest['listeners']
   /** Sends a request to the active controller. Rejects with ApiError if there is no response. */
   readonly register: (request: ControllerRegistrationRequest) => Promise<ControllerRegistrationResponse>
+  readonly isVoter: () => boolean
   readonly clock: Clock
   readonly logger: Logger
 }
 
 const retryMsMin: Millis = 100
 const retryMsMax: Millis = 120_000
+/** How often a controller that was unregistered checks whether it has become a voter again. */
+const unregisteredCheckMs: Millis = 1000
 
-/** Registers a controller whenever the metadata does not contain its current process. */
+/**
+ * Registers a controller whenever the metadata does not contain its current process. A process that was unregistered
+ * and is no voter stays unregistered. Kafka's registers again, and after its stop that registration blocks upgrades of
+ * features.
+ */
 export class ControllerRegistrar implements MetadataSubscriber {
   readonly name = 'controller registrar'
   readonly #parts: ControllerRegistrarParts
   #image: MetadataImage | null = null
   #inFlight = false
+  #wasRegistered = false
   #timer: Timer | null = null
   #retryMs = retryMsMin
   #closed = false
@@ -40,6 +48,8 @@ export class ControllerRegistrar implements MetadataSubscriber {
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     this.#image = image
+    const { controllerId, incarnationId } = this.#parts
+    this.#wasRegistered ||= image.cluster.controllers.get(controllerId)?.incarnationId === incarnationId
     if (delta.fromSnapshot || delta.controllers.size > 0 || delta.features.has(METADATA_VERSION)) this.#check()
   }
 
@@ -62,6 +72,10 @@ export class ControllerRegistrar implements MetadataSubscriber {
     if (image.cluster.controllers.get(controllerId)?.incarnationId === incarnationId) return
     this.#timer?.cancel()
     this.#timer = null
+    if (this.#wasRegistered && !image.cluster.controllers.has(controllerId) && !this.#parts.isVoter()) {
+      this.#timer = clock.at(clock.now() + unregisteredCheckMs, () => this.#check())
+      return
+    }
     this.#inFlight = true
     this.#register().then(registered => {
       this.#inFlight = false

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { type Altered, type AlterTarget, DUPLICATE_RESOURCE } from '../../config/alter.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import type { AlterResponse } from '../../controller/alter-configs.js'
+import { type AlterResponse, clearsLeavingBroker } from '../../controller/alter-configs.js'
 import { isElrEnabled } from '../../controller/cluster-view.js'
 import { type ItemError, itemError } from '../../controller/command.js'
 import type { PublishedMetadata } from '../../metadata/delta.js'
@@ -93,6 +93,8 @@ function ownOptionsProblem<Entry>(
   // Validation would tell a client without permission about the options and files of this broker.
   if (!permissions.allows('ALTER_CONFIGS', 'CLUSTER')) return itemError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   const { image } = metadata
+  const isOfOtherBroker = resourceName !== String(config().node.nodeId)
+  if (isOfOtherBroker && clearsLeavingBroker(image, { resourceType, resourceName, configs }, apply)) return null
   const target: AlterTarget = {
     scope: 'broker',
     resourceName,

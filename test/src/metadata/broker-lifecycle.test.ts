@@ -219,6 +219,16 @@ test('a controlled shutdown sends heartbeats until the controller has completed 
   assert.deepEqual([released, lifecycle.state, clock.timers], [true, 'stopped', 0])
 })
 
+test('the controlled shutdown of a broker that was unregistered ends at once', async () => {
+  const { clock, controller, lifecycle } = begin()
+  lifecycle.start()
+  await lifecycle.setReady()
+  controller.failure = ErrorCode.STALE_BROKER_EPOCH
+  void lifecycle.stop(30_000)
+  await clock.advance(1)
+  assert.deepEqual([lifecycle.state, clock.timers], ['stopped', 0])
+})
+
 test('a controlled shutdown ends after its timeout, even without a response', async () => {
   for (const hangs of [false, true]) {
     const { clock, controller, lifecycle } = begin()

@@ -12,7 +12,7 @@ function begin(metadataVersion = 33) {
   const clock = new TestClock()
   const state = new MetadataState()
   const sent: ControllerRegistrationRequest[] = []
-  const world = { clock, state, sent, isRefused: false, errorCode: 0 }
+  const world = { clock, state, sent, isRefused: false, errorCode: 0, isVoter: true }
   const logger = keepingLogger()
   const registrar = new ControllerRegistrar({
     controllerId: 1,
@@ -23,6 +23,7 @@ function begin(metadataVersion = 33) {
       if (world.isRefused) throw new Error('no controller')
       return { errorCode: world.errorCode, errorMessage: null }
     },
+    isVoter: () => world.isVoter,
     clock,
     logger,
   })
@@ -52,6 +53,20 @@ test('a controller registers when there is an image, and only once', async () =>
   state.replay(registered('mine'))
   await publish()
   await clock.advance(1_000_000)
+  assert.equal(sent.length, 1)
+})
+
+test('a controller that was unregistered registers again only as a voter', async () => {
+  const { sent, publish, state, clock, world } = begin()
+  state.replay(registered('mine'))
+  await publish()
+  world.isVoter = false
+  state.replay(record('UnregisterControllerRecord', { controllerId: 1 }))
+  await publish()
+  await clock.advance(10_000)
+  assert.equal(sent.length, 0)
+  world.isVoter = true
+  await clock.advance(1000)
   assert.equal(sent.length, 1)
 })
 
