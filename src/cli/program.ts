@@ -6,6 +6,7 @@ import type { ClusterOptions } from './cluster.js'
 import type { ConsoleFlags } from './console.js'
 import type { DoctorOptions } from './doctor/doctor.js'
 import type { FormatOptions } from './format.js'
+import type { RecoverOptions } from './recovery/recover-quorum.js'
 import { say } from './say.js'
 import type { StartOptions } from './start.js'
 import { complainOfUsage, USAGE_STATUS } from './usage.js'
@@ -94,6 +95,7 @@ export function createProgram(around: Surroundings): { program: Command; cluster
   addContainer(program)
   addConsole(program)
   addTools(program)
+  addRecovery(program)
   return { program, cluster }
 }
 
@@ -277,5 +279,21 @@ function addTools(program: Command): void {
     .action(async () => {
       const { createNodeRandom } = await import('../runtime/node/random.js')
       say(createNodeRandom().uuid())
+    })
+}
+
+function addRecovery(program: Command): void {
+  program
+    .command('recover-quorum')
+    .description('make a stopped node the only voter, after most voters were lost for good (docs/quorum.md)')
+    .argument('<properties>', 'the server.properties file of the node')
+    .option('--override <key=value>', 'override an option of the file (repeatable)', override, {})
+    .option('--lost <ids>', 'the nodes that are gone, separated by commas; without it, only show the metadata')
+    .option('--from <directory>', "a copy of another node's metadata directory, to use if it has more")
+    .option('--dry-run', 'show the change, but do not make it')
+    .option('-y, --yes', 'do not ask')
+    .action(async (properties: string, options: RecoverOptions) => {
+      const { recoverQuorum } = await import('./recovery/recover-quorum.js')
+      process.exitCode = await recoverQuorum(properties, options, process)
     })
 }

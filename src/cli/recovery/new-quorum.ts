@@ -1,0 +1,118 @@
+/**
+ * Makes a stopped node the only voter, with one new snapshot far after the end of its log:
+ *
+ *   survivor     ...-----------|              gap              [snapshot]------ new log
+ *   other nodes  ...--------------|  <- they all fetch the snapshot, and drop their logs
+ *
+ * The snapshot appears by one rename, so a crash leaves the old or the new state. A node continues after a snapshot
+ * that is beyond its log, in Ottla as in Kafka. Appending the new voters to the log would not do: a node that has
+ * applied later records would have to truncate committed ones.
+ */
+import { dirname } from 'node:path'
+import type { Disk } from '#storage/disk.js'
+import { isElrEnabled } from '../../controller/cluster-view.js'
+import { type MetadataImage, NO_LEADER, type PartitionImage } from '../../metadata/image.js'
+import { imageToRecords } from '../../metadata/image-to-records.js'
+import type { SnapshotId } from '../../metadata/metadata-log.js'
+import type { MetadataRecord } from '../../metadata/record.js'
+import { SnapshotWriter } from '../../metadata/snapshot-file.js'
+import type { Voter } from '../../metadata/voters.js'
+
+/**
+ * The lost nodes may have gone on after the last record that survives. Brokers and clients may know their epochs and
+ * producer ids, so these numbers must not be given out again.
+ */
+const OFFSET_GAP = 100_000_000
+const EPOCH_GAP = 10_000
+const PRODUCER_ID_GAP = 100_000_000
+const COPY_BYTES = 1024 * 1024
+
+export interface NewQuorum {
+  /** The metadata folder of the new voter. */
+  readonly folder: string
+  readonly voter: Voter
+  readonly image: MetadataImage
+  /** The highest end offset and epoch that are known. */
+  readonly after: SnapshotId
+  readonly lost: readonly number[]
+}
+
+/** The caller has locked the log directory. Returns the folder with the copy of the previous files. */
+export function writeNewQuorum(disk: Disk, { folder, voter, image, after, lost }: NewQuorum, nowMs: number): string {
+  const id = { endOffset: after.endOffset + OFFSET_GAP, epoch: after.epoch + EPOCH_GAP }
+  const copy = copyFiles(disk, folder, `${folder}/before-recovery-${id.epoch}`)
+  const content = { id, lastContainedLogTimestamp: nowMs, kraftVersion: 1, voters: [voter] }
+  const writer = new SnapshotWriter(disk, folder, content, () => nowMs)
+  try {
+    for (const record of recoveredRecords(image, lost)) writer.append(record)
+    writer.finishNow()
+  } catch (error) {
+    writer.discard()
+    throw error
+  }
+  return copy
+}
+
+/** The next start deletes the old log. The copy is within its folder, because Kafka refuses unknown ones beside it. */
+function copyFiles(disk: Disk, folder: string, copy: string): string {
+  // An earlier attempt has changed nothing else, or the epoch in the name would differ.
+  disk.removeDirectory(copy)
+  disk.makeDirectory(copy)
+  for (const { name } of disk.list(folder).filter(({ isDirectory }) => !isDirectory)) {
+    const source = disk.open(`${folder}/${name}`, { readOnly: true })
+    const target = disk.open(`${copy}/${name}`, { create: true })
+    try {
+      for (let at = 0; at < source.size; at += COPY_BYTES) target.append([source.read(at, COPY_BYTES)])
+      target.syncNow()
+    } finally {
+      source.close()
+      target.close()
+    }
+  }
+  for (const path of [copy, folder, dirname(folder)]) disk.syncDirectory(path)
+  return copy
+}
+
+function* recoveredRecords(image: MetadataImage, lost: readonly number[]): Iterable<MetadataRecord> {
+  const hasElr = isElrEnabled(image)
+  for (const record of imageToRecords(image)) {
+    if (record.type === 'RegisterBrokerRecord' && lost.includes(record.value.brokerId)) {
+      yield { ...record, value: { ...record.value, fenced: true } }
+    } else if (record.type === 'PartitionRecord') {
+      const { topicId, partitionId } = record.value
+      const partition = image.topics.byId(topicId)!.partitions[partitionId]!
+      yield { ...record, value: { ...record.value, ...withoutLost(partition, lost, hasElr) } }
+    } else if (record.type !== 'ProducerIdsRecord') yield record
+  }
+  const nextProducerId = image.producerIds.nextProducerId + PRODUCER_ID_GAP
+  yield { type: 'ProducerIdsRecord', version: 0, value: { brokerId: -1, brokerEpoch: -1, nextProducerId } }
+}
+
+/**
+ * The lost nodes must leave the ISRs before the others start. A survivor that registers leaves them too, so the lost
+ * nodes would be the last members, and the partition would stay offline.
+ */
+function withoutLost(partition: PartitionImage, lost: readonly number[], hasElr: boolean) {
+  const survives = (id: number) => !lost.includes(id)
+  const orNull = (ids: readonly number[]) => (ids.length === 0 ? null : [...ids])
+  const isr = partition.isr.filter(survives)
+  const { leader } = partition
+  return {
+    // Only a cluster with eligible leader replicas allows an empty ISR.
+    isr: isr.length > 0 || hasElr ? isr : [...partition.isr],
+    leader: survives(leader) ? leader : (partition.replicas.find(id => isr.includes(id)) ?? NO_LEADER),
+    leaderEpoch: partition.leaderEpoch + EPOCH_GAP,
+    partitionEpoch: partition.partitionEpoch + EPOCH_GAP,
+    eligibleLeaderReplicas: orNull(partition.elr.filter(survives)),
+    lastKnownElr: orNull(partition.lastKnownElr.filter(survives)),
+  }
+}
+
+/** The partitions whose complete replicas were all on lost nodes. */
+export function orphanedPartitions(image: MetadataImage, lost: readonly number[]): string[] {
+  return [...image.topics.all()].flatMap(({ name, partitions }) =>
+    partitions.flatMap(({ isr, elr }, number) =>
+      [...isr, ...elr].every(id => lost.includes(id)) ? [`${name}-${number}`] : [],
+    ),
+  )
+}

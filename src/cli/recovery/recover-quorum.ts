@@ -1,0 +1,190 @@
+/** `ottla recover-quorum`: the way back when most voters are gone for good. docs/quorum.md has the procedure. */
+import type { Disk } from '#storage/disk.js'
+import { lockName } from '#storage/log-directory.js'
+import { expectOwner, readMetaProperties } from '#storage/meta-properties.js'
+import { nodeDisk } from '#storage/node-disk.js'
+import { ascending, unique } from '../../base/lists.js'
+import type { NodeConfig } from '../../config/broker-config.js'
+import { Failure, Status, usage } from '../../kafka-client/failure.js'
+import { majorityOf } from '../../kafka-client/quorum.js'
+import { firstOf } from '../../kafka-client/stop-risks.js'
+import { nodesText } from '../../kafka-client/voters.js'
+import { compareSnapshots } from '../../metadata/snapshot-file.js'
+import { isVoter, kraftVersions, type ReplicaKey, replicaKey } from '../../metadata/voters.js'
+import { readQuorumState } from '../../raft/quorum-state.js'
+import { counted } from '../../runtime/counted.js'
+import { dateOf, wallTime } from '../../runtime/node/real-time.js'
+import { type Stdio, Terminal } from '../admin/terminal.js'
+import { advertisedHostName } from '../host-name.js'
+import { loadConfig } from '../load-config.js'
+import { orphanedPartitions, writeNewQuorum } from './new-quorum.js'
+import { readStoredMetadata, type StoredMetadata } from './stored-metadata.js'
+
+export interface RecoverOptions {
+  readonly override: Readonly<Record<string, string>>
+  /** The ids of the nodes that are gone, separated by commas. Without it, the command only reports. */
+  readonly lost?: string
+  readonly from?: string
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+}
+
+interface Survivor {
+  readonly node: NodeConfig
+  readonly key: ReplicaKey
+  readonly own: StoredMetadata
+  /** The own metadata, or that of --from if it goes further. */
+  readonly best: StoredMetadata
+}
+
+/** Resolves with the exit status. */
+export async function recoverQuorum(file: string, options: RecoverOptions, stdio: Stdio, disk = nodeDisk()) {
+  const terminal = new Terminal(stdio)
+  try {
+    const loaded = loadConfig(file, options)
+    if (!loaded.ok) throw new Failure(loaded.lines.join('; '))
+    const { node } = loaded.config
+    if (options.lost === undefined) await terminal.print(reportOf(survivorOf(disk, node, options.from)))
+    else await recover(disk, node, lostOf(options.lost), options, terminal)
+    return Status.OK
+  } catch (error) {
+    terminal.note(`ottla: ${(error as Error).message}`)
+    return error instanceof Failure ? error.status : Status.FAILED
+  }
+}
+
+function lostOf(text: string): number[] {
+  if (!/^\d{1,9}(,\d{1,9})*$/.test(text)) throw usage(`--lost '${text}': allowed are node ids, such as 2,3`)
+  return ascending(unique(text.split(',').map(Number)))
+}
+
+function survivorOf(disk: Disk, node: NodeConfig, from: string | undefined): Survivor {
+  const { clusterId, directoryId } = ownerOf(disk, node)
+  const key = replicaKey(node.nodeId, directoryId)
+  const own = readStoredMetadata(disk, node.metadataLogDir)
+  if (from === undefined) return { node, key, own, best: own }
+  const source = disk.exists(from) ? readMetaProperties(disk, from) : null
+  if (source === null) throw new Failure(`--from ${from}: expected a folder with meta.properties and the metadata log`)
+  if (source.clusterId !== clusterId) {
+    throw new Failure(`--from ${from} belongs to cluster ${source.clusterId}, but this node to ${clusterId}`)
+  }
+  const other = readStoredMetadata(disk, from)
+  if (other.end.endOffset === 0) throw new Failure(`--from: ${other.folder} has no metadata`)
+  return { node, key, own, best: compareSnapshots(other.end, own.end) > 0 ? other : own }
+}
+
+function ownerOf(disk: Disk, { metadataLogDir: path, nodeId }: NodeConfig) {
+  const properties = disk.exists(path) ? readMetaProperties(disk, path) : null
+  if (!properties?.clusterId || !properties.directoryId) throw new Failure(`${path} is not formatted`)
+  expectOwner(path, properties, { clusterId: properties.clusterId, nodeId })
+  return { clusterId: properties.clusterId, directoryId: properties.directoryId }
+}
+
+function voterIdsOf({ node, best }: Survivor): number[] {
+  if (best.voters !== null) return ascending(best.voters.map(({ key }) => key.id))
+  // The file may have been changed for the recovery.
+  return ascending(best.leaderVoters.length > 0 ? best.leaderVoters : node.quorumVoters.map(({ nodeId }) => nodeId))
+}
+
+function stateLines(survivor: Survivor): string[] {
+  const { folder, end, timestamp, image, voters, damage } = survivor.best
+  const time = timestamp === null ? '' : `, written at ${dateOf(timestamp).toISOString()}`
+  const brokers = ascending(image.cluster.brokers.keys())
+  return [
+    `Node ${survivor.key.id}, metadata in ${folder}`,
+    `Last record: epoch ${end.epoch}, end offset ${end.endOffset}${time}`,
+    `Voters: ${voterIdsOf(survivor).join(', ') || 'unknown'} (${voters === null ? 'static' : 'dynamic'})`,
+    `Brokers: ${brokers.join(', ') || 'none'}; ${counted([...image.topics.all()].length, 'topic')}`,
+    ...(damage === null ? [] : [`Warning: the log cannot be read further: ${damage}`]),
+  ]
+}
+
+function reportOf(survivor: Survivor): string[] {
+  return [
+    ...stateLines(survivor),
+    'Nothing was changed. Run this on each node that is left, brokers too. The best metadata has the highest epoch,',
+    'and then the highest end offset. To recover with it, add --lost with the ids of the nodes that are gone.',
+  ]
+}
+
+async function recover(disk: Disk, node: NodeConfig, lost: number[], options: RecoverOptions, terminal: Terminal) {
+  ownerOf(disk, node)
+  const lock = disk.lock(`${node.metadataLogDir}/${lockName}`)
+  if (lock === null) throw new Failure(`node ${node.nodeId} is running. Stop it and all other nodes first`)
+  try {
+    const survivor = survivorOf(disk, node, options.from)
+    const { key, own, best } = survivor
+    if (best === own && own.voters?.length === 1 && isVoter(own.voters, key)) {
+      return await terminal.print([`Node ${key.id} is the only voter already.`])
+    }
+    expectLostQuorum(survivor, lost)
+    const hostName = await advertisedHostName(node, line => terminal.note(line))
+    const endpoints = node.advertisedControllerListeners.map(({ name, host, port }) => {
+      return { name, host: host ?? hostName, port }
+    })
+    if (!(await isConfirmed(terminal, options, key.id, planLines(survivor, lost)))) return
+    const voted = disk.exists(own.folder) ? (readQuorumState(disk, own.folder)?.epoch ?? 0) : 0
+    const after = { endOffset: Math.max(own.end.endOffset, best.end.endOffset), epoch: Math.max(best.end.epoch, voted) }
+    const voter = { key, endpoints, minKRaftVersion: kraftVersions.min, maxKRaftVersion: kraftVersions.max }
+    const copy = writeNewQuorum(disk, { folder: own.folder, voter, image: best.image, after, lost }, wallTime())
+    await terminal.print([
+      `Node ${key.id} is the only voter. Its previous metadata is in ${copy}.`,
+      'Start this node first, and then the others one by one. Make each further controller a voter with',
+      '`ottla cluster add-voter`. Replace the lost nodes with empty disks, or remove them with `ottla cluster remove`.',
+    ])
+  } finally {
+    lock.release()
+  }
+}
+
+function expectLostQuorum(survivor: Survivor, lost: readonly number[]): void {
+  const { node, key, own, best } = survivor
+  if (!node.roles.controller) {
+    throw new Failure(`node ${key.id} is no controller. Give it that role, or pass its metadata to one with --from`)
+  }
+  if (!best.image.features.hasMetadataVersion) {
+    throw new Failure(`node ${key.id} has no metadata. Choose another node, or add --from with the metadata of one`)
+  }
+  const voters = voterIdsOf(survivor)
+  const { brokers, controllers } = best.image.cluster
+  const unknown = lost.filter(id => !voters.includes(id) && !brokers.has(id) && !controllers.has(id))
+  if (unknown.length > 0) throw new Failure(`--lost: the cluster has no ${nodesText(unknown)}`)
+  const isReplaced = own.end.endOffset === 0
+  if (lost.includes(key.id) && !isReplaced) throw usage(`--lost names node ${key.id}, which is this node`)
+  const left = voters.filter(id => !lost.includes(id) && !(id === key.id && isReplaced))
+  if (left.length < majorityOf(voters.length)) return
+  throw new Failure(
+    `the quorum is not lost: with ${nodesText(left)}, most of its voters are left. Start them, and use ` +
+      '`ottla cluster remove` or `ottla cluster add-voter` for the others',
+  )
+}
+
+function planLines(survivor: Survivor, lost: readonly number[]): string[] {
+  const orphaned = orphanedPartitions(survivor.best.image, lost)
+  const offline = [
+    `- ${counted(orphaned.length, 'partition')} (${firstOf(orphaned)}) had no complete replica on the other nodes.`,
+    '  Before you replace a lost node, accept their loss with `ottla cluster elect-leaders --unclean`.',
+  ]
+  return [
+    ...stateLines(survivor),
+    `This metadata replaces that of all other nodes, and the cluster goes on without ${nodesText(lost)}.`,
+    '- All changes after its last record are lost: topics, options, users, ACLs, moves and changes of ISRs.',
+    '  Records are lost if their topic is newer, or if a replica has fallen behind since.',
+    ...(orphaned.length > 0 ? offline : []),
+    '- All nodes must be stopped. A running broker deletes the topics that this metadata does not have.',
+    '- A lost voter must never start with its old disk. Those voters could form a second quorum.',
+  ]
+}
+
+async function isConfirmed(terminal: Terminal, options: RecoverOptions, nodeId: number, lines: readonly string[]) {
+  const action = `make node ${nodeId} the only voter`
+  if (options.dryRun) {
+    await terminal.print([...lines, `Dry run: would ${action}.`])
+    return false
+  }
+  for (const line of lines) terminal.note(line)
+  if (options.yes) return true
+  if (!terminal.stdio.stdin.isTTY) throw usage(`nothing was changed: add --yes to ${action}`)
+  if (/^y(es)?$/i.test((await terminal.ask(`Really ${action}? [y/N]`)).trim())) return true
+  throw new Failure('nothing was changed')
+}

@@ -1,0 +1,106 @@
+import { messageCodec } from '#protocol/codec.js'
+import { LeaderChangeMessage } from '#protocol/internal/raft-records.js'
+import { Reader } from '#protocol/reader.js'
+import * as batch from '#protocol/records/batch.js'
+import type { Disk } from '#storage/disk.js'
+import { folderName, logSuffix, offsetOfName } from '#storage/file-names.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import { METADATA_TOPIC, type SnapshotId } from '../../metadata/metadata-log.js'
+import { MetadataState } from '../../metadata/metadata-state.js'
+import {
+  batchesOf,
+  compareSnapshots,
+  controlRecordsOf,
+  metadataRecordsOf,
+  openSnapshot,
+  parseSnapshotFileName,
+} from '../../metadata/snapshot-file.js'
+import type { VoterSet } from '../../metadata/voters.js'
+import { quorumChangesOf } from '../../raft/wire-calls.js'
+
+/** What the metadata log of a node has, committed or not. */
+export interface StoredMetadata {
+  readonly folder: string
+  readonly image: MetadataImage
+  /** The end offset, with the epoch of the last record. */
+  readonly end: SnapshotId
+  /** The time of the last record, ms since 1970; null if there is none. */
+  readonly timestamp: number | null
+  /** Null for a static quorum. */
+  readonly voters: VoterSet | null
+  /** The voters that the last leader has named; empty if a snapshot has replaced that record. */
+  readonly leaderVoters: readonly number[]
+  /** Why the log could not be read to its end; null if it could. */
+  readonly damage: string | null
+}
+
+type Reading = { -readonly [Key in keyof StoredMetadata]: StoredMetadata[Key] } & { readonly image: MetadataState }
+
+export function metadataFolderOf(logDirectory: string): string {
+  return `${logDirectory}/${folderName(METADATA_TOPIC, 0)}`
+}
+
+/**
+ * Takes no lock and changes no file, so the node may be running. Throws if the newest snapshot is damaged, or if a
+ * record is unknown, because the image would then lack something that the log has.
+ */
+export function readStoredMetadata(disk: Disk, logDirectory: string): StoredMetadata {
+  const folder = metadataFolderOf(logDirectory)
+  const image = new MetadataState()
+  const end = { endOffset: 0, epoch: 0 }
+  const read: Reading = { folder, image, end, timestamp: null, voters: null, leaderVoters: [], damage: null }
+  const names = disk.exists(folder) ? disk.list(folder).map(({ name }) => name) : []
+  const snapshots = names.map(parseSnapshotFileName).flatMap(file => (file?.state === 'complete' ? [file.id] : []))
+  const newest = snapshots.sort(compareSnapshots).at(-1)
+  // The snapshot at offset 0 holds the records from formatting, which the log repeats.
+  if (newest !== undefined && newest.endOffset > 0) {
+    const snapshot = openSnapshot(disk, folder, newest)
+    for (const records of snapshot.batches()) for (const record of records) image.replay(record)
+    Object.assign(read, { end: newest, timestamp: snapshot.lastContainedLogTimestamp, voters: snapshot.voters })
+  }
+  const segments = names.filter(name => name.endsWith(logSuffix) && offsetOfName(name) >= 0)
+  const first = segments.findLastIndex(name => offsetOfName(name) <= read.end.endOffset)
+  for (const name of segments.slice(Math.max(first, 0))) read.damage ??= readSegment(disk, `${folder}/${name}`, read)
+  return read
+}
+
+/** Returns the damage at which the reading has ended; null if there is none. */
+function readSegment(disk: Disk, path: string, read: Reading): string | null {
+  const batches = batchesOf(disk, path)
+  try {
+    for (;;) {
+      const next = nextOf(batches)
+      if (next === null || typeof next === 'string') return next && `${path}: ${next}`
+      const { buffer, position } = next
+      const [offset, epoch] = [batch.baseOffset(buffer, position), batch.partitionLeaderEpoch(buffer, position)]
+      if (offset < read.end.endOffset || epoch < read.end.epoch) continue
+      if (offset > read.end.endOffset) return `${path}: the records from offset ${read.end.endOffset} are missing`
+      if (!batch.hasValidCrc(buffer, position)) return `${path}: the checksum at offset ${offset} is wrong`
+      if (batch.isControl(buffer, position)) readControl(buffer, position, read)
+      else for (const record of metadataRecordsOf(buffer, position)) read.image.replay(record)
+      read.end = { endOffset: batch.lastOffset(buffer, position) + 1, epoch }
+      read.timestamp = batch.maxTimestamp(buffer, position)
+    }
+  } finally {
+    batches.return()
+  }
+}
+
+/** Null at the end, and a message for bytes that are no batch. Errors of the file system are thrown. */
+function nextOf(batches: ReturnType<typeof batchesOf>) {
+  try {
+    return batches.next().value ?? null
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== undefined) throw error
+    return (error as Error).message
+  }
+}
+
+function readControl(buffer: Buffer, position: number, read: Reading): void {
+  for (const { voters } of quorumChangesOf(buffer, position)) read.voters = voters ?? read.voters
+  for (const { type, value } of controlRecordsOf(buffer, position)) {
+    if (type !== 'LEADER_CHANGE') continue
+    const { voters } = messageCodec(LeaderChangeMessage, value.readInt16BE(0)).read(new Reader(value))
+    read.leaderVoters = voters.map(({ voterId }) => voterId)
+  }
+}
