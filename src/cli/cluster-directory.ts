@@ -4,7 +4,17 @@ import type { Disk } from '#storage/disk.js'
 import { parseFolderName } from '#storage/file-names.js'
 import { expectOwner, metaPropertiesName, readMetaProperties } from '#storage/meta-properties.js'
 import { decodeText } from '../config/text-file.js'
-import { type Layout, NODES_MAX, nodeIdOf, type Shape, VOTERS } from './cluster-layout.js'
+import { compareSnapshots } from '../metadata/snapshot-file.js'
+import {
+  controllerPortOf,
+  controllersOf,
+  type Layout,
+  NODES_MAX,
+  nodeIdOf,
+  type Shape,
+  VOTERS,
+} from './cluster-layout.js'
+import { readStoredMetadata, type StoredMetadata } from './recovery/stored-metadata.js'
 
 /** The content of nodes.json, which lies next to a folder and a properties file for each node. */
 export interface NodesFile extends Shape {
@@ -39,15 +49,16 @@ export function readNodesFile(disk: Disk, directory: string): NodesFile | null {
 export function parseNodesFile(text: string): NodesFile | null {
   const isWithin = (value: number, min: number, max: number) => Number.isInteger(value) && value >= min && value <= max
   try {
-    const { clusterId, nodes, machine, voterHosts, replicas } = JSON.parse(text) as NodesFile
+    const { clusterId, nodes, machine, voterHosts, replicas, controllers } = JSON.parse(text) as NodesFile
     const isValid =
       isWithin(nodes, 0, NODES_MAX) &&
       isWithin(machine, 0, Infinity) &&
       isWithin(replicas, 1, VOTERS) &&
+      (controllers === undefined || isWithin(controllers, 1, VOTERS)) &&
       Array.isArray(voterHosts) &&
       voterHosts.length === (machine === 0 ? 0 : VOTERS) &&
       [clusterId, ...voterHosts].every(value => typeof value === 'string')
-    return isValid ? { clusterId, nodes, machine, voterHosts, replicas } : null
+    return isValid ? { clusterId, nodes, machine, voterHosts, replicas, ...(controllers && { controllers }) } : null
   } catch {
     return null
   }
@@ -57,35 +68,86 @@ export function writeNodesFile(disk: Disk, directory: string, file: NodesFile): 
   disk.replaceFile(join(directory, NAME), Buffer.from(`${JSON.stringify(file, null, 2)}\n`))
 }
 
-/** Throws if a start with this layout would leave records behind, or could form a second quorum. */
-export function expectSafeStart(disk: Disk, directory: string, kept: NodesFile, { nodes, shape }: Layout): void {
+/**
+ * Throws if a start with this layout would leave records behind, or could form a second quorum. Returns the content of
+ * nodes.json without the nodes that `ottla cluster remove` has removed.
+ */
+export function checkedStart(disk: Disk, directory: string, kept: NodesFile, layout: Layout): NodesFile {
+  const { nodes, shape } = layout
   if (placeOf(kept) !== placeOf(shape)) {
     throw new Error(
       `${directory} belongs to ${placeOf(kept)}, not to ${placeOf(shape)}. Other voters or node ids would lose its ` +
         'data. Add machines only at the end of --machines; for a new cluster, change --data',
     )
   }
-  if (kept.machine === 0 && nodes < kept.replicas) {
-    throw new Error(`--nodes ${nodes}: the voters and replicas in ${directory} need at least ${kept.replicas} nodes`)
-  }
-  for (let index = 0; index < Math.max(nodes, kept.nodes); index++) {
-    const folder = folderOf(directory, kept, index)
-    const owner = readMetaProperties(disk, folder)
-    if (owner !== null) expectOwner(folder, owner, { clusterId: kept.clusterId, nodeId: nodeIdOf(kept, index) })
-    else if (index < kept.nodes) {
-      // Voters with empty logs can elect each other, and then replace the metadata of the cluster.
-      throw new Error(
-        `the data of ${folder} is missing. Mount or restore it. If it is lost and the other nodes have theirs, let ` +
-          `the node copy their replicas: ottla format ${folder}.properties --cluster-id ${kept.clusterId}`,
-      )
-    }
-    const replica = index < nodes ? undefined : disk.list(folder).find(({ name }) => isReplica(name))
-    if (replica === undefined) continue
+  for (let index = 0; index < nodes; index++) expectFolder(disk, directory, kept, index)
+  expectSamePorts(disk, directory, kept, layout)
+  if (nodes >= kept.nodes && (kept.machine > 0 || nodes >= kept.replicas)) return kept
+  const stored = newestMetadata(disk, directory, kept, nodes)
+  const leftOut = Array.from({ length: Math.max(kept.nodes, kept.replicas) - nodes }, (_, at) => nodes + at)
+  const members = leftOut.filter(index => stored === null || isMember(stored, kept, nodeIdOf(kept, index)))
+  const ids = members.map(index => nodeIdOf(kept, index))
+  const remedy = `Start with --nodes ${kept.nodes}, and run: ottla cluster remove ${ids.join(' ')}`
+  if (kept.machine === 0 && members.some(index => index < kept.replicas || index < controllersOf(kept))) {
+    const needed = Math.min(Math.max(kept.replicas, controllersOf(kept)), members.at(-1)! + 1)
     throw new Error(
-      `--nodes ${nodes} would leave out ${folder}, which has replicas such as ${replica.name}. Start with ` +
-        `--nodes ${kept.nodes}, and reassign them first (docs/scaling.md)`,
+      `--nodes ${nodes}: the voters and replicas in ${directory} need at least ${needed} nodes. ${remedy}`,
     )
   }
+  for (const index of members) {
+    const folder = expectFolder(disk, directory, kept, index)
+    const replica = disk.list(folder).find(({ name }) => isReplica(name))
+    if (replica === undefined) continue
+    throw new Error(`--nodes ${nodes} would leave out ${folder}, which has replicas such as ${replica.name}. ${remedy}`)
+  }
+  if (kept.machine > 0 || nodes >= kept.replicas) return kept
+  return { ...kept, replicas: nodes, controllers: controllersOf(kept) }
+}
+
+/** Returns the folder. */
+function expectFolder(disk: Disk, directory: string, kept: NodesFile, index: number): string {
+  const folder = folderOf(directory, kept, index)
+  const owner = readMetaProperties(disk, folder)
+  if (owner !== null) expectOwner(folder, owner, { clusterId: kept.clusterId, nodeId: nodeIdOf(kept, index) })
+  else if (index < kept.nodes) {
+    // Voters with empty logs can elect each other, and then replace the metadata of the cluster.
+    throw new Error(
+      `the data of ${folder} is missing. Mount or restore it. If it is lost and the other nodes have theirs, let ` +
+        `the node copy their replicas: ottla format ${folder}.properties --cluster-id ${kept.clusterId}`,
+    )
+  }
+  return folder
+}
+
+/** The metadata that goes furthest among the first nodes; null if they have none. */
+function newestMetadata(disk: Disk, directory: string, kept: NodesFile, nodes: number): StoredMetadata | null {
+  const all = Array.from({ length: Math.min(nodes, VOTERS) }, (_, index) => {
+    return readStoredMetadata(disk, folderOf(directory, kept, index))
+  })
+  const newest = all.sort((one, other) => compareSnapshots(one.end, other.end)).at(-1)!
+  return newest.image.features.hasMetadataVersion ? newest : null
+}
+
+function isMember({ image, voters }: StoredMetadata, kept: NodesFile, id: number): boolean {
+  const isVoter = voters?.some(({ key }) => key.id === id) ?? (kept.machine === 0 && id <= controllersOf(kept))
+  if (isVoter || image.cluster.brokers.has(id)) return true
+  return [...image.topics.all()].some(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(id)))
+}
+
+/** The voters of a dynamic quorum look for each other at the addresses in the metadata, whatever their files say. */
+function expectSamePorts(disk: Disk, directory: string, kept: NodesFile, layout: Layout): void {
+  const path = `${folderOf(directory, kept, 0)}.properties`
+  const port = controllerPortOf(layout)
+  const before =
+    kept.nodes > 0 && disk.exists(path)
+      ? /^controller\.quorum\.voters=[^,\n]*:(\d+)/m.exec(decodeText(disk.readFile(path)))
+      : null
+  if (before === null || Number(before[1]) === port) return
+  if ((newestMetadata(disk, directory, kept, layout.nodes)?.voters?.length ?? 0) < 2) return
+  const previous = layout.port + Number(before[1]) - port
+  throw new Error(
+    `--port ${layout.port}: the quorum is dynamic, so its voters must keep their ports. Use --port ${previous}`,
+  )
 }
 
 function placeOf({ machine, voterHosts }: Shape): string {

@@ -29,7 +29,7 @@ export interface Layout {
   readonly shape: Shape
 }
 
-/** The settings that the first start decides, and that cannot change later. */
+/** The settings that the first start decides. Only the removal of nodes can lower the replication factor. */
 export interface Shape {
   /** The position in --machines, from 1; 0 for a cluster on one machine. */
   readonly machine: number
@@ -37,6 +37,8 @@ export interface Shape {
   readonly voterHosts: readonly string[]
   /** The replication factor of new topics. */
   readonly replicas: number
+  /** How many nodes on one machine have the role of a controller, if that no longer follows from `replicas`. */
+  readonly controllers?: number
 }
 
 /** Each machine has this many node ids, and controllers listen this far above the ports for clients. */
@@ -127,14 +129,24 @@ export function nodeIdOf({ machine }: Shape, index: number): number {
   return machine * BLOCK + index + 1
 }
 
+/** On one machine there are three controllers or one, because two tolerate no more failures than one. */
+export function controllersOf({ replicas, controllers }: Shape): number {
+  return controllers ?? (replicas === VOTERS ? VOTERS : 1)
+}
+
+/** Of the first node. */
+export function controllerPortOf({ port }: Pick<Layout, 'port'>): number {
+  return port + BLOCK
+}
+
 /**
- * The voters by node id. On one machine, the controllers stay off the network, and there are three voters or one,
- * because two tolerate no more failures than one.
+ * The first voters by node id. On one machine, the controllers stay off the network. After a change of the voters, the
+ * list only leads to the quorum.
  */
-function votersOf({ machine, voterHosts, replicas }: Shape, port: number): Map<number, string> {
-  if (machine > 0) return new Map(voterHosts.map((host, at) => [(at + 1) * BLOCK + 1, `${host}:${port + BLOCK}`]))
-  const length = replicas === VOTERS ? VOTERS : 1
-  return new Map(Array.from({ length }, (_, index) => [index + 1, `localhost:${port + BLOCK + index}`]))
+function votersOf(shape: Shape, port: number): Map<number, string> {
+  const first = controllerPortOf({ port })
+  if (shape.machine > 0) return new Map(shape.voterHosts.map((host, at) => [(at + 1) * BLOCK + 1, `${host}:${first}`]))
+  return new Map(Array.from({ length: controllersOf(shape) }, (_, index) => [index + 1, `localhost:${first + index}`]))
 }
 
 /** The options of a node, except its directory. */

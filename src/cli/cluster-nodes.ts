@@ -10,7 +10,7 @@ import { renderProperties } from '../config/properties.js'
 import { usage } from '../kafka-client/failure.js'
 import { availableMemory } from '../runtime/node/memory.js'
 import { createNodeRandom } from '../runtime/node/random.js'
-import { expectSafeStart, folderOf, readNodesFile, writeNodesFile } from './cluster-directory.js'
+import { checkedStart, folderOf, readNodesFile, writeNodesFile } from './cluster-directory.js'
 import { type Layout, layoutOf, type NodesFlags, nodeOptionsOf, type Shape } from './cluster-layout.js'
 import { serviceArguments } from './cluster-services.js'
 import { clusterIdOfVoters, formatNewNode } from './first-format.js'
@@ -64,8 +64,9 @@ export function prepareNodes(flags: NodesFlags): PreparedNodes {
       env,
     }))
     const { config } = written[0]!
+    const voters = config.node.quorumVoters.filter(({ nodeId }) => layout.shape.machine > 0 || nodeId <= layout.nodes)
     const summary =
-      `data in ${directory}; voters ${config.node.quorumVoters.map(({ nodeId }) => nodeId).join(', ')}; ` +
+      `data in ${directory}; voters ${voters.map(({ nodeId }) => nodeId).join(', ')}; ` +
       `replication factor ${config.get('default.replication.factor')}; ${env.OTTLA_MEMORY_MIB} MiB for each node`
     return { nodes, summary, lock }
   } catch (error) {
@@ -89,8 +90,8 @@ export function memoryVariables(nodes: number, memoryBytes: number, nodeOptions 
 }
 
 function writeNodes(disk: Disk, directory: string, layout: Layout, override: NodesFlags['override']) {
-  const kept = readNodesFile(disk, directory) ?? { clusterId: newClusterId(layout.shape), nodes: 0, ...layout.shape }
-  expectSafeStart(disk, directory, kept, layout)
+  const found = readNodesFile(disk, directory) ?? { clusterId: newClusterId(layout.shape), nodes: 0, ...layout.shape }
+  const kept = checkedStart(disk, directory, found, layout)
   const nodes = Array.from({ length: layout.nodes }, (_, index) => {
     const folder = folderOf(directory, kept, index)
     const options = { ...nodeOptionsOf({ ...layout, shape: kept }, index), 'log.dirs': folder, ...override }

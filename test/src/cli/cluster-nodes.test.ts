@@ -7,8 +7,12 @@ import { parseNodesFile } from '#src/cli/cluster-directory.js'
 import { layoutOf, type NodesFlags, nodeOptionsOf } from '#src/cli/cluster-layout.js'
 import { memoryVariables, prepareNodes } from '#src/cli/cluster-nodes.js'
 import { configOf, loadConfig } from '#src/cli/load-config.js'
+import { SnapshotWriter } from '#src/metadata/snapshot-file.js'
+import { replicaKey } from '#src/metadata/voters.js'
 import { memoryShares } from '#src/runtime/node/memory.js'
+import { nodeDisk } from '#storage/node-disk.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
+import { record } from '../metadata/examples.js'
 
 const MIB = 1048576
 
@@ -57,6 +61,29 @@ test('only nodes without replicas and votes may be left out', context => {
   assert.equal(prepare(3).length, 3)
   assert.throws(() => prepare(2), /need at least 3 nodes/)
   assert.equal(prepare(5).length, 5)
+})
+
+test('removed nodes may be left out, whatever their folders have', context => {
+  const { data, prepare } = directory(context)
+  prepare(4)
+  let endOffset = 0
+  const store = (voterIds: number[]) => {
+    const voters = voterIds.map(id => ({ key: replicaKey(id), endpoints: [], minKRaftVersion: 0, maxKRaftVersion: 1 }))
+    const content = { id: { endOffset: ++endOffset, epoch: 1 }, lastContainedLogTimestamp: 0, kraftVersion: 1, voters }
+    const writer = new SnapshotWriter(nodeDisk(), join(data, 'node-2', '__cluster_metadata-0'), content, () => 0)
+    writer.append(record('FeatureLevelRecord', { name: 'metadata.version', featureLevel: 33 }))
+    writer.finishNow()
+  }
+  mkdirSync(join(data, 'node-3', 'orders-0'))
+  rmSync(join(data, 'node-4'), { recursive: true })
+  store([1, 2, 3])
+  assert.throws(() => prepare(2), /Start with --nodes 4, and run: ottla cluster remove 3$/)
+  store([1, 2])
+  assert.throws(() => prepare(2, { port: '7000' }), /must keep their ports. Use --port 9092/)
+  for (const config of [...prepare(2), ...prepare(2)]) {
+    assert.deepEqual([config.node.roles.controller, config.get('default.replication.factor')], [true, 2])
+  }
+  assert.throws(() => prepare(1), /ottla cluster remove 2$/)
 })
 
 test('a machine keeps its voters and its position', context => {
