@@ -4,14 +4,15 @@
  */
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import type { RaftEndpoint } from '../metadata/voters.js'
 import { addressText } from './address-text.js'
 import type { Client } from './client.js'
-import { configResource } from './configs.js'
 import { Failure } from './failure.js'
 import { votersOf, type WatchedQuorum } from './quorum.js'
 
+const BROKER = 4
 const CONTROLLER_ENDPOINTS = 2
 const ALL_INTERFACES = ['', '0.0.0.0', '::']
 
@@ -23,11 +24,14 @@ export interface NodeOptions {
   readonly endpoints: readonly RaftEndpoint[]
 }
 
-/** Null unless the node is a broker that responds, and this user may read its options. */
-export async function nodeOptionsOf(client: Client, node: number): Promise<NodeOptions | null> {
+/** Null unless the node is a broker or voter that responds, and this user may read its options. */
+export async function nodeOptionsOf(client: Client, quorum: WatchedQuorum, node: number): Promise<NodeOptions | null> {
   const broker = (await client.metadata([])).brokers.find(({ nodeId }) => nodeId === node)
-  const entries = broker && (await configResource(client, 'broker', String(node)).read().catch(nullIfFailure))
-  if (!entries) return null
+  const address = broker ?? votersOf(quorum).find(one => one.node === node && one.isRunning)?.endpoints[0]
+  const resources = [{ resourceType: BROKER, resourceName: String(node), configurationKeys: null }]
+  const response = address && (await client.toAddress(address, DescribeConfigs, { resources }).catch(nullIfFailure))
+  if (response?.results[0]?.errorCode !== ErrorCode.NONE) return null
+  const entries = response.results[0].configs
   const listOf = (option: string) =>
     (entries.find(({ name }) => name === option)?.value ?? '').split(',').map(text => text.trim())
   const listeners = [...listOf('advertised.listeners'), ...listOf('listeners')].flatMap(text => endpointOf(text) ?? [])

@@ -3,6 +3,7 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { endpointOf } from '../../../kafka-client/controllers.js'
 import { integer, listed, nonEmpty, once, timeout } from '../../../kafka-client/values.js'
 import { careful, lazy, numbers, type Run } from '../definition.js'
+import { moving } from '../moves/flags.js'
 
 export function addNodeCommands(add: (syntax: string) => Command, run: Run): void {
   add('safe-to-stop')
@@ -11,6 +12,10 @@ export function addNodeCommands(add: (syntax: string) => Command, run: Run): voi
     .option('--wait [duration]', 'wait until they can; default: without a limit', timeout)
     .option('--accept-downtime', 'accept partitions and quorums that have no spare replica or voter')
     .action(run(lazy(async () => (await import('./safe-to-stop.js')).safeToStop)))
+  moving(add('remove'))
+    .description('drain nodes, remove them from the voters, and unregister them')
+    .argument('<nodes...>', 'node ids', numbers)
+    .action(run(lazy(async () => (await import('./remove.js')).remove)))
   careful(add('add-voter'))
     .description('make a running controller a voter, also after its disk was replaced')
     .argument('<node>', 'a node id', integer(0))

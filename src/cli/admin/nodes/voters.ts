@@ -25,11 +25,11 @@ interface AddOptions {
 
 export async function add(session: Session, options: AddOptions, node: number): Promise<void> {
   const { client } = session
-  const own = await nodeOptionsOf(client, node)
+  const { quorum, member } = await untilCaughtUp(session, node, options.directoryId)
+  const own = await nodeOptionsOf(client, quorum, node)
   if (own?.isController === false) {
     throw new Failure(`node ${node} is only a broker. A voter needs 'controller' in process.roles`)
   }
-  const { quorum, member } = await untilCaughtUp(session, node, options.directoryId)
   const before = votersOf(quorum)
   const voters = idsOf([...before.filter(one => one.node !== node), member])
   if (member.isVoter) {
@@ -76,7 +76,7 @@ export async function remove(session: Session, _options: unknown, node: number):
   }
   expectMajority(others)
   expectUpgradable(quorum, [node])
-  if ((await nodeOptionsOf(client, node))?.joinsByItself) throw new Failure(rejoinText(node))
+  if ((await nodeOptionsOf(client, quorum, node))?.joinsByItself) throw new Failure(rejoinText(node))
   const data = { node, voters, changed: true, makesDynamic: quorum.isStatic }
   const lines = [...upgradeLines(quorum), removalLine(quorum, node), ...countWarnings(voters)]
   if (!(await session.confirm(`remove node ${node} from the voters`, data, lines))) return

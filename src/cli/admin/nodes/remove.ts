@@ -1,0 +1,183 @@
+/**
+ * `ottla cluster remove`. Each step looks at the cluster first, so a second run continues after any of them:
+ *
+ *   cordon and drain -> remove as voter -> unregister the broker -> delete its options -> unregister the controller
+ */
+import { type CarryOptions, carryOut } from '../../../balance/carry-out.js'
+import { drain, drainPlan, expectAllVisible } from '../../../balance/drain.js'
+import { readLayout } from '../../../balance/read-layout.js'
+import { ascending, sortedBy, unique } from '../../../base/lists.js'
+import { poll } from '../../../base/retry.js'
+import { clearOptions, clearThroughOther } from '../../../kafka-client/clear-options.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { type NodeOptions, nodeOptionsOf, registeredControllers } from '../../../kafka-client/controllers.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import { currentQuorum, votersOf, type WatchedQuorum } from '../../../kafka-client/quorum.js'
+import { registeredBrokers, unregisterBroker, unregisterController } from '../../../kafka-client/registrations.js'
+import type { Address } from '../../../kafka-client/settings.js'
+import { expectMajority, expectUpgradable, makeDynamic, nodesText, removeVoter } from '../../../kafka-client/voters.js'
+import type { Place } from '../../../planner/goal.js'
+import type { Layout } from '../../../planner/layout.js'
+import type { MoveFlags } from '../moves/flags.js'
+import { runPlan } from '../moves/run-plan.js'
+import type { Session } from '../session.js'
+import { closingLines, countWarnings, idsOf, rejoinText, removalLine, upgradeLines } from './voters.js'
+
+const POLL_MS = 100
+/** Kafka's controller registers again within this time. */
+const REGISTER_AGAIN_MS = 1000
+
+interface Leaver {
+  readonly id: number
+  readonly isBroker: boolean
+  readonly isVoter: boolean
+  readonly isRunning: boolean
+  /** Whether it has a registration as a controller, or options, as far as the cluster tells. */
+  readonly hasTraces: boolean
+  /** Of a broker that is not fenced. */
+  readonly address: Address | undefined
+  readonly options: NodeOptions | null
+}
+
+export async function remove(session: Session, flags: MoveFlags, given: readonly number[]): Promise<void> {
+  const { client, terminal } = session
+  const ids = ascending(unique(given))
+  const quorum = await currentQuorum(client)
+  const leavers = await leaversOf(client, quorum, ids)
+  expectRemovable(quorum, leavers, (await client.metadata([])).brokers)
+  const steps = stepsOf(quorum, leavers)
+  const advice: string[] = []
+  await runPlan(session, flags, {
+    action: `remove ${nodesText(ids)}`,
+    done: `The cluster has no ${nodesText(ids)}${steps.length > 0 ? ' any more' : ''}.`,
+    planOf: layout => drainPlan(placesIn(layout, ids))(layout),
+    stepsOf: async layout => {
+      await expectAllVisible(client, layout, placesIn(layout, ids))
+      return steps
+    },
+    carry: async options => {
+      const places = placesIn(await readLayout(client), ids)
+      const carried = await (places.length > 0
+        ? drain(client, places, options)
+        : carryOut(client, drainPlan([]), options))
+      await removeVoters(client, quorum, ids, options.signal)
+      for (const leaver of leavers) {
+        options.signal?.throwIfAborted()
+        if (leaver.isBroker || leaver.isVoter || leaver.hasTraces) advice.push(...(await unregister(client, leaver)))
+      }
+      await moveLatecomers(client, ids, options)
+      return carried
+    },
+  })
+  if (flags.dryRun) return
+  for (const leaver of leavers) advice.push(...(await forgetController(client, leaver)))
+  const voters = idsOf(votersOf(quorum)).filter(id => !ids.includes(id))
+  if (leavers.some(({ isVoter }) => isVoter)) advice.push(...closingLines(voters, true))
+  for (const line of [...advice, ...stopLines(leavers)]) terminal.note(line)
+}
+
+async function leaversOf(client: Client, quorum: WatchedQuorum, ids: readonly number[]): Promise<Leaver[]> {
+  const registered = await registeredBrokers(client)
+  const leavers: Leaver[] = []
+  for (const id of ids) {
+    const broker = registered.find(({ brokerId }) => brokerId === id)
+    const members = quorum.members.filter(({ node }) => node === id)
+    const [isVoter, isRunning] = [members.some(one => one.isVoter), members.some(one => one.isRunning)]
+    const isKnown = broker !== undefined || isVoter
+    const hasTraces =
+      !isKnown &&
+      ((await clearThroughOther(client, id, true)) || (await registeredControllers(client, quorum))?.has(id) === true)
+    const options = isRunning ? await nodeOptionsOf(client, quorum, id) : null
+    const address = isRunning && !broker?.isFenced ? broker : undefined
+    leavers.push({ id, isBroker: broker !== undefined, isVoter, isRunning, hasTraces, address, options })
+  }
+  return leavers
+}
+
+/** Those of the nodes that can have replicas. */
+function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): Place[] {
+  const isThere = (id: number) =>
+    nodes.some(node => node.id === id) || partitions.some(({ replicas }) => replicas.includes(id))
+  return ids.filter(isThere).map(node => ({ node }))
+}
+
+function expectRemovable(quorum: WatchedQuorum, leavers: readonly Leaver[], brokers: readonly { nodeId: number }[]) {
+  const ids = leavers.map(({ id }) => id)
+  if (brokers.every(({ nodeId }) => ids.includes(nodeId))) throw new Failure('no running broker would be left')
+  const joining = leavers.find(({ options }) => options?.isController && options.joinsByItself)
+  if (joining && (joining.isVoter || !quorum.isStatic)) {
+    throw new Failure(`${rejoinText(joining.id)}. Before a stop, run \`ottla cluster drain ${joining.id}\``)
+  }
+  if (!leavers.some(({ isVoter }) => isVoter)) return
+  expectMajority(votersOf(quorum).filter(({ node }) => !ids.includes(node)))
+  expectUpgradable(quorum, ids)
+}
+
+function stepsOf(quorum: WatchedQuorum, leavers: readonly Leaver[]): string[] {
+  const idsWith = (isWanted: (leaver: Leaver) => boolean) => leavers.filter(isWanted).map(({ id }) => id)
+  const voters = idsWith(({ isVoter }) => isVoter)
+  const known = idsWith(({ isBroker, isVoter, hasTraces }) => isBroker || isVoter || hasTraces)
+  const left = idsOf(votersOf(quorum)).filter(id => !voters.includes(id))
+  const removals = voters.map(id => removalLine(quorum, id))
+  return [
+    ...(voters.length > 0 ? [...upgradeLines(quorum), ...removals, ...countWarnings(left)] : []),
+    ...(known.length > 0 ? [`Unregister ${nodesText(known)}, and delete the dynamic options.`] : []),
+  ]
+}
+
+/** Voters that are down go first, which keeps the majority. The leader goes last, which needs only one election. */
+async function removeVoters(client: Client, quorum: WatchedQuorum, ids: readonly number[], signal?: AbortSignal) {
+  const leaving = votersOf(quorum).filter(({ node }) => ids.includes(node))
+  if (leaving.length > 0 && quorum.isStatic) await makeDynamic(client, ids)
+  for (const { node } of sortedBy(leaving, one => Number(one.isCaughtUp) + Number(one.node === quorum.leader))) {
+    signal?.throwIfAborted()
+    await removeVoter(client, node)
+  }
+}
+
+/**
+ * The options include the cordon, so they go last if possible. Kafka changes only those of a registered broker or
+ * controller. Returns advice for the user.
+ */
+async function unregister(client: Client, { id, address, options }: Leaver): Promise<string[]> {
+  const clearsLast = options?.isController || (await clearThroughOther(client, id, true))
+  const isCleared = !clearsLast && (await clearOptions(client, id, address))
+  await unregisterBroker(client, id)
+  const isListed = async () => (await registeredBrokers(client)).some(({ brokerId }) => brokerId === id)
+  await poll(client.timeoutMs, POLL_MS, async () => !(await isListed()))
+  if (isCleared || (clearsLast && (await clearOptions(client, id, address)))) return []
+  return [`If node ${id} had dynamic options, they remain. A new node ${id} may need \`ottla cluster uncordon ${id}\`.`]
+}
+
+/** A node that is down, or that cannot be cordoned, may have got a replica of a new topic up to the last moment. */
+async function moveLatecomers(client: Client, ids: readonly number[], options: CarryOptions): Promise<void> {
+  const layout = await readLayout(client)
+  const holders = ids.filter(id => layout.partitions.some(({ replicas }) => replicas.includes(id)))
+  if (holders.length === 0) return
+  const planOf = drainPlan(holders.map(node => ({ node })))
+  if (planOf(layout).obstacles.some(({ reason }) => reason !== 'moving')) {
+    throw new Failure(`a new topic has replicas on ${nodesText(holders)}. Restart that, and run this command again`)
+  }
+  await carryOut(client, current => drainPlan(placesIn(current, holders))(current), { ...options, agreed: undefined })
+}
+
+/**
+ * A registration that stays would block upgrades of features. Brokers do not list those of controllers, so the request
+ * is sent in any case. Returns advice for the user.
+ */
+async function forgetController(client: Client, { id, isRunning, isVoter, hasTraces }: Leaver): Promise<string[]> {
+  const outcome = await unregisterController(client, id)
+  const again = `run \`ottla cluster remove ${id}\` again`
+  if (outcome === 'unsupported' && (isVoter || hasTraces)) {
+    return [`Node ${id} stays registered as a controller. From metadata.version 4.4-IV2 on, ${again} to change that.`]
+  }
+  if (outcome !== 'done' || !isRunning) return []
+  const isBack = await poll(REGISTER_AGAIN_MS, POLL_MS, async () => (await unregisterController(client, id)) === 'done')
+  return isBack ? [`Node ${id} registers as a controller as long as it runs. After its stop, ${again}.`] : []
+}
+
+function stopLines(leavers: readonly Leaver[]): string[] {
+  const running = leavers.filter(({ isRunning }) => isRunning).map(({ id }) => id)
+  if (running.length === 0) return []
+  return [`Stop ${nodesText(running)} now, for good: a node that starts again joins the cluster again.`]
+}
