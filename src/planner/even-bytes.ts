@@ -18,7 +18,7 @@ const FREE_AIM = 1.02
 const DETOUR_AIMS = [1.05, 1.01]
 /** Smaller differences are ignored. */
 const DIFFERENCE_BYTES_MIN = 64 * 1024
-/** A trade must shift this part of an average replica. That limits the work beside a partition too large to even out. */
+/** A trade must shift this part of an average replica. That limits the trades beside a huge partition. */
 const GAIN_SHARE_MIN = 0.05
 
 /** The highest costs of the replica that the heavy holder gives, and of the one that it takes. */

@@ -1,4 +1,4 @@
-/** The moves that a goal demands, whatever they do to the balance. Each picks the emptiest place that the racks allow. */
+/** The moves that a goal demands, whatever they do to the balance. Each picks the emptiest place allowed. */
 import { sortedBy, sum, unique } from '../base/lists.js'
 import { keepsRacks, type Limit, openDirectory, placeFor } from './candidates.js'
 import type { Goal, Obstacle } from './goal.js'

@@ -6,7 +6,7 @@ import type { SeededRandom } from '../../support/random.js'
 
 export const MIB = 1024 * 1024
 
-export const SIZES = {
+const SIZES = {
   empty: () => 0,
   equal: () => 100 * MIB,
   uniform: (random: SeededRandom) => random.below(1000 * MIB),
