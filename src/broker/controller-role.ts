@@ -12,9 +12,11 @@ import type { MetadataPublisher } from '../metadata/publisher.js'
 import { registeredFeatures } from '../metadata/supported-features.js'
 import type { QuorumControllerChannel } from '../peers/controller-channel.js'
 import type { RaftDriver } from '../raft/driver.js'
+import { BalancerSwitch } from './balancer-switch.js'
 import { DeadBrokers } from './dead-brokers.js'
 import type { NodeIdentity } from './identity.js'
 import type { BrokerPorts } from './ports.js'
+import type { BalancerParts } from './start-balancer.js'
 
 /** The maximum number of commands that wait for the controller. Further ones are refused. */
 const CONTROLLER_REQUESTS_MAX = 10_000
@@ -29,6 +31,7 @@ export interface ControllerRoleParts {
   readonly incarnationId: string
   readonly quorum: RaftDriver
   readonly publisher: MetadataPublisher
+  readonly balancing: Pick<BalancerParts, 'config' | 'broker'>
 }
 
 /** The parts of a node with the role `controller`. */
@@ -36,6 +39,7 @@ export class ControllerRole {
   readonly driver: ControllerDriver
   /** Null if `dead.process.detection.enable` is false. */
   readonly deadBrokers: DeadBrokers | null
+  readonly balancing: BalancerSwitch
   readonly #parts: ControllerRoleParts
   #registrar: ControllerRegistrar | null = null
   /** The contact with another leader that was last passed to the controller. */
@@ -46,7 +50,12 @@ export class ControllerRole {
     const { config, ports, clusterId, quorum, publisher } = parts
     const { nodeId, roles, logDirs, metadataLogDir } = config.node
     const { clock, random, logger, network, disk } = ports
-    const driver = new ControllerDriver({
+    this.balancing = new BalancerSwitch({
+      ...parts.balancing,
+      ports,
+      controller: { run: command => driver.run(command) },
+    })
+    const driver: ControllerDriver = new ControllerDriver({
       identity: {
         nodeId,
         clusterId,
@@ -61,6 +70,7 @@ export class ControllerRole {
       clock,
       logger: logger.child({ component: 'controller' }),
       requestsMax: CONTROLLER_REQUESTS_MAX,
+      watcher: this.balancing,
     })
     this.driver = driver
     this.deadBrokers = config.get('dead.process.detection.enable')

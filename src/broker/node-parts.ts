@@ -35,7 +35,7 @@ export interface NodeParts {
   /** Null without the role `broker`. */
   readonly broker: BrokerRole | null
   /** Null without the role `controller`. */
-  readonly controller: Pick<ControllerRole, 'driver'> | null
+  readonly controller: Pick<ControllerRole, 'driver' | 'balancing'> | null
   readonly server: Server
   readonly dispatcher: Dispatcher<NodeServices>
   readonly budget: MemoryBudget

@@ -11,7 +11,7 @@ import type { MetadataImage } from '../metadata/image.js'
 import { METADATA_VERSION } from '../metadata/metadata-version.js'
 import { MetadataPublisher } from '../metadata/publisher.js'
 import { expectKnownFeatures } from '../metadata/supported-features.js'
-import { type ControllerPlace, QuorumControllerChannel } from '../peers/controller-channel.js'
+import { type ControllerPlace, type LocalRequests, QuorumControllerChannel } from '../peers/controller-channel.js'
 import { Forwarder } from '../peers/forwarder.js'
 import { PeerError } from '../peers/peer.js'
 import type { RaftDriver } from '../raft/driver.js'
@@ -293,7 +293,9 @@ export class Node {
   }
 
   #makeController(incarnationId: string): ControllerRole | null {
-    if (!this.#config.node.roles.controller) return null
+    const { nodeId, roles } = this.#config.node
+    if (!roles.controller) return null
+    const local: LocalRequests = { call: (api, request) => this.call(nodeId, api, request) }
     return new ControllerRole({
       config: this.#config,
       ports: this.#ports,
@@ -302,6 +304,7 @@ export class Node {
       incarnationId,
       quorum: this.#quorum,
       publisher: this.#publisher,
+      balancing: { config: this.#options, broker: roles.broker ? { network: this.#security.toBrokers, local } : null },
     })
   }
 

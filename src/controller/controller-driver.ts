@@ -1,5 +1,8 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { BrokerConfig } from '../config/broker-config.js'
 import { activationRecords } from '../metadata/bootstrap-records.js'
+import type { MetadataDelta } from '../metadata/delta.js'
+import type { MetadataImage } from '../metadata/image.js'
 import {
   type CommittedBatch,
   type LeaderAndEpoch,
@@ -28,6 +31,14 @@ export interface PublishedState {
   copyAt(offset: number): Promise<MetadataState>
 }
 
+/** Follows the state of the active controller, with the records that are not committed yet. */
+export interface ControllerWatcher {
+  /** `delta` is null when the controller has become active. This must neither throw nor run a command. */
+  replayed(image: MetadataImage, config: BrokerConfig, delta: MetadataDelta | null): void
+  /** This node is not the active controller any more. */
+  dropped(): void
+}
+
 export interface ControllerDriverParts extends Omit<ControllerParts, 'state'> {
   readonly log: MetadataLog
   readonly published: PublishedState
@@ -35,6 +46,7 @@ export interface ControllerDriverParts extends Omit<ControllerParts, 'state'> {
   readonly logger: Logger
   /** How many requests may wait at the same time. */
   readonly requestsMax: number
+  readonly watcher?: ControllerWatcher
 }
 
 export interface RunOptions {
@@ -177,6 +189,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     const records = this.#firstRecords(state)
     if (records.length > 0) this.#append(controller, records)
     logger.info({ epoch, records: records.length }, 'this node is the active controller')
+    this.#parts.watcher?.replayed(state, controller.config, null)
     const waiting = this.#waiting
     this.#waiting = []
     for (const request of waiting) if (!request.done) this.#execute(controller, request)
@@ -249,7 +262,8 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       const part = records.length <= appendRecordsMax ? records : records.slice(at, at + appendRecordsMax)
       const { lastOffset } = log.append(this.#epoch, part)
       this.#appendedOffset = lastOffset
-      controller.replay(part, lastOffset, this.#epoch, clock.now())
+      const delta = controller.replay(part, lastOffset, this.#epoch, clock.now())
+      this.#parts.watcher?.replayed(controller.state, controller.config, delta)
     }
     for (const { type, value } of records) {
       if (type === 'PartitionChangeRecord' && value.leaderRecoveryState === LeaderRecovery.RECOVERING) {
@@ -318,6 +332,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   #drop(): void {
     this.#epoch = -1
     this.#controller = null
+    this.#parts.watcher?.dropped()
     this.#timer?.cancel()
     this.#timer = null
     this.#timerAt = Number.POSITIVE_INFINITY

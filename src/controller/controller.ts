@@ -1,4 +1,5 @@
 import type { BrokerConfig } from '../config/broker-config.js'
+import type { MetadataDelta } from '../metadata/delta.js'
 import { ResourceType } from '../metadata/image.js'
 import type { MetadataState } from '../metadata/metadata-state.js'
 import type { MetadataRecord } from '../metadata/record.js'
@@ -62,6 +63,11 @@ export class Controller {
     return this.#state
   }
 
+  /** The options of this node with the dynamic options of `state`. */
+  get config(): BrokerConfig {
+    return this.#config
+  }
+
   get sessions(): BrokerSessions {
     return this.#sessions
   }
@@ -71,13 +77,14 @@ export class Controller {
     return command(this.#context(now, nextOffset))
   }
 
-  /** Replays appended records, the last of them at `lastOffset`. */
-  replay(records: readonly MetadataRecord[], lastOffset: number, epoch: number, now: Millis): void {
+  /** Replays appended records, the last of them at `lastOffset`. Returns what they have changed. */
+  replay(records: readonly MetadataRecord[], lastOffset: number, epoch: number, now: Millis): MetadataDelta {
     for (const record of records) this.#state.replay(record)
     this.#state.setPosition(lastOffset, epoch)
-    this.#state.takeDelta()
+    const delta = this.#state.takeDelta()
     this.#updateConfig()
     this.#idleAt = now + this.#idleIntervalMs
+    return delta
   }
 
   /** When `nextTask` has something to do; Infinity for never. */

@@ -26,6 +26,15 @@ export const METRICS = {
   kafka_server_raft_metrics_high_watermark: metric('End of the committed metadata.'),
   kafka_server_raft_metrics_log_end_offset: metric('End of the metadata log.'),
   kafka_server_broker_metadata_metrics_last_applied_record_offset: metric('Last metadata record in effect.'),
+  ottla_auto_balance_running_moves: metric('Moves of automatic balancing in progress. From the active controller.'),
+  ottla_auto_balance_planned_moves: metric('Moves of its current plan that have not started.'),
+  ottla_auto_balance_moves_total: metric(
+    'Its moves (repair, relief, fill) that were completed or cancelled.',
+    'reason',
+    'result',
+  ),
+  ottla_auto_balance_waiting: metric('1 while it has work that waits for a restart, outage or administrator.', 'cause'),
+  ottla_auto_balance_silent_nodes: metric('Running nodes whose log directories it cannot read.'),
 
   // Replicas
   kafka_server_replicamanager_partitioncount: metric('Replicas on this broker.'),

@@ -13,6 +13,7 @@ export function* reportController({ controller, image }: NodeParts, report: Repo
   report('kafka_controller_kafkacontroller_globaltopiccount', topics.topicCount)
   report('kafka_controller_kafkacontroller_globalpartitioncount', topics.partitionCount)
   report('kafka_controller_controllerstats_uncleanleaderelections_total', controller.driver.uncleanElections)
+  reportBalancer(controller, report)
   let offline = 0
   let imbalanced = 0
   for (const { partitions } of [...topics.all()]) {
@@ -24,4 +25,20 @@ export function* reportController({ controller, image }: NodeParts, report: Repo
   }
   report('kafka_controller_kafkacontroller_offlinepartitionscount', offline)
   report('kafka_controller_kafkacontroller_preferredreplicaimbalancecount', imbalanced)
+}
+
+/** All are 0 unless this node is the active controller and balances. */
+function reportBalancer({ balancing }: NonNullable<NodeParts['controller']>, report: Report): void {
+  const { runningMoves = 0, plannedMoves = 0, journal } = balancing.driver?.balancer ?? {}
+  report('ottla_auto_balance_running_moves', runningMoves)
+  report('ottla_auto_balance_planned_moves', plannedMoves)
+  for (const reason of ['repair', 'relief', 'fill'] as const) {
+    for (const result of ['completed', 'cancelled'] as const) {
+      report('ottla_auto_balance_moves_total', journal?.counts[reason][result] ?? 0, reason, result)
+    }
+  }
+  for (const cause of ['restart', 'outage', 'administrator'] as const) {
+    report('ottla_auto_balance_waiting', Number(journal?.wait?.cause === cause), cause)
+  }
+  report('ottla_auto_balance_silent_nodes', journal?.silentNodes ?? 0)
 }

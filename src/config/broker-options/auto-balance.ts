@@ -1,4 +1,4 @@
-import { atLeast, between, boolean, int, long } from '../option.js'
+import { atLeast, between, boolean, int, long, string } from '../option.js'
 
 /** Kafka's brokers accept dynamic options that they do not know, so these can be set in a mixed cluster too. */
 const OWN = { importance: 'MEDIUM', mode: 'cluster-wide', internal: true, acts: true } as const
@@ -30,10 +30,15 @@ export const autoBalanceOptions = {
   'auto.balance.parallel.moves': int(
     10,
     'How many partitions automatic balancing moves at the same time. Not in Kafka.',
-    { ...OWN, rule: between(1, 1000) },
+    { ...OWN, rule: between(1, 100) },
   ),
   'auto.balance.check.interval.ms': int(60_000, 'How often automatic balancing looks for work. Not in Kafka.', {
     ...OWN,
     rule: atLeast(100),
   }),
+  'auto.balance.state': string(
+    null,
+    'What automatic balancing leaves to the next controller. The active controller sets it. Not in Kafka.',
+    { ...OWN, importance: 'LOW', dynamicOnly: true },
+  ),
 }

@@ -219,11 +219,7 @@ export class NodeSasl {
     const { config, listenerName, mechanism, mechanismOption } = use
     const own = optionsOf(config, listenerName, mechanism)
     const open = async (signal: AbortSignal): Promise<Opened> => {
-      // Kafka may have stored a dynamic option with a variable of a config provider. Refuse it, so that the text of the
-      // variable does not become a password.
-      const dynamic = new Map([...own].filter(([name]) => config.brokerConfig.has(name)))
-      const unresolved = variableProblem(dynamic, config.staticConfig)
-      if (unresolved !== null) throw new SaslConfigError(unresolved)
+      expectNoVariables(config, own)
       const options = new Map(config.effective)
       // A client waits for the result of a trial, so an OAuth provider is asked only once.
       if (purpose === 'trial') options.set(prefixesOf(listenerName, mechanism)[0]! + KEYS_RETRY_MS_MAX, '0')
@@ -279,6 +275,36 @@ function beginLogin(mechanism: Replaceable<Opened>): ServerLogin {
     return login?.step(kept) ?? failure(`its options are not in effect: ${mechanism.problem ?? 'it was disabled'}`)
   }
   return login ?? { step }
+}
+
+/**
+ * Kafka may have stored a dynamic option with a variable of a config provider. Refuse it, so that the text of the
+ * variable does not become a password.
+ */
+function expectNoVariables(config: BrokerConfig, options: ConfigMap): void {
+  const dynamic = new Map([...options].filter(([name]) => config.brokerConfig.has(name)))
+  const unresolved = variableProblem(dynamic, config.staticConfig)
+  if (unresolved !== null) throw new SaslConfigError(unresolved)
+}
+
+/** The login at brokers of a node that is only a controller. Rejects with SaslConfigError. */
+export async function openLoginAtBrokers(
+  config: BrokerConfig,
+  listenerName: string,
+  ports: SaslPorts,
+  signal: AbortSignal,
+): Promise<ClientMechanism> {
+  const mechanismOption = MECHANISM_OPTIONS.interBroker
+  const mechanism = config.get(mechanismOption)
+  expectNoVariables(config, optionsOf(config, listenerName, mechanism))
+  const source = {
+    options: config.effective,
+    staticOptions: config.staticConfig,
+    listenerName,
+    mechanism,
+    mechanismOption,
+  }
+  return openClient(new SaslSettings(source, ports), ports, signal)
 }
 
 async function openClient(settings: SaslSettings, ports: SaslPorts, signal: AbortSignal): Promise<ClientMechanism> {

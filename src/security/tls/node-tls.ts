@@ -21,13 +21,17 @@ export interface NodeTlsPorts {
 }
 
 /** Opens the stores of all TLS listeners that the node serves or connects to. Rejects with a message for the user. */
-export async function openNodeTls(config: BrokerConfig, ports: NodeTlsPorts): Promise<NodeTls> {
+export async function openNodeTls(
+  config: BrokerConfig,
+  ports: NodeTlsPorts,
+  uses = tlsUsesOf(config),
+): Promise<NodeTls> {
   const { clock, network, disk, logger, systemProperties = new Map() } = ports
   if (network.loadTls === undefined) throw new Error('this network does not support TLS')
   const engine = await network.loadTls()
   for (const warning of jvmWarnings(systemProperties, disk)) logger.warn({}, warning)
   const listeners = new Map<string, ListenerTls>()
-  for (const use of tlsUsesOf(config)) {
+  for (const use of uses) {
     try {
       listeners.set(use.name, new ListenerTls(use, config, { clock, disk, logger, engine, systemProperties }))
     } catch (cause) {

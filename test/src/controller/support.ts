@@ -7,6 +7,7 @@ import { Controller } from '#src/controller/controller.js'
 import { type Notable, notableIn } from '#src/controller/notable-records.js'
 import { registerBroker } from '#src/controller/register-broker.js'
 import { bootstrapFeatureRecords } from '#src/metadata/bootstrap-records.js'
+import type { MetadataDelta } from '#src/metadata/delta.js'
 import {
   type AppendedRange,
   type LeaderAndEpoch,
@@ -140,6 +141,7 @@ export class TestController {
   /** The log lines of the active controller. */
   readonly notable: Notable[] = []
   now: Millis = 0
+  onReplayed: (delta: MetadataDelta) => void = () => {}
 
   constructor({ metadataVersion = 33, elr, options = {}, random = new SeededRandom(1) }: TestControllerOptions = {}) {
     const state = new MetadataState()
@@ -176,7 +178,7 @@ export class TestController {
     const offset = this.log.length - 1
     this.follower.setPosition(offset, 1)
     this.follower.takeDelta()
-    this.controller.replay(records, offset, 1, this.now)
+    this.onReplayed(this.controller.replay(records, offset, 1, this.now))
   }
 
   /** Runs the tasks that are due, like the driver does. */

@@ -1,0 +1,176 @@
+import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
+import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.js'
+import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
+import { sortedBy } from '../../base/lists.js'
+import { inSlices } from '../../base/slices.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import type { MetadataDelta } from '../../metadata/delta.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import type { BrokerClients } from '../../peers/broker-clients.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { ControllerRequests } from '../controller-driver.js'
+import { Balancer, type BalancerEvent } from './balancer.js'
+import type { Described, Redirect, Request } from './effects.js'
+import { balanceSettingsOf } from './settings.js'
+import type { DirectoryReport } from './survey.js'
+
+const SLICE_MS: Millis = 2
+/** How many nodes are asked for all replicas at a time. Responses that arrive together are decoded in one turn. */
+const LARGE_REQUESTS_MAX = 2
+
+export interface BalancerDriverParts {
+  readonly nodeId: number
+  /** The state of the active controller, and its options at this moment. */
+  readonly image: MetadataImage
+  readonly config: BrokerConfig
+  readonly controller: ControllerRequests
+  /** Its calls must have a time limit. The driver closes it. */
+  readonly brokers: BrokerClients
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** Runs the balancer until the epoch of its controller ends. */
+export class BalancerDriver {
+  readonly #parts: BalancerDriverParts
+  #config: BrokerConfig
+  #balancer: Balancer | null
+  #timer: Timer | null = null
+  #timerAt: Millis = Number.POSITIVE_INFINITY
+  #isClosed = false
+
+  constructor(parts: BalancerDriverParts) {
+    this.#parts = parts
+    this.#config = parts.config
+    this.#balancer = this.#create()
+    this.#arm()
+  }
+
+  /** For metrics. Null after a failure, until the next balancer starts. */
+  get balancer(): Pick<Balancer, 'journal' | 'runningMoves' | 'plannedMoves'> | null {
+    return this.#balancer
+  }
+
+  replayed(delta: MetadataDelta, config: BrokerConfig): void {
+    this.#config = config
+    this.#step({ type: 'replayed', delta, config })
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#balancer = null
+    this.#timer?.cancel()
+    this.#parts.brokers.close()
+  }
+
+  #create(): Balancer {
+    const { nodeId, image, clock } = this.#parts
+    return new Balancer(nodeId, image, this.#config, clock.now())
+  }
+
+  #step(event: BalancerEvent): void {
+    const { clock, logger } = this.#parts
+    const balancer = this.#balancer
+    if (balancer === null) return
+    try {
+      for (const effect of balancer.step(event, clock.now())) {
+        if (effect.type === 'log') logger[effect.level](effect.fields, effect.message)
+        else if (effect.type === 'redirect') this.#redirect(effect)
+        else {
+          this.#perform(effect, balancer).then(
+            result => balancer === this.#balancer && this.#step({ type: 'done', result }),
+            (error: unknown) => balancer === this.#balancer && this.#fail(error),
+          )
+        }
+      }
+      this.#arm()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  /** A bug here must not harm the controller. A new balancer starts later from the stored state. */
+  #fail(error: unknown): void {
+    if (this.#isClosed) return
+    const { clock, logger } = this.#parts
+    logger.error({ err: error }, 'automatic balancing failed, and starts again later')
+    this.#balancer = null
+    this.#timer?.cancel()
+    this.#timerAt = Number.POSITIVE_INFINITY
+    this.#timer = clock.at(clock.now() + balanceSettingsOf(this.#config).retryMs, () => {
+      this.#balancer = this.#create()
+      this.#arm()
+    })
+  }
+
+  #arm(): void {
+    const deadline = this.#balancer?.deadline ?? Number.POSITIVE_INFINITY
+    // A timer that fires too early does nothing and sets the next one.
+    if (deadline >= this.#timerAt) return
+    this.#timer?.cancel()
+    this.#timerAt = deadline
+    this.#timer = this.#parts.clock.at(deadline, () => {
+      this.#timerAt = Number.POSITIVE_INFINITY
+      this.#step({ type: 'tick' })
+    })
+  }
+
+  async #perform(request: Request, balancer: Balancer): Promise<unknown> {
+    const { clock, controller } = this.#parts
+    if (request.type === 'describe') return this.#describe(request.nodes, request.topics)
+    if (request.type === 'compute') {
+      // Otherwise the last slice of one work and the first of the next would share a turn.
+      await new Promise<void>(resolve => clock.soon(resolve))
+      return inSlices(request.work, { clock, sliceMs: SLICE_MS, isOver: () => balancer !== this.#balancer })
+    }
+    try {
+      return await controller.run(request.command)
+    } catch (error) {
+      const passing: readonly number[] = [ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT]
+      if (error instanceof ApiError && passing.includes(error.code)) return null
+      throw error
+    }
+  }
+
+  async #describe(nodes: readonly number[], topics: DescribeLogDirsRequest['topics']): Promise<Described> {
+    const reports: [number, readonly DirectoryReport[]][] = []
+    const failures: [number, string][] = []
+    const rest = nodes.values()
+    const ask = async (): Promise<void> => {
+      for (const node of rest) {
+        try {
+          const { errorCode, results } = await this.#parts.brokers.call(node, DescribeLogDirs, 1, { topics })
+          if (errorCode === ErrorCode.NONE && results.length > 0) reports.push([node, results])
+          else failures.push([node, refusalText(errorCode)])
+        } catch (error) {
+          failures.push([node, (error as Error).message])
+        }
+      }
+    }
+    await Promise.all(Array.from({ length: topics === null ? LARGE_REQUESTS_MAX : nodes.length }, ask))
+    return { reports: new Map(sortedBy(reports, ([id]) => id)), failures: new Map(sortedBy(failures, ([id]) => id)) }
+  }
+
+  #redirect({ node, topic, partition, path }: Redirect): void {
+    const { brokers, logger } = this.#parts
+    const dirs = [{ path, topics: [{ name: topic, partitions: [partition] }] }]
+    const warn = (problem: string): void => {
+      if (!this.#isClosed)
+        logger.warn({ node, topic, partition, path }, `cannot move a replica to a directory: ${problem}`)
+    }
+    brokers.call(node, AlterReplicaLogDirs, 1, { dirs }).then(
+      ({ results }) => {
+        const errorCode = results[0]?.partitions[0]?.errorCode ?? ErrorCode.NONE
+        if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) warn('this node needs ALTER on the cluster')
+        else if (errorCode !== ErrorCode.NONE) warn(errorName(errorCode))
+      },
+      (error: Error) => warn(error.message),
+    )
+  }
+}
+
+/** Before version 3, a refusal is an empty response. */
+function refusalText(errorCode: number): string {
+  const isDenied = errorCode === ErrorCode.NONE || errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+  return isDenied ? 'this node needs DESCRIBE on the cluster' : errorName(errorCode)
+}

@@ -1,0 +1,364 @@
+import { ascending, groupBy, unique } from '../../base/lists.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import type { MetadataDelta } from '../../metadata/delta.js'
+import { type MetadataImage, ResourceType } from '../../metadata/image.js'
+import type { Move } from '../../planner/goal.js'
+import type { NodeLayout } from '../../planner/layout.js'
+import { copiesOf } from '../../planner/schedule.js'
+import { claimOf } from '../../planner/throttles.js'
+import type { Machine } from '../../runtime/machine.js'
+import type { Millis } from '../../runtime/ports.js'
+import { isActiveBroker, isCordoned } from '../cluster-view.js'
+import { type Census, censusOf } from './census.js'
+import { type BalancerEffect, compute, type Described, describe, type Round, write } from './effects.js'
+import { Journal } from './journal.js'
+import { NodeWatch, type Wait } from './node-watch.js'
+import { othersMovesIn } from './others-moves.js'
+import { RunningMoves } from './running-moves.js'
+import { type BalanceSettings, balanceSettingsOf } from './settings.js'
+import { REASONS, type Reason, storedState, storedStateText } from './state.js'
+import { isAbove, layoutOf, nodesOf, type Reports, type Survey } from './survey.js'
+import { planTask, type Task } from './tasks.js'
+import { type Written, writeMoves } from './write-moves.js'
+
+export type BalancerEvent =
+  | { readonly type: 'tick' }
+  /** The controller has replayed records. This event causes no request. */
+  | { readonly type: 'replayed'; readonly delta: MetadataDelta; readonly config: BrokerConfig }
+  | { readonly type: 'done'; readonly result: unknown }
+
+/** The pause between two rounds while there are moves. */
+const POLL_MS: Millis = 1000
+/** One round chooses among this many moves of a plan, which bounds its time and its records. */
+const CANDIDATES_MAX = 100
+
+/** The moves of a plan that have not started. */
+interface Queue extends Task {
+  moves: readonly Move[]
+  readonly plannedAt: Millis
+}
+
+/**
+ * Automatic balancing, for one epoch of the active controller. docs/balancing.md has its rules. It works in rounds, one
+ * at a time. The controller goes on between the steps of a round, so only `writeMoves` sees a state that is certain.
+ *
+ *   each check interval    census -> free space -> anything to do? -> must it wait? -> sizes -> plan -> queue
+ *   each round             review the running moves -> cancel some, start some of the queue, adjust throttles
+ */
+export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
+  readonly journal = new Journal()
+  readonly #nodeId: number
+  /** The controller's state, with the records that are not committed yet. */
+  readonly #image: MetadataImage
+  readonly #running: RunningMoves
+  #config: BrokerConfig
+  #settings: BalanceSettings
+  #nodes: NodeWatch
+  #now: Millis
+  #round: Round | null = null
+  #checkAt: Millis
+  #pollAt: Millis
+  /** The nodes that are not new. Null until the first check has found them, and while balancing is off. */
+  #settled: Set<number> | null
+  #census: Census | null = null
+  #isBlind = false
+  #queue: Queue | null = null
+  /** Counts the events after which a plan is outdated. */
+  #upsets = 0
+  /** No plan is made for a reason before this time. */
+  readonly #retryAt = new Map<Reason, Millis>()
+  /** When someone else was last seen to move replicas. */
+  #othersAt: Millis = Number.NEGATIVE_INFINITY
+  /** Whether their moves may still be running. Only a census can tell that they are not. */
+  #areOthersBusy = false
+  #claim: string | null
+  #claimAt: Millis
+  readonly #throttled = new Set<string>()
+  /** The offset of the last record that this machine has written. */
+  #ownOffset = -1
+
+  constructor(nodeId: number, image: MetadataImage, config: BrokerConfig, now: Millis) {
+    this.#nodeId = nodeId
+    this.#image = image
+    this.#config = config
+    this.#settings = balanceSettingsOf(config)
+    this.#nodes = new NodeWatch(image.cluster, now)
+    this.#now = this.#checkAt = this.#pollAt = this.#claimAt = now
+    this.#claim = claimOf(image.configs.of(ResourceType.BROKER, ''))
+    const stored = storedState(image)
+    // The state of a controller that was removing its moves has no nodes.
+    this.#settled = stored?.settled.length && this.#settings.isEnabled ? new Set(stored.settled) : null
+    this.#running = new RunningMoves(image)
+    this.#running.replace(stored?.moves ?? [])
+  }
+
+  get deadline(): Millis {
+    return this.#round === null ? Math.min(this.#checkAt, this.#pollAt) : Number.POSITIVE_INFINITY
+  }
+
+  get runningMoves(): number {
+    return this.#running.byKey.size
+  }
+
+  get plannedMoves(): number {
+    return this.#queue?.moves.length ?? 0
+  }
+
+  step(event: BalancerEvent, now: Millis): readonly BalancerEffect[] {
+    this.#now = now
+    if (event.type === 'replayed') this.#observe(event.delta, event.config)
+    else if (event.type === 'done') return this.#resume(event.result)
+    else if (now >= this.deadline) {
+      // This process has stood still, and the heartbeats of that time are unread.
+      if (now - this.deadline > this.#settings.calmMs) this.#nodes = new NodeWatch(this.#image.cluster, now)
+      this.#round = this.#work()
+      return this.#resume(undefined)
+    }
+    return this.journal.take()
+  }
+
+  #resume(result: unknown): readonly BalancerEffect[] {
+    const next = this.#round!.next(result)
+    if (next.done === true) this.#round = null
+    return next.done === true ? this.journal.take() : [...this.journal.take(), next.value]
+  }
+
+  #observe(delta: MetadataDelta, config: BrokerConfig): void {
+    const { cluster, configs, offset, topics } = this.#image
+    if (config !== this.#config) this.#configure(config)
+    if (offset === this.#ownOffset) return
+    for (const id of delta.brokers.keys()) if (this.#nodes.update(id, this.#now)) this.#upset()
+    if (delta.brokers.size > 0 && topics.partitionCount === 0 && this.#settings.isEnabled) {
+      // There is nothing to fill a node with, and the replicas of the first topics may be placed by hand.
+      this.#settled = new Set(cluster.brokers.keys())
+      this.#pollAt = this.#now
+    }
+    const claim = claimOf(configs.of(ResourceType.BROKER, ''))
+    if (claim !== this.#claim) {
+      this.#claim = claim
+      this.#claimAt = this.#now
+      this.#yieldToOthers()
+    }
+    for (const { key, losers } of othersMovesIn(delta, this.#running.byKey)) {
+      const move = this.#running.byKey.get(key)
+      if (move !== undefined) this.journal.ended(move, 'someone else has reassigned it')
+      // To fill a node further would undo that someone has taken a replica from it.
+      for (const id of losers) this.#settled?.add(id)
+      this.#running.release(key)
+      this.#yieldToOthers()
+      if (this.#settings.isEnabled || move !== undefined) this.#pollAt = Math.min(this.#pollAt, this.#nextPoll)
+    }
+  }
+
+  #configure(config: BrokerConfig): void {
+    const before = this.#settings
+    this.#config = config
+    this.#settings = balanceSettingsOf(config)
+    if (JSON.stringify(before) === JSON.stringify(this.#settings)) return
+    this.#upset()
+    this.#checkAt = this.#now
+    if (before.isEnabled !== this.#settings.isEnabled) this.#settled = null
+  }
+
+  #upset(): void {
+    this.#upsets++
+    this.#queue = null
+    this.#retryAt.clear()
+  }
+
+  #yieldToOthers(): void {
+    this.#othersAt = this.#now
+    this.#areOthersBusy = true
+    this.#upset()
+  }
+
+  get #nextPoll(): Millis {
+    return this.#now + Math.min(POLL_MS, this.#settings.checkIntervalMs)
+  }
+
+  *#work(): Round {
+    this.#pollAt = Number.POSITIVE_INFINITY
+    if (this.#now >= this.#checkAt) {
+      this.#checkAt = this.#settings.isEnabled ? this.#now + this.#settings.checkIntervalMs : Number.POSITIVE_INFINITY
+      const due = this.#checkAt
+      yield* this.#check()
+      // A long check must not be followed by the next at once.
+      if (this.#checkAt === due) this.#checkAt = Math.max(due, this.#nextPoll)
+    }
+    const isWritten = yield* this.#advance()
+    const isBusy = !isWritten || this.runningMoves > 0 || this.plannedMoves > 0
+    if (isBusy) this.#pollAt = Math.min(this.#pollAt, this.#nextPoll)
+    this.#checkAt = Math.max(this.#checkAt, this.#now)
+    this.#pollAt = Math.max(this.#pollAt, this.#now)
+  }
+
+  *#check(): Round {
+    this.#areOthersBusy = false
+    const census = yield* compute(censusOf(this.#image, new Set(this.#running.byKey.keys())))
+    this.#census = census
+    this.#nodes.prune(census)
+    for (const topic of census.throttled) this.#throttled.add(topic)
+    if (census.hasOthersMoves) this.#yieldToOthers()
+    if (!this.#settings.isEnabled) return this.journal.waits(null)
+    this.#updateSettled(census)
+    const { reports, failures } = yield* describe(this.#upNodes, [])
+    this.#isBlind = failures.size > 0 && [...reports.keys()].every(id => id === this.#nodeId)
+    this.journal.unanswered(failures, this.#isBlind)
+    const tasks = REASONS.map(reason => this.#taskOf(reason, census, reports)).filter(({ nodes }) => nodes.length > 0)
+    const wait = tasks.length === 0 ? null : this.#wait
+    this.journal.waits(wait)
+    if (wait !== null || this.#now - (this.#queue?.plannedAt ?? 0) > this.#settings.patienceMs) this.#queue = null
+    if (wait !== null) return
+    for (const task of tasks) {
+      if (this.plannedMoves > 0 && REASONS.indexOf(this.#queue!.reason) <= REASONS.indexOf(task.reason)) return
+      if (this.#now >= (this.#retryAt.get(task.reason) ?? 0) && !(yield* this.#plan(task, census, reports))) return
+    }
+  }
+
+  get #upNodes(): number[] {
+    const { cluster } = this.#image
+    return ascending(cluster.brokers.keys()).filter(id => isActiveBroker(cluster, id))
+  }
+
+  #updateSettled({ replicas }: Census): void {
+    const { cluster } = this.#image
+    this.#settled ??= new Set(replicas.keys())
+    if (this.#image.topics.partitionCount === 0) this.#settled = new Set(cluster.brokers.keys())
+    for (const id of this.#settled) {
+      // A drained node is filled when it is no longer cordoned.
+      if (!cluster.brokers.has(id) || (isCordoned(cluster, id) && !replicas.has(id))) this.#settled.delete(id)
+    }
+  }
+
+  #taskOf(reason: Reason, census: Census, reports: Reports): Task {
+    if (reason === 'repair') return { reason, nodes: this.#nodes.gone(census, this.#settings, this.#now) }
+    const isFull = ({ directories }: NodeLayout) => directories.some(one => isAbove(one, this.#settings.fullPercent))
+    const isNew = ({ id, directories }: NodeLayout) =>
+      this.#settled?.has(id) === false && (directories.length === 0 || directories.some(one => !one.isCordoned))
+    const nodes = nodesOf(this.#surveyOf(reports)).filter(({ isUp }) => isUp)
+    const chosen = reason === 'fill' ? nodes.filter(isNew) : this.#isBlind ? [] : this.#credited(nodes).filter(isFull)
+    return { reason, nodes: ascending(chosen.map(({ id }) => id)) }
+  }
+
+  /** Deleted files stay for a while. Without this credit, a disk that was just relieved would be relieved again. */
+  #credited(nodes: readonly NodeLayout[]): NodeLayout[] {
+    return nodes.map(node => {
+      const { fullPercent } = this.#settings
+      if (!node.directories.some(one => isAbove(one, fullPercent))) return node
+      const leavingBytes = this.#running.leavingBytes(node.id, this.#settings, this.#now)
+      const directories = node.directories.map(one => {
+        if (one.space === null || !isAbove(one, fullPercent)) return one
+        const freeBytes = Math.min(one.space.freeBytes + leavingBytes, one.space.totalBytes)
+        return { ...one, isCordoned: true, space: { ...one.space, freeBytes } }
+      })
+      return { ...node, directories }
+    })
+  }
+
+  get #wait(): Wait | null {
+    const { calmMs, patienceMs } = this.#settings
+    // The claim of a command that was killed stays until the next command runs.
+    if (this.#claim !== null && this.#now - Math.max(this.#claimAt, this.#othersAt) < patienceMs) {
+      return { cause: 'administrator', text: 'a command is moving replicas' }
+    }
+    if (this.#areOthersBusy || this.#now - this.#othersAt < calmMs)
+      return { cause: 'administrator', text: 'someone else is moving replicas' }
+    return this.#census && this.#nodes.waitOf(this.#census, this.#settings, this.#now)
+  }
+
+  #surveyOf(reports: Reports): Survey {
+    return { image: this.#image, config: this.#config, reports, isBlind: this.#isBlind }
+  }
+
+  /** Fills the queue, if the task needs moves. Returns false if the cluster was upset meanwhile. */
+  *#plan(task: Task, census: Census, spaces: Reports): Round<boolean> {
+    const upsets = this.#upsets
+    const { reason } = task
+    const { reports } = yield* describe([...spaces.keys()], null)
+    const { fullPercent, restMs, retryMs } = this.#settings
+    const resting = reason === 'relief' ? this.#running.arrivedWithin(restMs, this.#now) : []
+    const surveyed = yield* compute(layoutOf(this.#surveyOf(reports), [...this.#running.all, ...resting]))
+    if (surveyed.copying.some(key => !this.#running.byKey.has(key))) this.#yieldToOthers()
+    if (upsets !== this.#upsets) return false
+    const { nodes, partitions } = surveyed.layout
+    const layout = { nodes: reason === 'relief' ? this.#credited(nodes) : nodes, partitions }
+    const silent = this.#isBlind ? [] : this.#upNodes.filter(id => !reports.has(id))
+    const plan = yield* compute(planTask(task, { layout, fullPercent, counts: census.replicas, silent }))
+    if (upsets !== this.#upsets) return false
+    this.#retryAt.set(reason, this.#now + retryMs)
+    if (plan.moves.length > 0) this.#queue = { ...task, moves: plan.moves, plannedAt: this.#now }
+    else if (this.runningMoves > 0) return true
+    else if (reason === 'fill') {
+      // The replicas for a new node may be those of a node that has not answered.
+      if (silent.length > 0) return true
+      for (const id of task.nodes) this.#settled?.add(id)
+    }
+    this.journal.planned(task, plan)
+    return true
+  }
+
+  /** Returns false if the controller has refused the write. */
+  *#advance(): Round<boolean> {
+    const queue = this.#queue
+    const candidates = queue?.moves.slice(0, CANDIDATES_MAX) ?? []
+    const { reports } = yield* this.#describeTargets(candidates)
+    const [settings, now] = [this.#settings, this.#now]
+    const isRepairing = this.#queue?.reason === 'repair'
+    const reviewed = this.#running.review({ reports, nodes: this.#nodes, settings, isRepairing, now })
+    this.journal.send(reviewed.redirects)
+    for (const { move, failure } of reviewed.ended) {
+      this.journal.ended(move, failure)
+      if (failure === null) this.#progressed(move.reason)
+    }
+    const isIdle = !settings.isEnabled && this.#throttled.size === 0 && storedStateText(this.#image) === null
+    if (isIdle && this.runningMoves === 0) return true
+    const written = yield* write(context => {
+      const outcome = writeMoves(context, {
+        survey: this.#surveyOf(reports),
+        settings: this.#settings,
+        settled: this.#settled && ascending(this.#settled),
+        running: this.#running.all,
+        unwanted: this.#running.all.filter(move => reviewed.unwanted.has(move)),
+        candidates: queue === this.#queue && this.#wait === null ? candidates : [],
+        reason: queue?.reason ?? 'fill',
+        throttled: this.#throttled,
+      })
+      // The controller replays these records before it does anything else.
+      if (outcome.records.length > 0) this.#ownOffset = context.nextOffset + outcome.records.length - 1
+      this.#adopt(outcome.response)
+      return outcome
+    })
+    if (written === null) return false
+    for (const move of written.cancelled) this.journal.ended(move, reviewed.unwanted.get(move)!)
+    for (const move of written.started) this.journal.started(move, queue!)
+    if (written.started.some(move => copiesOf(move).length === 0)) this.#progressed(queue!.reason)
+    return true
+  }
+
+  /** Asks the nodes that get copies for their free space, and for the directories of the running moves. */
+  #describeTargets(candidates: readonly Move[]): Round<Described> {
+    const running = this.#running.all
+    const targets = unique([...running, ...candidates].flatMap(copiesOf).map(({ node }) => node))
+    const topics = Array.from(
+      groupBy(running, ({ topic }) => topic),
+      ([topic, moves]) => {
+        return { topic, partitions: moves.map(({ partition }) => partition) }
+      },
+    )
+    const isAsked = (id: number) => targets.includes(id) && (!this.#isBlind || id === this.#nodeId)
+    return describe(this.#upNodes.filter(isAsked), topics)
+  }
+
+  #progressed(reason: Reason): void {
+    this.#retryAt.delete(reason)
+    if (this.plannedMoves === 0 && this.runningMoves === 0) this.#checkAt = Math.min(this.#checkAt, this.#nextPoll)
+  }
+
+  #adopt({ running, settled, used }: Written): void {
+    this.#running.replace(running)
+    this.#settled = settled && new Set(settled)
+    this.#throttled.clear()
+    for (const { topic } of running) this.#throttled.add(topic)
+    if (this.#queue !== null && used.size > 0) this.#queue.moves = this.#queue.moves.filter(move => !used.has(move))
+  }
+}

@@ -1,0 +1,38 @@
+import { type MetadataImage, ResourceType } from '../../metadata/image.js'
+import { isPause, type Steps } from '../../planner/steps.js'
+import { throttledPartitions } from '../../planner/throttles.js'
+import { isReassigning, keyOf } from './state.js'
+
+/** What one pass over the metadata finds. It decides whether a plan is worth its time. */
+export interface Census {
+  /** By node. A node without replicas is not listed. */
+  readonly replicas: ReadonlyMap<number, number>
+  /** The nodes with a replica that is not in sync. */
+  readonly lagging: ReadonlySet<number>
+  readonly hasOthersMoves: boolean
+  /** The topics that have throttles of automatic balancing. */
+  readonly throttled: readonly string[]
+}
+
+/** Counts the topics as they are at the first step. `own` has the keys of the moves of automatic balancing. */
+export function* censusOf(image: MetadataImage, own: ReadonlySet<string>): Steps<Census> {
+  const replicas = new Map<number, number>()
+  const lagging = new Set<number>()
+  const throttled: string[] = []
+  let hasOthersMoves = false
+  let counted = 0
+  for (const { name, partitions } of [...image.topics.all()]) {
+    for (let index = 0; index < partitions.length; index++) {
+      const partition = partitions[index]!
+      for (const id of partition.replicas) {
+        replicas.set(id, (replicas.get(id) ?? 0) + 1)
+        if (!partition.isr.includes(id) && !partition.addingReplicas.includes(id)) lagging.add(id)
+      }
+      hasOthersMoves ||= isReassigning(partition) && !own.has(keyOf({ topic: name, partition: index }))
+      if (isPause(++counted)) yield
+    }
+    const options = image.configs.of(ResourceType.TOPIC, name)
+    if (options.size > 0 && throttledPartitions('auto', options).size > 0) throttled.push(name)
+  }
+  return { replicas, lagging, hasOthersMoves, throttled }
+}

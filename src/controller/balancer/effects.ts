@@ -1,0 +1,53 @@
+/** What the balancer asks of its driver. A round is a generator that yields a request and goes on with its result. */
+import type { DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
+import type { Steps } from '../../planner/steps.js'
+import type { Command } from '../command.js'
+import type { Reports } from './survey.js'
+
+/** The result of each request is the next `done` event. */
+export type Request =
+  /** Runs work in slices. */
+  | { readonly type: 'compute'; readonly work: Steps<unknown> }
+  /** Sends DescribeLogDirs to nodes. */
+  | { readonly type: 'describe'; readonly nodes: readonly number[]; readonly topics: DescribeLogDirsRequest['topics'] }
+  /** Runs a command. The result is its response when it is committed, or null if the controller refused it. */
+  | { readonly type: 'write'; readonly command: Command<unknown> }
+
+/** Sends AlterReplicaLogDirs. The next DescribeLogDirs shows whether that has worked. */
+export interface Redirect {
+  readonly type: 'redirect'
+  readonly node: number
+  readonly topic: string
+  readonly partition: number
+  readonly path: string
+}
+
+export interface LogLine {
+  readonly type: 'log'
+  readonly level: 'info' | 'warn'
+  readonly fields: object
+  readonly message: string
+}
+
+export type BalancerEffect = Request | Redirect | LogLine
+
+export type Round<Result = void> = Generator<Request, Result, unknown>
+
+export interface Described {
+  readonly reports: Reports
+  /** Why each other node has not answered. */
+  readonly failures: ReadonlyMap<number, string>
+}
+
+export function* compute<Result>(work: Steps<Result>): Round<Result> {
+  return (yield { type: 'compute', work }) as Result
+}
+
+export function* describe(nodes: readonly number[], topics: DescribeLogDirsRequest['topics']): Round<Described> {
+  if (nodes.length === 0) return { reports: new Map(), failures: new Map() }
+  return (yield { type: 'describe', nodes, topics }) as Described
+}
+
+export function* write<Response>(command: Command<Response>): Round<Response | null> {
+  return (yield { type: 'write', command }) as Response | null
+}

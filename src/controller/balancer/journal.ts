@@ -1,0 +1,98 @@
+import { groupBy } from '../../base/lists.js'
+import type { LogLine, Redirect } from './effects.js'
+import type { Wait } from './node-watch.js'
+import { keyOf, type OwnMove, type Reason } from './state.js'
+import type { Task, TaskPlan } from './tasks.js'
+
+const WHY: Readonly<Record<Reason, (nodes: string) => string>> = {
+  repair: nodes => `to re-create the replicas of ${nodes}`,
+  relief: nodes => `to relieve the full disks of ${nodes}`,
+  fill: nodes => `to fill ${nodes}`,
+}
+
+/** The log lines and counters of the decisions, and the other effects that need no answer. No line is repeated. */
+export class Journal {
+  /** The moves that have ended, by reason. */
+  readonly counts: Readonly<Record<Reason, { completed: number; cancelled: number }>> = {
+    repair: { completed: 0, cancelled: 0 },
+    relief: { completed: 0, cancelled: 0 },
+    fill: { completed: 0, cancelled: 0 },
+  }
+  /** Why there is work that does not start. */
+  wait: Wait | null = null
+  /** How many nodes did not report their disks at the last check. */
+  silentNodes = 0
+  #effects: (LogLine | Redirect)[] = []
+  /** The last line about each subject. */
+  readonly #said = new Map<string, string>()
+
+  take(): readonly (LogLine | Redirect)[] {
+    const effects = this.#effects
+    this.#effects = []
+    return effects
+  }
+
+  send(redirects: readonly Redirect[]): void {
+    this.#effects.push(...redirects)
+  }
+
+  waits(wait: Wait | null): void {
+    this.wait = wait
+    this.#say('wait', wait?.cause === 'outage' ? 'warn' : 'info', wait && `automatic balancing waits: ${wait.text}`)
+  }
+
+  unanswered(failures: ReadonlyMap<number, string>, isBlind: boolean): void {
+    this.silentNodes = failures.size
+    const [first] = failures.values()
+    const consequence = isBlind
+      ? 'It balances by the number of replicas, without regard to free space, and relieves no disks'
+      : 'It moves no replicas there'
+    const message = `automatic balancing cannot read the log directories of ${nodesText([...failures.keys()])}`
+    this.#say('silence', 'warn', first === undefined ? null : `${message}: ${first}. ${consequence}`)
+  }
+
+  planned(task: Task, { moves, obstacles }: TaskPlan): void {
+    const { reason, nodes } = task
+    const counts = Array.from(
+      groupBy(obstacles, one => one.reason),
+      ([name, all]) => [name, all.length],
+    )
+    const fields = { reason, nodes, ...(counts.length > 0 ? { obstacles: Object.fromEntries(counts) } : {}) }
+    if (moves.length > 0) {
+      this.#said.delete(reason)
+      this.#log('info', fields, `automatic balancing plans ${moves.length} moves ${whyOf(task)}`)
+    } else if (reason === 'fill') this.#log('info', fields, `automatic balancing has filled ${nodesText(nodes)}`)
+    else this.#say(reason, 'warn', `automatic balancing finds no move ${whyOf(task)}`, fields)
+  }
+
+  started(move: OwnMove, task: Task): void {
+    const { reason, from, to, directories, bytes } = move
+    const fields = { reason, from, to, bytes, ...(directories.some(Boolean) ? { directories } : {}) }
+    this.#log('info', fields, `automatic balancing moves ${keyOf(move)} ${whyOf(task)}`)
+  }
+
+  /** `failure` is null if the move has arrived. */
+  ended(move: OwnMove, failure: string | null): void {
+    const { reason, from, to } = move
+    this.counts[reason][failure === null ? 'completed' : 'cancelled']++
+    if (failure === null) return
+    this.#log('info', { reason, from, to }, `automatic balancing gives up the move of ${keyOf(move)}: ${failure}`)
+  }
+
+  #say(subject: string, level: LogLine['level'], message: string | null, fields: object = {}): void {
+    if (message !== null && message !== this.#said.get(subject)) this.#log(level, fields, message)
+    this.#said.set(subject, message ?? '')
+  }
+
+  #log(level: LogLine['level'], fields: object, message: string): void {
+    this.#effects.push({ type: 'log', level, fields, message })
+  }
+}
+
+function whyOf({ reason, nodes }: Task): string {
+  return WHY[reason](nodesText(nodes))
+}
+
+function nodesText(ids: readonly number[]): string {
+  return `${ids.length === 1 ? 'node' : 'nodes'} ${ids.join(', ')}`
+}

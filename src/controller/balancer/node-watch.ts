@@ -1,0 +1,90 @@
+import { ascending, groupBy } from '../../base/lists.js'
+import type { ClusterImage } from '../../metadata/image.js'
+import type { Millis } from '../../runtime/ports.js'
+import { isActiveBroker } from '../cluster-view.js'
+import type { Census } from './census.js'
+import type { BalanceSettings } from './settings.js'
+
+/** Why no move starts. */
+export interface Wait {
+  readonly cause: 'restart' | 'outage' | 'administrator'
+  readonly text: string
+}
+
+/** If several nodes are down and they are more than this part of the cluster, they probably share a passing cause. */
+const OUTAGE_SHARE = 0.25
+
+/**
+ * Since when each node is up or down. The metadata has no such times, so they count from the start of the watch at the
+ * earliest. A change of the controller can therefore delay a repair, but never hasten it.
+ */
+export class NodeWatch {
+  readonly #cluster: ClusterImage
+  readonly #states = new Map<number, { readonly isUp: boolean; readonly since: Millis }>()
+  readonly #startedAt: Millis
+  #changedAt: Millis
+
+  constructor(cluster: ClusterImage, now: Millis) {
+    this.#cluster = cluster
+    this.#startedAt = now
+    this.#changedAt = now
+    for (const id of cluster.brokers.keys()) this.update(id, now)
+  }
+
+  /** Notes a changed registration. Returns false if the node was down and still is, as when it fails to start. */
+  update(id: number, now: Millis): boolean {
+    const isUp = isActiveBroker(this.#cluster, id)
+    const before = this.#states.get(id)
+    if (before?.isUp === isUp) return isUp
+    this.#states.set(id, { isUp, since: now })
+    if (isUp || before !== undefined) this.#changedAt = now
+    return true
+  }
+
+  /** Forgets the nodes that have left for good. */
+  prune({ replicas }: Census): void {
+    for (const id of this.#states.keys())
+      if (!this.#cluster.brokers.has(id) && !replicas.has(id)) this.#states.delete(id)
+  }
+
+  /** -1 for a node that is up. */
+  downMs(id: number, now: Millis): Millis {
+    return isActiveBroker(this.#cluster, id) ? -1 : now - this.#sinceOf(id)
+  }
+
+  /** The nodes whose replicas are to be re-created. */
+  gone(census: Census, { nodeTimeoutMs }: BalanceSettings, now: Millis): number[] {
+    const isFenced = (id: number) => this.#cluster.broker(id)?.fenced !== false
+    return this.#down(census).filter(id => isFenced(id) && this.downMs(id, now) >= nodeTimeoutMs)
+  }
+
+  waitOf(census: Census, { calmMs, patienceMs, nodeTimeoutMs }: BalanceSettings, now: Millis): Wait | null {
+    const down = this.#down(census)
+    const outage = this.#outageOf(down)
+    if (outage !== null) return { cause: 'outage', text: outage }
+    const awaited = down.find(id => this.downMs(id, now) < Math.min(nodeTimeoutMs, patienceMs))
+    if (awaited !== undefined) return { cause: 'restart', text: `node ${awaited} is down and may return` }
+    if (now - this.#changedAt < calmMs) return { cause: 'restart', text: 'a node or the controller has just changed' }
+    const behind = [...census.lagging].find(id => !down.includes(id) && now - this.#sinceOf(id) < patienceMs)
+    return behind === undefined ? null : { cause: 'restart', text: `node ${behind} is catching up` }
+  }
+
+  #sinceOf(id: number): Millis {
+    return this.#states.get(id)?.since ?? this.#startedAt
+  }
+
+  /** The nodes that are down and have replicas. */
+  #down({ replicas }: Census): number[] {
+    return ascending(replicas.keys()).filter(id => !isActiveBroker(this.#cluster, id))
+  }
+
+  #outageOf(down: readonly number[]): string | null {
+    if (down.length < 2) return null
+    const up = [...this.#cluster.brokers.values()].filter(({ id }) => isActiveBroker(this.#cluster, id))
+    if (down.length > OUTAGE_SHARE * (up.length + down.length)) return `too many nodes are down: ${down.join(', ')}`
+    for (const [rack, ids] of groupBy(down, id => this.#cluster.broker(id)?.rack ?? null)) {
+      if (rack !== null && ids.length > 1 && !up.some(node => node.rack === rack)) return `all of rack ${rack} is down`
+    }
+    return null
+  }
+}

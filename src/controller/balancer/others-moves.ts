@@ -1,0 +1,40 @@
+import type { MetadataDelta } from '../../metadata/delta.js'
+import { isReservedDirectoryId } from '../../metadata/directory-id.js'
+import type { PartitionImage } from '../../metadata/image.js'
+import { isHeadingFor, keyOf, type OwnMove, targetOf } from './state.js'
+
+/** What someone else has done to the replicas of a partition. */
+export interface OthersMove {
+  readonly key: string
+  /** The nodes that are to lose a replica which they had. A move that is cancelled has none. */
+  readonly losers: readonly number[]
+}
+
+/** The moves that begin, change or end in a delta, except for `own` ones that go on as they were started. */
+export function othersMovesIn({ topics }: MetadataDelta, own: ReadonlyMap<string, OwnMove>): OthersMove[] {
+  const found: OthersMove[] = []
+  for (const { name, before, after, partitions } of topics.values()) {
+    if (before === null || after === null) continue
+    for (const partition of partitions) {
+      const [old, next] = [before.partitions[partition], after.partitions[partition]!]
+      if (old === undefined || !isMoved(old, next)) continue
+      const key = keyOf({ topic: name, partition })
+      const move = own.get(key)
+      if (move !== undefined && isHeadingFor(next, move.to)) continue
+      const holders = targetOf(old).filter(id => !old.addingReplicas.includes(id))
+      found.push({ key, losers: holders.filter(id => !targetOf(next).includes(id)) })
+    }
+  }
+  return found
+}
+
+function isMoved(old: PartitionImage, next: PartitionImage): boolean {
+  const differ = (one: readonly number[], other: readonly number[]) => one !== other && one.join() !== other.join()
+  if (differ(old.replicas, next.replicas) || differ(old.removingReplicas, next.removingReplicas)) return true
+  if (old.directories === next.directories) return false
+  // A broker also reports the first directory of a replica, and one that has failed.
+  return old.directories.some((id, at) => {
+    const other = next.directories[at] ?? id
+    return id !== other && !isReservedDirectoryId(id) && !isReservedDirectoryId(other)
+  })
+}

@@ -1,0 +1,177 @@
+import { sum } from '../../base/lists.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import { copiesOf } from '../../planner/schedule.js'
+import type { Millis } from '../../runtime/ports.js'
+import { hasOnlineReplica, isCordoned } from '../cluster-view.js'
+import type { Redirect } from './effects.js'
+import type { NodeWatch } from './node-watch.js'
+import type { BalanceSettings } from './settings.js'
+import { isReassigning, keyOf, type OwnMove } from './state.js'
+import { isAbove, placesOf, type Reports } from './survey.js'
+
+/** A node that has not begun to copy a replica to another directory after this many requests keeps it where it is. */
+const REDIRECTS_MAX = 5
+
+export interface Review {
+  readonly reports: Reports
+  readonly nodes: NodeWatch
+  readonly settings: BalanceSettings
+  /** Whether a repair needs the turns of the other moves. */
+  readonly isRepairing: boolean
+  readonly now: Millis
+}
+
+export interface Ended {
+  readonly move: OwnMove
+  /** Null if the move has arrived. */
+  readonly failure: string | null
+}
+
+export interface Reviewed {
+  readonly ended: Ended[]
+  /** The reassignments to cancel, and why. */
+  readonly unwanted: Map<OwnMove, string>
+  readonly redirects: Redirect[]
+}
+
+interface Progress {
+  /** When the move was last seen to be at work. */
+  activeAt: Millis
+  redirects: number
+  /** Why its copies between directories are being taken back. */
+  failure: string | null
+}
+
+/** Follows the moves of automatic balancing until they end, and remembers those that have arrived for a while. */
+export class RunningMoves {
+  readonly #image: MetadataImage
+  readonly #moves = new Map<string, OwnMove>()
+  readonly #progress = new WeakMap<OwnMove, Progress>()
+  /** By key, the oldest first. */
+  readonly #arrived = new Map<string, { readonly move: OwnMove; readonly at: Millis }>()
+
+  constructor(image: MetadataImage) {
+    this.#image = image
+  }
+
+  get byKey(): ReadonlyMap<string, OwnMove> {
+    return this.#moves
+  }
+
+  get all(): OwnMove[] {
+    return [...this.#moves.values()]
+  }
+
+  replace(moves: readonly OwnMove[]): void {
+    this.#moves.clear()
+    for (const move of moves) this.#moves.set(keyOf(move), move)
+  }
+
+  /** Leaves a partition to someone else. */
+  release(key: string): void {
+    this.#moves.delete(key)
+  }
+
+  /** The moves that have arrived within `ms`. */
+  arrivedWithin(ms: Millis, now: Millis): OwnMove[] {
+    return [...this.#arrived.values()].filter(({ at }) => now - at < ms).map(({ move }) => move)
+  }
+
+  /** The bytes that a node is about to lose, or has lost but may not have deleted yet. */
+  leavingBytes(node: number, { deleteDelayMs, checkIntervalMs }: BalanceSettings, now: Millis): number {
+    const moves = [...this.all, ...this.arrivedWithin(deleteDelayMs + checkIntervalMs, now)]
+    const isLeaving = (move: OwnMove) =>
+      move.from.includes(node) && (!move.to.includes(node) || copiesOf(move).some(copy => copy.node === node))
+    return sum(moves.filter(isLeaving).map(({ bytes }) => bytes))
+  }
+
+  /** Forgets the moves that have ended, and says what the others need. */
+  review(review: Review): Reviewed {
+    const { settings, now } = review
+    const reviewed: Reviewed = { ended: [], unwanted: new Map(), redirects: [] }
+    for (const [key, move] of this.#moves) {
+      const ended = this.#reviewOne(move, review, reviewed)
+      if (ended === null) continue
+      reviewed.ended.push(ended)
+      this.#moves.delete(key)
+      this.#arrived.delete(key)
+      if (ended.failure === null) this.#arrived.set(key, { move, at: now })
+    }
+    const keptMs = Math.max(settings.restMs, settings.deleteDelayMs + settings.checkIntervalMs)
+    for (const [key, { at }] of this.#arrived) {
+      if (now - at < keptMs) break
+      this.#arrived.delete(key)
+    }
+    return reviewed
+  }
+
+  #reviewOne(move: OwnMove, review: Review, reviewed: Reviewed): Ended | null {
+    const { settings, now } = review
+    const partition = this.#image.topics.partitionById(move.topicId, move.partition)
+    if (partition === undefined) return { move, failure: 'its topic was deleted' }
+    const progress = this.#progress.get(move) ?? { activeAt: now, redirects: 0, failure: null }
+    this.#progress.set(move, progress)
+    const objection = this.#objectionTo(move, review)
+    const isRunning = isReassigning(partition)
+    if (isRunning && objection !== null) reviewed.unwanted.set(move, objection)
+    const isCopying = this.#steer(move, progress, objection, review, reviewed.redirects)
+    if (isRunning) progress.activeAt = now
+    if (!isRunning && !isCopying) return { move, failure: progress.failure }
+    return now - progress.activeAt < settings.patienceMs ? null : { move, failure: 'its node does not report on it' }
+  }
+
+  /** Why a move should not go on; null if it should. */
+  #objectionTo(move: OwnMove, { reports, nodes, settings, isRepairing, now }: Review): string | null {
+    if (!settings.isEnabled) return 'automatic balancing was switched off'
+    if (isRepairing && move.reason !== 'repair') return 'a repair is more urgent'
+    const { cluster, topics } = this.#image
+    const partition = topics.partitionById(move.topicId, move.partition)!
+    for (const { node, directory } of copiesOf(move)) {
+      if (nodes.downMs(node, now) >= settings.calmMs) return `node ${node} is down`
+      if (isCordoned(cluster, node)) return `node ${node} is cordoned`
+      const isAdding = partition.addingReplicas.includes(node)
+      if (isAdding && cluster.brokers.has(node) && !hasOnlineReplica(cluster, partition, node)) {
+        return `its directory on node ${node} has failed`
+      }
+      const all = reports.get(node) ?? []
+      const path = directory ?? placesOf(all, move.topic, move.partition).current
+      const { totalBytes = 0, usableBytes: freeBytes = 0 } = all.find(({ logDir }) => logDir === path) ?? {}
+      if (totalBytes > 0 && isAbove({ space: { totalBytes, freeBytes } }, settings.fullPercent)) {
+        return `${path} on node ${node} is full`
+      }
+    }
+    return null
+  }
+
+  /** Sends replicas to their planned directories, or keeps them where they are. Returns whether any is on its way. */
+  #steer(move: OwnMove, progress: Progress, objection: string | null, review: Review, redirects: Redirect[]): boolean {
+    const { topic, partition } = move
+    let isCopying = false
+    for (const { node, directory } of copiesOf(move)) {
+      if (directory === null) continue
+      const { current, future } = placesOf(review.reports.get(node) ?? [], topic, partition)
+      if (current === directory && future === undefined) continue
+      progress.failure ??= objection
+      if (current === undefined) {
+        // The node has not answered, or has not created the replica yet.
+        isCopying ||= progress.failure === null
+        continue
+      }
+      progress.activeAt = review.now
+      if (future !== undefined && future !== directory) {
+        progress.failure ??= 'someone else moves it to another directory'
+        continue
+      }
+      if (future === undefined && ++progress.redirects > REDIRECTS_MAX) {
+        progress.failure ??= `node ${node} does not move it to ${directory}`
+      }
+      const isWanted = progress.failure === null
+      // A request for the current directory cancels a copy.
+      if (isWanted === (future === undefined)) {
+        redirects.push({ type: 'redirect', node, topic, partition, path: isWanted ? directory : current })
+      }
+      isCopying ||= isWanted || future !== undefined
+    }
+    return isCopying
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * What the next controller needs to go on. It is the value of a dynamic option of the cluster, because Kafka's nodes
+ * can read that, and it is written in one batch with the reassignments and throttles that it describes.
+ */
+import { type MetadataImage, type PartitionImage, ResourceType } from '../../metadata/image.js'
+import type { Move } from '../../planner/goal.js'
+
+export const STATE_OPTION = 'auto.balance.state'
+
+/** The most urgent reason comes first. */
+export const REASONS = ['repair', 'relief', 'fill'] as const
+export type Reason = (typeof REASONS)[number]
+
+/** A move of automatic balancing. It adds at most one node. */
+export interface OwnMove extends Move {
+  readonly topicId: string
+  readonly reason: Reason
+}
+
+export interface BalanceState {
+  /** The nodes that are not to be filled. */
+  readonly settled: readonly number[]
+  readonly moves: readonly OwnMove[]
+}
+
+type StoredMove = [string, number, Reason, number, number[], number[], (string | null)[]]
+
+export function stateText({ settled, moves }: BalanceState): string {
+  const rows = moves.map(one => [one.topicId, one.partition, one.reason, one.bytes, one.from, one.to, one.directories])
+  return JSON.stringify({ settled, moves: rows })
+}
+
+export function storedStateText({ configs }: MetadataImage): string | null {
+  return configs.of(ResourceType.BROKER, '').get(STATE_OPTION) ?? null
+}
+
+/** Null if there is none, or if someone has damaged it. Moves that someone else has ended or changed are left out. */
+export function storedState(image: MetadataImage): BalanceState | null {
+  let parsed: { settled?: unknown; moves?: unknown } | null
+  try {
+    parsed = JSON.parse(storedStateText(image) ?? 'null')
+  } catch {
+    return null
+  }
+  if (!isIds(parsed?.settled) || !Array.isArray(parsed.moves) || !parsed.moves.every(isStoredMove)) return null
+  const moves = parsed.moves.flatMap(([topicId, partition, reason, bytes, from, to, directories]) => {
+    const topic = image.topics.byId(topicId)
+    if (topic === undefined || !isHeadingFor(topic.partitions[partition], to)) return []
+    return { topicId, topic: topic.name, partition, reason, bytes, from, to, directories }
+  })
+  return { settled: parsed.settled, moves }
+}
+
+function isIds(value: unknown): value is number[] {
+  return Array.isArray(value) && value.every(Number.isInteger)
+}
+
+function isStoredMove(row: unknown): row is StoredMove {
+  if (!Array.isArray(row)) return false
+  const [topicId, partition, reason, bytes, from, to, directories] = row
+  const arePaths = Array.isArray(directories) && directories.every(path => path === null || typeof path === 'string')
+  const isNamed = typeof topicId === 'string' && REASONS.includes(reason)
+  return isNamed && isIds([partition, bytes]) && isIds(from) && isIds(to) && arePaths
+}
+
+export function keyOf({ topic, partition }: Pick<Move, 'topic' | 'partition'>): string {
+  return `${topic}-${partition}`
+}
+
+export function isReassigning({ addingReplicas, removingReplicas }: PartitionImage): boolean {
+  return addingReplicas.length > 0 || removingReplicas.length > 0
+}
+
+/** The replicas that a partition has when its reassignment has ended. */
+export function targetOf({ replicas, removingReplicas }: PartitionImage): readonly number[] {
+  return removingReplicas.length === 0 ? replicas : replicas.filter(id => !removingReplicas.includes(id))
+}
+
+export function isHeadingFor(partition: PartitionImage | undefined, replicas: readonly number[]): boolean {
+  return partition !== undefined && targetOf(partition).join() === replicas.join()
+}

@@ -1,0 +1,128 @@
+/** Combines the controller's metadata with what the brokers report of their log directories. */
+import { ErrorCode } from '#protocol/errors.js'
+import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { topicConfigOf } from '../../config/topic-config.js'
+import { type MetadataImage, NO_LEADER, type PartitionImage, ResourceType } from '../../metadata/image.js'
+import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
+import { isPause, type Steps } from '../../planner/steps.js'
+import { isActiveBroker, isCordoned } from '../cluster-view.js'
+import { isReassigning, keyOf, targetOf } from './state.js'
+
+export type DirectoryReport = DescribeLogDirsResponse['results'][number]
+/** By node. A node that has not answered is missing. */
+export type Reports = ReadonlyMap<number, readonly DirectoryReport[]>
+
+export interface Survey {
+  readonly image: MetadataImage
+  readonly config: BrokerConfig
+  readonly reports: Reports
+  /** No other node answers, so nodes without a report count as having room. Otherwise they get no replicas. */
+  readonly isBlind: boolean
+}
+
+const CLOSED: readonly DirectoryLayout[] = [{ path: '', isOnline: true, isCordoned: true, space: null }]
+
+export function nodesOf({ image: { cluster }, reports, isBlind }: Survey): NodeLayout[] {
+  return Array.from(cluster.brokers.values(), ({ id, rack }) => {
+    const isClosed = isCordoned(cluster, id)
+    const reported = reports.get(id)?.map(report => directoryLayoutOf(report, isClosed))
+    const directories = reported ?? (isBlind && !isClosed ? [] : CLOSED)
+    return { id, rack, isUp: isActiveBroker(cluster, id), directories }
+  })
+}
+
+function directoryLayoutOf(report: DirectoryReport, isClosed: boolean): DirectoryLayout {
+  const { logDir: path, errorCode, totalBytes = -1, usableBytes: freeBytes = -1 } = report
+  const space = totalBytes > 0 && freeBytes >= 0 ? { totalBytes, freeBytes } : null
+  return { path, isOnline: errorCode === ErrorCode.NONE, isCordoned: isClosed || report.isCordoned === true, space }
+}
+
+/** Whether a file system would be used above `percent` with `moreBytes`. False if its size is not known. */
+export function isAbove({ space }: Pick<DirectoryLayout, 'space'>, percent: number, moreBytes = 0): boolean {
+  return space !== null && space.totalBytes - space.freeBytes + moreBytes > (space.totalBytes * percent) / 100
+}
+
+/** The directories of a replica and of its future replica on one node, as far as the report has them. */
+export function placesOf(reports: readonly DirectoryReport[], topic: string, partition: number) {
+  const pathOf = (isFuture: boolean) =>
+    reports.find(({ topics }) =>
+      topics.some(
+        ({ name, partitions }) =>
+          name === topic && partitions.some(one => one.partitionIndex === partition && one.isFutureKey === isFuture),
+      ),
+    )?.logDir
+  return { current: pathOf(false), future: pathOf(true) }
+}
+
+interface Draft extends PartitionLayout {
+  bytes: number
+  isMoving: boolean
+  readonly directories: (string | null)[]
+}
+
+export function minIsrOf({ image, config }: Survey, topic: string): number {
+  return topicConfigOf(config, image.configs.of(ResourceType.TOPIC, topic)).minInsyncReplicas
+}
+
+/** A partition whose size and directories are not known. */
+export function draftOf(topic: string, partition: number, image: PartitionImage, minIsr: number): Draft {
+  const replicas = targetOf(image)
+  const leader = image.leader === NO_LEADER ? null : image.leader
+  const directories = replicas.map(() => null)
+  const isMoving = isReassigning(image)
+  return { topic, partition, replicas, directories, leader, isr: image.isr, minIsr, bytes: 0, isMoving }
+}
+
+export interface Surveyed {
+  readonly layout: Layout
+  /** The keys of the partitions that are moving between the directories of a node. */
+  readonly copying: readonly string[]
+}
+
+/**
+ * The layout at the first step: the entries of an image do not change, so later records do not affect it. The
+ * partitions in `pinned` count as moving.
+ */
+export function* layoutOf(survey: Survey, pinned: Iterable<{ topic: string; partition: number }>): Steps<Surveyed> {
+  const nodes = nodesOf(survey)
+  const partitions: Draft[] = []
+  const byTopic = new Map<string, Draft[]>()
+  for (const topic of [...survey.image.topics.all()]) {
+    const minIsr = minIsrOf(survey, topic.name)
+    const drafts: Draft[] = []
+    byTopic.set(topic.name, drafts)
+    for (const partition of topic.partitions) {
+      const draft = draftOf(topic.name, drafts.length, partition, minIsr)
+      drafts.push(draft)
+      if (isPause(partitions.push(draft))) yield
+    }
+    yield
+  }
+  const copying: string[] = []
+  let seen = 0
+  for (const [id, directories] of survey.reports) {
+    for (const { logDir, topics } of directories) {
+      for (const { name, partitions: logs } of topics) {
+        const drafts = byTopic.get(name)
+        for (const { partitionIndex, partitionSize, isFutureKey } of logs) {
+          if (isPause(++seen)) yield
+          const draft = drafts?.[partitionIndex]
+          const at = draft?.replicas.indexOf(id) ?? -1
+          if (draft === undefined || at < 0) continue
+          draft.bytes = Math.max(draft.bytes, partitionSize)
+          if (isFutureKey || draft.directories[at] === null) draft.directories[at] = logDir
+          if (!isFutureKey) continue
+          draft.isMoving = true
+          copying.push(keyOf(draft))
+        }
+      }
+    }
+  }
+  for (const { topic, partition } of pinned) {
+    const draft = byTopic.get(topic)?.[partition]
+    if (draft !== undefined) draft.isMoving = true
+    if (isPause(++seen)) yield
+  }
+  return { layout: { nodes, partitions }, copying }
+}

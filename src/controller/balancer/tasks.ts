@@ -1,0 +1,93 @@
+/** Turns what there is to do into moves. The planner places the replicas; this file narrows its plans. */
+import { groupBy, sortedBy, sum } from '../../base/lists.js'
+import type { Goal, Move, Obstacle } from '../../planner/goal.js'
+import type { Layout } from '../../planner/layout.js'
+import { planning } from '../../planner/plan.js'
+import { isPause, type Steps } from '../../planner/steps.js'
+import type { Reason } from './state.js'
+
+export interface Task {
+  readonly reason: Reason
+  /** The nodes that are gone, have a full disk, or are new. */
+  readonly nodes: readonly number[]
+}
+
+export interface TaskInput {
+  readonly layout: Layout
+  readonly fullPercent: number
+  /** The number of replicas by node. */
+  readonly counts: ReadonlyMap<number, number>
+  /** The nodes that are up, but get no replicas because they have not answered. */
+  readonly silent: readonly number[]
+}
+
+export interface TaskPlan {
+  readonly moves: readonly Move[]
+  readonly obstacles: readonly Obstacle[]
+}
+
+const GOALS: Readonly<Record<Reason, (nodes: readonly number[]) => Goal>> = {
+  repair: nodes => ({ leaving: nodes.map(node => ({ node })) }),
+  relief: () => ({ relieves: true }),
+  fill: nodes => ({ evens: 'all', onto: nodes }),
+}
+
+export function* planTask({ reason, nodes }: Task, input: TaskInput): Steps<TaskPlan> {
+  const { layout, fullPercent, silent } = input
+  const plan = yield* planning(layout, { ...GOALS[reason](nodes), fullPercent })
+  const racks = new Map(layout.nodes.map(({ id, rack }) => [id, rack]))
+  const silentRacks = silent.map(id => racks.get(id))
+  const counts = new Map(input.counts)
+  const moves: Move[] = []
+  for (const [at, planned] of plan.moves.entries()) {
+    if (isPause(at)) yield
+    const move = firstSwapOf(planned, racks)
+    // A silent node may be the one that would keep the racks apart, so wait until it answers.
+    const isCrowding = crowdingOf(move.to, racks) > crowdingOf(move.from, racks)
+    if (isCrowding && silentRacks.some(rack => !move.to.some(id => racks.get(id) === rack))) continue
+    if (reason !== 'fill' || evensCounts(move, nodes, counts)) moves.push(move)
+  }
+  if (reason !== 'repair') return { moves, obstacles: plan.obstacles }
+  // The partitions that have lost the most replicas go first.
+  const lost = ({ from }: Move) => from.filter(id => nodes.includes(id)).length
+  return {
+    moves: sortedBy(groupBy(moves, lost), ([count]) => -count).flatMap(([, all]) => all),
+    obstacles: plan.obstacles,
+  }
+}
+
+type Racks = ReadonlyMap<number, string | null>
+
+/** Lower if the replicas are spread more evenly over racks. */
+function crowdingOf(replicas: readonly number[], racks: Racks): number {
+  return sum(replicas.map(id => replicas.filter(other => racks.get(other) === racks.get(id)).length))
+}
+
+/**
+ * Replaces only one replica; the next plan has the others. Such a reassignment ends when its new replica is in sync.
+ * So to cancel it never removes a replica from the ISR.
+ */
+function firstSwapOf(move: Move, racks: Racks): Move {
+  const { from, to } = move
+  const added = to.filter(id => !from.includes(id))
+  if (added.length < 2) return move
+  const removed = from.filter(id => !to.includes(id))
+  const swaps = added.flatMap(next => removed.map(old => from.map(id => (id === old ? next : id))))
+  const best = sortedBy(swaps, swap => crowdingOf(swap, racks))[0]!
+  const directories = best.map(id => (added.includes(id) ? (move.directories[to.indexOf(id)] ?? null) : null))
+  return { ...move, to: best, directories }
+}
+
+/**
+ * Whether a move takes a replica from an old node, or from a new one that has clearly more. New nodes that traded
+ * replicas for even bytes might never finish, because sizes change. Updates `counts`.
+ */
+function evensCounts({ from, to }: Move, filled: readonly number[], counts: Map<number, number>): boolean {
+  const giver = from.find(id => !to.includes(id))
+  const taker = to.find(id => !from.includes(id))
+  if (giver === undefined || taker === undefined) return true
+  const [given, taken] = [counts.get(giver) ?? 0, counts.get(taker) ?? 0]
+  if (filled.includes(giver) && given - taken < 2) return false
+  counts.set(giver, given - 1).set(taker, taken + 1)
+  return true
+}
