@@ -136,8 +136,10 @@ shutdown:
 scaleDown:
   # Without it, run `ottla cluster remove` yourself before you lower replicas.
   enabled: true
-  # The --throttle of `ottla cluster remove`, such as 100MB or none. Empty for its default.
+  # The --throttle of `ottla cluster remove`, such as 200MiB or none. Empty for its default.
   throttle: ""
+  # For example to keep the proxy of a service mesh out of its pod.
+  podAnnotations: {}
   resources:
     requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 512Mi}

@@ -14,6 +14,9 @@ spec:
       {{- /* The Job runs before the ConfigMap is updated, so it brings its own settings. */}}
       annotations:
         ottla/settings: {{ include "ottla.settings" . | quote }}
+        {{- with .Values.scaleDown.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
     spec:
       {{- include "ottla.podFields" . | nindent 6 }}
       {{- with .Values.serviceAccount.existing }}
