@@ -347,7 +347,7 @@ test('plain TypeScript: no enum, namespace, decorator, inheritance, default expo
     const code = codeOf(source.text)
     const rules: readonly (readonly [RegExp, string])[] = [
       [/^\s*(export )?(const )?enum\b/m, 'enum: use a const object and a union'],
-      [/^\s*(export )?namespace\b/m, 'namespace: use a module'],
+      [/^\s*(export )?namespace\s/m, 'namespace: use a module'],
       [/^export default\b/m, 'default export: export by name'],
       [/\bclass \w+(<[^>]*>)? extends (?!Error\b)/, 'inheritance: compose'],
       [/^\s*@\w+\(/m, 'decorator: call a function'],

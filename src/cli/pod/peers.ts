@@ -28,7 +28,7 @@ export async function readinessOf(host: string, port: number): Promise<Readiness
   }
 }
 
-/** Whether the name server says that a pod does not exist. A name server that fails says nothing. */
+/** Whether the name server says that a pod or Service does not exist. A name server that fails says nothing. */
 export function isGone(host: string): Promise<boolean> {
   return lookup(host).then(
     () => false,

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { risksOfStopping } from '../../kafka-client/stop-survey.js'
 import { complain } from '../start.js'
 import { isGone, type Readiness, readinessOf, withClient } from './peers.js'
-import { hostOf, nodeIdOf, PORTS, type Pod } from './settings.js'
+import { nodeIdOf, PORTS, type Pod } from './settings.js'
 
 /** An election or a short fencing ends within this time. A node that is unready for longer serves nobody. */
 const UNREADY_MS_MAX = 20_000
@@ -42,7 +42,8 @@ export async function stop(pod: Pod): Promise<number> {
     now: () => performance.now(),
     pause: () => sleep(PAUSE_MS),
     ownReadiness: () => readinessOf('127.0.0.1', PORTS.HTTP),
-    isUninstalled: () => isGone(hostOf(settings, nodeId)),
+    // The pod's own name is in /etc/hosts, so it resolves also without the Service.
+    isUninstalled: () => isGone(settings.domain),
     isSafe: async () => {
       obstacles = await withClient(`${pod.run}/node.properties`, client => risksOfStopping(client, question)).then(
         risks => risks.filter(({ mayPass }) => mayPass).map(({ message }) => message),
