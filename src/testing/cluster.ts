@@ -374,14 +374,11 @@ function formatNode(
   quorum: InitialQuorum,
   { disk, clock, random }: BrokerPorts,
 ): void {
-  let isFirst = true
-  const uuid = (): string => {
-    // The metadata directory of a new node gets the first id.
-    const id = isFirst ? directoryId : random.uuid()
-    isFirst = false
-    return id
-  }
-  format(formatOptionsOf(config, { clusterId, quorum, ignoreFormatted: true }), {
+  const options = formatOptionsOf(config, { clusterId, quorum, ignoreFormatted: true })
+  let left = options.directories.filter(path => !disk.exists(join(path, 'meta.properties'))).length
+  // The metadata directory is formatted last, and gets the id of the node.
+  const uuid = (): string => (--left === 0 ? directoryId : random.uuid())
+  format(options, {
     disk,
     wallTime: () => clock.wallTime(),
     uuid,
