@@ -99,6 +99,7 @@ export class BrokerRole {
   readonly #producerIds: ProducerIdBlocks
   readonly #coordinators: CoordinatorLeadership
   readonly #topicMaker: TopicMaker
+  #cordonedIds: readonly string[] = []
   #onUnfenced: () => void = () => {}
   /** Resolves when the published metadata shows this broker unfenced, so that clients see it in Metadata responses. */
   readonly #isSeenUnfenced = new Promise<void>(resolve => {
@@ -168,7 +169,10 @@ export class BrokerRole {
     const loader = new DirectoryLoader(directories.data, dynamic, ports.clock, ports.logger)
     const own: MetadataSubscriber = {
       name: 'own registration',
-      onMetadata: (delta, image) => this.#onRegistration(delta, image),
+      onMetadata: (delta, image) => {
+        this.#reportCordons()
+        this.#onRegistration(delta, image)
+      },
     }
     const acting = [loader, this.replicas, this.#coordinators, this.shareState, ...this.transactions.subscribers]
     return [...new RegisteredGate(config.node.nodeId, incarnationId, acting).subscribers, own]
@@ -242,6 +246,18 @@ export class BrokerRole {
     this.lifecycle.setOfflineDirectories(data.filter(directory => directory.offline !== null).map(directoryIdOf))
   }
 
+  readonly #isCordoned = ({ path }: LogDirectory): boolean => {
+    const cordoned = this.#parts.dynamic.current.get('cordoned.log.dirs')
+    return cordoned.includes('*') || cordoned.includes(path)
+  }
+
+  #reportCordons(): void {
+    const ids = this.#parts.directories.data.filter(this.#isCordoned).map(directoryIdOf)
+    if (ids.join() === this.#cordonedIds.join()) return
+    this.#cordonedIds = ids
+    this.lifecycle.setCordonedDirectories(ids)
+  }
+
   #onRegistration({ brokers }: MetadataDelta, image: MetadataImage): void {
     if (image.features.hasMetadataVersion) this.#onClusterKnown()
     const { incarnationId, config } = this.#parts
@@ -303,6 +319,7 @@ export class BrokerRole {
       nodeId: config.node.nodeId,
       directories: directories.data,
       watches: this.#parts.watches,
+      isCordoned: this.#isCordoned,
       logger: logger.child({ component: 'replicas' }),
       turn,
       pool,

@@ -139,7 +139,7 @@ function reassign(
   replicas: readonly number[],
   mayChangeFactor: boolean,
 ) {
-  checkManualAssignment(context.image.cluster, replicas, null)
+  checkManualAssignment(context.image.cluster, replicas, null, partition.replicas)
   const settled = partition.replicas.filter(replica => !partition.removingReplicas.includes(replica))
   if (!mayChangeFactor && settled.length !== replicas.length) {
     throw new ApiError(

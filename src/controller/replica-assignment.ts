@@ -5,12 +5,14 @@ import { defaultDirectory, isActiveBroker, isCordoned } from './cluster-view.js'
 
 /**
  * Checks the replicas that a user chose for a partition. `replicationFactor` is that of the previous partitions, or
- * null for the first partition.
+ * null for the first partition. The brokers in `holders` have a replica already, and may keep it if they are cordoned.
+ * (Kafka refuses that, so none of the other replicas of such a partition can move.)
  */
 export function checkManualAssignment(
   cluster: ClusterImage,
   replicas: readonly number[],
   replicationFactor: number | null,
+  holders: readonly number[] = [],
 ): void {
   const refuse = (message: string): never => {
     throw new ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
@@ -21,7 +23,7 @@ export function checkManualAssignment(
     if (!cluster.brokers.has(id)) {
       refuse(`The manual partition assignment includes broker ${id}, but no such broker is registered.`)
     }
-    if (isCordoned(cluster, id)) {
+    if (isCordoned(cluster, id) && !holders.includes(id)) {
       refuse(`The manual partition assignment includes broker ${id}, but all its log directories are cordoned.`)
     }
     if (id === previous) refuse(`The manual partition assignment includes the broker ${id} more than once.`)

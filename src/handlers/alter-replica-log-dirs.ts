@@ -12,7 +12,9 @@ const FUTURE_SUFFIX = 40
  * AlterReplicaLogDirs 1-2.
  * Behaviour: starts to move replicas of this broker to another log directory, given by its absolute path.
  *            DescribeLogDirs shows the progress. LOG_DIR_NOT_FOUND for a directory that is not in `log.dirs`. If the
- *            request names a replica twice, the last directory wins.
+ *            request names a replica twice, the last directory wins. A replica that this broker does not have gets an
+ *            error, but is created in that directory if it arrives. INVALID_REPLICA_ASSIGNMENT for a cordoned
+ *            directory, unless the replica is in it: unlike in Kafka, a move out of it can be cancelled.
  * Needs:     ALTER on the cluster.
  * Versions:  2 flexible.
  */
@@ -51,6 +53,11 @@ function move(replicas: ReplicaManager, path: string, topic: string, index: numb
   const directory = replicas.directories.find(each => each.absolutePath === path)
   if (directory === undefined) return ErrorCode.LOG_DIR_NOT_FOUND
   if (directory.offline !== null) return ErrorCode.KAFKA_STORAGE_ERROR
+  const hosted = replicas.topics.byName(topic)?.hosted[index]
+  if (hosted?.directory !== directory && replicas.placement.isCordoned(directory)) {
+    return ErrorCode.INVALID_REPLICA_ASSIGNMENT
+  }
+  if (hosted === undefined) replicas.placement.wish(topic, index, directory)
   try {
     const partition = replicas.partitionOf(topic, index)
     if (partition.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR

@@ -72,6 +72,7 @@ function describe(replicas: ReplicaManager, directory: LogDirectory, isWanted: F
         partitions: partitions.sort((a, b) => a.partitionIndex - b.partitionIndex),
       })),
       ...directory.space(),
+      isCordoned: replicas.placement.isCordoned(directory),
     }
   } catch (error) {
     if (!(error instanceof LogError)) throw error

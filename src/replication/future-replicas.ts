@@ -58,9 +58,9 @@ export class FutureReplicas {
   readonly #replaced = new Map<Partition, Future>()
   #isRunning = false
   #isClosed = false
-  /** Bytes copied in the current second, for the rate limit. */
-  #second: Millis = 0
-  #bytesInSecond = 0
+  /** The copied bytes that the rate limit has not allowed yet, and when that was computed. */
+  #excessBytes = 0
+  #excessAt: Millis = 0
 
   constructor(options: FutureReplicasOptions) {
     this.#options = options
@@ -166,6 +166,12 @@ export class FutureReplicas {
       this.#isRunning = false
       return
     }
+    const { clock } = this.#options
+    const pauseMs = this.#pauseMs()
+    if (pauseMs > 0) {
+      clock.at(clock.now() + pauseMs, () => this.#step())
+      return
+    }
     const { future } = partition
     let isDone = true
     try {
@@ -175,7 +181,7 @@ export class FutureReplicas {
       this.#onFailure(partition, future, error)
     }
     if (isDone) this.#queue.splice(at, 1)
-    this.#next()
+    clock.soon(() => this.#step())
   }
 
   #mayAdvance(partition: Partition): boolean {
@@ -220,15 +226,18 @@ export class FutureReplicas {
     })
   }
 
-  #next(): void {
+  /**
+   * Moves may be one second ahead of the rate limit. A chunk can be larger than that, and is then paid for in the
+   * following seconds. No pause is longer than a second, so that a new limit takes effect soon.
+   */
+  #pauseMs(): Millis {
     const { clock, bytesPerSecondMax } = this.#options
-    const now = clock.now()
-    if (now - this.#second >= SECOND_MS) {
-      this.#second = now
-      this.#bytesInSecond = 0
-    }
-    if (this.#bytesInSecond < bytesPerSecondMax()) clock.soon(() => this.#step())
-    else clock.at(this.#second + SECOND_MS, () => this.#step())
+    const [now, rate] = [clock.now(), bytesPerSecondMax()]
+    const allowed = rate === Infinity ? rate : (rate * (now - this.#excessAt)) / SECOND_MS
+    this.#excessBytes = Math.max(this.#excessBytes - allowed, 0)
+    this.#excessAt = now
+    if (this.#excessBytes <= rate) return 0
+    return Math.min(Math.ceil((this.#excessBytes / rate - 1) * SECOND_MS), SECOND_MS)
   }
 
   /** Copies one chunk. Returns true if no chunk is left, or the move was cancelled. */
@@ -275,7 +284,7 @@ export class FutureReplicas {
     const end = wholeBatches(read.buffer)
     const options = { leaderEpoch: EVERY_EPOCH, nowMs: this.#options.clock.wallTime(), origin: 'replication' } as const
     to.append(read.buffer, 0, end, options)
-    this.#bytesInSecond += end
+    this.#excessBytes += end
   }
 
   /**

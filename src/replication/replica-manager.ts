@@ -66,6 +66,8 @@ export interface ReplicaManagerOptions {
   readonly authorizer?: Authorizer | null
   /** Without it, all directories count as healthy. */
   readonly watches?: Pick<DirectoryWatches, 'stateOf' | 'unlessStalled'>
+  /** Whether `cordoned.log.dirs` names a directory. Without it, none is cordoned. */
+  readonly isCordoned?: (directory: LogDirectory) => boolean
   /** Connects to the other brokers and the controller; null or missing without other brokers. */
   readonly cluster?: ClusterLink | null
   /** This broker became leader of a partition, also again in a new epoch, or stopped being leader. */
@@ -293,6 +295,10 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   /** How many replicas a log directory has. */
   replicaCount(directory: LogDirectory): number {
     return this.#placement.countOf(directory)
+  }
+
+  get placement(): Pick<ReplicaPlacement, 'isCordoned' | 'wish'> {
+    return this.#placement
   }
 
   /* ---- Changes from the metadata and from log directories ---- */

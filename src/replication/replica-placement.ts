@@ -12,7 +12,12 @@ export interface PlacementParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly watches?: Pick<DirectoryWatches, 'stateOf'>
+  /** Whether `cordoned.log.dirs` names a directory. Without it, none is cordoned. */
+  readonly isCordoned?: (directory: LogDirectory) => boolean
 }
+
+/** The most replicas whose directories are remembered before they exist. The oldest wish is dropped first. */
+const WISHES_MAX = 10_000
 
 export interface PlacedReplica {
   readonly topic: string
@@ -28,6 +33,8 @@ export interface PlacedReplica {
 export class ReplicaPlacement {
   readonly #parts: PlacementParts
   readonly #counts = new Map<LogDirectory, number>()
+  /** The directories that AlterReplicaLogDirs has named for replicas that this broker does not have yet. */
+  readonly #wishes = new Map<string, LogDirectory>()
 
   constructor(parts: PlacementParts) {
     this.#parts = parts
@@ -35,6 +42,18 @@ export class ReplicaPlacement {
 
   online(): LogDirectory[] {
     return this.#parts.directories.filter(directory => directory.offline === null)
+  }
+
+  isCordoned(directory: LogDirectory): boolean {
+    return this.#parts.isCordoned?.(directory) === true
+  }
+
+  /** If this broker gets the replica before it restarts, it creates it in this directory. */
+  wish(topic: string, index: number, directory: LogDirectory): void {
+    const name = `${topic}-${index}`
+    this.#wishes.delete(name)
+    this.#wishes.set(name, directory)
+    if (this.#wishes.size > WISHES_MAX) this.#wishes.delete(this.#wishes.keys().next().value!)
   }
 
   /** How many replicas a directory has. */
@@ -103,12 +122,15 @@ export class ReplicaPlacement {
   }
 
   /**
-   * Returns the directory that has the log, otherwise the one that the metadata names, otherwise the one with the
-   * fewest replicas, if possible one that is not stalled. Returns null if that directory is offline. Returns null too
-   * if an offline directory may have the log, because an empty log must not replace it. Throws LogError.
+   * Returns the directory that has the log, otherwise the one that the metadata names, otherwise the one that was
+   * wished for or has the fewest replicas, if possible one that is neither stalled nor cordoned. Returns null if that
+   * directory is offline. Returns null too if an offline directory may have the log, because an empty log must not
+   * replace it. Throws LogError.
    */
   directoryFor(replica: PlacedReplica): LogDirectory | null {
     const { topic, index, assigned } = replica
+    const wished = this.#wishes.get(`${topic}-${index}`)
+    this.#wishes.delete(`${topic}-${index}`)
     const online = this.online()
     const holders = online.filter(directory => directory.get(topic, index) !== undefined)
     if (holders.length > 0) return this.#keepAssigned(holders, replica)
@@ -122,8 +144,10 @@ export class ReplicaPlacement {
     const mayExist = replica.isExpected || assigned === DirectoryId.LOST
     if (mayExist && online.length < this.#parts.directories.length) return null
     const working = online.filter(directory => this.#parts.watches?.stateOf(directory) !== 'stalled')
+    const open = working.filter(directory => !this.isCordoned(directory))
+    if (wished !== undefined && open.includes(wished)) return wished
     let best: LogDirectory | null = null
-    for (const directory of working.length > 0 ? working : online) {
+    for (const directory of [open, working].find(({ length }) => length > 0) ?? online) {
       if (best === null || this.countOf(directory) < this.countOf(best)) best = directory
     }
     return best

@@ -108,7 +108,7 @@ export const logOptions = {
     rule: ANY_LIST,
     importance: 'MEDIUM',
     mode: 'per-broker',
-    acts: false,
+    acts: true,
   }),
   'log.segment.bytes': int(1_073_741_824, 'Size at which a segment is rolled.', {
     rule: atLeast(1_048_576),

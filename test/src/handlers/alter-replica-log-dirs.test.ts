@@ -225,7 +225,7 @@ test('if the move completes during a sync, producers that wait for the sync stil
 })
 
 test('a future replica is dropped when its directory fails, and the log no longer waits for it', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1 } })
+  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
   const { broker, client, clock, disk, logger } = setting
   broker.createTopic('t', 1)
   for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
@@ -246,7 +246,7 @@ test('a future replica is dropped when its directory fails, and the log no longe
 })
 
 test('a failure while the future replica is truncated delays neither the replica nor its high watermark', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1 } })
+  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
   const { broker, client, clock } = setting
   broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
   for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
@@ -263,7 +263,7 @@ test('a failure while the future replica is truncated delays neither the replica
 })
 
 test('records can be deleted during a move, whether or not they are copied', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1 } })
+  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
   const { broker, client, clock } = setting
   broker.createTopic('t', 1)
   for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
@@ -285,7 +285,7 @@ test('records can be deleted during a move, whether or not they are copied', asy
 })
 
 test('a move stops with a log line when the directory of the log fails', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1 } })
+  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
   const { broker, client, clock, disk, logger } = setting
   broker.createTopic('t', 1)
   for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
@@ -411,7 +411,7 @@ test('a future replica does not restore records that the log lost in a crash and
   const id = broker.topicIds.get('t')!
   const again = await replicaSetting({
     logDirs: ['/one', '/two'],
-    config: { moveBytesPerSecondMax: 1 },
+    config: { moveBytesPerSecondMax: 1_500_000 },
     disk: left,
     clock,
     prepare: renewed => renewed.createTopic('t', 2, { id, leaderEpoch: 1 }),
@@ -427,7 +427,10 @@ test('a future replica does not restore records that the log lost in a crash and
 
 test('if a restart finds two future replicas, one continues and the other is removed', async () => {
   const logDirs = ['/one', '/two', '/three']
-  const { broker, client, clock, disk } = await replicaSetting({ logDirs, config: { moveBytesPerSecondMax: 1 } })
+  const { broker, client, clock, disk } = await replicaSetting({
+    logDirs,
+    config: { moveBytesPerSecondMax: 1_500_000 },
+  })
   broker.createTopic('t', 1)
   for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
   const { directory } = broker.replicas.partitionOf('t', 0)
@@ -450,7 +453,10 @@ test('if a restart finds two future replicas, one continues and the other is rem
 
 test('a future replica in a directory that had failed does not restore records that were truncated since', async () => {
   const logDirs = ['/one', '/two']
-  const { broker, client, clock, disk } = await replicaSetting({ logDirs, config: { moveBytesPerSecondMax: 1 } })
+  const { broker, client, clock, disk } = await replicaSetting({
+    logDirs,
+    config: { moveBytesPerSecondMax: 1_500_000 },
+  })
   broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
   for (let i = 0; i < 30; i++) produceTo(client, batchOf([`old ${i} ${'x'.repeat(100_000)}`]))
   const partition = broker.replicas.partitionOf('t', 0)
@@ -483,4 +489,27 @@ test('if a replica is named twice, the last directory wins, and topics without p
   ])
   await clock.settle()
   assert.deepEqual(places(client), [`t-0 in ${to}`])
+})
+
+test('a rate below the size of a chunk holds', async () => {
+  const { broker, client, clock } = await replicaSetting({
+    logDirs: ['/one', '/two'],
+    config: { moveBytesPerSecondMax: 100_000 },
+  })
+  broker.createTopic('t', 1)
+  for (let i = 0; i < 50; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
+  const partition = broker.replicas.partitionOf('t', 0)
+  const to = partition.directory.path === '/one' ? '/two' : '/one'
+  move(client, to, 't', [0])
+  await clock.advance(15_000)
+  assert.equal(partition.future?.log.logEndOffset, 20)
+  await clock.advance(40_000)
+  assert.equal(partition.directory.path, to)
+})
+
+test('a replica that arrives later is created in the directory that was named for it', async () => {
+  const { broker, client } = await replicaSetting({ logDirs: ['/one', '/two'] })
+  for (const [, error] of move(client, '/two', 't', [0, 1, 2])) assert.equal(error, 'UNKNOWN_TOPIC_OR_PARTITION')
+  broker.createTopic('t', 4)
+  assert.deepEqual(places(client), ['t-0 in /two', 't-1 in /two', 't-2 in /two', 't-3 in /one'])
 })
