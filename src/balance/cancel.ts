@@ -18,13 +18,13 @@ export interface Cancellation extends TopicPartition {
 
 const ENDED: readonly number[] = [ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
 
-/** Stops a running command, cancels all moves in progress, and removes the throttles that commands have set. */
+/** Stops a running command, and cancels all moves. Unless one continues, removes the throttles of commands. */
 export async function cancelAll(client: Client): Promise<Cancellation[]> {
   // A command that starts a move after this notices it, and cancels that move itself.
   await settleClaim(client, null).catch(unlessDenied)
   const { partitions } = await readLayout(client)
   const cancellations = await cancelMoves(client, partitions)
-  await removeThrottles(client).catch(unlessDenied)
+  if (cancellations.every(({ error }) => error === null)) await removeThrottles(client).catch(unlessDenied)
   return cancellations
 }
 

@@ -38,7 +38,9 @@ export async function sendToDirectories(client: Client, destinations: readonly D
       for (const { topicName: topic, partitions } of response?.results ?? []) {
         for (const result of partitions.filter(({ errorCode }) => !ACCEPTED.includes(errorCode))) {
           const name = nameOf({ topic, partition: result.partitionIndex })
-          refusals.set(name, refusal(result, `the directory of ${name} on node ${node}`))
+          const isCordoned = result.errorCode === ErrorCode.INVALID_REPLICA_ASSIGNMENT
+          const errorMessage = isCordoned ? 'It is cordoned; see `ottla cluster uncordon`' : null
+          refusals.set(name, refusal({ ...result, errorMessage }, `the directory of ${name} on node ${node}`))
         }
       }
     }),
