@@ -3,8 +3,8 @@ import { ascending, unique } from '../base/lists.js'
 import { Failure, Status } from '../kafka-client/failure.js'
 import type { Partition } from '../kafka-client/partitions.js'
 import type { Goal } from '../planner/goal.js'
-import { plan } from '../planner/plan.js'
-import type { CarryOptions, PlanOf } from './carry-out.js'
+import type { AnyPlanOf, CarryOptions } from './carry-out.js'
+import { planInSlices } from './sliced-planning.js'
 import { nodesText } from './texts.js'
 
 export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
@@ -13,14 +13,14 @@ export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
 }
 
 /** The arguments of `carryOut` that balance a cluster. */
-export function balancing({ topics, fullPercent, leaders }: BalanceGoal) {
+export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?: AbortSignal) {
   const goal: Goal = { topics, fullPercent, evens: leaders ? 'leaders' : 'all', relieves: !leaders }
-  const planOf: PlanOf = layout => {
+  const planOf: AnyPlanOf = layout => {
     const up = new Set(layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id))
     // A node that is down and empty, such as a drained one, does not matter.
     const holders = layout.partitions.flatMap(({ replicas }) => replicas.filter(id => !up.has(id)))
     const down = ascending(unique(holders))
-    if (down.length === 0) return plan(layout, goal)
+    if (down.length === 0) return planInSlices(layout, goal, signal)
     const [is, it] = down.length === 1 ? ['is', 'it'] : ['are', 'them']
     const remedy = `Start ${it}, or move the replicas away for good with \`ottla cluster drain ${down.join(' ')}\`.`
     const message = `${nodesText(down)} ${is} down, and the cluster would not stay balanced. ${remedy}`

@@ -29,6 +29,8 @@ import { type Hindrance, hindranceTexts, partitionsText } from './texts.js'
  * BROKER_NOT_AVAILABLE and work has begun, the node is waited for.
  */
 export type PlanOf = (layout: ClusterLayout) => Plan
+/** It may also plan in slices. */
+export type AnyPlanOf = (layout: ClusterLayout) => Plan | Promise<Plan>
 
 export interface CarryOptions {
   /** Bytes per second for each node; null for no limit. */
@@ -69,7 +71,7 @@ const PLANS_MAX = { optional: 3, required: 10 }
 /** All plans together may copy this much more than the user has agreed to. */
 const GROWTH = { factor: 1.25, bytes: 256 * 2 ** 20 }
 
-export async function carryOut(client: Client, planOf: PlanOf, options: CarryOptions = {}): Promise<Carried> {
+export async function carryOut(client: Client, planOf: AnyPlanOf, options: CarryOptions = {}): Promise<Carried> {
   const { throttle = DEFAULT_THROTTLE, parallel = DEFAULT_PARALLEL, signal, onProgress = () => {} } = options
   const { patienceMs = PATIENCE_MS, graceMs = GRACE_MS } = options
   const noted = new Map<string, Millis>()
@@ -79,7 +81,7 @@ export async function carryOut(client: Client, planOf: PlanOf, options: CarryOpt
     noted.set(sentence, now())
     options.onNote?.(sentence)
   }
-  const agreed = options.agreed ?? expectNoObstacles(planOf(await readLayout(client)))
+  const agreed = options.agreed ?? expectNoObstacles(await planOf(await readLayout(client)))
   const claim = new Claim(client, throttle, note)
   const mover = new Mover(client, claim, { parallel, patienceMs, graceMs, signal, onProgress, note })
   let carried: Carried
@@ -115,7 +117,7 @@ async function leave(client: Client, claim: Claim, mover: Mover, note: (sentence
 type Settled = CarryOptions & Required<{ [K in 'agreed' | 'patienceMs' | 'graceMs' | 'onNote']: CarryOptions[K] & {} }>
 
 /** Plans and moves until the plan is empty. Resolves with the number of moves that are left. */
-async function converge(client: Client, planOf: PlanOf, mover: Mover, options: Settled): Promise<number> {
+async function converge(client: Client, planOf: AnyPlanOf, mover: Mover, options: Settled): Promise<number> {
   const { signal, isOptional, onNote: note } = options
   let advancedAt = now()
   let budget: Budget | undefined
@@ -130,7 +132,7 @@ async function converge(client: Client, planOf: PlanOf, mover: Mover, options: S
       advancedAt = now()
       continue
     }
-    const plan = planOrAbsence(planOf, layout)
+    const plan = await planOrAbsence(planOf, layout)
     let reasons = plan instanceof Failure ? [plan.message] : []
     let patienceMs = options.patienceMs
     if (!(plan instanceof Failure)) {
@@ -158,13 +160,17 @@ async function converge(client: Client, planOf: PlanOf, mover: Mover, options: S
   }
 }
 
-function planOrAbsence(planOf: PlanOf, layout: ClusterLayout): Plan | Failure {
+async function planOrAbsence(planOf: AnyPlanOf, layout: ClusterLayout): Promise<Plan | Failure> {
   try {
-    return planOf(layout)
+    return await planOf(layout)
   } catch (error) {
     if (hasCode(error, ErrorCode.BROKER_NOT_AVAILABLE)) return error as Failure
     throw error
   }
+}
+
+function allowedBytes(agreedBytes: number): number {
+  return agreedBytes * GROWTH.factor + GROWTH.bytes
 }
 
 /** What the plans may copy. A partition of the agreed plan counts with its size of then, however it has grown. */
@@ -178,7 +184,7 @@ class Budget {
     const postponed = new Set(obstacles.map(nameOf))
     const open = layout.partitions.filter(one => one.isMoving || postponed.has(nameOf(one)))
     const bytes = sum(moves.map(copiedBytes)) + sum(open.map(one => one.bytes * one.replicas.length))
-    this.#bytes = bytes * GROWTH.factor + GROWTH.bytes
+    this.#bytes = allowedBytes(bytes)
   }
 
   allows(moves: readonly Move[]): boolean {

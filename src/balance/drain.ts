@@ -4,12 +4,20 @@ import { unique } from '../base/lists.js'
 import { poll } from '../base/retry.js'
 import type { Client } from '../kafka-client/client.js'
 import { Failure } from '../kafka-client/failure.js'
-import type { Place } from '../planner/goal.js'
+import type { Goal, Place } from '../planner/goal.js'
 import type { Layout } from '../planner/layout.js'
 import { plan } from '../planner/plan.js'
-import { type Carried, type CarryOptions, carryOut, expectNoObstacles, type PlanOf } from './carry-out.js'
+import {
+  type AnyPlanOf,
+  type Carried,
+  type CarryOptions,
+  carryOut,
+  expectNoObstacles,
+  type PlanOf,
+} from './carry-out.js'
 import { cordon, directoriesToChange, knownPlaces, placeText } from './cordon.js'
 import { type ClusterLayout, readLayout } from './read-layout.js'
+import { planInSlices } from './sliced-planning.js'
 import { partitionsText } from './texts.js'
 
 /** No topic has this name. A user who may describe all topics learns that, and any other is refused. */
@@ -17,7 +25,11 @@ const PROBE_TOPIC = '0-ottla-probe-of-permissions'
 const CHECKS_MAX = 5
 
 export function drainPlan(places: readonly Place[]): PlanOf {
-  return layout => plan(layout, { leaving: withFailedSiblings(layout, knownPlaces(layout, places)) })
+  return layout => plan(layout, drainGoal(layout, places))
+}
+
+function drainGoal(layout: Layout, places: readonly Place[]): Goal {
+  return { leaving: withFailedSiblings(layout, knownPlaces(layout, places)) }
 }
 
 /** The places that `drain` would cordon. */
@@ -29,9 +41,9 @@ export function placesToCordon(layout: Layout, places: readonly Place[]): Place[
 export async function drain(client: Client, given: readonly Place[], options: CarryOptions = {}): Promise<Carried> {
   const layout = await readLayout(client)
   const leaving = knownPlaces(layout, given)
-  const planOf = drainPlan(leaving)
+  const planOf: AnyPlanOf = current => planInSlices(current, drainGoal(current, leaving), options.signal)
   await expectAllVisible(client, layout, leaving)
-  const agreed = options.agreed ?? expectNoObstacles(planOf(layout))
+  const agreed = options.agreed ?? expectNoObstacles(await planOf(layout))
   for (const place of leaving) {
     const node = layout.nodes.find(({ id }) => id === place.node)
     if (node?.isUp && directoriesToChange(layout, place, true).length === 0) continue
@@ -77,14 +89,14 @@ export async function expectAllVisible(client: Client, layout: ClusterLayout, pl
 }
 
 /** Waits until the nodes have dropped their logs. Resolves with false if there is more to move. */
-async function isEmpty(client: Client, places: readonly Place[], planOf: PlanOf, signal: AbortSignal | undefined) {
+async function isEmpty(client: Client, places: readonly Place[], planOf: AnyPlanOf, signal: AbortSignal | undefined) {
   let left: ClusterLayout['strangers'] = []
   let hasWork = false
   await poll(client.timeoutMs, 200, async () => {
     signal?.throwIfAborted()
     const layout = await readLayout(client)
     await expectAllVisible(client, layout, places)
-    const { moves, obstacles } = planOf(layout)
+    const { moves, obstacles } = await planOf(layout)
     const isRemoving = layout.partitions.some(one => places.some(({ node }) => one.removing.includes(node)))
     hasWork = moves.length + obstacles.length > 0 || isRemoving
     const logs = layout.partitions.flatMap(({ topic, partition, stored }) =>

@@ -42,7 +42,7 @@ type Described = ClusterMetadata['topics'][number]
 
 const MIN_ISR = 'min.insync.replicas'
 /** Stands for a min.insync.replicas that the user may not read. No move may then lose a replica that is in sync. */
-const UNKNOWN_MIN_ISR = 32_767
+export const UNKNOWN_MIN_ISR = 32_767
 const NODE_WAIT_MS = 10_000
 
 /** Waits for a node that hangs only once, and not for the whole timeout. */

@@ -19,3 +19,9 @@ export class DocumentError extends Error {
     this.offset = offset
   }
 }
+
+/** 'file:line:column' for an offset in the text of a file. */
+export function positionIn(file: string, text: string, offset: number): string {
+  const lines = text.slice(0, offset).split('\n')
+  return `${file}:${lines.length}:${lines.at(-1)!.length + 1}`
+}

@@ -17,6 +17,7 @@ import { addExamples } from './examples.js'
 import * as features from './features.js'
 import { addFlagHints } from './flag-hints.js'
 import * as groups from './groups.js'
+import { addAlter, addAssigning } from './moves/assign-commands.js'
 import { addBalancing } from './moves/commands.js'
 import { addNodeCommands } from './nodes/commands.js'
 import * as profiles from './profiles.js'
@@ -137,8 +138,9 @@ function listing(command: Command, list: ReturnType<Run>): Command {
 }
 
 function addTopics(parent: Command, run: Run): void {
-  const changing = (syntax: string) =>
-    careful(parent.command(syntax)).option('--force', 'allow this for a topic _schemas that no registry uses any more')
+  const forceable = (command: Command) =>
+    command.option('--force', 'allow this for a topic _schemas that no registry uses any more')
+  const changing = (syntax: string) => forceable(careful(parent.command(syntax)))
   parent
     .command('list')
     .description('list topics with their health')
@@ -165,10 +167,7 @@ function addTopics(parent: Command, run: Run): void {
     )
     .option('--if-not-exists', 'leave existing topics as they are')
     .action(run(topics.create))
-  changing('alter <topic>')
-    .description('add partitions')
-    .requiredOption('-p, --partitions <count>', 'the new total', integer(1))
-    .action(run(topics.alter))
+  forceable(addAlter(parent.command('alter <topic>'), run))
   changing('truncate <topic>')
     .description('delete the oldest records')
     .requiredOption('--before <position>', POSITIONS, position)
@@ -330,5 +329,6 @@ function addCluster(add: (syntax: string) => Command, run: Run): void {
     .option('--wait', 'wait until all have moved')
     .action(run(brokers.reassignments))
   addBalancing(add, run)
+  addAssigning(add, run)
   addNodeCommands(add, run)
 }

@@ -63,6 +63,7 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
     '--create': 'use `ottla topics create TOPIC --partitions 3`',
     '--alter': 'use `ottla topics alter TOPIC --partitions 6`, or `ottla configs set --topic TOPIC NAME=VALUE`',
     '--delete': 'use `ottla topics delete TOPIC`',
+    '--replica-assignment': 'create the topic, and then use `ottla cluster reassign FILE`',
     '--topic -t': 'name the topic after the command, as in `ottla topics describe TOPIC`',
     '--exclude-internal': 'leave it out; only `ottla topics list --internal` shows internal topics',
     '--under-replicated-partitions --unavailable-partitions --under-min-isr-partitions':
@@ -118,6 +119,8 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
     ...ANYWHERE,
     '--generate --topics-to-move-json-file --broker-list':
       'use `ottla cluster balance TOPIC --dry-run` or `ottla cluster drain 4 --dry-run`',
+    '--reassignment-json-file --execute --additional': 'use `ottla cluster reassign FILE`, which asks before a change',
+    '--verify': 'run `ottla cluster reassign FILE` again; it waits for the moves, and removes its throttles',
     '--cancel --preserve-throttles': 'use `ottla cluster cancel`, which keeps the throttles that you have set',
     '--replica-alter-log-dirs-throttle': 'use `--throttle 50MiB`, which also limits moves between disks',
     '--controller-id -i': 'name the node after the command, as in `ottla cluster remove-voter 3`',

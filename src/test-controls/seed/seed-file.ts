@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { DocumentError, type ParsedDocument } from '../../base/document.js'
+import { DocumentError, type ParsedDocument, positionIn } from '../../base/document.js'
 import { parseJsonDocument } from '../../base/json-document.js'
 import { type Path, Place, shown } from '../../base/place.js'
 import { checkBrokerChange } from '../../config/broker-change.js'
@@ -31,10 +31,7 @@ export async function parseSeedFile(file: string, bytes: Uint8Array): Promise<Se
     throw refusal(file, 'save the file as UTF-8, or as UTF-16 with a byte-order mark')
   }
   const text = decodeText(bytes).replace(/\r\n?/g, '\n')
-  const positionOf = (offset: number): string => {
-    const lines = text.slice(0, offset).split('\n')
-    return `${file}:${lines.length}:${lines.at(-1)!.length + 1}`
-  }
+  const positionOf = (offset: number): string => positionIn(file, text, offset)
   try {
     const { value, offsetOf } = await parse(file, text)
     return await completed(seedOf(value, file, new Place([], path => positionOf(offsetOf(path)))))

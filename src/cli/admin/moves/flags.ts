@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { DEFAULT_PARALLEL, DEFAULT_THROTTLE, THROTTLE_MIN } from '../../../balance/settings.js'
 import { withoutUnit } from '../../../config/units.js'
-import { integer } from '../../../kafka-client/values.js'
+import { integer, nonEmpty, once } from '../../../kafka-client/values.js'
 import { PARALLEL_MAX } from '../../../planner/schedule.js'
 import { careful } from '../definition.js'
 import { sizeText } from '../table.js'
@@ -11,17 +11,19 @@ export interface MoveFlags {
   /** Bytes per second. */
   readonly throttle?: number | 'none'
   readonly parallel?: number
+  readonly savePlan?: string
   readonly dryRun?: boolean
   readonly yes?: boolean
 }
 
-/** Adds --dry-run, --yes, --throttle and --parallel to a command that calls `runPlan`. */
+/** Adds --dry-run, --yes, --throttle, --parallel and --save-plan to a command that calls `runPlan`. */
 export function moving(command: Command): Command {
   const rate = `bytes per second for each node, such as 200MiB, or none (default: ${sizeText(DEFAULT_THROTTLE)})`
   const count = `partitions that copy at the same time (default: ${DEFAULT_PARALLEL})`
   return careful(command)
     .option('--throttle <rate>', rate, throttle)
     .option('--parallel <count>', count, integer(1, PARALLEL_MAX))
+    .option('--save-plan <file>', "write the plan as Kafka's JSON for `cluster reassign`", once(nonEmpty))
 }
 
 function throttle(text: string): number | 'none' {

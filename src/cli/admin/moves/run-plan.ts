@@ -1,16 +1,20 @@
 /** What all commands that move replicas do: show the plan, ask, carry it out, and show the progress. */
+import { writeFile } from 'node:fs/promises'
+import { assignmentText } from '../../../balance/assignment-file.js'
 import {
+  type AnyPlanOf,
   type Carried,
   type CarryOptions,
   carryOut,
   expectNoObstacles,
-  type PlanOf,
 } from '../../../balance/carry-out.js'
 import { isClaimed } from '../../../balance/claim.js'
 import type { Progress } from '../../../balance/progress.js'
 import { type ClusterLayout, readLayout } from '../../../balance/read-layout.js'
 import { DEFAULT_THROTTLE } from '../../../balance/settings.js'
 import { summaryOf } from '../../../balance/summary.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import type { Plan } from '../../../planner/goal.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { interruptible, type Session } from '../session.js'
 import { counted, sizeText } from '../table.js'
@@ -23,9 +27,11 @@ export interface Job {
   readonly action: string
   /** The state when the work is done, such as "Node 3 is empty.". It is also said if there is nothing to do. */
   readonly done: string
-  readonly planOf: PlanOf
+  readonly planOf: AnyPlanOf
   /** Sentences for the changes besides the moves that are still to be made. It may refuse the job with a Failure. */
   readonly stepsOf?: (layout: ClusterLayout) => readonly string[] | Promise<readonly string[]>
+  /** Returns warnings about the first plan. It may refuse the job with a Failure. */
+  readonly review?: (layout: ClusterLayout, plan: Plan) => readonly string[]
   /** Replaces `carryOut(client, planOf, options)`. */
   readonly carry?: (options: CarryOptions) => Promise<Carried>
 }
@@ -39,17 +45,19 @@ export async function runPlan(session: Session, flags: MoveFlags, job: Job): Pro
   const throttle = flags.throttle === 'none' ? null : (flags.throttle ?? DEFAULT_THROTTLE)
   terminal.progress('Reading the cluster')
   const layout = await readLayout(client)
-  const agreed = job.planOf(layout)
+  const agreed = await job.planOf(layout)
   const steps = (await job.stepsOf?.(layout)) ?? []
-  const summary = { ...summaryOf(layout, agreed, throttle), steps }
+  const warnings = job.review?.(layout, agreed) ?? []
+  const summary = { ...summaryOf(layout, agreed, throttle), steps, warnings }
   if (flags.dryRun && agreed.obstacles.some(({ reason }) => reason !== 'moving')) await session.show(summary, [])
   expectNoObstacles(agreed)
+  if (flags.savePlan !== undefined) await savePlan(flags.savePlan, agreed)
   const isTaken = await isClaimed(client)
   const hasWork = agreed.moves.length + summary.inProgress + steps.length > 0
   if (!hasWork && flags.dryRun) return session.show(summary, [`${job.done} Nothing to do.`])
   if (hasWork) {
     const takeOver = isTaken ? ['Takes over from an earlier command, which stops if it still runs.'] : []
-    const lines = [...planLines(summary, throttle), ...steps, ...takeOver]
+    const lines = [...planLines(summary, throttle), ...steps, ...warnings, ...takeOver]
     if (!(await session.confirm(job.action, summary, lines))) return
     // With --yes, nothing was shown yet.
     if (flags.yes) for (const line of lines) terminal.note(line)
@@ -63,6 +71,12 @@ export async function runPlan(session: Session, flags: MoveFlags, job: Job): Pro
   })
   const cleaned = isTaken ? 'Removed the throttles of an earlier command.' : 'Nothing to do.'
   await session.show({ ...summary, result }, [hasWork ? resultText(result, job) : `${job.done} ${cleaned}`])
+}
+
+async function savePlan(path: string, { moves }: Plan): Promise<void> {
+  await writeFile(path, assignmentText(moves.map(move => ({ ...move, replicas: move.to })))).catch(error => {
+    throw new Failure(`nothing was changed: cannot write the plan: ${error.message}`)
+  })
 }
 
 function resultText({ moves, copiedBytes, elections, leftMoves }: Carried, { done }: Job): string {

@@ -35,7 +35,7 @@ test("the flags of Kafka's tools and of kcat get Ottla's form", () => {
   assert.match(output, /^ottla: unknown option '--topic'\n {2}--topic: .*`ottla consume TOPIC`\n {2}--from-beginning: /)
   assert.match(output, /^ {2}--max-messages: use `--count NUMBER`$/m)
   assert.match(parse('ottla topics --create --topic a').output, /--create: use `ottla topics create TOPIC/)
-  assert.match(parse('ottla topics alter --topic a').output, /required option.*\n {2}--topic: /)
+  assert.match(parse('ottla topics truncate --topic a').output, /required option.*\n {2}--topic: /)
   assert.match(parse('ottla configs --describe --entity-type topics').output, /--entity-type: use `--topic TOPIC`/)
   assert.match(parse('ottla groups reset-offsets a --to-earliest --execute').output, /`--to earliest`.*\n.*`--yes`/)
   assert.match(parse('ottla produce a -K: --broker-list b').output, /-K: use `--key-separator.*\n.*`--bootstrap-server/)

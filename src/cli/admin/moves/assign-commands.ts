@@ -1,0 +1,46 @@
+/** The definitions of `ottla cluster assignment`, `reassign` and `move`, and of `ottla topics alter`. */
+import { type Command, Option } from 'commander'
+import { integer, nonEmpty, once } from '../../../kafka-client/values.js'
+import { lazy, numbers, type Run } from '../definition.js'
+import * as topics from '../topics.js'
+import { moving } from './flags.js'
+
+const FACTOR_MAX = 32767
+
+const task = (name: keyof typeof import('./assign.js')) => lazy(async () => (await import('./assign.js'))[name])
+
+export function addAssigning(add: (syntax: string) => Command, run: Run): void {
+  add('assignment [topics...]')
+    .description("print where the replicas are, as Kafka's JSON for `cluster reassign`")
+    .action(run(task('assignment')))
+  moving(add('reassign <file>'))
+    .description("place replicas as a file with Kafka's JSON says; - is standard input")
+    .action(run(task('reassign')))
+  moving(
+    add('move <topics...>')
+      .description('move replicas between the disks of a node')
+      .addOption(new Option('--node <id>', 'the broker').argParser(once(integer(0))).makeOptionMandatory())
+      .requiredOption('--to-dir <path>', 'one of its log directories', once(nonEmpty))
+      .option('--from-dir <path>', 'only the replicas in this directory', once(nonEmpty))
+      .option('-p, --partition <numbers>', 'only these partitions', numbers),
+  ).action(run(task('move')))
+}
+
+/** One run makes one of the two changes, because each has its own question and its own result. */
+export function addAlter(command: Command, run: Run): Command {
+  const partitions = new Option('-p, --partitions <count>', 'the new total')
+    .argParser(integer(1))
+    .conflicts(['replicationFactor', 'throttle', 'parallel', 'savePlan'])
+  command
+    .description('add partitions, or change the replication factor')
+    .addOption(partitions)
+    .option('-r, --replication-factor <count>', 'copy or delete replicas to reach this', integer(1, FACTOR_MAX))
+  return moving(command).action(() => {
+    const given = command.opts()
+    if (given.partitions !== undefined) return run(topics.alter).call(command)
+    if (given.replicationFactor !== undefined) return run(task('changeFactor')).call(command)
+    return command.error(
+      "error: required option '--partitions <count>' or '--replication-factor <count>' not specified",
+    )
+  })
+}
