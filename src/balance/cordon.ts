@@ -65,10 +65,12 @@ export async function cordon(client: Client, node: NodeLayout, place: Place): Pr
 export async function uncordon(client: Client, node: NodeLayout, place: Place, isDryRun: boolean): Promise<boolean> {
   const before = await cordonsOf(client, node)
   if (before === null) return false
-  const { entries, all, entryOf } = before
+  const { entries, own, all, entryOf } = before
   const cordoned = entries.includes('*') ? all : entries
   const rest = place.directory === undefined ? [] : cordoned.filter(entry => entry !== entryOf(place.directory!))
-  if (rest.length === cordoned.length || isDryRun) return rest.length < cordoned.length
+  // A node ignores a value that names a directory which it no longer has.
+  const isCordoned = rest.length < cordoned.length || (place.directory === undefined && Boolean(own))
+  if (!isCordoned || isDryRun) return isCordoned
   await write(client, node, rest.length > 0 ? rest.join() : null)
   // Only an empty value overrides one in the node's file.
   if (rest.length === 0 && (await cordonsOf(client, node))!.entries.length > 0) await write(client, node, '')

@@ -110,7 +110,7 @@ export class Mover {
     throw new Failure('cancelled by `ottla cluster cancel`')
   }
 
-  /** Resolves with whether a move has started or ended. */
+  /** Resolves with whether a move has started, has ended or was put aside. */
   async #step(): Promise<boolean> {
     const { parallel, signal } = this.#options
     const running = () => [...this.#flights.values()].map(({ move }) => move)
@@ -139,7 +139,7 @@ export class Mover {
     this.#queue.settle(start, held)
     await this.#launch(start.map(move => this.#track(move, stateOf(move), 'unsure')))
     this.#report()
-    return hasEnded || start.length > 0
+    return hasEnded || start.length + held.size > 0
   }
 
   #track(move: Move, state: ClusterPartition, origin: Flight['origin']): Flight {

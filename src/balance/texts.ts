@@ -18,7 +18,7 @@ const REASONS: Readonly<Record<Hindrance['reason'], string>> = {
     '`ottla cluster elect-leaders --unclean`.',
   nodes:
     'too few nodes are up and not cordoned. Add, start or uncordon a node, or lower the replication factor with ' +
-    '`ottla topics alter TOPIC --replication-factor N`.',
+    '`ottla topics alter TOPIC --replication-factor N`. If a disk has failed, restart its node with a new one instead.',
   down: 'a node that the move needs is down. Start it.',
   closed: 'the target directory is cordoned, offline or unknown. See `ottla cluster log-dirs`.',
   space: 'no target has enough free space. Add a node or a disk, or shorten the retention.',

@@ -1,10 +1,11 @@
 import { ErrorCode } from '#protocol/errors.js'
-import type { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { groupBy, sortedBy, sum, unique } from '../base/lists.js'
 import { addressText } from './address-text.js'
 import type { ClusterMetadata } from './client.js'
 import type { Partition } from './partitions.js'
+import type { Survey } from './survey.js'
 
 /** The brokers that run, have one of the partitions, or are among `registered`. */
 export function brokersOf(
@@ -39,4 +40,11 @@ export function logDirOf({
   const state = errorCode === ErrorCode.NONE ? 'online' : 'offline'
   const freeBytes = usableBytes < 0 ? null : usableBytes
   return { state, replicas: sizes.length, bytes: sum(sizes), freeBytes, directory: logDir }
+}
+
+export async function logDirsOf(survey: Survey, broker: number, topics: DescribeLogDirsRequest['topics']) {
+  const response = await survey.ask(broker, DescribeLogDirs, { topics })
+  if (response?.errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return response?.results ?? null
+  survey.addGap('To see disks, you need the permission Describe on the cluster.')
+  return null
 }

@@ -64,7 +64,8 @@ export function claimChanges(cluster: ConfigMap, claim: string | null): ConfigOp
 
 /**
  * The changes of one node's dynamic options that limit it to `bytesPerSecond`. Null removes the owner's rates. A user's
- * rate for the node stays, and so does a lower one for the cluster. A command overrides automatic balancing.
+ * rate for the node stays, and so does a lower one for the cluster. A command overrides automatic balancing, which
+ * replaces only the rate of a command that has ended while the node was down.
  */
 export function rateChanges(
   owner: Owner,
@@ -74,10 +75,11 @@ export function rateChanges(
   return RATE_OPTIONS.flatMap(name => {
     const [own, shared] = [current.node.get(name), current.cluster.get(name)]
     const holder = ownerOfRate(own)
+    const isLeftOver = holder === 'command' && claimOf(current.cluster) === null
     if (bytesPerSecond === null || (isUsersRate(shared) && Number(shared) <= bytesPerSecond)) {
       return holder === owner ? [remove(name)] : []
     }
-    if (isUsersRate(own) || (holder === 'command' && owner === 'auto')) return []
+    if (isUsersRate(own) || (holder === 'command' && owner === 'auto' && !isLeftOver)) return []
     const value = String(Math.floor(Math.min(bytesPerSecond, UNLIMITED) / 1000) * 1000 + RATE_ENDINGS[owner])
     return own === value ? [] : [set(name, value)]
   })

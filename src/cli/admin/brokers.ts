@@ -1,16 +1,18 @@
 /** The subcommands of `ottla cluster`. */
 
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import { groupBy, sortedBy } from '../../base/lists.js'
+import { groupBy, sortedBy, sum } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import { brokersOf, logDirOf } from '../../kafka-client/brokers.js'
 import { topicConfigs } from '../../kafka-client/configs.js'
 import { endpointText } from '../../kafka-client/controllers.js'
+import { withCopiedBytes } from '../../kafka-client/copied-bytes.js'
 import { checked } from '../../kafka-client/failure.js'
 import { HEALTHS, healthOf, worstHealth } from '../../kafka-client/partition-health.js'
 import { findTopics, getTopics } from '../../kafka-client/partitions.js'
 import { describeQuorum } from '../../kafka-client/quorum.js'
 import { moving } from '../../kafka-client/reassignments.js'
+import { Survey } from '../../kafka-client/survey.js'
 import type { Session } from './session.js'
 import { type Columns, counted, sizeText, table } from './table.js'
 
@@ -84,11 +86,15 @@ export async function logDirs(session: Session, _options: unknown, names: readon
 }
 
 export async function reassignments(session: Session, options: { readonly wait?: boolean }): Promise<void> {
-  let rows: Awaited<ReturnType<typeof moving>> = []
+  const { client, terminal } = session
+  let rows: Awaited<ReturnType<typeof withCopiedBytes>> = []
   await poll(Infinity, POLL_MS, async () => {
-    rows = await moving(session.client)
-    if (!options.wait || rows.length === 0) return true
-    session.terminal.progress(`${counted(rows.length, 'partition')} left to move`)
+    const isShown = !options.wait || terminal.stdio.stderr.isTTY
+    const found = await moving(client)
+    rows = isShown ? await withCopiedBytes(new Survey(client), found) : []
+    if (!options.wait || found.length === 0) return true
+    const left = sum(rows.map(row => (row.totalBytes ?? 0) - (row.copiedBytes ?? 0)))
+    terminal.progress(`${counted(found.length, 'partition')} and ${sizeText(left)} left to move`)
     return false
   })
   const lines = table(rows, {
@@ -97,6 +103,7 @@ export async function reassignments(session: Session, options: { readonly wait?:
     REPLICAS: row => row.replicas,
     ADDING: row => row.adding,
     REMOVING: row => row.removing,
+    COPIED: row => (row.totalBytes === null ? null : `${sizeText(row.copiedBytes)} of ${sizeText(row.totalBytes)}`),
   })
   await session.show(rows, rows.length > 0 ? lines : ['No partition is moving.'])
 }

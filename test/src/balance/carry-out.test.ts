@@ -59,7 +59,7 @@ test('a run continues one that crashed after any change, and leaves only the thr
 })
 
 test('after an interruption the moves stay throttled, and the throttle of the next run applies', async context => {
-  const { client, create, fill, replicas, throttles } = await movingCluster(context)
+  const { client, create, fill, replicas, throttles, ok } = await movingCluster(context)
   await create('t', onNode1(3))
   await fill('t')
   const stop = new AbortController()
@@ -68,6 +68,7 @@ test('after an interruption the moves stay throttled, and the throttle of the ne
   assert.equal(await ended, 'interrupted')
   assert.match(notes.join(), /^2 moves continue in the cluster. Run this again/)
   assert.deepEqual(await replicas('t'), ['2 moving', '2 moving', '1'])
+  assert.match(await ok('cluster reassignments'), /t +0 +2,1 +2 +1 +[\d.]+ K?i?B of 19\d.\d KiB\n/)
   assert.ok((await throttles()).includes('2 follower.replication.throttled.rate=1773'))
   const carried = await carryOut(client, towards('t', [2]), { throttle: null })
   assert.deepEqual([carried.moves, await replicas('t')], [3, ['2', '2', '2']])

@@ -70,7 +70,9 @@ test('a rate tells its owner, and a command overrides automatic balancing', () =
   assert.deepEqual(limited('command', auto, null), auto)
   const command = limited('command', auto, 5_000_000)
   assert.equal(ownerOfRate(command.get(LEADER)), 'command')
-  assert.deepEqual(limited('auto', limited('auto', command, 1000), null), command)
+  const cluster = claimed(NONE, claimValue(1))
+  assert.deepEqual(limited('auto', limited('auto', command, 1000, cluster), null, cluster), command)
+  assert.deepEqual(limited('auto', command, 2 ** 20), auto)
   assert.deepEqual(limited('command', command, null), NONE)
 })
 

@@ -1,10 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
-import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
 import { allFinished } from '../../../base/concurrency.js'
 import { groupBy } from '../../../base/lists.js'
 import { addressText } from '../../../kafka-client/address-text.js'
-import { brokersOf, logDirOf } from '../../../kafka-client/brokers.js'
+import { brokersOf, logDirOf, logDirsOf } from '../../../kafka-client/brokers.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { lacksPreferredLeader } from '../../../kafka-client/elections.js'
 import { hasCode } from '../../../kafka-client/failure.js'
@@ -52,11 +51,4 @@ async function registeredBrokers(client: Client) {
     return null
   })
   return new Map(response?.brokers.map(broker => [broker.brokerId, broker]))
-}
-
-export async function logDirsOf(survey: Survey, broker: number, topics: DescribeLogDirsRequest['topics']) {
-  const response = await survey.ask(broker, DescribeLogDirs, { topics })
-  if (response?.errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return response?.results ?? null
-  survey.addGap('To see disks, you need the permission Describe on the cluster.')
-  return null
 }

@@ -1,19 +1,12 @@
-import { allFinished } from '../../../base/concurrency.js'
-import { groupBy, sum } from '../../../base/lists.js'
 import { HttpError } from '../../../http/route.js'
 import type { Client } from '../../../kafka-client/client.js'
-import {
-  byTopic,
-  getPartitions,
-  nameOf,
-  type Partition,
-  type TopicPartition,
-} from '../../../kafka-client/partitions.js'
+import { withCopiedBytes } from '../../../kafka-client/copied-bytes.js'
+import { getPartitions, nameOf, type Partition } from '../../../kafka-client/partitions.js'
 import { moving } from '../../../kafka-client/reassignments.js'
 import { spreadReplicas } from '../../../kafka-client/replica-plan.js'
 import { Survey } from '../../../kafka-client/survey.js'
 import { promptly } from '../waiting.js'
-import { logDirsOf, partitionsOf } from './brokers.js'
+import { partitionsOf } from './brokers.js'
 import type { MoveListing, MovePlan } from './types.js'
 
 /** The most partitions that a controller changes in one request. */
@@ -31,40 +24,7 @@ interface MoveQuestion {
 export async function moveListing(client: Client): Promise<MoveListing> {
   const survey = new Survey(client)
   const rows = await promptly(client, moving(client), NO_CONTROLLER)
-  // The list also has topics that the user may not describe. Asking for them by name would fail.
-  const partitions = byName(rows.length === 0 ? [] : await partitionsOf(client, null))
-  const holders = rows.flatMap(row =>
-    [partitions.get(nameOf(row))?.leader ?? [], row.adding].flat().map(broker => ({ ...row, broker })),
-  )
-  const sizes = await replicaSizes(survey, holders)
-  const moves = rows.map(row => {
-    const { leader = null, isr = row.replicas.filter(id => !row.adding.includes(id)) } =
-      partitions.get(nameOf(row)) ?? {}
-    const sizeAt = (broker: number | null) => sizes.get(`${broker} ${nameOf(row)}`)
-    const waitingFor = row.replicas.filter(id => !isr.includes(id) && !row.removing.includes(id))
-    const size = sizeAt(leader)
-    if (size === undefined) return { ...row, waitingFor, copiedBytes: null, totalBytes: null }
-    const copied = row.adding.map(id => (isr.includes(id) ? size : Math.min(sizeAt(id) ?? 0, size)))
-    return { ...row, waitingFor, copiedBytes: sum(copied), totalBytes: size * row.adding.length }
-  })
-  return { moves, gaps: survey.gaps }
-}
-
-/** By broker and partition: '1 orders-0'. */
-async function replicaSizes(survey: Survey, replicas: readonly (TopicPartition & { readonly broker: number })[]) {
-  const sizes = new Map<string, number>()
-  await allFinished(
-    [...groupBy(replicas, ({ broker }) => broker)].map(async ([broker, held]) => {
-      const topics = byTopic(held, ({ partition }) => partition).map(one => ({ ...one, topic: one.name }))
-      const logDirs = (await logDirsOf(survey, broker, topics)) ?? []
-      for (const { name: topic, partitions } of logDirs.flatMap(logDir => logDir.topics)) {
-        for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions) {
-          if (!isFutureKey) sizes.set(`${broker} ${nameOf({ topic, partition })}`, partitionSize)
-        }
-      }
-    }),
-  )
-  return sizes
+  return { moves: await withCopiedBytes(survey, rows), gaps: survey.gaps }
 }
 
 export async function previewMoves(client: Client, question: MoveQuestion): Promise<MovePlan> {

@@ -34,7 +34,10 @@ test('the commands show how a cluster loses a node and recovers', async context 
   )
   const topics = [{ name: 'single', partitions: [{ partitionIndex: partition, replicas: [node.nodeId] }] }]
   await askAddress(kafka.nodes[leader - 1]!.bootstrapServers, AlterPartitionReassignments, { topics })
-  await shows('cluster reassignments', new RegExp(`single +${partition} +\\d,\\d +${node.nodeId} +${leader}\n`))
+  await shows(
+    'cluster reassignments',
+    new RegExp(`single +${partition} +\\d,\\d +${node.nodeId} +${leader} +0 B of 0 B\n`),
+  )
   const [waited] = await Promise.all([ok('cluster reassignments --wait'), node.start()])
   assert.equal(waited, 'No partition is moving.\n')
   await shows('cluster describe', /all healthy/)
