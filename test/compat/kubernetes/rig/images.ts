@@ -5,12 +5,13 @@ import { projectDirectory } from '../../broker.js'
 import { newNode } from '../../cache.js'
 import { runOrThrow } from '../../process.js'
 import { filesOf, workers } from './layout.js'
-import { INIT } from './programs.js'
+import { CURL, INIT, KCAT } from './programs.js'
 
 /** Two tags of the same image, so that an upgrade can change the tag. */
 export const OTTLA_IMAGE = { repository: 'localhost/ottla', tag: 'first', nextTag: 'second' } as const
 export const PAUSE_IMAGE = 'localhost/pause:rig'
 export const DNS_IMAGE = 'localhost/coredns:rig'
+export const CLIENT_IMAGE = 'localhost/client:rig'
 
 /** The settings of an image, with the names of the OCI image specification. */
 type ImageConfig = Record<string, unknown>
@@ -22,13 +23,14 @@ export async function buildImages(folder: string, programs: string): Promise<voi
   await buildImage(join(images, 'ottla'), [`${repository}:${tag}`, `${repository}:${nextTag}`], fillOttla)
   await buildImage(join(images, 'pause'), [PAUSE_IMAGE], onlyProgram(INIT, '-P'))
   await buildImage(join(images, 'dns'), [DNS_IMAGE], onlyProgram(join(programs, 'coredns')))
+  await buildImage(join(images, 'client'), [CLIENT_IMAGE], fillClient)
 }
 
 /** Imports the archives into the container runtime of each worker. */
 export async function importImages(folder: string): Promise<void> {
   const { images, socket } = filesOf(folder)
   const importAll = async (address: string) => {
-    for (const name of ['pause', 'dns', 'ottla']) {
+    for (const name of ['pause', 'dns', 'client', 'ottla']) {
       const archive = join(images, `${name}.tar`)
       await runOrThrow('ctr', ['--address', address, '--namespace', 'k8s.io', 'images', 'import', archive])
     }
@@ -58,6 +60,11 @@ function onlyProgram(program: string, ...args: string[]): (root: string) => Prom
     copyFileSync(program, join(root, 'program'))
     return { Entrypoint: ['/program', ...args] }
   }
+}
+
+async function fillClient(root: string): Promise<ImageConfig> {
+  await runOrThrow('bash', [join(projectDirectory, 'docker', 'add-programs'), root, KCAT, CURL])
+  return { Entrypoint: ['sleep', 'infinity'], Env: ['PATH=/usr/bin'] }
 }
 
 /**

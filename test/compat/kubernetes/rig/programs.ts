@@ -7,6 +7,8 @@ import { versions } from '../../versions.js'
 export const CNI_PLUGINS = '/usr/lib/cni'
 /** A static program that waits and reaps orphans: process 1 of the rig, and the pause container of each pod. */
 export const INIT = '/usr/bin/catatonit'
+export const KCAT = '/usr/bin/kcat'
+export const CURL = '/usr/bin/curl'
 
 /** Installs Kubernetes, Helm and a container runtime. Returns the folder of the programs that are not in the PATH. */
 export async function installPrograms(): Promise<string> {
@@ -17,6 +19,8 @@ export async function installPrograms(): Promise<string> {
     { packages: ['iptables'], present: () => succeeds('iptables', ['--version']) },
     { packages: ['iproute2'], present: () => succeeds('ip', ['-V']) },
     { packages: ['catatonit'], present: async () => existsSync(INIT) },
+    { packages: ['kcat'], present: async () => existsSync(KCAT) },
+    { packages: ['curl'], present: async () => existsSync(CURL) },
   ])
   return condaPackages('kubernetes', {
     'kubernetes-server': versions.kubernetes,
