@@ -2,7 +2,7 @@
 import type { ConfigMap } from '../config/layers.js'
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
 import { counted } from '../runtime/counted.js'
-import { type Finding, listed } from './finding.js'
+import { type Finding, firstFew, listed } from './finding.js'
 import type { Placement } from './partitions.js'
 
 /** The replication factor of an internal topic matters only until the topic exists. */
@@ -83,13 +83,17 @@ function* factorFindings(all: readonly ConfigMap[], { brokers, down, partitions 
 function* minIsrFindings({ partitions }: Placement): Generator<Finding> {
   const tight = partitions.filter(({ minIsr, replicas }) => minIsr > 1 && minIsr >= replicas.length)
   if (tight.length === 0) return
-  const topics = listed([...new Set(tight.map(({ topic }) => topic))])
+  const factors = new Map(tight.map(({ topic, minIsr }) => [topic, minIsr + 1]))
+  const topics = listed([...factors.keys()])
   const fewest = tight.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity)
   yield {
     id: 'min-isr',
     severity: 'warning',
     problem: `min.insync.replicas is not below the replication factor of ${topics}. One stopped broker blocks writes with acks=all.`,
-    fix: 'Add replicas, or set on these topics:',
+    fix: 'Add replicas with the commands below, or set on these topics:',
+    commands: firstFew([...factors]).map(
+      ([topic, factor]) => `ottla topics alter ${topic} --replication-factor ${factor}`,
+    ),
     settings: { 'min.insync.replicas': String(Math.max(1, fewest - 1)) },
   }
 }

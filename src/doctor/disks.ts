@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
+import { shellWord } from '../kafka-client/shell-word.js'
 import { healthOf, type ToldHealth } from '../replication/health/health-tag.js'
 import { counted } from '../runtime/counted.js'
 import { type Finding, Skipped } from './finding.js'
@@ -14,28 +15,35 @@ export function* diskFindings(nodeId: number, { results }: DescribeLogDirsRespon
   for (const result of results) {
     const { errorCode, logDir, totalBytes = -1, usableBytes = -1 } = result
     const subject = `The log directory ${logDir} of broker ${nodeId}`
+    const drain = `ottla cluster drain ${nodeId} --dir ${shellWord(logDir)}`
     if (errorCode !== ErrorCode.NONE) {
       yield {
         id: 'disk-offline',
         severity: 'error',
         problem: `${subject} is offline.`,
-        fix: "The broker's log has the cause. Free, repair or replace that disk of log.dirs, and restart the broker.",
+        fix:
+          "The broker's log has the cause. Free, repair or replace that disk of log.dirs, and restart the broker. If " +
+          'that takes long, re-create its replicas elsewhere:',
+        commands: [drain],
       }
     } else if (usableBytes >= 0 && usableBytes < Math.min(FREE_BYTES_MIN, totalBytes * FREE_SHARE_MIN)) {
       yield {
         id: 'disk-full',
         severity: 'warning',
         problem: `${subject} has ${Math.floor(usableBytes / MIB)} MiB left. It goes offline when it is full.`,
-        fix: 'Enlarge the disk. To delete old records instead, set on the largest topics:',
+        fix:
+          'Enlarge the disk, or move replicas to disks with room by the command below. To delete old records instead, ' +
+          'set on the largest topics:',
+        commands: ['ottla cluster balance'],
         settings: { 'retention.bytes': '<bytes to keep in each partition>' },
       }
     }
     const health = healthOf(result)
-    if (health !== null) yield* healthFindings(subject, health)
+    if (health !== null) yield* healthFindings(subject, health, drain)
   }
 }
 
-function* healthFindings(subject: string, { state, handedOver }: ToldHealth): Generator<Finding> {
+function* healthFindings(subject: string, { state, handedOver }: ToldHealth, drain: string): Generator<Finding> {
   const away = handedOver === 0 ? '' : ` It has handed over ${counted(handedOver, 'replica')}.`
   if (state === 'stalled') {
     yield {
@@ -49,7 +57,8 @@ function* healthFindings(subject: string, { state, handedOver }: ToldHealth): Ge
       id: 'disk-slow',
       severity: 'warning',
       problem: `${subject} ${state === 'slow' ? 'is slow' : 'has recovered from a stall'}.${away}`,
-      fix: 'If this lasts, give the volume more throughput and IOPS, or move partitions to other disks.',
+      fix: 'If this lasts, give the volume more throughput and IOPS, or move its replicas to other disks:',
+      commands: [drain],
     }
   }
 }

@@ -3,15 +3,19 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { ConfigMap } from '../config/layers.js'
 import { addressText } from '../kafka-client/address-text.js'
+import { Client as KafkaClient } from '../kafka-client/client.js'
+import { Failure } from '../kafka-client/failure.js'
 import { UnsupportedVersionError } from '../peers/versioned-peer.js'
 import { ASK_FOR_HEALTH } from '../replication/health/health-tag.js'
 import { counted } from '../runtime/counted.js'
+import { createNodeNetwork } from '../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../runtime/node/real-time.js'
-import type { Millis } from '../runtime/ports.js'
+import type { Millis, Network } from '../runtime/ports.js'
 import type { Address } from './address.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
+import { balanceFindings } from './balance.js'
 import { brokerOptionFindings } from './broker-options.js'
-import type { Client, Visit } from './client.js'
+import { CLIENT_ID, type Client, type Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
 import { connect, type Link } from './connect.js'
 import { diskFindings } from './disks.js'
@@ -19,10 +23,13 @@ import { type Check, type Finding, listed, type Report, Skipped } from './findin
 import { protocolOf } from './handshake.js'
 import { type Placement, partitionFindings, readPlacement } from './partitions.js'
 import { clockFindings, type Quorum, readQuorum, voterFindings } from './quorum.js'
+import { transactionFindings } from './transactions.js'
 
 /** One step may take this share of the time, so that time remains to find out why it failed. */
 const STEP_SHARE = 1 / 6
 const BROKERS_AT_ONCE = 64
+/** The checks that ask about each partition are left to their own commands in a larger cluster. */
+const PARTITIONS_MAX = 10_000
 
 /** Examines a cluster with requests that only read. Resolves within the timeout, and closes its connections. */
 export async function examine(addresses: readonly Address[], client: Client, timeoutMs: Millis): Promise<Report> {
@@ -46,6 +53,8 @@ export async function examine(addresses: readonly Address[], client: Client, tim
     options: () => examination.options(),
     quorum: () => examination.quorum(),
     clock: async () => examination.clock(),
+    balance: () => examination.balance(),
+    transactions: () => examination.transactions(),
   }
   const checks: Check[] = []
   const findings: Finding[] = []
@@ -95,6 +104,7 @@ class Examination {
   #bootstrap: Link | null = null
   #placement: Placement | null = null
   #quorum: Quorum | null = null
+  #hasDisks = false
 
   constructor(visit: Visit) {
     this.#visit = visit
@@ -164,6 +174,7 @@ class Examination {
     const request = { topics: [], ...ASK_FOR_HEALTH }
     const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, request)))
     for (const [index, { nodeId }] of reached.entries()) this.findings.push(...diskFindings(nodeId, responses[index]!))
+    this.#hasDisks = true
     return `log directories of ${counted(reached.length, 'broker')}`
   }
 
@@ -205,6 +216,49 @@ class Examination {
     if (this.#quorum === null) throw new Skipped('needs the check of the quorum')
     this.findings.push(...clockFindings(this.#quorum, this.#anyOptions()))
     return `${Math.round(Math.abs(this.#quorum.aheadMs) / 1000)} s from that of node ${this.#quorum.leaderId}`
+  }
+
+  async balance(): Promise<string> {
+    if (!this.#hasDisks || this.#quorum === null) throw new Skipped('needs the checks of the disks and the quorum')
+    const { down, partitions } = this.#placementFor('ottla cluster balance --dry-run')
+    if (partitions.some(({ replicas }) => replicas.some(id => down.includes(id)))) throw new Skipped('a broker is down')
+    await this.#withClient(client => balanceFindings(client, this.#visit.signal))
+    return `load and throttles of ${counted(this.#brokers.length, 'broker')}`
+  }
+
+  async transactions(): Promise<string> {
+    const { partitions } = this.#placementFor('ottla transactions hanging')
+    if (partitions.length > 0) await this.#withClient(transactionFindings)
+    return `open ones in ${counted(partitions.filter(({ hasLeader }) => hasLeader).length, 'partition')}`
+  }
+
+  #placementFor(command: string): Placement {
+    if (this.#placement === null) throw new Skipped('needs the check of the partitions')
+    const isUnreachable = ({ link, findings }: VisitedBroker) => link === null || findings.some(isError)
+    if (this.#brokers.some(isUnreachable)) throw new Skipped('needs all brokers')
+    if (this.#placement.partitions.length <= PARTITIONS_MAX) return this.#placement
+    throw new Skipped(`more than ${PARTITIONS_MAX} partitions; run ${command}`)
+  }
+
+  /** Runs a check with the client of the commands. It connects to the IP addresses that have worked so far. */
+  async #withClient(check: (client: KafkaClient) => Promise<readonly Finding[]>): Promise<void> {
+    const { security, clientId = CLIENT_ID, network = createNodeNetwork(), stepMs, signal } = this.#visit
+    const links = [this.#bootstrap!, ...this.#brokers.flatMap(({ link }) => link ?? [])]
+    const ips = new Map(links.map(link => [addressText(link), link.ip]))
+    const connect: Network['connect'] = to => network.connect({ ...to, host: ips.get(addressText(to)) ?? to.host })
+    const settings = { bootstrap: [this.#bootstrap!], security, clientId, timeoutMs: stepMs }
+    const client = new KafkaClient({ ...settings, network: { ...network, connect } }, () => {})
+    const close = () => client.close()
+    signal.addEventListener('abort', close)
+    try {
+      this.findings.push(...(await check(client)))
+    } catch (error) {
+      // A missing permission or API is no fault, and the other checks report brokers that fail.
+      throw error instanceof Failure ? new Skipped(error.message) : error
+    } finally {
+      signal.removeEventListener('abort', close)
+      close()
+    }
   }
 
   #anyOptions(): ConfigMap {

@@ -24,6 +24,9 @@ export const FINDING_IDS = [
   'under-min-isr',
   'under-replicated',
   'single-rack',
+  'unbalanced',
+  'leftover-throttle',
+  'hanging-transaction',
   'replication-factor',
   'min-isr',
   'broker-options',
@@ -34,6 +37,7 @@ export const FINDING_IDS = [
   'disk-slow',
   'no-controller',
   'voter-behind',
+  'voter-replaced',
   'clock',
   'incomplete',
 ] as const
@@ -47,6 +51,8 @@ export interface Finding {
   readonly fix: string
   /** Missing if no option helps, as for a stopped broker. Words in <angle brackets> are for the user to fill in. */
   readonly settings?: Readonly<Record<string, string>>
+  /** Commands that repair the problem, without the options that name the cluster. */
+  readonly commands?: readonly string[]
 }
 
 export interface Check {
@@ -71,8 +77,13 @@ export class Skipped extends Error {
 
 const NAMES_SHOWN_MAX = 5
 
+/** Those of the items that `listed` names. */
+export function firstFew<T>(items: readonly T[]): T[] {
+  return items.slice(0, NAMES_SHOWN_MAX)
+}
+
 /** 'a, b, c, d, e and 7 more' */
 export function listed(names: readonly (string | number)[]): string {
   const more = names.length - NAMES_SHOWN_MAX
-  return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+  return `${firstFew(names).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
 }

@@ -5,7 +5,7 @@ import { UnsupportedVersionError } from '../peers/versioned-peer.js'
 import { counted } from '../runtime/counted.js'
 import { minIsrOfTopics } from './configs.js'
 import { type Link, METADATA_VERSION_MIN } from './connect.js'
-import { type Finding, listed } from './finding.js'
+import { type Finding, firstFew, listed } from './finding.js'
 
 export interface PartitionState {
   readonly topic: string
@@ -82,7 +82,8 @@ export function* partitionFindings(placement: Placement): Generator<Finding> {
       problem: `Stopped, fenced, or without this listener: ${brokersText(down)}.`,
       fix:
         'Start each one. If it runs, check its log, controller.quorum.voters and listeners. If it is gone for good, ' +
-        'reassign its partitions and run kafka-cluster.sh unregister.',
+        're-create its replicas on the other brokers and remove it:',
+      commands: firstFew(down).map(id => `ottla cluster remove ${id}`),
     }
   }
   const offline = partitions.filter(({ hasLeader }) => !hasLeader)
@@ -91,10 +92,10 @@ export function* partitionFindings(placement: Placement): Generator<Finding> {
       id: 'partitions-offline',
       severity: 'error',
       problem: `Reads and writes fail in ${partitionsText(offline, 'without a leader')}.`,
-      // The option is not in `settings`, because nobody should apply it without reading this warning.
       fix:
-        `Bring back ${brokersText(offline.flatMap(({ replicas }) => replicas))}. As a last resort, the topic option ` +
-        'unclean.leader.election.enable=true elects a replica that is out of sync, which loses records.',
+        `Bring back ${brokersText(offline.flatMap(({ replicas }) => replicas))}. As a last resort, elect replicas ` +
+        'that are out of sync, which loses records. To see what would be lost:',
+      commands: ['ottla cluster elect-leaders --unclean --dry-run'],
     }
   }
   const behind = partitions.filter(one => one.hasLeader && missingOf(one).length > 0)
@@ -141,7 +142,8 @@ function* rackFindings({ brokers, partitions }: Placement): Generator<Finding> {
     id: 'single-rack',
     severity: 'warning',
     problem: `The failure of one rack stops ${partitionsText(together, 'with all replicas in it')}.`,
-    fix: 'Move replicas to brokers with another broker.rack, with kafka-reassign-partitions.sh.',
+    fix: 'Move replicas to brokers with another broker.rack:',
+    commands: ['ottla cluster balance'],
   }
 }
 

@@ -4,8 +4,10 @@ import { decodeText } from '../../config/text-file.js'
 import { type Address, parseAddress } from '../../doctor/address.js'
 import type { Client } from '../../doctor/client.js'
 import { examine } from '../../doctor/examine.js'
+import type { Report } from '../../doctor/finding.js'
 import { addressText } from '../../kafka-client/address-text.js'
 import { accessOfFile } from '../../kafka-client/dial-security.js'
+import { shellWord } from '../../kafka-client/shell-word.js'
 import { parseDuration } from '../../runtime/duration.js'
 import { allAddressesOf } from '../../runtime/node/name-lookups.js'
 import { printable } from '../../runtime/printable.js'
@@ -35,9 +37,20 @@ export async function doctor(address: string | undefined, options: DoctorOptions
     process.stderr.write(`ottla: ${printable((error as Error).message)}\n`)
     return 2
   }
-  const report = await examine(...given)
+  const report = withCluster(await examine(...given), address, options)
   say(options.json ? reportJson(report) : reportText(report))
   return report.ok ? 0 : 1
+}
+
+/** Names the examined cluster in each command, so that a pasted one cannot change another cluster. */
+function withCluster(report: Report, address: string | undefined, { commandConfig, profile }: DoctorOptions): Report {
+  const flags = Object.entries({ '-b': address, '--command-config': commandConfig, '--profile': profile })
+  const words = flags.flatMap(([flag, value]) => (value === undefined ? [] : [flag, shellWord(value)]))
+  const findings = report.findings.map(finding => ({
+    ...finding,
+    commands: (finding.commands ?? []).map(command => [command, ...words].join(' ')),
+  }))
+  return { ...report, findings }
 }
 
 /** An address on the command line is examined as it is, without the variables and the profile in use. */

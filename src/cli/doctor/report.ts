@@ -6,10 +6,11 @@ import { printable } from '../../runtime/printable.js'
 const LINE = /\S.{0,99}(?= |$)|\S+/g
 
 export function reportText({ checks, findings }: Report): string {
-  const lines = checks.map(({ name, status, detail }) => `${status.padEnd(9)}${name.padEnd(12)}${detail}`)
-  for (const { id, severity, problem, fix, settings = {} } of findings) {
+  const lines = checks.map(({ name, status, detail }) => `${status.padEnd(9)}${name.padEnd(14)}${detail}`)
+  for (const { id, severity, problem, fix, settings = {}, commands = [] } of findings) {
     lines.push('', `${severity}: ${id}`, ...paragraph(problem), ...paragraph(`Fix: ${fix}`))
     for (const [name, value] of Object.entries(settings)) lines.push(`    ${name}=${value}`)
+    for (const command of commands) lines.push(`    ${command}`)
   }
   const errors = findings.filter(({ severity }) => severity === 'error').length
   const skipped = checks.filter(({ status }) => status === 'skipped').length
@@ -24,7 +25,11 @@ function paragraph(text: string): string[] {
 }
 
 export function reportJson(report: Report): string {
-  const findings = report.findings.map(finding => ({ ...finding, settings: finding.settings ?? {} }))
+  const findings = report.findings.map(finding => ({
+    ...finding,
+    settings: finding.settings ?? {},
+    commands: finding.commands ?? [],
+  }))
   // JSON.stringify keeps some characters that terminals interpret.
   return JSON.stringify({ ...report, findings }, null, 2)
     .split('\n')

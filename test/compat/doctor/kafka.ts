@@ -74,7 +74,7 @@ async function checkListeners(context: SuiteContext, at: Listeners, tls: Propert
       expectFindings(report)
       assert.deepEqual(
         report.checks.map(({ status }) => status),
-        Array(7).fill('ok'),
+        Array(9).fill('ok'),
       )
     }, 60_000),
   )

@@ -5,6 +5,7 @@ import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { diskFindings } from '#src/doctor/disks.js'
 import { voterFindings } from '#src/doctor/quorum.js'
 import { askAddress, until } from '../../support/cluster-client.js'
+import { expectParses } from '../cli/admin/dry-program.js'
 import { commandsFor } from '../cli/admin/run.js'
 import {
   broker,
@@ -26,7 +27,7 @@ test('a healthy cluster passes every check', async context => {
   expectFindings(report)
   assert.deepEqual(
     report.checks.map(({ status }) => status),
-    Array(7).fill('ok'),
+    Array(9).fill('ok'),
   )
 })
 
@@ -40,8 +41,8 @@ test('the doctor sends only requests that read', async context => {
   const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
   const direct = `127.0.0.1:${port}`
   expectFindings(await diagnose(address))
-  // Metadata, ApiVersions, DescribeConfigs, DescribeLogDirs, DescribeQuorum and DescribeCluster
-  assert.deepEqual(keys, new Set([3, 18, 32, 35, 55, 60]))
+  // Metadata, ApiVersions, DescribeConfigs, DescribeLogDirs, ListPartitionReassignments, DescribeQuorum and DescribeCluster
+  assert.deepEqual(keys, new Set([3, 18, 32, 35, 46, 55, 60]))
   assert.equal((await diagnose(address)).checks[3]!.detail, '0 partitions in 0 topics')
 })
 
@@ -50,7 +51,7 @@ test('a user without permissions gets skipped checks, and no findings', async co
   const report = await diagnose(bootstrapServers, login('one'))
   expectFindings(report)
   const skipped = report.checks.filter(({ status }) => status === 'skipped').map(({ name }) => name)
-  assert.deepEqual(skipped, ['disks', 'options', 'quorum', 'clock'])
+  assert.deepEqual(skipped, ['disks', 'options', 'quorum', 'clock', 'balance'])
 })
 
 test('a request without a response fails only its own check', async context => {
@@ -59,7 +60,7 @@ test('a request without a response fails only its own check', async context => {
   const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
   const report = await diagnose(address, {}, { timeoutMs: 12_000 })
   assert.match(expectFindings(report, 'error incomplete').problem, /disks .* DescribeLogDirs/)
-  assert.equal(report.checks.filter(({ status }) => status === 'ok').length, 6)
+  assert.equal(report.checks.filter(({ status }) => status === 'ok').length, 7)
 })
 
 test('a stopped broker leaves partitions offline, blocked and under-replicated until it is back', async context => {
@@ -163,14 +164,17 @@ test('a voter is behind if it has not caught up for ten seconds', () => {
   const voters = times.map(([lastFetchTimestamp, lastCaughtUpTimestamp], replicaId) => {
     return { replicaId, logEndOffset: 0, lastFetchTimestamp, lastCaughtUpTimestamp }
   })
-  const [finding] = voterFindings({ leaderId: 0, leaderTime: now, aheadMs: 0, voters })
+  const [finding] = voterFindings({ leaderId: 0, leaderTime: now, aheadMs: 0, voters, observers: [] })
   assert.match(finding!.problem, /: 2, 3\.$/)
+  finding!.commands!.forEach(expectParses)
 })
 
 test('a disk is reported if it is offline, or if little of it is free in bytes and as a share', () => {
   const idsOf = (errorCode: number, totalBytes: number, usableBytes: number) => {
-    const results = [{ errorCode, logDir: '/data', topics: [], totalBytes, usableBytes }]
-    return [...diskFindings(1, { results })].map(({ id }) => id)
+    const results = [{ errorCode, logDir: '/my data', topics: [], totalBytes, usableBytes }]
+    const findings = [...diskFindings(1, { results })]
+    for (const { commands } of findings) commands!.forEach(expectParses)
+    return findings.map(({ id }) => id)
   }
   assert.deepEqual(idsOf(56, -1, -1), ['disk-offline'])
   assert.deepEqual(idsOf(0, 1e11, 1e9), ['disk-full'])

@@ -21,7 +21,16 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
   {
     label: 'Show nodes',
     href: '/nodes',
-    ids: ['broker-down', 'advertised-unreachable', 'single-rack', 'disk-offline', 'no-controller', 'voter-behind'],
+    ids: [
+      'broker-down',
+      'advertised-unreachable',
+      'single-rack',
+      'disk-offline',
+      'no-controller',
+      'voter-behind',
+      'voter-replaced',
+      'unbalanced',
+    ],
   },
 ]
 
@@ -64,9 +73,9 @@ export function Findings({ ok, checks, findings }: Report) {
   )
 }
 
-function Action({ id, severity, problem, fix, settings }: Finding) {
+function Action({ id, severity, problem, fix, settings, commands = [] }: Finding) {
   const next = NEXT_PAGES.find(({ ids }) => ids.includes(id))
-  const lines = Object.entries(settings ?? {}).map(([name, value]) => `${name}=${value}`)
+  const lines = [...Object.entries(settings ?? {}).map(([name, value]) => `${name}=${value}`), ...commands]
   return (
     <li>
       <Status status={severity} />

@@ -40,5 +40,5 @@ export function parse(line: string) {
 /** Asserts that a line is a whole command, with known flags. */
 export function expectParses(line: string): void {
   const { output, reached } = parse(line)
-  assert.deepEqual([line.split(' ')[0], output, reached?.commands], ['ottla', '', []], line)
+  assert.deepEqual([line.split(' ')[0], output, reached?.commands.length], ['ottla', '', 0], line)
 }

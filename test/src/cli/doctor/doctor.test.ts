@@ -78,7 +78,9 @@ test('text from a server cannot control the terminal', () => {
   const report: Report = {
     ok: false,
     checks: [{ name: 'brokers', status: 'error', detail: text }],
-    findings: [{ id: 'clock', severity: 'error', problem: text, fix: text, settings: { name: text } }],
+    findings: [
+      { id: 'clock', severity: 'error', problem: text, fix: text, settings: { name: text }, commands: [text] },
+    ],
   }
   for (const output of [reportText(report), reportJson(report)]) assert.doesNotMatch(output, /[^ -~\n]|^\s*ok/m)
   assert.deepEqual(JSON.parse(reportJson(report)), report)

@@ -17,6 +17,7 @@ import { examine } from '#src/doctor/examine.js'
 import type { Finding, Report } from '#src/doctor/finding.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { expectParses } from '../admin/dry-program.js'
 
 export type Properties = Readonly<Record<string, string>>
 
@@ -42,6 +43,7 @@ export async function diagnose(
 export function expectFindings(report: Report, ...expected: readonly string[]): Finding {
   assert.deepEqual(namesOf(report), expected, reportText(report))
   assert.equal(report.ok, !expected.some(name => name.startsWith('error')))
+  for (const { commands = [] } of report.findings) commands.forEach(expectParses)
   return report.findings[0]!
 }
 
