@@ -45,8 +45,8 @@ groups:
           summary: >-
             {{ $value }} brokers of {{ $labels.job }} are registered but do not serve clients.
           description: >-
-            Start the broker, or repair its connection to the controllers. If it is gone for good, reassign its
-            partitions and run `kafka-cluster.sh unregister`.
+            Start the broker, or repair its connection to the controllers. If it is gone for good, run
+            `ottla cluster remove` with its id.
 
       - alert: OttlaPartitionsOffline
         expr: >-
