@@ -72,9 +72,10 @@ export async function checkRefusals(): Promise<void> {
 export async function checkOutside(folder: string): Promise<void> {
   const authority = join(folder, 'ottla-ca.crt')
   writeFileSync(authority, await inNamespace('get', 'configmap', `${NAME}-ca`, '--output=jsonpath={.data.ca\\.crt}'))
-  const port = await inNamespace('get', 'service', `${podName(0)}-external`, '--output=jsonpath={..nodePort}')
+  // The notes of the chart tell users to get the address this way.
+  const { host, port } = JSON.parse(await inNamespace('logs', podName(0), '--container=place')).external
   const asAlice = [
-    ...['-b', `${workers[0]!.address}:${port}`, '-m', '30'],
+    ...['-b', `${host}:${port}`, '-m', '30'],
     ...login('SCRAM-SHA-512', ALICE.username, ALICE.password, authority),
     ...settings({ 'ssl.endpoint.identification.algorithm': 'https' }),
   ]
