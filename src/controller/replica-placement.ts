@@ -41,7 +41,8 @@ export class ReplicaPlacement {
     let total = 0
     let unfenced = 0
     for (const broker of cluster.brokers.values()) {
-      if (broker.inControlledShutdown) continue
+      // The flag stays until the broker registers again, but its shutdown is over when it is fenced.
+      if (broker.inControlledShutdown && !broker.fenced) continue
       if (isCordoned(cluster, broker.id)) continue
       let rack = byRack.get(broker.rack)
       if (rack === undefined) byRack.set(broker.rack, (rack = { unfenced: [], fenced: [] }))

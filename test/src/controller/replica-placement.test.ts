@@ -26,6 +26,10 @@ function cluster(brokers: readonly Partial<BrokerRegistration>[]): ClusterImage 
 const placement = (brokers: readonly Partial<BrokerRegistration>[], seed = 1) =>
   new ReplicaPlacement(cluster(brokers), new SeededRandom(seed))
 
+test('a broker that has completed its controlled shutdown gets replicas like any fenced one', () => {
+  assert.deepEqual(placement([{ id: 1 }, { id: 2, fenced: true, inControlledShutdown: true }]).place(1, 2), [[1, 2]])
+})
+
 test('the error for too few brokers is that of Kafka', () => {
   const message = (place: () => unknown): string => {
     try {
