@@ -20,11 +20,12 @@ const TOPIC = 2
 const TOPICS_PER_REQUEST = 500
 /** How many brokers are asked for the quorum before it counts as unavailable. */
 const ATTEMPTS_MAX = 3
+const BROKER_WAIT_MS = 10_000
 const NO_TOPICS = { topics: [], allowAutoTopicCreation: false }
 
 /** Empty if the nodes can stop now. Rejects if no broker responds, or if the user may not describe the cluster. */
 export async function risksOfStopping(client: Client, question: StopQuestion): Promise<Risk[]> {
-  const survey = new Survey(client)
+  const survey = new Survey(client, Math.min(client.timeoutMs, BROKER_WAIT_MS))
   const answering = await answeringBrokers(survey)
   const quorum = await quorumThrough(survey, answering)
   if (quorum === 'unavailable') return [noAnswer('The quorum has no leader, or no broker reaches it.')]

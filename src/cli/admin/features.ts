@@ -1,9 +1,10 @@
 /** `ottla features`: the feature levels of a cluster. A new version of its nodes does not raise them. */
+import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { sortedBy } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
-import { checked, Failure, missing, usage } from '../../kafka-client/failure.js'
+import { checked, Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
 import { KRAFT_VERSION } from '../../metadata/supported-features.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
@@ -34,7 +35,7 @@ export async function list(session: Session): Promise<void> {
 
 export async function upgrade(session: Session, _options: unknown, levels: readonly string[]): Promise<void> {
   const features = await featuresOf(session.client)
-  // kraft.version is left out, because changing it needs other options on each node.
+  // kraft.version is left out, because it changes how voters rejoin. `cluster add-voter` raises it when it is needed.
   const highest = features
     .filter(({ feature }) => feature !== KRAFT_VERSION)
     .map(({ feature, level, max }) => ({ feature, previous: level, level: max }))
@@ -95,10 +96,18 @@ async function change(session: Session, verb: keyof typeof UPGRADE_TYPES, change
     const request = { featureUpdates, validateOnly, timeoutMs: client.brokerTimeoutMs }
     return client.toController(`the ${verb}`, UpdateFeatures, request, whole => [whole, ...whole.results])
   }
-  await send(true)
+  await send(true).catch(withRemovalHint)
   const lines = table(rows, { FEATURE: row => row.feature, PREVIOUS: row => row.previous, LEVEL: row => row.level })
   const what = counted(rows.length, 'feature')
   if (!(await session.confirm(`${verb} ${what}`, rows, lines))) return
   await send(false)
   await session.show(rows, [...lines, `Changed ${what}.`])
+}
+
+/** A node stays registered after its last stop, with the levels that it supported then. */
+function withRemovalHint(error: unknown): never {
+  const { message } = error as Error
+  const node = /\b(?:Broker|Controller) (\d+) (?:only supports|does not support)/.exec(message)?.[1]
+  if (node === undefined || !hasCode(error, ErrorCode.INVALID_UPDATE_VERSION)) throw error
+  throw new Failure(`${message} Upgrade node ${node}. If it is gone for good, run \`ottla cluster remove ${node}\`.`)
 }

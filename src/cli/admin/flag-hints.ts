@@ -123,6 +123,7 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
     '--verify': 'run `ottla cluster reassign FILE` again; it waits for the moves, and removes its throttles',
     '--cancel --preserve-throttles': 'use `ottla cluster cancel`, which keeps the throttles that you have set',
     '--replica-alter-log-dirs-throttle': 'use `--throttle 50MiB`, which also limits moves between disks',
+    '--id': 'name the node after the command, as in `ottla cluster remove 4`',
     '--controller-id -i': 'name the node after the command, as in `ottla cluster remove-voter 3`',
     '--controller-directory-id -d': 'leave it out; the command finds the directory id',
     '--status --replication': 'use `ottla cluster quorum --verbose`',

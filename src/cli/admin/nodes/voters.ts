@@ -145,7 +145,8 @@ export function upgradeLines({ isStatic }: WatchedQuorum): string[] {
 }
 
 export function removalLine({ leader }: WatchedQuorum, node: number): string {
-  return `Remove node ${node} from the voters.${node === leader ? ' It is the leader, so the others elect a new one.' : ''}`
+  const election = node === leader ? ' It is the leader, so the others elect a new one.' : ''
+  return `Remove node ${node} from the voters.${election}`
 }
 
 export function rejoinText(node: number): string {

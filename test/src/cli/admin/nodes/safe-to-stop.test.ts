@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { commandsFor } from '../run.js'
 
@@ -29,6 +30,13 @@ test('safe-to-stop follows a rolling restart', async context => {
   assert.match(await ok(`cluster safe-to-stop ${next!.nodeId} --wait 2m`, { onOutput }), /^It is safe to stop node/)
   await started
   assert.match(await ok('cluster describe'), /all healthy/)
+
+  // A broker that is cut off goes on reporting that all is well.
+  const [other, cut] = kafka.nodes.filter(({ nodeId }) => nodeId !== kafka.activeControllerId)
+  kafka.partition([cut!.nodeId], [other!.nodeId, kafka.activeControllerId])
+  const stale = await commandsFor(cut!).fails(`cluster safe-to-stop ${other!.nodeId} --json`, 1, /not safe/)
+  assert.deepEqual(reasonsOf(stale.stdout), ['quorum', 'under-min-isr'])
+  kafka.heal()
 })
 
 test('safe-to-stop does not wait for a spare that does not exist', async context => {
@@ -42,4 +50,16 @@ test('safe-to-stop does not wait for a spare that does not exist', async context
   await fails('cluster safe-to-stop one', 2, /whole numbers/)
   await kafka.close()
   await fails('cluster safe-to-stop 1', 3, /cannot connect/)
+})
+
+test('safe-to-stop does not overlook topics that the user cannot see', async context => {
+  const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': true }
+  const kafka = await startBroker({ options })
+  context.after(() => kafka.close())
+  const { ok, fails } = commandsFor(kafka)
+  await ok('topics create secret opaque')
+  await ok('acls create --principal bob --operation all --topic secret')
+  await ok('acls create --principal ANONYMOUS --operation describe --topic opaque')
+  const { stdout } = await fails('cluster safe-to-stop 1 --accept-downtime --wait', 1, /not safe/)
+  assert.match(stdout, /^This user cannot check 2 topics \(opaque, secret\)/)
 })

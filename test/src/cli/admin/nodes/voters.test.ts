@@ -16,6 +16,7 @@ test('voters are added, replaced and removed by their ids', async context => {
   await fails('cluster add-voter 4 --yes', 1, /node 4 is only a broker/)
   const plan = await ok('cluster add-voter 5 --dry-run')
   assert.match(plan, new RegExp(`CONTROLLER://${alone.bootstrapControllers}.*\nWarning: 4 voters`))
+  for (const api of ['AddRaftVoter', 'RemoveRaftVoter'] as const) kafka.fault({ api, loseResponse: true, times: 1 })
   await ok('cluster add-voter 5 --yes')
   assert.equal(await ok('cluster add-voter 5'), 'Node 5 is a voter already.\n')
 
