@@ -1,14 +1,14 @@
 /** Reads the layout of any Kafka cluster, with one request per broker and one per 500 topics. */
 import { ErrorCode } from '#protocol/errors.js'
-import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { allFinished } from '../base/concurrency.js'
 import { entryOf, sortedBy, unique } from '../base/lists.js'
 import type { Client, ClusterMetadata } from '../kafka-client/client.js'
-import { checked, hasCode } from '../kafka-client/failure.js'
+import { checked } from '../kafka-client/failure.js'
 import { byTopic, inOrder, nameOf, type TopicPartition } from '../kafka-client/partitions.js'
 import { moving } from '../kafka-client/reassignments.js'
+import { registeredBrokers } from '../kafka-client/registrations.js'
 import { Survey } from '../kafka-client/survey.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../planner/layout.js'
 import { readOptions } from './options.js'
@@ -95,16 +95,6 @@ function metadataOf(client: Client, names: readonly string[] | null) {
     const existing = topics.filter(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     return { brokers, topics: existing.map(topic => checked(topic, `topic '${topic.name}'`)) }
   })
-}
-
-/** Kafka before 4.0 leaves out the fenced ones. */
-async function registeredBrokers(client: Client) {
-  const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
-  const response = await client.toAny(DescribeCluster, request).catch(error => {
-    if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) throw error
-    return null
-  })
-  return response?.brokers ?? []
 }
 
 /** By the ids of the brokers that respond. */

@@ -6,13 +6,17 @@ import { UnregisterController } from '#protocol/messages/unregister-controller.j
 import type { Client } from './client.js'
 import { checked, hasCode } from './failure.js'
 
-/** Before Kafka 4.0, only the brokers that run are listed. */
+/** Before Kafka 4.0, only the brokers that run are listed, and before 2.8 none. */
 export async function registeredBrokers(client: Client) {
   const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
-  const { brokers } = await client.retrying(async () =>
-    checked(await client.toAny(DescribeCluster, request), 'the cluster'),
-  )
-  return brokers
+  try {
+    return await client.retrying(
+      async () => checked(await client.toAny(DescribeCluster, request), 'the cluster').brokers,
+    )
+  } catch (error) {
+    if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return []
+    throw error
+  }
 }
 
 /** Resolves with false if the broker was not registered, which is also the case after a lost response. */
