@@ -139,7 +139,7 @@ function unknownDirectoryText({ id, directories }: NodeLayout, path: string): st
 }
 
 /** For replicas for which `endsBelowMinIsr` is true. */
-function belowMinIsrText(current: PartitionLayout, replicas: readonly number[]): string {
+export function belowMinIsrText(current: PartitionLayout, replicas: readonly number[]): string {
   const { topic, isr, minIsr } = current
   if (minIsr === UNKNOWN_MIN_ISR)
     return `to check min.insync.replicas, this user needs DescribeConfigs on topic '${topic}'`

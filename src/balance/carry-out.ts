@@ -169,7 +169,7 @@ async function planOrAbsence(planOf: AnyPlanOf, layout: ClusterLayout): Promise<
   }
 }
 
-function allowedBytes(agreedBytes: number): number {
+export function allowedBytes(agreedBytes: number): number {
   return agreedBytes * GROWTH.factor + GROWTH.bytes
 }
 

@@ -28,7 +28,7 @@ export function drainPlan(places: readonly Place[]): PlanOf {
   return layout => plan(layout, drainGoal(layout, places))
 }
 
-function drainGoal(layout: Layout, places: readonly Place[]): Goal {
+export function drainGoal(layout: Layout, places: readonly Place[]): Goal {
   return { leaving: withFailedSiblings(layout, knownPlaces(layout, places)) }
 }
 

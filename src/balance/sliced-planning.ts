@@ -8,7 +8,7 @@ import { createNodeClock } from '../runtime/node/clock.js'
 const SLICE_MS = 5
 
 /** Lets the event loop run between the steps of `work`. Rejects with the reason of the signal. */
-async function sliced<T>(work: Iterator<void, T>, signal: AbortSignal | undefined): Promise<T> {
+export async function sliced<T>(work: Iterator<void, T>, signal: AbortSignal | undefined): Promise<T> {
   const isOver = () => signal?.aborted === true
   const result = await inSlices(work, { clock: createNodeClock(), sliceMs: SLICE_MS, isOver })
   signal?.throwIfAborted()

@@ -21,7 +21,7 @@ export function summaryOf(layout: Layout, { moves, obstacles }: Plan, throttle: 
 export type Summary = ReturnType<typeof summaryOf>
 
 /** The throttle limits separately what each node sends, what it receives, and what it copies between directories. */
-function busiestBytes({ partitions }: Layout, moves: Plan['moves']): number {
+export function busiestBytes({ partitions }: Layout, moves: Plan['moves']): number {
   const leaders = new Map(partitions.map(one => [nameOf(one), one.leader]))
   const lanes = new Map<string, { bytes: number }>()
   for (const move of moves) {

@@ -27,6 +27,8 @@ export interface ConsoleContext {
   /** Has the permissions of the user. Its connections are shared, so requests must not wait in the broker. */
   readonly client: Client
   readonly settings: ClientSettings
+  /** Null if people share an identity. */
+  readonly userName: string | null
   /** Null without a schema registry. */
   readonly registry: RegistryAccess | null
   /** The node that serves the console; null for `ottla console`. Using it bypasses the user's permissions. */

@@ -4,6 +4,7 @@ import { groupRoutes } from './api/groups/routes.js'
 import { healthRoutes } from './api/health/routes.js'
 import { messageRoutes } from './api/messages/routes.js'
 import { nodeRoutes } from './api/nodes/routes.js'
+import { runRoutes } from './api/nodes/run-routes.js'
 import { schemaRoutes } from './api/schemas/routes.js'
 import { timelineRoutes } from './api/timeline/routes.js'
 import { topicRoutes } from './api/topics/routes.js'
@@ -18,6 +19,7 @@ export function consoleRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)
     ...healthRoutes(),
     ...messageRoutes(closed),
     ...nodeRoutes(),
+    ...runRoutes(closed),
     ...schemaRoutes(),
     ...timelineRoutes(),
     ...topicRoutes(),

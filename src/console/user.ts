@@ -29,9 +29,13 @@ export class User {
     this.close()
     const end = new AbortController()
     setMaxListeners(0, end.signal)
-    const context = this.identity
-      .connect(node)
-      .then(access => ({ ...access, node, client: new Client(access.settings, () => {}), signal: end.signal }))
+    const context = this.identity.connect(node).then(access => ({
+      ...access,
+      node,
+      userName: this.identity.name,
+      client: new Client(access.settings, () => {}),
+      signal: end.signal,
+    }))
     this.#current = { node, context, end }
     return context
   }

@@ -18,20 +18,27 @@ import {
   Table,
 } from '../../ui/index.js'
 import { BrokerState, sizeOf, useBrokers } from './brokers.js'
+import { DrainButtons } from './drain-buttons.js'
+import { RunCard } from './run-card.js'
 
 const PROBLEMS = {
   unreachable: 'The console cannot reach this broker. If it has failed, the controller fences it within seconds.',
   fenced: 'This broker is stopped, still starting, or cut off from the controller. It serves no clients.',
-  down: 'This broker is not running, but partitions have replicas on it. Start it, or reassign them.',
+  down: 'This broker is not running, but partitions have replicas on it. Start it, or drain it.',
 }
 
 const COLUMNS: readonly Column<Disk>[] = [
   { title: 'Directory', value: row => row.directory, cell: row => <code>{row.directory}</code> },
-  { title: 'State', cell: ({ state }) => <Badge tone={state === 'online' ? 'good' : 'bad'}>{state}</Badge> },
+  { title: 'State', cell: stateOf },
   { title: 'Replicas', value: row => row.replicas, isNumeric: true, isOptional: true },
   { title: 'Size', value: row => row.bytes, cell: row => formatBytes(row.bytes), isNumeric: true, isOptional: true },
   { title: 'Disk', cell: usageOf },
 ]
+
+function stateOf({ state, isCordoned }: Disk) {
+  if (state !== 'online') return <Badge tone="bad">{state}</Badge>
+  return isCordoned ? <Badge tone="warning">cordoned</Badge> : <Badge tone="good">online</Badge>
+}
 
 function usageOf({ directory, freeBytes, totalBytes }: Disk) {
   if (freeBytes === null || totalBytes === null) return NONE
@@ -55,13 +62,19 @@ export function BrokerPage({ id }: { id: string }) {
       {row.rack && `, rack ${row.rack}`}
     </span>
   )
-  const actions = row?.state === 'up' && (
-    <a class="button" href={links.configs('broker', id)}>
-      Show configs
-    </a>
+  const actions = row && (
+    <>
+      {row.state === 'up' && (
+        <a class="button" href={links.configs('broker', id)}>
+          Show configs
+        </a>
+      )}
+      <DrainButtons of={row} />
+    </>
   )
   return (
     <Page title={`Broker ${id}`} description={description} back={{ label: 'Nodes', href: '/nodes' }} actions={actions}>
+      <RunCard />
       <Loaded of={listing}>
         {({ gaps }) =>
           row ? (
@@ -78,6 +91,11 @@ export function BrokerPage({ id }: { id: string }) {
 }
 
 function Details({ row, gaps }: { row: BrokerRow; gaps: readonly string[] }) {
+  const actions: Column<Disk> = {
+    title: 'Actions',
+    cell: disk => <DrainButtons of={row} disk={disk} isSmall />,
+    isActions: true,
+  }
   return (
     <>
       {row.state !== 'up' && <Notice tone="warning">{PROBLEMS[row.state]}</Notice>}
@@ -90,7 +108,12 @@ function Details({ row, gaps }: { row: BrokerRow; gaps: readonly string[] }) {
       </Stats>
       {row.disks && (
         <Card title="Disks">
-          <Table label="Disks" rows={row.disks} rowKey={disk => disk.directory} columns={COLUMNS} />
+          <Table
+            label="Disks"
+            rows={row.disks}
+            rowKey={disk => disk.directory}
+            columns={row.disks.length > 1 ? [...COLUMNS, actions] : COLUMNS}
+          />
         </Card>
       )}
     </>

@@ -30,6 +30,9 @@ function freeOf({ disks }: BrokerRow): number | null {
 
 export function BrokerState({ of: { state, disks } }: { of: BrokerRow }) {
   if (disks?.some(disk => disk.state !== 'online')) return <Badge tone="warning">disk offline</Badge>
+  if (disks?.some(disk => disk.isCordoned)) {
+    return <Badge tone="warning">{disks.every(disk => disk.isCordoned) ? 'cordoned' : 'disk cordoned'}</Badge>
+  }
   return <Badge tone={state === 'up' ? 'good' : 'bad'}>{state}</Badge>
 }
 

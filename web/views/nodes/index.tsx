@@ -1,8 +1,11 @@
 import { Page, Tabs, useParam, useTab } from '../../ui/index.js'
 import { BrokerPage } from './broker-page.js'
 import { Brokers } from './brokers.js'
+import { DrainAnyButton } from './drain-buttons.js'
 import { QuorumView } from './quorum.js'
 import { Reassignments } from './reassignments.js'
+import { RunCard } from './run-card.js'
+import { TaskButton } from './task-dialog.js'
 
 const TABS = [
   { id: 'brokers', label: 'Brokers' },
@@ -15,7 +18,17 @@ export function View() {
   const [node] = useParam('node')
   if (node !== '') return <BrokerPage id={node} />
   return (
-    <Page title="Nodes" description="Brokers, controllers, and the partitions that move between brokers.">
+    <Page
+      title="Nodes"
+      description="Brokers, controllers, and the partitions that move between brokers."
+      actions={
+        <>
+          <TaskButton task={{ kind: 'balance' }}>Balance</TaskButton>
+          <DrainAnyButton />
+        </>
+      }
+    >
+      <RunCard />
       <Tabs label="Nodes" tabs={TABS} current={tab} />
       {tab === 'brokers' && <Brokers />}
       {tab === 'quorum' && <QuorumView />}

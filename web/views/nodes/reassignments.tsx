@@ -76,7 +76,7 @@ export function Reassignments() {
             }
             empty={
               <Empty title="No partition is moving">
-                Reassign partitions to fill a new broker, empty an old one, or change a replication factor.
+                Reassign partitions to choose the brokers of a topic, or to change its replication factor.
               </Empty>
             }
           />

@@ -16,11 +16,11 @@ import {
   setOf,
   text,
 } from '../fields.js'
+import { limiter } from '../limiter.js'
 import { HEADERS_MAX } from './batch-records.js'
 import { listOf, literal, longText } from './content-fields.js'
 import { Exports } from './exports.js'
 import { impatient } from './impatient-registry.js'
-import { limiter } from './limiter.js'
 import type { InputOf, TaskName } from './tasks.js'
 import { MessageThread } from './thread/message-thread.js'
 

@@ -27,7 +27,11 @@ export async function brokerListing(client: Client): Promise<BrokerListing> {
         return { ...known, state: 'fenced', address: addressText(fenced), rack: fenced.rack }
       }
       const logDirs = await logDirsOf(survey, row.broker, null)
-      const disks = logDirs?.map(one => ({ ...logDirOf(one), totalBytes: one.totalBytes < 0 ? null : one.totalBytes }))
+      const disks = logDirs?.map(one => ({
+        ...logDirOf(one),
+        isCordoned: one.isCordoned,
+        totalBytes: one.totalBytes < 0 ? null : one.totalBytes,
+      }))
       return { ...known, state: survey.isSilent(row.broker) ? 'unreachable' : 'up', disks: disks ?? null }
     }),
   )

@@ -1,10 +1,15 @@
+import { belowMinIsrText } from '../../../balance/assignments.js'
+import { readLayout } from '../../../balance/read-layout.js'
+import { planInSlices } from '../../../balance/sliced-planning.js'
+import { hindranceTexts } from '../../../balance/texts.js'
+import { unique } from '../../../base/lists.js'
 import { HttpError } from '../../../http/route.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { withCopiedBytes } from '../../../kafka-client/copied-bytes.js'
-import { getPartitions, nameOf, type Partition } from '../../../kafka-client/partitions.js'
+import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { moving } from '../../../kafka-client/reassignments.js'
-import { spreadReplicas } from '../../../kafka-client/replica-plan.js'
 import { Survey } from '../../../kafka-client/survey.js'
+import { endsBelowMinIsr } from '../../../planner/safety.js'
 import { promptly } from '../waiting.js'
 import { partitionsOf } from './brokers.js'
 import type { MoveListing, MovePlan } from './types.js'
@@ -27,39 +32,55 @@ export async function moveListing(client: Client): Promise<MoveListing> {
   return { moves: await withCopiedBytes(survey, rows), gaps: survey.gaps }
 }
 
-export async function previewMoves(client: Client, question: MoveQuestion): Promise<MovePlan> {
+/** Spreads the partitions evenly over the brokers, whatever else those have. */
+export async function previewMoves(client: Client, question: MoveQuestion, signal: AbortSignal): Promise<MovePlan> {
   const { topic, brokers } = question
-  const partitions = await getPartitions(client, [topic], question.partitions)
-  if (partitions.length > MOVES_MAX) throw new HttpError(400, `Choose at most ${MOVES_MAX} partitions.`)
-  // A moving partition lists its old and new replicas, which would look like a higher replication factor.
-  const inProgress = new Set((await moving(client)).map(nameOf))
-  const busy = partitions.map(nameOf).find(name => inProgress.has(name))
-  if (busy !== undefined) throw new HttpError(409, `${busy} is moving already. Wait for it, or cancel it.`)
-  const running = new Map((await client.metadata([])).brokers.map(({ nodeId, rack }) => [nodeId, rack]))
-  const absent = brokers.find(id => !running.has(id))
+  const chosen = await getPartitions(client, [topic], question.partitions)
+  if (chosen.length > MOVES_MAX) throw new HttpError(400, `Choose at most ${MOVES_MAX} partitions.`)
+  const layout = await readLayout(client, chosen)
+  const { nodes, partitions } = layout
+  const busy = partitions.find(({ isMoving }) => isMoving)
+  if (busy !== undefined) throw new HttpError(409, `${nameOf(busy)} is moving already. Wait for it, or cancel it.`)
+  const absent = brokers.find(broker => !nodes.some(({ id, isUp }) => id === broker && isUp))
   if (absent !== undefined) throw new HttpError(409, `Broker ${absent} is not running.`)
-  const current = partitions.map(({ replicas }) => replicas)
-  const factor = question.replicationFactor ?? Math.max(...current.map(({ length }) => length))
+  const factor = question.replicationFactor ?? Math.max(...partitions.map(({ replicas }) => replicas.length))
   if (factor > brokers.length) throw new HttpError(400, `A replication factor of ${factor} needs ${factor} brokers.`)
-  const plan = spreadReplicas(current, new Map(brokers.map(id => [id, running.get(id) ?? null])), factor)
+  const known = unique([...nodes.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])
+  const leaving = known.filter(id => !brokers.includes(id)).map(node => ({ node }))
+  const plan = await planInSlices(layout, { evens: 'all', leaving, factors: new Map([[topic, factor]]) }, signal)
+  if (plan.obstacles.length > 0) throw new HttpError(409, hindranceTexts(plan.obstacles).join(' '))
+  const targets = new Map(plan.moves.map(({ partition, to }) => [partition, to]))
   return {
-    partitions: partitions.map(({ partition, replicas }, at) => ({
+    partitions: partitions.map(({ partition, replicas }) => ({
       topic,
       partition,
       previous: replicas,
-      replicas: plan[at]!,
+      replicas: targets.get(partition) ?? replicas,
     })),
   }
 }
 
-export async function expectUpToDate(client: Client, { partitions }: MovePlan): Promise<void> {
-  const topics = partitions.map(({ topic }) => topic)
-  const current = byName(await partitionsOf(client, topics))
+/** The user may have edited the plan, and the cluster may have changed since its preview. */
+export async function expectStartable(client: Client, { partitions }: MovePlan): Promise<void> {
+  const current = byName(
+    await partitionsOf(
+      client,
+      partitions.map(({ topic }) => topic),
+    ),
+  )
   const changed = partitions.find(one => current.get(nameOf(one))?.replicas.join() !== one.previous.join())
-  if (changed === undefined) return
-  throw new HttpError(409, `The replicas of ${nameOf(changed)} have changed. Nothing was started. Preview again.`)
+  if (changed !== undefined) {
+    throw new HttpError(409, `The replicas of ${nameOf(changed)} have changed. Nothing was started. Preview again.`)
+  }
+  const states = byName((await readLayout(client, partitions)).partitions)
+  for (const { replicas, ...one } of partitions) {
+    const state = states.get(nameOf(one))
+    const isReordered = replicas.length === one.previous.length && replicas.every(id => one.previous.includes(id))
+    if (state === undefined || isReordered || !endsBelowMinIsr(state, replicas)) continue
+    throw new HttpError(409, `Nothing was started: ${belowMinIsrText(state, replicas)}.`)
+  }
 }
 
-function byName(partitions: readonly Partition[]): Map<string, Partition> {
+function byName<T extends TopicPartition>(partitions: readonly T[]): Map<string, T> {
   return new Map(partitions.map(partition => [nameOf(partition), partition]))
 }

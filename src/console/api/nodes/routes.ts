@@ -7,7 +7,7 @@ import type { ConsoleContext, ConsoleRoute } from '../../route.js'
 import { bodyOf, index, integer, nonEmpty, optional, partitionsWith, setOf } from '../fields.js'
 import { promptly, untilVisible } from '../waiting.js'
 import { brokerListing, isElectable, partitionsOf } from './brokers.js'
-import { expectUpToDate, MOVES_MAX, moveListing, NO_CONTROLLER, previewMoves } from './reassignments.js'
+import { expectStartable, MOVES_MAX, moveListing, NO_CONTROLLER, previewMoves } from './reassignments.js'
 import type { Quorum } from './types.js'
 
 const BROKERS_MAX = 1000
@@ -34,7 +34,7 @@ export function nodeRoutes(): ConsoleRoute[] {
       method: 'POST',
       path: '/api/nodes/reassignments/preview',
       isReading: true,
-      handle: async (request, { client }) => previewMoves(client, await bodyOf(request, QUESTION)),
+      handle: async (request, { client, signal }) => previewMoves(client, await bodyOf(request, QUESTION), signal),
     },
     { method: 'POST', path: '/api/nodes/reassignments', handle: startMoves },
     { method: 'POST', path: '/api/nodes/reassignments/cancel', handle: cancelMoves },
@@ -51,7 +51,7 @@ async function electLeaders(_request: HttpRequest, { client }: ConsoleContext): 
 
 async function startMoves(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
   const plan = await bodyOf(request, PLAN)
-  await expectUpToDate(client, plan)
+  await expectStartable(client, plan)
   expectNoFailure(await reassign(client, plan.partitions), plan.partitions.length)
 }
 

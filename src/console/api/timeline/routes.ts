@@ -1,9 +1,7 @@
 /** The clients of this node and their requests. Kafka's protocol has no API for that, so these routes use the node. */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
-import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import type { NodeParts } from '../../../broker/node-parts.js'
 import { HttpError } from '../../../http/route.js'
-import { AclOperation } from '../../../metadata/acl-codes.js'
 import { now, startTimer, wallTime } from '../../../runtime/node/real-time.js'
 import type { ServerConnection } from '../../../server/connection.js'
 import { isFromNode } from '../../../test-controls/faults/client-apis.js'
@@ -11,6 +9,7 @@ import type { TimelineClock } from '../../../test-controls/trace/client-timeline
 import { Timelines, WATCHED_CLIENTS_MAX } from '../../../test-controls/trace/timelines.js'
 import { shortened } from '../../../test-controls/trace/trace-text.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { expectOnCluster } from '../permissions.js'
 import type { ClientList, ConnectedClient, Timeline } from './types.js'
 
 const DISTINCT_MAX = 5
@@ -59,10 +58,7 @@ export function timelineRoutes(): ConsoleRoute[] {
  */
 async function permittedNode({ node, client }: ConsoleContext): Promise<{ parts: NodeParts; nodeId: number }> {
   if (node === null) throw new HttpError(501, 'Only the console of an Ottla node can show the requests of clients.')
-  const response = await client.toAny(DescribeCluster, { includeClusterAuthorizedOperations: true })
-  if ((response.clusterAuthorizedOperations & (1 << AclOperation.ALTER)) === 0) {
-    throw new HttpError(403, 'Watching clients needs the permission Alter on the cluster.')
-  }
+  await expectOnCluster(client, 'Watching clients', 'Alter')
   const { parts } = node
   if (parts === null) throw new HttpError(503, 'The node is not running.')
   return { parts, nodeId: parts.config().node.nodeId }

@@ -1,50 +1,15 @@
 import assert from 'node:assert/strict'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
-import { startCluster } from '#src/index.js'
 import { getPartitions } from '#src/kafka-client/partitions.js'
-import { freePortOfTwo } from '../../broker.js'
-import { NodeGroup } from '../../node-group.js'
 import { runOrThrow } from '../../process.js'
-import { Program } from '../../program.js'
 import { eventually } from '../../suite.js'
 import type { ConsoleSuite } from '../suite.js'
 import { MARKUP } from '../tab.js'
-import { clientOf, type Defer, OTTLA, untilServing } from '../target.js'
-
-/** Node 1 is a broker and the only controller. Node 2 is a broker that the last check stops. */
-interface TwoNodes {
-  readonly bootstrap: string
-  readonly consoleUrl: string
-  readonly second: { stop(): Promise<void> }
-}
-
-async function startOttlaNodes(defer: Defer): Promise<TwoNodes> {
-  const kafka = await startCluster({ brokers: 1, console: true, options: { 'broker.rack': MARKUP } })
-  defer(() => kafka.close())
-  return { bootstrap: kafka.bootstrapServers, consoleUrl: kafka.consoleUrl!, second: await kafka.addNode() }
-}
-
-async function startWithKafka(defer: Defer): Promise<TwoNodes> {
-  const nodes = await NodeGroup.start({
-    name: 'console-nodes',
-    listeners: { PLAINTEXT: 'PLAINTEXT' },
-    nodes: [
-      { kind: 'kafka', id: 1, roles: 'broker,controller', rack: MARKUP },
-      { kind: 'ottla', id: 2, roles: 'broker', rack: MARKUP },
-    ],
-    options: ['auto.leader.rebalance.enable=false'],
-  })
-  defer(() => nodes.remove())
-  const [bootstrap, port] = [nodes.address('PLAINTEXT', 1), await freePortOfTwo()]
-  const program = new Program('nodes-console', [process.execPath, OTTLA, 'console', bootstrap, '--listen', `${port}`])
-  defer(() => program.kill())
-  const consoleUrl = `http://127.0.0.1:${port}`
-  await untilServing(`${consoleUrl}/api/session`)
-  return { bootstrap, consoleUrl, second: { stop: () => nodes.kill(2) } }
-}
+import { clientOf, OTTLA } from '../target.js'
+import { startTwoNodes } from '../two-nodes.js'
 
 export async function checks({ check, defer, isKafka }: ConsoleSuite): Promise<void> {
-  const { bootstrap, consoleUrl, second } = await (isKafka ? startWithKafka : startOttlaNodes)(defer)
+  const { bootstrap, consoleUrl, second } = await startTwoNodes(isKafka, defer)
   const client = await clientOf(bootstrap)
   defer(() => client.close())
   const assignments = [{ partitionIndex: 0, brokerIds: [1] }]

@@ -1,4 +1,4 @@
-import { HttpError } from '../../../http/route.js'
+import { HttpError } from '../../http/route.js'
 
 const WAITING_MAX = 200
 
@@ -7,7 +7,7 @@ export function limiter(runningMax: number): <T>(task: () => Promise<T>) => Prom
   const waiting: (() => void)[] = []
   let running = 0
   return async task => {
-    if (waiting.length >= WAITING_MAX) throw new HttpError(503, 'too many requests for messages are waiting: try again')
+    if (waiting.length >= WAITING_MAX) throw new HttpError(503, 'too many requests are waiting: try again')
     if (running < runningMax) running++
     else await new Promise<void>(resolve => waiting.push(resolve))
     try {

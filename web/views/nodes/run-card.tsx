@@ -1,0 +1,133 @@
+import { useState } from 'preact/hooks'
+import type { Run, RunStatus, Task } from '#src/console/api/nodes/types.js'
+import {
+  api,
+  Button,
+  Card,
+  Dialog,
+  Facts,
+  formatBytes,
+  formatDuration,
+  formatNumber,
+  Notice,
+  Progress,
+  useData,
+} from '../../ui/index.js'
+import { placeName, TaskButton } from './task-dialog.js'
+
+function titleOf(task: Task): string {
+  if (task.kind === 'drain') return `Draining ${placeName(task)}`
+  return task.kind === 'leaders' ? 'Balancing the leaders' : 'Balancing the cluster'
+}
+
+/** The latest run. A user who may not see it gets nothing, because the views say which permission is missing. */
+export function RunCard() {
+  const { data, error } = useData<RunStatus>('/api/nodes/run', { pollMs: 1000 })
+  if (data === undefined) return null
+  const { run, hasOtherRun } = data
+  if (run?.state === 'running') return <Running run={run} problem={error?.message} />
+  if (run?.state === 'stopped') {
+    const actions = (
+      <div class="row run-actions">
+        <TaskButton task={run.task} pace={run} isSmall>
+          Continue
+        </TaskButton>
+        <CancelButton />
+      </div>
+    )
+    return (
+      <Notice tone="warning" title={`${titleOf(run.task)} has stopped`}>
+        <p class="sentence">{run.reason}</p>
+        <Notes of={run} />
+        {actions}
+      </Notice>
+    )
+  }
+  if (hasOtherRun) {
+    return (
+      <Notice tone="warning" title="A run is not finished">
+        The cluster has the throttles of a run that was interrupted, or that runs in a command or in another console. To
+        continue an interrupted run, press Balance or Drain again.
+        <div class="row run-actions">
+          <CancelButton />
+        </div>
+      </Notice>
+    )
+  }
+  if (run === null) return null
+  const isDone = run.state === 'done'
+  return (
+    <Notice tone={isDone ? 'good' : 'info'} title={`${titleOf(run.task)} ${isDone ? 'is done' : 'was cancelled'}`}>
+      <Notes of={run} />
+    </Notice>
+  )
+}
+
+function Notes({ of: { notes } }: { of: Run }) {
+  return (
+    <>
+      {notes.map(note => (
+        <p key={note} class="hint">
+          {note}
+        </p>
+      ))}
+    </>
+  )
+}
+
+function Running({ run, problem }: { run: Run; problem: string | undefined }) {
+  const { task, progress, throttle, user } = run
+  const { doneMoves = 0, totalMoves = 0, copiedBytes = 0, totalBytes = 0, remainingMs = null } = progress ?? {}
+  return (
+    <Card title={titleOf(task)} actions={<CancelButton />}>
+      <div class="stack">
+        {problem && (
+          <Notice tone="warning" title="This may be out of date. Trying again…">
+            {problem}
+          </Notice>
+        )}
+        <Progress
+          label="Progress of the run"
+          value={totalBytes > 0 ? copiedBytes / totalBytes : doneMoves / (totalMoves || 1)}
+        />
+        <Facts
+          of={{
+            Partitions: progress ? `${formatNumber(doneMoves)} of ${formatNumber(totalMoves)}` : 'Planning…',
+            Copied: `${formatBytes(copiedBytes)} of ${formatBytes(totalBytes)}`,
+            'Time left':
+              remainingMs === null ? 'Not known yet' : `About ${formatDuration(Math.ceil(remainingMs / 1000) * 1000)}`,
+            Throttle: throttle === null ? 'None' : `${formatBytes(throttle)}/s`,
+            'Started by': user ?? undefined,
+          }}
+        />
+        <Notes of={run} />
+      </div>
+    </Card>
+  )
+}
+
+function CancelButton() {
+  const [isOpen, setOpen] = useState(false)
+  const cancel = () => api('POST', '/api/nodes/run/cancel', {})
+  return (
+    <>
+      <Button writes isSmall onClick={() => setOpen(true)}>
+        Cancel the run
+      </Button>
+      {isOpen && (
+        <Dialog
+          title="Cancel the run"
+          submitLabel="Stop moving"
+          isDestructive
+          onSubmit={cancel}
+          onClose={() => setOpen(false)}
+        >
+          <p>
+            This cancels all moves in progress, and removes the throttles of the run. Partitions that have arrived stay
+            where they are. A cordoned broker stays cordoned.
+          </p>
+        </Dialog>
+      )}
+    </>
+  )
+}
