@@ -30,7 +30,8 @@ export async function readinessOf(host: string, port: number): Promise<Readiness
 
 /** Whether the name server says that a pod or Service does not exist. A name server that fails says nothing. */
 export function isGone(host: string): Promise<boolean> {
-  return lookup(host).then(
+  // The final dot turns off the search domains, in which a wildcard might match.
+  return lookup(`${host}.`).then(
     () => false,
     ({ code }: NodeJS.ErrnoException) => code === 'ENOTFOUND',
   )
