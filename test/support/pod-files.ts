@@ -45,6 +45,7 @@ export function temporaryPod(context: Pick<TestContext, 'after'>, settings: Part
   const logDirs = ['data', 'data-1'].map(volume => join(folder, volume, 'log'))
   mount(pod, {
     'settings/pod.json': JSON.stringify({ ...POD_SETTINGS, logDirs, ...settings }),
+    'settings/live.json': '{}',
     'auth/admin-password': 'admin-secret',
     'auth/node-password': 'node-secret',
     'auth/metrics-token': 'metrics-secret',

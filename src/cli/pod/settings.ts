@@ -1,4 +1,4 @@
-/** What the Helm chart in deploy/helm/ottla tells a pod. `ottla.settings` in its templates writes the same fields. */
+/** What the Helm chart in deploy/helm/ottla tells a pod. Its _settings.tpl writes the same fields. */
 import { readFileSync } from 'node:fs'
 
 export interface PodSettings {
@@ -55,7 +55,7 @@ export const CONTROLLERS = 3
 
 /** A pod of the chart: its settings, and the places of its files. */
 export class Pod {
-  /** The folder with the mounted ConfigMap and Secrets. */
+  /** The folder with the mounted settings and Secrets. */
   readonly mounts: string
   /** The folder for the files that the pod writes. It is in memory, because they contain secrets. */
   readonly run: string
@@ -65,9 +65,10 @@ export class Pod {
     this.run = run
   }
 
-  /** Kubernetes updates the file while the pod runs, so each call reads it again. */
+  /** Kubernetes updates live.json while the pod runs, so each call reads the files again. */
   settings(): PodSettings {
-    return JSON.parse(readFileSync(`${this.mounts}/settings/pod.json`, 'utf8')) as PodSettings
+    const read = (name: string): object => JSON.parse(readFileSync(`${this.mounts}/settings/${name}`, 'utf8'))
+    return { ...read('pod.json'), ...read('live.json') } as PodSettings
   }
 
   /** The text of a key of a mounted Secret; null if the Secret has no such key. */

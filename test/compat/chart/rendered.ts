@@ -14,7 +14,9 @@ import { configOfPod, mount, POD_SETTINGS, temporaryPod } from '../../support/po
 import { CHART, type Manifest, only } from './helm.js'
 
 export function settingsIn(manifests: readonly Manifest[]): PodSettings {
-  return JSON.parse(manifests.find(({ data }) => data?.['pod.json'])!.data!['pod.json']!)
+  const { annotations } = only(manifests, 'StatefulSet').spec.template.metadata
+  const live = manifests.find(({ data }) => data?.['live.json'])!.data!['live.json']!
+  return { ...JSON.parse(annotations['ottla/settings']), ...JSON.parse(live) }
 }
 
 /** Goes through the start of the first and the last pod, up to the check of their options and key stores. */

@@ -31,14 +31,10 @@ missing is generated. The first call stores the result in the values, so that al
 {{- get $secret "data" | default dict | toJson -}}
 {{- end -}}
 
-{{/*
-Changes when a node must restart. It leaves out the settings that pods read when they need them, and the TLS Secret,
-which they reload.
-*/}}
+{{/* Changes with the Secrets that a node reads only at its start. Pods reload the TLS Secret. */}}
 {{- define "ottla.checksum" -}}
 {{- $root := . -}}
-{{- $settings := omit (include "ottla.settings" . | fromJson) "replicas" "paused" "removeArguments" -}}
-{{- $parts := list $settings (include "ottla.generated" . | fromJson).auth .Values.seed.content -}}
+{{- $parts := list (include "ottla.generated" . | fromJson).auth .Values.seed.content -}}
 {{- range compact (list .Values.auth.existingSecret .Values.optionsSecret .Values.seed.existingSecret) -}}
 {{- $parts = append $parts (include "ottla.storedData" (list $root .)) -}}
 {{- end -}}

@@ -46,7 +46,17 @@
 {{- toJson $options -}}
 {{- end -}}
 
-{{/* The JSON for `ottla pod`. PodSettings in src/cli/pod/settings.ts describes its fields. */}}
+{{/* The settings that change without a restart, as JSON. */}}
+{{- define "ottla.liveSettings" -}}
+{{- $throttle := .Values.scaleDown.throttle -}}
+{{- $arguments := empty $throttle | ternary list (list "--throttle" $throttle) -}}
+{{- dict "replicas" .Values.replicas "paused" .Values.paused "removeArguments" $arguments | toJson -}}
+{{- end -}}
+
+{{/*
+The other settings of `ottla pod`, as JSON. PodSettings in src/cli/pod/settings.ts describes the fields. They are an
+annotation of the pod, so a pod that restarts during an upgrade keeps its old options until its turn has come.
+*/}}
 {{- define "ottla.settings" -}}
 {{- $values := .Values -}}
 {{- $name := include "ottla.name" . -}}
@@ -64,8 +74,6 @@
   "name" $name
   "namespace" $namespace
   "domain" (print $name "-headless." $domain)
-  "replicas" $values.replicas
-  "paused" $values.paused
   "nodeUser" $values.auth.nodeUser
   "superUsers" $values.auth.superUsers
   "hasAuthority" (empty $values.tls.existingSecret)
@@ -77,13 +85,12 @@
   "rackLabel" (include "ottla.rackLabel" . | default nil)
   "external" nil
   "stopWaitSeconds" $values.shutdown.safeWaitSeconds
-  "removeArguments" (empty $values.scaleDown.throttle | ternary list (list "--throttle" $values.scaleDown.throttle))
 -}}
 {{- if ne $values.external.type "none" -}}
 {{- $external := pick $values.external "type" "host" "port" "nodeAddress" -}}
 {{- $_ := set $settings "external" (set $external "firstNodePort" ($values.external.firstNodePort | default nil)) -}}
 {{- end -}}
-{{- toPrettyJson $settings -}}
+{{- toJson $settings -}}
 {{- end -}}
 
 {{/* The name of the data volume with this index. The logs are in a folder of it, apart from lost+found. */}}

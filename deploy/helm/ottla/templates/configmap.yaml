@@ -3,4 +3,4 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {{- include "ottla.metadata" (dict "root" .) | nindent 2 }}
 data:
-  pod.json: {{ include "ottla.settings" . | quote }}
+  live.json: {{ include "ottla.liveSettings" . | quote }}

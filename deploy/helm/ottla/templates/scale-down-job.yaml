@@ -14,6 +14,7 @@ spec:
       {{- /* The Job runs before the ConfigMap is updated, so it brings its own settings. */}}
       annotations:
         ottla/settings: {{ include "ottla.settings" . | quote }}
+        ottla/live-settings: {{ include "ottla.liveSettings" . | quote }}
         {{- with .Values.scaleDown.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -39,6 +40,7 @@ spec:
           downwardAPI:
             items:
               - {path: pod.json, fieldRef: {fieldPath: "metadata.annotations['ottla/settings']"}}
+              - {path: live.json, fieldRef: {fieldPath: "metadata.annotations['ottla/live-settings']"}}
         {{- /* The Secrets are optional, because Argo CD also runs this hook before the first install. */}}
         - name: auth
           secret:

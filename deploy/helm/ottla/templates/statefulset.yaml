@@ -17,8 +17,13 @@ spec:
   template:
     metadata:
       labels: {{- merge (include "ottla.selector" . | fromYaml) .Values.podLabels .Values.commonLabels | toYaml | nindent 8 }}
-      {{- $annotations := dict "checksum/settings" (include "ottla.checksum" .) "kubectl.kubernetes.io/default-container" "ottla" }}
-      annotations: {{- merge $annotations .Values.podAnnotations | toYaml | nindent 8 }}
+      annotations:
+        ottla/settings: {{ include "ottla.settings" . | quote }}
+        checksum/secrets: {{ include "ottla.checksum" . | quote }}
+        kubectl.kubernetes.io/default-container: ottla
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
     spec:
       {{- include "ottla.podFields" . | nindent 6 }}
       serviceAccountName: {{ include "ottla.serviceAccount" . | quote }}
@@ -112,7 +117,13 @@ spec:
       volumes:
         - {name: run, emptyDir: {medium: Memory, sizeLimit: 8Mi}}
         - {name: tmp, emptyDir: {}}
-        - {name: settings, configMap: {name: {{ quote $name }}}}
+        - name: settings
+          projected:
+            sources:
+              - configMap: {name: {{ quote $name }}}
+              - downwardAPI:
+                  items:
+                    - {path: pod.json, fieldRef: {fieldPath: "metadata.annotations['ottla/settings']"}}
         - {name: auth, secret: {secretName: {{ include "ottla.authSecret" . | quote }}}}
         - {name: tls, secret: {secretName: {{ include "ottla.tlsSecret" . | quote }}}}
         {{- with .Values.optionsSecret }}
