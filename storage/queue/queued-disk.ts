@@ -36,7 +36,9 @@ export class QueuedDisk implements Disk {
 
   open(path: string, options: OpenOptions = {}): File {
     const isNew = options.create === true && !this.exists(path)
-    return new QueuedFile(this, isNew ? this.#create(path) : this.#file(path), path)
+    const file = isNew ? this.#create(path) : this.#file(path)
+    if (options.readOnly === true) file.stored.hasReader = true
+    return new QueuedFile(this, file, path)
   }
 
   exists(path: string): boolean {
@@ -56,7 +58,7 @@ export class QueuedDisk implements Disk {
   }
 
   readFile(path: string): Buffer {
-    const file = this.open(path)
+    const file = this.open(path, { readOnly: true })
     try {
       return file.read(0, file.size)
     } finally {

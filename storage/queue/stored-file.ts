@@ -1,5 +1,5 @@
 import { ColdRead } from '../cold-read.js'
-import type { File } from '../disk.js'
+import type { File, OpenOptions } from '../disk.js'
 import { missingError, type QueueContext } from './queue-context.js'
 import type { Block } from './read-cache.js'
 import { StoredName } from './stored-name.js'
@@ -22,6 +22,11 @@ export class StoredFile {
   size: number
   /** The last modification, ms since 1970; NaN while it is not known. */
   modifiedMs = Number.NaN
+  /**
+   * Whether somebody has opened the file only to read it. All handles share one descriptor, which is writable unless the
+   * system refuses that for such a file. Kafka makes its snapshots of the metadata read-only.
+   */
+  hasReader = false
   readonly #context: QueueContext
   readonly #lane: Lane
   #file: File | null = null
@@ -90,7 +95,9 @@ export class StoredFile {
 
   async #open(): Promise<File> {
     try {
-      const file = await this.name.use(path => this.#context.threads.open(path), this.#close)
+      const { threads } = this.#context
+      const open = (path: string) => threads.open(path).catch(error => threads.open(path, this.#optionsAfter(error)))
+      const file = await this.name.use(open, this.#close)
       // A blocking read may have opened the file in the meantime.
       if (this.#file === null) this.#file = file
       else this.#close(file)
@@ -102,7 +109,23 @@ export class StoredFile {
 
   /** Opens the file on the event loop, if it is not open. */
   openNow(): File {
-    return this.file ?? (this.#file = this.name.useNow(path => this.#context.system.open(path)))
+    return this.file ?? (this.#file = this.name.useNow(path => this.#openAt(path)))
+  }
+
+  #openAt(path: string): File {
+    const { system } = this.#context
+    try {
+      return system.open(path)
+    } catch (error) {
+      return system.open(path, this.#optionsAfter(error))
+    }
+  }
+
+  /** The options for a second attempt to open the file. Throws the error if there must be none. */
+  #optionsAfter(error: unknown): OpenOptions {
+    const { code } = error as { code?: unknown }
+    if (this.hasReader && (code === 'EACCES' || code === 'EPERM')) return { readOnly: true }
+    throw error
   }
 
   /** Notes that `bytes` were appended at `nowMs`. */

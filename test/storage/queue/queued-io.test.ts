@@ -220,3 +220,19 @@ test('an abandoned directory starts no more operations', async () => {
   await threads.release()
   assert.deepEqual([disk.exists('/data/a/other.tmp'), failures], [false, []])
 })
+
+test('a file without the permission to write can be read, on and off the event loop', async () => {
+  const disk = new SimDisk('posix')
+  const { io } = queueOn(disk, 'queued')
+  const paths = ['now', 'later', 'log'].map(name => `/data/${name}`)
+  for (const path of paths) io.disk.writeFile(path, bytes('snapshot'))
+  await io.whenAllWritten()
+  const open = disk.open.bind(disk)
+  disk.open = (path, options) => {
+    if (options?.readOnly !== true) throw Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' })
+    return open(path, options)
+  }
+  assert.equal(io.disk.readFile('/data/now').toString(), 'snapshot')
+  assert.equal(await io.disk.open('/data/later', { readOnly: true }).readIntoAsync(Buffer.alloc(8), 0, 8, 0), 8)
+  assert.throws(() => io.disk.open('/data/log').read(0, 8), /EACCES/)
+})
