@@ -77,6 +77,8 @@ export interface DirectoryIo {
   read<T>(read: () => T): Promise<T>
   /** Makes the device answer a small read. At most one probe runs at a time. Never rejects. */
   probe(): Promise<void>
+  /** Brings the free space that the disk reports up to date. Null if the disk would ask the system anyway. */
+  measureSpace(): Promise<void> | null
   /** Drops the operations that have not started, as a crash would, and closes all files. */
   abandon(): void
 }
@@ -108,6 +110,7 @@ export function inlineIo(disk: Disk): DirectoryIo {
     withoutWaiting: read => read(),
     read: async read => read(),
     probe: () => done,
+    measureSpace: () => null,
     abandon: () => {},
   }
 }

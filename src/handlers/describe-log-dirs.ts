@@ -8,11 +8,17 @@ import { asksForHealth, healthFields } from '../replication/health/health-tag.js
 import type { Partition } from '../replication/partition.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { clusterHandler } from '../request/handler.js'
+import { pauseUntil } from '../runtime/pause.js'
+import type { Clock, Millis } from '../runtime/ports.js'
 
 export interface DescribeLogDirsServices {
   readonly replicas: ReplicaManager
   readonly watches?: Pick<DirectoryWatches, 'stateOf'>
+  readonly clock: Clock
 }
+
+/** How long the response waits for a new figure of the free space. A slower disk reports the previous one. */
+const MEASURING_MS_MAX: Millis = 500
 
 interface DescribedPartition {
   readonly partitionIndex: number
@@ -32,17 +38,27 @@ interface DescribedPartition {
 export const describeLogDirs = clusterHandler(
   DescribeLogDirs,
   'DESCRIBE',
-  ({ replicas, watches }: DescribeLogDirsServices, request) => {
-    const isWanted = filterOf(request.topics)
-    const results = replicas.directories.map(directory => {
-      const result = describe(replicas, directory, isWanted)
-      if (watches === undefined || !asksForHealth(request)) return result
-      const handedOver = replicas.cluster?.handOver?.countIn(directory) ?? 0
-      return { ...result, ...healthFields({ state: watches.stateOf(directory), handedOver }) }
-    })
-    return { results }
+  (services: DescribeLogDirsServices, request) => {
+    const { replicas, watches, clock } = services
+    const measuring = replicas.directories
+      .filter(directory => directory.offline === null && watches?.stateOf(directory) !== 'stalled')
+      .flatMap(({ io }) => io.measureSpace() ?? [])
+    if (measuring.length === 0) return responseOf(services, request)
+    const measured = Promise.all(measuring).then(() => {})
+    return pauseUntil(clock, clock.now() + MEASURING_MS_MAX, measured).then(() => responseOf(services, request))
   },
 )
+
+function responseOf({ replicas, watches }: DescribeLogDirsServices, request: DescribeLogDirsRequest) {
+  const isWanted = filterOf(request.topics)
+  const results = replicas.directories.map(directory => {
+    const result = describe(replicas, directory, isWanted)
+    if (watches === undefined || !asksForHealth(request)) return result
+    const handedOver = replicas.cluster?.handOver?.countIn(directory) ?? 0
+    return { ...result, ...healthFields({ state: watches.stateOf(directory), handedOver }) }
+  })
+  return { results }
+}
 
 type Filter = (topic: string, partition: number) => boolean
 

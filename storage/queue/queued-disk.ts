@@ -73,12 +73,12 @@ export class QueuedDisk implements Disk {
   /** Asks the system only while the directory is fast. Otherwise it returns the last answer, and gets a new one. */
   space(path: string): Space {
     if (this.#space === null || this.#context.isFast) return (this.#space = this.#context.system.space(path))
-    this.measureSpace()
+    void this.measureSpace()
     return this.#space
   }
 
-  /** Gets the free space off the event loop. */
-  measureSpace(): void {
+  /** Gets the free space off the event loop. Never rejects. */
+  measureSpace(): Promise<void> {
     const measure = async (): Promise<void> => {
       this.#space = await this.#context.threads.space(this.#path)
     }
@@ -91,6 +91,7 @@ export class QueuedDisk implements Disk {
       .finally(() => {
         this.#measuring = null
       })
+    return this.#measuring
   }
 
   lock(path: string): Lock | null {

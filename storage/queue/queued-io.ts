@@ -93,7 +93,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
         return new Lane(name === options.path ? this.#root : this.#data, false)
       },
     })
-    this.disk.measureSpace()
+    void this.disk.measureSpace()
   }
 
   #newShares({ write, read, sync }: typeof dataThreads): ThreadShares {
@@ -204,6 +204,10 @@ export class QueuedIo implements DirectoryIo, QueueContext {
       }
       return this.#runWith(false, read)
     })
+  }
+
+  measureSpace(): Promise<void> | null {
+    return this.isFast ? null : this.disk.measureSpace()
   }
 
   probe(): Promise<void> {

@@ -176,7 +176,7 @@ export class ReplicaBroker {
     this.dispatcher = new Dispatcher<unknown>({
       broker: table as unknown as readonly AnyHandler<unknown>[],
       controller: [apiVersions] as unknown as readonly AnyHandler<unknown>[],
-      services: { replicas: this.replicas, advertised, broker: this, metadata: { image: new MetadataState() } },
+      services: { replicas: this.replicas, clock, advertised, broker: this, metadata: { image: new MetadataState() } },
       clock,
       logger,
       unstableVersions,

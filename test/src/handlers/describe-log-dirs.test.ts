@@ -48,3 +48,18 @@ test('an offline directory has an error', async () => {
   const { results } = client.ask(DescribeLogDirs, 4, { topics: null })
   assert.deepEqual(results.map(({ errorCode }) => errorName(errorCode)).sort(), ['KAFKA_STORAGE_ERROR', 'NONE'])
 })
+
+test('a queued directory reports its current free space, and the previous one if its disk is late', async () => {
+  const { client, disk, clock } = await replicaSetting({ ioMode: 'queued' })
+  const freeWith = async (usableBytes: number) => {
+    await clock.settle()
+    disk.space = () => ({ totalBytes: 1000, usableBytes })
+    client.send(DescribeLogDirs, 4, { topics: [] })
+    await clock.settle()
+    await clock.advance(500)
+    return client.receive(DescribeLogDirs, 4).results[0]!.usableBytes
+  }
+  assert.deepEqual([await freeWith(700), await freeWith(30)], [700, 30])
+  disk.waitForThread = () => new Promise(() => {})
+  assert.equal(await freeWith(20), 30)
+})
