@@ -15,6 +15,8 @@ export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {
       ['Options'],
       ['Quorum', 'Passed'],
       ['Clock'],
+      ['Balance'],
+      ['Transactions'],
     ])
     await tab.see('Brokers online')
     await tab.audit('health')
