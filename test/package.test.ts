@@ -27,10 +27,10 @@ test('the pages of the package link only to files that it has', () => {
   assert.deepEqual(broken, [])
 })
 
-test('the package has the program, the types of the library, options and docs, and nothing else', () => {
+test('the package has the program, the types of the library, options, deployments and docs, and nothing else', () => {
   const built = /^dist\/bundle\/([\w.-]+\.(js|cjs|cache)|console\/[\w.-]+\.(gz|br))$/
   const manual = /^docs\/([\w-]+\.md|images\/[\w-]+\.png)$/
-  const paths = packed.filter(path => !built.test(path) && !manual.test(path))
+  const paths = packed.filter(path => !built.test(path) && !manual.test(path) && !path.startsWith('deploy/helm/ottla/'))
   assert.deepEqual(paths.sort(), [
     'CONTRIBUTING.md',
     'LICENSE',
@@ -43,6 +43,7 @@ test('the package has the program, the types of the library, options and docs, a
     'config/grafana-dashboard.json',
     'config/prometheus-alerts.yml',
     'config/server.properties',
+    'deploy/systemd/ottla.service',
     'dist/bundle/console/licenses.txt',
     'dist/bundle/index.d.cts',
     'dist/bundle/index.d.ts',

@@ -19,6 +19,7 @@ import { manualMain } from './manual/main.js'
 import { memoryMain } from './memory/main.js'
 import { mixedMain } from './mixed/main.js'
 import { monitoringMain } from './monitoring/main.js'
+import { operationsMain } from './operations/main.js'
 import { platformsMain } from './platforms/main.js'
 import { endAllProcesses } from './process.js'
 import { processorsMain } from './processors/main.js'
@@ -72,6 +73,7 @@ npm run compat -- registry-nodes  registers schemas on three nodes while they fa
 npm run compat -- console     tests the web console in Chromium
 npm run compat -- telemetry   lets a Java client and librdkafka push their metrics
 npm run compat -- monitoring  tests the dashboard and the alerts with Prometheus
+npm run compat -- operations  runs docs/operations.md on machines with systemd
 npm run compat -- platforms   runs the packed tarball on Bun, Deno and other runtimes, and with bundlers
 npm run compat -- processors  copies topics with Spark and Flink while they and a node fail
 npm run compat -- readme      tests the commands and quick-starts in the README
@@ -219,6 +221,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   mixed: mixedMain,
   telemetry: telemetryMain,
   monitoring: monitoringMain,
+  operations: operationsMain,
   platforms: platformsMain,
   processors: processorsMain,
   registry: registryMain,
