@@ -23,8 +23,8 @@ export class StoredFile {
   /** The last modification, ms since 1970; NaN while it is not known. */
   modifiedMs = Number.NaN
   /**
-   * Whether somebody has opened the file only to read it. All handles share one descriptor, which is writable unless the
-   * system refuses that for such a file. Kafka makes its snapshots of the metadata read-only.
+   * Whether somebody has opened the file only to read it. All handles share one descriptor, which is writable unless
+   * the system refuses that for such a file. Kafka makes its snapshots of the metadata read-only.
    */
   hasReader = false
   readonly #context: QueueContext
