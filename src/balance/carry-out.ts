@@ -67,7 +67,8 @@ const PATIENCE_MS = 300_000
 const GRACE_MS = 10_000
 const REPLAN_PAUSE_MS = 1000
 const NOTE_AGAIN_MS = 600_000
-const PLANS_MAX = { optional: 3, required: 10 }
+/** A plan is partial if some of its moves had to wait, as for space that others set free. */
+const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
 /** All plans together may copy this much more than the user has agreed to. */
 const GROWTH = { factor: 1.25, bytes: 256 * 2 ** 20 }
 
@@ -121,7 +122,7 @@ async function converge(client: Client, planOf: AnyPlanOf, mover: Mover, options
   const { signal, isOptional, onNote: note } = options
   let advancedAt = now()
   let budget: Budget | undefined
-  for (let plans = 0; ; ) {
+  for (let plans = 0, partialPlans = 0; ; ) {
     signal?.throwIfAborted()
     const layout = await readLayout(client)
     await mover.expectClaim()
@@ -137,7 +138,8 @@ async function converge(client: Client, planOf: AnyPlanOf, mover: Mover, options
     let patienceMs = options.patienceMs
     if (!(plan instanceof Failure)) {
       if (plan.moves.length + plan.obstacles.length === 0) return 0
-      if (plans === PLANS_MAX[isOptional ? 'optional' : 'required'] || !budget.allows(plan.moves)) {
+      const isLast = plans === PLANS_MAX[isOptional ? 'optional' : 'required'] || partialPlans === PLANS_MAX.partial
+      if (isLast || !budget.allows(plan.moves)) {
         if (isOptional) return plan.moves.length
         throw new Failure('the cluster has changed a lot since the plan was made. Run this again to see the rest.')
       }
@@ -146,6 +148,7 @@ async function converge(client: Client, planOf: AnyPlanOf, mover: Mover, options
       budget.spend(mover.done.slice(doneBefore))
       if (mover.done.length > doneBefore) {
         if (hindrances.length === 0) plans++
+        else partialPlans++
         advancedAt = now()
         continue
       }

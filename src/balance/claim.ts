@@ -136,10 +136,15 @@ export function settleClaim(client: Client, claim: string | null): Promise<void>
 /** Removes all that commands have set, the claim last. Resolves with a test for the nodes that were not reached. */
 export async function removeThrottles(client: Client): Promise<(node: number) => boolean> {
   await settleLists(client, [...(await throttledByTopic(client)).keys()], new Map())
-  const nodes = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
-  const { settled } = await settleRates(client, nodes, EMPTY_CONFIG, null)
+  const settled = await removeRates(client)
   await settleClaim(client, null)
   return id => !settled.includes(id)
+}
+
+/** A node keeps its rates if it is down when a command ends. Resolves with the nodes that have none now. */
+export async function removeRates(client: Client): Promise<number[]> {
+  const nodes = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
+  return (await settleRates(client, nodes, EMPTY_CONFIG, null)).settled
 }
 
 async function clusterRates(client: Client): Promise<ConfigMap> {

@@ -31,6 +31,8 @@ export const FULL_PERCENT = 90
  * growing partitions from moving back and forth. Only a replica that has no other place goes into it.
  */
 export const HEADROOM_PERCENT = 10
+/** The most moves that may copy at a time. Their throttled replicas fit into the value of one option. */
+export const PARALLEL_MAX = 200
 
 export interface Plan {
   readonly moves: readonly Move[]

@@ -1,5 +1,5 @@
 /** Decides which moves of a plan may start now. The cluster may have changed since the plan was made. */
-import type { Move } from './goal.js'
+import { type Move, PARALLEL_MAX } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
 import { endsBelowMinIsr } from './safety.js'
 
@@ -24,8 +24,6 @@ export interface Schedule {
 export const EMPTY_MOVES_MAX = 200
 /** The limit for moves that only reorder or remove replicas. A controller writes at most 10,000 records at once. */
 export const INSTANT_MOVES_MAX = 5000
-/** The highest `parallel`. The throttled replicas of this many partitions fit into the value of one option. */
-export const PARALLEL_MAX = 200
 /** A move must leave this much of a file system free, or RESERVE_BYTES_MAX if that is less. */
 const RESERVE_SHARE = 0.02
 const RESERVE_BYTES_MAX = 2 ** 30

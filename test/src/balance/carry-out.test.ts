@@ -96,10 +96,12 @@ test('a running command stops when it is cancelled, replaced or overruled', asyn
     if (api === 'AlterPartitionReassignments' && (await replicas('t'))[0] === '1') await cancelAll(client)
     return send()
   })
-  await fill('t', 300, 1)
+  await ok('configs set --broker 3 follower.replication.throttled.rate=1 --yes')
+  await ok('configs set --topic t follower.replication.throttled.replicas=* --yes')
   await assert.rejects(carryOut(racing, towards('t', [3]), { throttle: CRAWL, parallel: 1 }), /cancelled by/)
-  await eventually(async () => assert.deepEqual([(await replicas('t'))[1], await throttles()], ['1', []]), WAIT_MS)
-  await carryOut(client, towards('t', [1]), { throttle: null })
+  await ok('configs unset --broker 3 follower.replication.throttled.rate --yes')
+  await ok('configs unset --topic t follower.replication.throttled.replicas --yes')
+  await isUntouched()
 
   const overruled = assert.rejects(start({ graceMs: 200 }), /somebody else has cancelled or changed the move of t-0/)
   await moving()
@@ -176,7 +178,8 @@ test('a move waits while it would leave too few replicas in sync, and a deleted 
 
 test('plans that never get empty, or that grow beyond the agreed one, end the run', async context => {
   const { client, create } = await movingCluster(context)
-  await create('t', [[1, 2]])
+  await create('t', [[1]])
+  await carryOut(client, towards('t', [1, 2]))
   const restless: PlanOf = layout => towards('t', layout.partitions[0]!.replicas.toReversed())(layout)
   const { moves, leftMoves, elections } = await carryOut(client, restless, { isOptional: true })
   assert.deepEqual({ moves, leftMoves, elections }, { moves: 3, leftMoves: 1, elections: 1 })

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -20,7 +20,7 @@ export const WAIT_MS = 60_000
 export const CRAWL = 1024
 const BATCH_BYTES = 20_000
 
-/** Three nodes with `disks` log directories each. */
+/** Three nodes with `disks` log directories each. If there are `users`, the helpers log in as 'admin'. */
 export async function movingCluster(context: TestContext, disks = 1, more: StartClusterOptions = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-moves-'))
   const disk = (node: number, at: number) => join(folder, `${node}${'abc'[at]}`)
@@ -36,10 +36,17 @@ export async function movingCluster(context: TestContext, disks = 1, more: Start
     await kafka.close()
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
   })
-  const settings = await settingsOf({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 })
+  const configOf = (user: string) => {
+    const login = `username="${user}" password="${more.users![user]}"`
+    const jaas = `sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required ${login};`
+    writeFileSync(join(folder, user), `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n${jaas}\n`)
+    return join(folder, user)
+  }
+  const commandConfig = more.users && configOf('admin')
+  const settings = await settingsOf({ bootstrapServer: kafka.bootstrapServers, commandConfig, timeout: 30_000 })
   const connect = () => clients[clients.push(new Client(settings, () => {})) - 1]!
   const client = connect()
-  const commands = commandsFor(kafka)
+  const commands = commandsFor(kafka, { OTTLA_COMMAND_CONFIG: commandConfig })
   const partitions = async (topic: string) => (await readLayout(client)).partitions.filter(one => one.topic === topic)
   const replicas = async (topic: string) =>
     (await partitions(topic)).map(one => `${one.replicas}${one.isMoving ? ' moving' : ''}`)
@@ -54,6 +61,7 @@ export async function movingCluster(context: TestContext, disks = 1, more: Start
     kafka,
     client,
     connect,
+    commandsOf: (user: string) => commandsFor(kafka, { OTTLA_COMMAND_CONFIG: configOf(user) }),
     disk,
     partitions,
     replicas,

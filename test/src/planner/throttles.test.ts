@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { applyIncremental, type ConfigOperation } from '#src/config/alter.js'
 import type { ConfigMap } from '#src/config/layers.js'
-import { PARALLEL_MAX } from '#src/planner/schedule.js'
+import { PARALLEL_MAX } from '#src/planner/goal.js'
 import {
   claimChanges,
   claimOf,

@@ -35,6 +35,12 @@ export async function balance(session: Session, flags: BalanceFlags, names: read
     action: `balance ${leaders ? 'the leaders of ' : ''}${subject}`,
     done: `The ${leaders ? 'leaders' : 'replicas'} of ${subject} are balanced.`,
     planOf,
+    review: ({ nodes }) =>
+      nodes.flatMap(({ id, directories }) => {
+        const paths = directories.filter(({ isCordoned }) => isCordoned).map(({ path }) => path)
+        const place = paths.length === directories.length ? `Node ${id}` : `${paths.join(', ')} on node ${id}`
+        return paths.length > 0 ? [`${place} is cordoned, and gets no replicas until \`ottla cluster uncordon\`.`] : []
+      }),
     stepsOf: ({ partitions }) => {
       const { length } = partitions.filter(one => isElectable(one) && options.elects(one))
       return length > 0 ? [`Returns ${counted(length, 'partition')} to the preferred leader.`] : []

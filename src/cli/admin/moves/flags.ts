@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { DEFAULT_PARALLEL, DEFAULT_THROTTLE, THROTTLE_MIN } from '../../../balance/settings.js'
 import { withoutUnit } from '../../../config/units.js'
 import { integer, nonEmpty, once } from '../../../kafka-client/values.js'
-import { PARALLEL_MAX } from '../../../planner/schedule.js'
+import { PARALLEL_MAX } from '../../../planner/goal.js'
 import { careful } from '../definition.js'
 import { sizeText } from '../table.js'
 

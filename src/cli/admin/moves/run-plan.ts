@@ -8,7 +8,7 @@ import {
   carryOut,
   expectNoObstacles,
 } from '../../../balance/carry-out.js'
-import { isClaimed } from '../../../balance/claim.js'
+import { isClaimed, removeRates, unlessDenied } from '../../../balance/claim.js'
 import type { Progress } from '../../../balance/progress.js'
 import { type ClusterLayout, readLayout } from '../../../balance/read-layout.js'
 import { DEFAULT_THROTTLE } from '../../../balance/settings.js'
@@ -54,7 +54,7 @@ export async function runPlan(session: Session, flags: MoveFlags, job: Job): Pro
   if (flags.savePlan !== undefined) await savePlan(flags.savePlan, agreed)
   const isTaken = await isClaimed(client)
   const hasWork = agreed.moves.length + summary.inProgress + steps.length > 0
-  if (!hasWork && flags.dryRun) return session.show(summary, [`${job.done} Nothing to do.`])
+  if (!hasWork && flags.dryRun) return session.show(summary, [...warnings, `${job.done} Nothing to do.`])
   if (hasWork) {
     const takeOver = isTaken ? ['Takes over from an earlier command, which stops if it still runs.'] : []
     const lines = [...planLines(summary, throttle), ...steps, ...warnings, ...takeOver]
@@ -65,12 +65,13 @@ export async function runPlan(session: Session, flags: MoveFlags, job: Job): Pro
   const { carry = options => carryOut(client, job.planOf, options) } = job
   let result: Carried = { moves: 0, copiedBytes: 0, elections: 0, leftMoves: 0 }
   await interruptible(async signal => {
-    if (!hasWork && !isTaken) return
+    if (!hasWork && !isTaken) return void (await removeRates(client).catch(unlessDenied))
     const reports = { onProgress: progressReporter(terminal), onNote: (sentence: string) => terminal.note(sentence) }
     result = await carry({ throttle, parallel: flags.parallel, signal, agreed, ...reports })
   })
   const cleaned = isTaken ? 'Removed the throttles of an earlier command.' : 'Nothing to do.'
-  await session.show({ ...summary, result }, [hasWork ? resultText(result, job) : `${job.done} ${cleaned}`])
+  const lines = hasWork ? [resultText(result, job)] : [...warnings, `${job.done} ${cleaned}`]
+  await session.show({ ...summary, result }, lines)
 }
 
 async function savePlan(path: string, { moves }: Plan): Promise<void> {

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { rmSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { reassign } from '#src/kafka-client/reassignments.js'
 import { eventually } from '../../../../compat/suite.js'
-import { movingCluster, WAIT_MS } from '../../../balance/support.js'
+import { CRAWL, movingCluster, WAIT_MS } from '../../../balance/support.js'
 import { numbered } from '../run.js'
 
 test('a node is drained, stays empty, and is filled again, and no record is lost', async context => {
@@ -31,13 +30,15 @@ test('a node is drained, stays empty, and is filled again, and no record is lost
   assert.match(await ok('cluster drain 3 --yes'), /^Moved 12 partitions .* No replica is left on node 3.\n$/)
   assert.match(await ok('cluster drain 3'), /Nothing to do/)
   await ok('topics create later -p 6 -r 1')
-  assert.match(await ok('cluster balance'), /Nothing to do/)
+  assert.match(await ok('cluster balance'), /^Node 3 is cordoned.*Nothing to do/s)
   assert.deepEqual(await loads(), ['21/12', '21/12', '0/0'])
 
   await ok('cluster uncordon 3 --yes')
   assert.equal((await json('cluster balance --yes')).result.leftMoves, 0)
   await eventually(async () => assert.deepEqual(await loads(), ['14/8', '14/8', '14/8']), WAIT_MS)
   assert.ok((await partitions('orders')).every(({ leader, replicas }) => leader === replicas[0]))
+  // A node that was down at the end of a run still has its rate.
+  await ok('configs set --broker 2 leader.replication.throttled.rate=1773 --yes')
   assert.match(await ok('cluster balance'), /Nothing to do/)
   assert.deepEqual((await ok('consume orders --key-separator :')).split('\n').sort(), input.split('\n').sort())
   await eventually(async () => assert.deepEqual(await throttles(), []), WAIT_MS)
@@ -102,14 +103,31 @@ test('a disk is drained into the other one of its node, and a failed one into ot
 })
 
 test('a user who may not see all topics cannot drain, and needs no AlterConfigs without a throttle', async context => {
-  const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': true }
-  const { ok, fails, create, replicas } = await movingCluster(context, 1, { options })
+  const security = { users: { admin: 'secret', ann: 'secret' }, superUsers: ['admin'] }
+  const { kafka, ok, commandsOf, create, fill, replicas } = await movingCluster(context, 1, security)
+  const ann = commandsOf('ann')
   await create('secret', [[3]])
   await create('t', [[1], [1], [1]])
-  await ok('acls create --principal other --topic secret --operation all')
-  await ok('acls create --principal * --topic t --operation describe,read,write')
-  await eventually(() => fails('cluster drain 3 --dry-run', 1, /node 3 has replicas of topics that this user/), WAIT_MS)
-  await ok('produce t --key-separator :', { input: numbered(100).replaceAll('\n', ':x\n') })
-  await ok('cluster balance --yes --throttle none')
+  await fill('t', 1)
+  await ok('acls create --principal ann --cluster --operation describe,alter')
+  await ok('acls create --principal ann --topic t --operation describe')
+  await eventually(() => ann.ok('topics describe t'), WAIT_MS)
+  await ann.fails('cluster drain 3 --yes', 1, /node 3 has replicas of topics that this user may not see/)
+  await ann.fails('cluster balance --yes', 1, /A throttle needs AlterConfigs/)
+  await ann.ok('cluster balance --yes --throttle none')
   assert.deepEqual((await replicas('t')).sort(), ['1', '2', '3'])
+  await kafka.nodes[2]!.stop()
+  await ann.fails('cluster drain 3 --yes', 1, /node 3 may have replicas of topics that this user may not see/)
+})
+
+test('a drain overrules automatic balancing that fills the same node', async context => {
+  const options = { 'auto.balance.throttle.bytes.per.second': CRAWL, 'auto.balance.check.interval.ms': 1000 }
+  const { ok, create, fill, replicas, throttles } = await movingCluster(context, 1, { options })
+  await create('t', [[1], [1], [2], [2]])
+  await fill('t')
+  await ok('configs set --cluster auto.balance.enable=true --yes')
+  await eventually(async () => assert.ok((await replicas('t')).includes('3 moving')), WAIT_MS)
+  await ok('cluster drain 3 --yes')
+  await eventually(async () => assert.deepEqual(await throttles(), []), WAIT_MS)
+  assert.deepEqual(await replicas('t'), ['1', '1', '2', '2'])
 })
