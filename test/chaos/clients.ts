@@ -39,15 +39,29 @@ async function commandOf(name: ClientName): Promise<Command> {
   return { command, args: ['-B', '-u', 'librdkafka.py'], cwd: clients }
 }
 
+interface ClientSetting {
+  readonly bootstrap: string
+  /** Gets the log of the program. */
+  readonly folder: string
+  readonly changesTopics: boolean
+  /** The pause of a writer after each record, if not the usual one. */
+  readonly pauseMs: number | undefined
+}
+
+/** Starts a program that writes and reads the topic with its name. */
 export async function startClient(
   name: ClientName,
-  bootstrap: string,
-  topic: string,
-  folder: string,
+  { bootstrap, folder, changesTopics, pauseMs }: ClientSetting,
   say: (event: ChaosEvent) => void,
 ): Promise<ClientProgram> {
   const { command, args, cwd } = await commandOf(name)
-  const env = { CHAOS_BOOTSTRAP: bootstrap, CHAOS_TOPIC: topic, KAFKAJS_NO_PARTITIONER_WARNING: '1' }
+  const env = {
+    CHAOS_BOOTSTRAP: bootstrap,
+    CHAOS_TOPIC: name,
+    CHAOS_CHANGES_TOPICS: String(changesTopics),
+    CHAOS_PAUSE_MS: pauseMs?.toString(),
+    KAFKAJS_NO_PARTITIONER_WARNING: '1',
+  }
   const child: ChildProcess = spawn(command, args, {
     cwd,
     env: { ...process.env, ...env },

@@ -84,12 +84,14 @@ export class ClusterClient {
     version: number,
     request: Encodable<Q>,
   ): Promise<Decoded<R>> {
-    const address = this.addresses[this.#next % this.addresses.length]!
+    const turn = this.#next
+    const address = this.addresses[turn % this.addresses.length]!
     try {
       const peer = await this.peer(address)
       return await peer.send(api, version, request)
     } catch (error) {
-      this.#next++
+      // If each of several concurrent failures counted, the client could return to the same dead node forever.
+      this.#next = Math.max(this.#next, turn + 1)
       throw error
     }
   }

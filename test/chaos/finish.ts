@@ -1,28 +1,42 @@
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { INPUT_TOPIC } from '../sim/plan.js'
 import { SeededRandom } from '../support/random.js'
+import type { ClusterClient } from './cluster-client.js'
 import { readCommitted } from './committed-reader.js'
 import { Committer } from './committer.js'
 import { type ChaosEvent, type CommittedRecords, WHOLE_READER } from './history.js'
 import { INPUT_PARTITIONS } from './pipeline.js'
 import { endOffset, readWhole } from './readers.js'
-import type { Scene } from './scene.js'
 import { GROUPS, PROCESSING, TOPICS } from './workload.js'
 
 const TOPIC_RESOURCE = 2
 const MADE = /-made-\d+$/
 
-/**
- * Adds the final state to the history, as every node returns it. The cluster must be complete, and nobody may write.
- */
-export async function readAll(scene: Scene, say: (event: ChaosEvent) => void): Promise<void> {
-  for (const [topic, partitions] of TOPICS) {
-    for (let p = 0; p < partitions; p++) {
-      const end = await endOffset(scene.client, topic, p)
-      const reads = scene.nodes.map(node => readWhole(node.address, `${WHOLE_READER}-${node.id}`, topic, p, end, say))
-      await Promise.all(reads)
-    }
+export interface Replicas {
+  readonly client: ClusterClient
+  /** The nodes that must have a partition. */
+  readonly holders: (topic: string, partition: number) => readonly { readonly id: number; readonly address: string }[]
+}
+
+/** Adds the records of a topic to the history, as every replica returns them. */
+export async function readTopic(
+  { client, holders }: Replicas,
+  topic: string,
+  partitions: number,
+  say: (event: ChaosEvent) => void,
+): Promise<void> {
+  for (let p = 0; p < partitions; p++) {
+    const end = await endOffset(client, topic, p)
+    const reads = holders(topic, p).map(({ id, address }) =>
+      readWhole(address, `${WHOLE_READER}-${id}`, topic, p, end, say),
+    )
+    await Promise.all(reads)
   }
+}
+
+/** Adds the final state to the history. The cluster must be complete, and nobody may write. */
+export async function readAll(scene: Replicas, say: (event: ChaosEvent) => void): Promise<void> {
+  for (const [topic, partitions] of TOPICS) await readTopic(scene, topic, partitions, say)
   const { addresses } = scene.client
   for (const [group, topic, partitions] of GROUPS) {
     const committer = new Committer(`${group}`, topic, addresses, new SeededRandom(0), say, 'end-')
@@ -35,7 +49,7 @@ export async function readAll(scene: Scene, say: (event: ChaosEvent) => void): P
 
 /** Adds what a group has processed, and its output. Abandoned transactions must time out first. */
 async function readProcessed(
-  { client }: Scene,
+  { client }: Replicas,
   group: string,
   topic: string,
   partitions: number,
@@ -56,7 +70,7 @@ async function readProcessed(
   say({ e: 'processed', group, inputs, outputs })
 }
 
-async function readMetadata(scene: Scene, say: (event: ChaosEvent) => void): Promise<void> {
+async function readMetadata(scene: Replicas, say: (event: ChaosEvent) => void): Promise<void> {
   const { topics } = await scene.client.until('all topics', 30_000, () => scene.client.refresh())
   const found = topics.map(({ name, partitions }) => [name ?? '', partitions.length] as const)
   say({ e: 'topics', topics: Object.fromEntries(found) })

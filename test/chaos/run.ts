@@ -184,7 +184,8 @@ export async function run(options: RunOptions): Promise<Outcome> {
     return why === null
   })
   // Clients use their own generator, because their number of draws differs between runs.
-  const workload = new Workload(cluster, new SeededRandom(options.seed + 1), meter, event => log.add(event))
+  const load = { client: cluster.client, movesBetween: nodes.map(({ id }) => id), changesTopics: true }
+  const workload = new Workload(load, new SeededRandom(options.seed + 1), meter, event => log.add(event))
   const interrupt = onInterrupt(() => {
     for (const node of nodes) if (node.isRunning) process.kill(node.pid, 'SIGKILL')
     workload.kill()
@@ -209,7 +210,7 @@ export async function run(options: RunOptions): Promise<Outcome> {
     await workload.stop()
     await calm({ ...cluster, unheard: () => [] })
     options.print('reading all partitions from every node')
-    await readAll(cluster, event => log.add(event))
+    await readAll({ client: cluster.client, holders: () => nodes }, event => log.add(event))
     options.print('stopping the nodes')
     await Promise.all(nodes.map(node => node.stop()))
   } catch (error) {

@@ -65,7 +65,7 @@ export async function someLeader(scene: Scene): Promise<Node> {
   return nodeOf(scene, scene.random.pick(wanted.length > 0 ? wanted : ids))
 }
 
-export async function createTopic(scene: Scene, name: string, numPartitions: number): Promise<void> {
+export async function createTopic(scene: Pick<Scene, 'client'>, name: string, numPartitions: number): Promise<void> {
   await scene.client.until(`topic ${name}`, ASK_MS_MAX, async () => {
     const topics = [{ name, numPartitions, replicationFactor: 3, assignments: [], configs: [] }]
     const answer = await scene.client.ask(CreateTopics, 5, { topics, timeoutMs: 5000 })
@@ -80,7 +80,7 @@ export async function createTopic(scene: Scene, name: string, numPartitions: num
 
 /** Assigns replicas to partitions; the first becomes leader. Resolves when the controller has accepted the change. */
 export async function reassign(
-  scene: Scene,
+  scene: Pick<Scene, 'client'>,
   topic: string,
   replicasOf: ReadonlyMap<number, readonly number[]>,
 ): Promise<void> {

@@ -3,6 +3,7 @@ import { PROCESSOR_GROUP } from '../sim/client/processor.js'
 import { INPUT_TOPIC, OUTPUT_TOPIC } from '../sim/plan.js'
 import type { SeededRandom } from '../support/random.js'
 import { type ClientName, type ClientProgram, startClient } from './clients.js'
+import type { ClusterClient } from './cluster-client.js'
 import { CommittedReader } from './committed-reader.js'
 import { Committer } from './committer.js'
 import { ExactWriter } from './exact-writer.js'
@@ -11,7 +12,7 @@ import type { ChaosEvent } from './history.js'
 import { pause } from './nodes.js'
 import { INPUT_PARTITIONS, OUTPUT_PARTITIONS, Pipeline } from './pipeline.js'
 import { TailReader } from './readers.js'
-import { createTopic, EXACT_PARTITIONS, EXACT_TOPIC, reassign, type Scene } from './scene.js'
+import { createTopic, EXACT_PARTITIONS, EXACT_TOPIC, reassign } from './scene.js'
 
 const MOVING_TOPIC = 'moving'
 export const CLIENTS: readonly ClientName[] = ['kafkajs', 'librdkafka']
@@ -42,10 +43,20 @@ export const PROCESSING: readonly (readonly [string, string, number])[] = [
   ['librdkafka-processing', 'librdkafka-output', 2],
 ]
 
+export interface WorkloadOptions {
+  readonly client: ClusterClient
+  /** The nodes between which a partition is moved again and again. Empty: it stays where it is. */
+  readonly movesBetween: readonly number[]
+  /** Whether the real clients keep creating, changing and deleting topics. */
+  readonly changesTopics: boolean
+  /** The time between the batches of a writer, if not the usual one. */
+  readonly intervalMs?: number
+}
+
 /** All clients of a run. */
 export class Workload {
   readonly writers: readonly ExactWriter[]
-  readonly #scene: Scene
+  readonly #options: WorkloadOptions
   readonly #say: (event: ChaosEvent) => void
   readonly #readers: readonly (TailReader | CommittedReader)[]
   readonly #pipeline: Pipeline
@@ -55,12 +66,12 @@ export class Workload {
   #clients: readonly ClientProgram[] = []
   #isOver = false
 
-  constructor(scene: Scene, random: SeededRandom, meter: GapMeter, say: (event: ChaosEvent) => void) {
-    this.#scene = scene
+  constructor(options: WorkloadOptions, random: SeededRandom, meter: GapMeter, say: (event: ChaosEvent) => void) {
+    this.#options = options
     this.#random = random
     this.#say = say
-    const { addresses } = scene.client
-    const writer = (name: string, topic: string, partition: number, intervalMs?: number) => {
+    const { addresses } = options.client
+    const writer = (name: string, topic: string, partition: number, intervalMs = options.intervalMs) => {
       const onAcknowledged = (at: number) => meter.acknowledged(name, at)
       return new ExactWriter(name, topic, partition, addresses, random, say, onAcknowledged, intervalMs)
     }
@@ -82,13 +93,14 @@ export class Workload {
 
   /** Creates the topics and starts the clients. `folder` gets the logs of client programs. */
   async start(folder: string, clients: readonly ClientName[]): Promise<void> {
-    for (const [name, partitions] of TOPICS) await createTopic(this.#scene, name, partitions)
-    for (const [, name, partitions] of PROCESSING) await createTopic(this.#scene, name, partitions)
-    const bootstrap = this.#scene.client.addresses.join(',')
-    this.#clients = await Promise.all(clients.map(name => startClient(name, bootstrap, name, folder, this.#say)))
+    for (const [name, partitions] of TOPICS) await createTopic(this.#options, name, partitions)
+    for (const [, name, partitions] of PROCESSING) await createTopic(this.#options, name, partitions)
+    const { client, changesTopics, movesBetween, intervalMs } = this.#options
+    const setting = { bootstrap: client.addresses.join(','), folder, changesTopics, pauseMs: intervalMs }
+    this.#clients = await Promise.all(clients.map(name => startClient(name, setting, this.#say)))
     for (const one of [...this.writers, ...this.#readers, this.#committer, this.#pipeline])
       this.#running.push(one.run())
-    this.#running.push(this.#move())
+    if (movesBetween.length > 0) this.#running.push(this.#move(movesBetween))
   }
 
   /** Rejects if a part fails unexpectedly. Does not resolve before the end. */
@@ -118,16 +130,15 @@ export class Workload {
   }
 
   /** Moves a partition between nodes. */
-  async #move(): Promise<void> {
-    const ids = this.#scene.nodes.map(({ id }) => id)
+  async #move(ids: readonly number[]): Promise<void> {
     const random = this.#random
     while (!this.#isOver) {
       await pause(MOVE_INTERVAL_MS)
       if (this.#isOver) break
       const shuffled = [...ids].sort(() => random.next() - 0.5)
       // If a reassignment does not complete, the next one replaces it.
-      await reassign(this.#scene, MOVING_TOPIC, new Map([[0, shuffled.slice(random.below(2))]])).catch(() => {})
+      await reassign(this.#options, MOVING_TOPIC, new Map([[0, shuffled.slice(random.below(2))]])).catch(() => {})
     }
-    await reassign(this.#scene, MOVING_TOPIC, new Map([[0, ids]]))
+    await reassign(this.#options, MOVING_TOPIC, new Map([[0, ids]]))
   }
 }

@@ -10,7 +10,7 @@ const { Kafka, logLevel, ConfigResourceTypes } = kafkajs
 const { CHAOS_BOOTSTRAP, CHAOS_TOPIC, CHAOS_ADMIN_INTERVAL_MS = '1500' } = process.env
 const NAME = 'kafkajs'
 const GROUP = 'kafkajs-group'
-const PAUSE_MS = 10
+const PAUSE_MS = Number(process.env.CHAOS_PAUSE_MS ?? 10)
 const BATCH = 3
 const SETTLE_MS = 60_000
 const SURE_MS = 3000
@@ -198,7 +198,7 @@ const all = Promise.all([
   writer(`${NAME}-none`, 2, { idempotent: false, acks: 0, once: true }),
   member(1),
   member(2),
-  changes(),
+  ...(process.env.CHAOS_CHANGES_TOPICS === 'true' ? [changes()] : []),
 ])
 while (!isOver) await pause(50)
 const settled = await Promise.race([all.then(() => true), pause(SETTLE_MS).then(() => false)])

@@ -29,6 +29,7 @@ from confluent_kafka.admin import (
 
 BOOTSTRAP = os.environ["CHAOS_BOOTSTRAP"]
 TOPIC = os.environ["CHAOS_TOPIC"]
+CHANGES_TOPICS = os.environ["CHAOS_CHANGES_TOPICS"] == "true"
 ADMIN_INTERVAL_S = float(os.environ.get("CHAOS_ADMIN_INTERVAL_MS", "1500")) / 1000
 NAME = "librdkafka"
 GROUP = "librdkafka-group"
@@ -36,7 +37,7 @@ INPUT = "input"
 OUTPUT = "librdkafka-output"
 OUTPUT_PARTITIONS = 2
 PROCESSING = "librdkafka-processing"
-PAUSE_S = 0.005
+PAUSE_S = float(os.environ.get("CHAOS_PAUSE_MS", "5")) / 1000
 SETTLE_S = 60
 SURE_S = 3
 WAITING_MAX = 200
@@ -498,7 +499,7 @@ threads = [
         (member, (1,)),
         (member, (2,)),
         (processor, ()),
-        (changes, ()),
+        *([(changes, ())] if CHANGES_TOPICS else []),
     ]
 ]
 for thread in threads:
