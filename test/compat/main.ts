@@ -15,6 +15,7 @@ import { dockerMain } from './docker/main.js'
 import { doctorMain } from './doctor/main.js'
 import { groupsMain } from './groups/main.js'
 import { kubernetesMain } from './kubernetes/main.js'
+import { lifecycleMain } from './lifecycle/main.js'
 import { manualMain } from './manual/main.js'
 import { memoryMain } from './memory/main.js'
 import { mixedMain } from './mixed/main.js'
@@ -65,6 +66,7 @@ npm run compat -- doctor      tests ottla doctor with Apache Kafka and with cont
 npm run compat -- groups      tests all group types: tools, migration, directories, mixed clusters, failures
 npm run compat -- install     installs the package into projects with test runners and TypeScript, on each Node.js
 npm run compat -- kubernetes  tests the Helm chart on a real API server and kubelets
+npm run compat -- lifecycle   upgrades, grows, repairs and shrinks a cluster under load; also one of Apache Kafka
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
@@ -214,6 +216,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   doctor: doctorMain,
   chart: chartMain,
   kubernetes: kubernetesMain,
+  lifecycle: lifecycleMain,
   manual: manualMain,
   memory: memoryMain,
   groups: groupsMain,

@@ -10,8 +10,11 @@ export interface Version {
   readonly main: string
 }
 
-/** Takes the files of a commit from Git, installs their packages and builds them. */
-export function buildCommit(revision: string, folder: string): Version {
+/**
+ * Takes the files of a commit from Git, installs their packages and builds them. With `sharesPackages`, the build may
+ * link to the packages of the working directory, so it must not outlive that.
+ */
+export function buildCommit(revision: string, folder: string, { sharesPackages = true } = {}): Version {
   const git = (...args: string[]) => execFileSync('git', args, { encoding: 'utf8' }).trim()
   const commit = git('rev-parse', '--short', '--verify', `${revision}^{commit}`)
   const directory = join(folder, commit)
@@ -22,7 +25,8 @@ export function buildCommit(revision: string, folder: string): Version {
   console.error(`building ${git('log', '-1', '--format=%h %s', commit)}`)
   const npm = (...args: string[]) =>
     execFileSync('npm', args, { cwd: directory, stdio: ['ignore', 'ignore', 'inherit'] })
-  if (hasSamePackages(directory)) symlinkSync(resolve('node_modules'), join(directory, 'node_modules'))
+  if (sharesPackages && hasSamePackages(directory))
+    symlinkSync(resolve('node_modules'), join(directory, 'node_modules'))
   else npm('ci', '--ignore-scripts', '--no-audit', '--no-fund')
   npm('run', 'build')
   return { name: commit, main: commandOf(directory) }

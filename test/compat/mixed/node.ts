@@ -16,6 +16,8 @@ export interface NodePlan {
   readonly roles: Roles
   /** A controller that becomes a voter later. */
   readonly joins?: boolean
+  /** Options of this node. They override those of all nodes. */
+  readonly options?: Readonly<Record<string, string>>
 }
 
 /** The voters of the metadata quorum, which decide how directories are formatted. */
@@ -35,6 +37,11 @@ export interface MixedPlan {
   readonly directories?: number
   /** The metadata.version of the new directories. Default: the latest. */
   readonly releaseVersion?: string
+  /**
+   * The suite has busy clients, which must not starve the nodes. As in the chaos suite, each node then has the normal
+   * priority and its own session.
+   */
+  readonly isUnderLoad?: boolean
   /** Options of all nodes. They override those of every run. */
   readonly options: Readonly<Record<string, string>>
 }
@@ -101,6 +108,7 @@ function optionsOf(
     // The default does not fit into the small heap of these Kafka nodes.
     'log.cleaner.dedupe.buffer.size': '8388608',
     ...plan.options,
+    ...node.options,
   }
 }
 
@@ -121,7 +129,10 @@ export class MixedNode {
   readonly properties: string
   readonly #plan: MixedPlan
   readonly #place: Place
+  readonly #options: Map<string, string>
   #kind: Kind
+  /** The command of Ottla that the node runs. */
+  #ottla: string
   #process: ChildProcess | null = null
 
   constructor(node: NodePlan, plan: MixedPlan, place: Place) {
@@ -141,10 +152,23 @@ export class MixedNode {
     this.properties = join(home, 'server.properties')
     this.#plan = plan
     this.#place = place
-    const lines = Object.entries(optionsOf(node, plan, place, this.directories)).map(
-      ([name, value]) => `${name}=${value}`,
-    )
-    writeFileSync(this.properties, `${lines.join('\n')}\n`)
+    this.#ottla = place.programs.ottla
+    this.#options = new Map()
+    this.configure(optionsOf(node, plan, place, this.directories))
+  }
+
+  /** Changes the properties file for the next start. null removes an option. */
+  configure(changes: Readonly<Record<string, string | null>>): void {
+    for (const [name, value] of Object.entries(changes)) {
+      if (value === null) this.#options.delete(name)
+      else this.#options.set(name, value)
+    }
+    writeFileSync(this.properties, [...this.#options].map(([name, value]) => `${name}=${value}\n`).join(''))
+  }
+
+  /** Uses another version of Ottla from the next start on. */
+  install(ottla: string): void {
+    this.#ottla = ottla
   }
 
   get kind(): Kind {
@@ -172,19 +196,20 @@ export class MixedNode {
       const voters = quorum.voters.map(id => `${id}@${addressOf(id)}:${directoryIdOf(id)}`)
       flags.push(...(isVoter ? ['--initial-controllers', voters.join(',')] : ['--no-initial-controllers']))
     }
-    const { ottla, kafkaTool } = this.#place.programs
-    if (this.kind === 'ottla') await runOrThrow(process.execPath, [ottla, 'format', ...flags])
+    const { kafkaTool } = this.#place.programs
+    if (this.kind === 'ottla') await runOrThrow(process.execPath, [this.#ottla, 'format', ...flags])
     else await runOrThrow(...kafkaTool('kafka.tools.StorageTool', ['format', '--config', ...flags]))
   }
 
   /** Starts the node. Resolves when it responds. */
   async start(): Promise<void> {
     if (this.#process !== null) throw new Error(`${this.name} runs already`)
-    const { kafkaServer, ottla } = this.#place.programs
-    const ottlaArgs = [ottla, 'start', this.properties, '--log-level', 'debug', '--log-format', 'text']
+    const { kafkaServer } = this.#place.programs
+    const ottlaArgs = [this.#ottla, 'start', this.properties, '--log-level', 'debug', '--log-format', 'text']
     const command = this.kind === 'kafka' ? kafkaServer(this.properties) : [process.execPath, ...ottlaArgs]
     const log = openSync(this.logFile, 'a')
-    const child = spawn('nice', ['-n', '5', ...command], { stdio: ['ignore', log, log] })
+    const detached = this.#plan.isUnderLoad === true
+    const child = spawn('nice', ['-n', detached ? '0' : '5', ...command], { stdio: ['ignore', log, log], detached })
     closeSync(log)
     this.#process = child
     child.once('exit', () => {

@@ -31,10 +31,16 @@ export function loggerJar(): Promise<string> {
   })
 }
 
-/** Installs Apache Kafka. */
-export async function installPrograms(): Promise<Programs> {
+/** The command of the Ottla in this working directory. */
+export function builtOttla(): string {
   const ottla = join(projectDirectory, 'dist', 'bundle', 'main.js')
   if (!existsSync(ottla)) throw new Error(`${ottla} is not there: run npm run build`)
+  return ottla
+}
+
+/** Installs Apache Kafka. */
+export async function installPrograms(): Promise<Programs> {
+  const ottla = builtOttla()
   await javaPackages()
   await runOrThrow('bash', [oracleScript, 'classpath'], { timeoutMs: 900_000 })
   const core = await runOrThrow('bash', [oracleScript, 'classpath'], {

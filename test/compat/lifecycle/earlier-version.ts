@@ -1,0 +1,22 @@
+import { renameSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { buildCommit } from '../../bench/against/build.js'
+import { commandOf } from '../../bench/brokers.js'
+import { projectDirectory } from '../broker.js'
+import { installed } from '../cache.js'
+import { run } from '../process.js'
+
+/** Builds a commit of this repository into the cache, and returns its command. */
+export async function installCommit(revision: string): Promise<string> {
+  const found = await run('git', ['rev-parse', '--verify', `${revision}^{commit}`], { cwd: projectDirectory })
+  if (found.code !== 0) {
+    throw new Error(`this clone does not have ${revision}: run "git fetch --unshallow", or use --no-upgrade`)
+  }
+  const commit = found.stdout.trim()
+  const folder = await installed('ottla', commit, async directory => {
+    const { name } = buildCommit(commit, directory, { sharesPackages: false })
+    rmSync(join(directory, `${name}.tar`))
+    renameSync(join(directory, name), join(directory, 'built'))
+  })
+  return commandOf(join(folder, 'built'))
+}
