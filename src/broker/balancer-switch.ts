@@ -1,5 +1,6 @@
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { BalancerDriver } from '../controller/balancer/balancer-driver.js'
+import type { MoveCounts } from '../controller/balancer/journal.js'
 import type { ControllerWatcher } from '../controller/controller-driver.js'
 import type { MetadataDelta } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
@@ -18,13 +19,14 @@ export async function loadBalancer(): Promise<void> {
  */
 export class BalancerSwitch implements ControllerWatcher {
   driver: BalancerDriver | null = null
+  readonly counts: MoveCounts = {}
   readonly #parts: BalancerParts
   /** The state of the active controller while the code is loading. */
   #waiting: { readonly image: MetadataImage; readonly config: BrokerConfig } | null = null
   #isLoading = false
 
-  constructor(parts: BalancerParts) {
-    this.#parts = parts
+  constructor(parts: Omit<BalancerParts, 'counts'>) {
+    this.#parts = { ...parts, counts: this.counts }
   }
 
   replayed(image: MetadataImage, config: BrokerConfig, delta: MetadataDelta | null): void {

@@ -1,6 +1,7 @@
 import type { BrokerConfig } from '../config/broker-config.js'
 import { usesSasl, usesTls } from '../config/listeners.js'
 import { BalancerDriver } from '../controller/balancer/balancer-driver.js'
+import type { MoveCounts } from '../controller/balancer/journal.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { type BrokerClients, ConnectedBrokers } from '../peers/broker-clients.js'
@@ -19,6 +20,7 @@ const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
 export interface BalancerParts {
   readonly ports: BrokerPorts
   readonly controller: ControllerRequests
+  readonly counts: MoveCounts
   /** The options in force on this node. */
   readonly config: () => BrokerConfig
   /** Only of a node that is a broker too: its connections to other brokers, and its requests to itself. */
@@ -30,13 +32,14 @@ export function startBalancer(parts: BalancerParts, image: MetadataImage, config
   const { clock, logger } = parts.ports
   const { nodeId } = config.node
   const brokers = connectToBrokers(parts, image, config)
-  const { controller } = parts
+  const { controller, counts } = parts
   return new BalancerDriver({
     nodeId,
     image,
     config,
     controller,
     brokers,
+    counts,
     clock,
     logger: logger.child({ component: 'balancer' }),
   })

@@ -27,14 +27,14 @@ export function* reportController({ controller, image }: NodeParts, report: Repo
   report('kafka_controller_kafkacontroller_preferredreplicaimbalancecount', imbalanced)
 }
 
-/** All are 0 unless this node is the active controller and balances. */
+/** The gauges are 0 unless this node is the active controller and balances. */
 function reportBalancer({ balancing }: NonNullable<NodeParts['controller']>, report: Report): void {
   const { runningMoves = 0, plannedMoves = 0, journal } = balancing.driver?.balancer ?? {}
   report('ottla_auto_balance_running_moves', runningMoves)
   report('ottla_auto_balance_planned_moves', plannedMoves)
   for (const reason of ['repair', 'relief', 'fill'] as const) {
     for (const result of ['completed', 'cancelled'] as const) {
-      report('ottla_auto_balance_moves_total', journal?.counts[reason][result] ?? 0, reason, result)
+      report('ottla_auto_balance_moves_total', balancing.counts[`${reason} ${result}`] ?? 0, reason, result)
     }
   }
   for (const cause of ['restart', 'outage', 'administrator'] as const) {

@@ -11,6 +11,7 @@ import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { ControllerRequests } from '../controller-driver.js'
 import { Balancer, type BalancerEvent } from './balancer.js'
 import type { Described, Redirect, Request } from './effects.js'
+import { Journal, type MoveCounts } from './journal.js'
 import { balanceSettingsOf } from './settings.js'
 import type { DirectoryReport } from './survey.js'
 
@@ -26,6 +27,7 @@ export interface BalancerDriverParts {
   readonly controller: ControllerRequests
   /** Its calls must have a time limit. The driver closes it. */
   readonly brokers: BrokerClients
+  readonly counts: MoveCounts
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -64,8 +66,8 @@ export class BalancerDriver {
   }
 
   #create(): Balancer {
-    const { nodeId, image, clock } = this.#parts
-    return new Balancer(nodeId, image, this.#config, clock.now())
+    const { nodeId, image, counts, clock } = this.#parts
+    return new Balancer(nodeId, image, this.#config, new Journal(counts), clock.now())
   }
 
   #step(event: BalancerEvent): void {

@@ -11,7 +11,7 @@ import type { Millis } from '../../runtime/ports.js'
 import { isActiveBroker, isCordoned } from '../cluster-view.js'
 import { type Census, censusOf } from './census.js'
 import { type BalancerEffect, compute, type Described, describe, type Round, write } from './effects.js'
-import { Journal } from './journal.js'
+import type { Journal } from './journal.js'
 import { NodeWatch, type Wait } from './node-watch.js'
 import { othersMovesIn } from './others-moves.js'
 import { RunningMoves } from './running-moves.js'
@@ -46,7 +46,7 @@ interface Queue extends Task {
  *   each round             review the running moves -> cancel some, start some of the queue, adjust throttles
  */
 export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
-  readonly journal = new Journal()
+  readonly journal: Journal
   readonly #nodeId: number
   /** The controller's state, with the records that are not committed yet. */
   readonly #image: MetadataImage
@@ -77,7 +77,8 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   /** The offset of the last record that this machine has written. */
   #ownOffset = -1
 
-  constructor(nodeId: number, image: MetadataImage, config: BrokerConfig, now: Millis) {
+  constructor(nodeId: number, image: MetadataImage, config: BrokerConfig, journal: Journal, now: Millis) {
+    this.journal = journal
     this.#nodeId = nodeId
     this.#image = image
     this.#config = config
@@ -242,13 +243,12 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
 
   /** Deleted files stay for a while. Without this credit, a disk that was just relieved would be relieved again. */
   #credited(nodes: readonly NodeLayout[]): NodeLayout[] {
+    const { fullPercent } = this.#settings
+    const leaving = this.#running.leavingBytes(this.#settings, this.#now)
     return nodes.map(node => {
-      const { fullPercent } = this.#settings
-      if (!node.directories.some(one => isAbove(one, fullPercent))) return node
-      const leavingBytes = this.#running.leavingBytes(node.id, this.#settings, this.#now)
       const directories = node.directories.map(one => {
         if (one.space === null || !isAbove(one, fullPercent)) return one
-        const freeBytes = Math.min(one.space.freeBytes + leavingBytes, one.space.totalBytes)
+        const freeBytes = Math.min(one.space.freeBytes + (leaving.get(node.id) ?? 0), one.space.totalBytes)
         return { ...one, isCordoned: true, space: { ...one.space, freeBytes } }
       })
       return { ...node, directories }

@@ -10,14 +10,11 @@ const WHY: Readonly<Record<Reason, (nodes: string) => string>> = {
   fill: nodes => `to fill ${nodes}`,
 }
 
+/** The moves that have ended. The node keeps the counts when its epoch ends. */
+export type MoveCounts = Partial<Record<`${Reason} ${'completed' | 'cancelled'}`, number>>
+
 /** The log lines and counters of the decisions, and the other effects that need no answer. No line is repeated. */
 export class Journal {
-  /** The moves that have ended, by reason. */
-  readonly counts: Readonly<Record<Reason, { completed: number; cancelled: number }>> = {
-    repair: { completed: 0, cancelled: 0 },
-    relief: { completed: 0, cancelled: 0 },
-    fill: { completed: 0, cancelled: 0 },
-  }
   /** Why there is work that does not start. */
   wait: Wait | null = null
   /** How many nodes did not report their disks at the last check. */
@@ -25,6 +22,11 @@ export class Journal {
   #effects: (LogLine | Redirect)[] = []
   /** The last line about each subject. */
   readonly #said = new Map<string, string>()
+  readonly #counts: MoveCounts
+
+  constructor(counts: MoveCounts) {
+    this.#counts = counts
+  }
 
   take(): readonly (LogLine | Redirect)[] {
     const effects = this.#effects
@@ -74,7 +76,8 @@ export class Journal {
   /** `failure` is null if the move has arrived. */
   ended(move: OwnMove, failure: string | null): void {
     const { reason, from, to } = move
-    this.counts[reason][failure === null ? 'completed' : 'cancelled']++
+    const kind = `${reason} ${failure === null ? 'completed' : 'cancelled'}` as const
+    this.#counts[kind] = (this.#counts[kind] ?? 0) + 1
     if (failure === null) return
     this.#log('info', { reason, from, to }, `automatic balancing gives up the move of ${keyOf(move)}: ${failure}`)
   }

@@ -1,4 +1,3 @@
-import { sum } from '../../base/lists.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { copiesOf } from '../../planner/schedule.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -77,12 +76,18 @@ export class RunningMoves {
     return [...this.#arrived.values()].filter(({ at }) => now - at < ms).map(({ move }) => move)
   }
 
-  /** The bytes that a node is about to lose, or has lost but may not have deleted yet. */
-  leavingBytes(node: number, { deleteDelayMs, checkIntervalMs }: BalanceSettings, now: Millis): number {
-    const moves = [...this.all, ...this.arrivedWithin(deleteDelayMs + checkIntervalMs, now)]
-    const isLeaving = (move: OwnMove) =>
-      move.from.includes(node) && (!move.to.includes(node) || copiesOf(move).some(copy => copy.node === node))
-    return sum(moves.filter(isLeaving).map(({ bytes }) => bytes))
+  /** The bytes that each node is about to lose from a directory, or has lost but may not have deleted yet. */
+  leavingBytes({ deleteDelayMs, checkIntervalMs }: BalanceSettings, now: Millis): Map<number, number> {
+    const leaving = new Map<number, number>()
+    for (const { from, to, directories, bytes } of [
+      ...this.all,
+      ...this.arrivedWithin(deleteDelayMs + checkIntervalMs, now),
+    ]) {
+      for (const id of from) {
+        if (!to.includes(id) || directories[to.indexOf(id)] != null) leaving.set(id, (leaving.get(id) ?? 0) + bytes)
+      }
+    }
+    return leaving
   }
 
   /** Forgets the moves that have ended, and says what the others need. */
@@ -111,7 +116,7 @@ export class RunningMoves {
     if (partition === undefined) return { move, failure: 'its topic was deleted' }
     const progress = this.#progress.get(move) ?? { activeAt: now, redirects: 0, failure: null }
     this.#progress.set(move, progress)
-    const objection = this.#objectionTo(move, review)
+    const objection = this.#objectionTo(move, progress, review)
     const isRunning = isReassigning(partition)
     if (isRunning && objection !== null) reviewed.unwanted.set(move, objection)
     const isCopying = this.#steer(move, progress, objection, review, reviewed.redirects)
@@ -121,7 +126,8 @@ export class RunningMoves {
   }
 
   /** Why a move should not go on; null if it should. */
-  #objectionTo(move: OwnMove, { reports, nodes, settings, isRepairing, now }: Review): string | null {
+  #objectionTo(move: OwnMove, progress: Progress, review: Review): string | null {
+    const { reports, nodes, settings, isRepairing, now } = review
     if (!settings.isEnabled) return 'automatic balancing was switched off'
     if (isRepairing && move.reason !== 'repair') return 'a repair is more urgent'
     const { cluster, topics } = this.#image
@@ -134,7 +140,7 @@ export class RunningMoves {
         return `its directory on node ${node} has failed`
       }
       const all = reports.get(node) ?? []
-      const path = directory ?? placesOf(all, move.topic, move.partition).current
+      const path = (progress.failure === null ? directory : null) ?? placesOf(all, move.topic, move.partition).current
       const { totalBytes = 0, usableBytes: freeBytes = 0 } = all.find(({ logDir }) => logDir === path) ?? {}
       if (totalBytes > 0 && isAbove({ space: { totalBytes, freeBytes } }, settings.fullPercent)) {
         return `${path} on node ${node} is full`

@@ -1,16 +1,15 @@
-import { ErrorCode } from '#protocol/errors.js'
 import { groupBy, sum, unique } from '../../base/lists.js'
 import { applyIncremental, type ConfigOperation } from '../../config/alter.js'
 import type { ConfigMap } from '../../config/layers.js'
-import { type MetadataImage, NO_LEADER, ResourceType } from '../../metadata/image.js'
+import { type MetadataImage, NO_LEADER, ResourceType, type TopicImage } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { HEADROOM_PERCENT, type Move } from '../../planner/goal.js'
 import type { DirectoryLayout, NodeLayout } from '../../planner/layout.js'
 import { copiesOf, kindOfMove, schedule } from '../../planner/schedule.js'
 import { listChanges, rateChanges } from '../../planner/throttles.js'
 import type { ControllerContext, Outcome } from '../command.js'
+import type { PartitionTarget } from '../partition-change.js'
 import { partitionChanger } from '../partition-changer.js'
-import { alterPartitionReassignments } from '../reassignment.js'
 import type { BalanceSettings } from './settings.js'
 import { isReassigning, type OwnMove, type Reason, STATE_OPTION, stateText, storedStateText } from './state.js'
 import { draftOf, isAbove, minIsrOf, nodesOf, type Survey } from './survey.js'
@@ -78,9 +77,7 @@ function cancel(context: ControllerContext, move: OwnMove, records: MetadataReco
   if (topic === undefined || partition === undefined || !isReassigning(partition)) return false
   if (partition.leader === NO_LEADER || without(partition.isr, move.from).length > 0) return false
   if (without(move.from, partition.replicas).length > 0) return false
-  const target = { replicas: move.from, addingReplicas: [], removingReplicas: [] }
-  const record = partitionChanger(context)(topic, move.partition, { target, election: 'online' })
-  if (record !== null) records.push(record)
+  change(context, topic, move.partition, { replicas: move.from, addingReplicas: [], removingReplicas: [] }, records)
   return true
 }
 
@@ -135,12 +132,26 @@ function looksAlike({ space: one }: DirectoryLayout, { space: other }: Directory
   return Math.abs(one.freeBytes - other.freeBytes) <= LOOKALIKE_SHARE * one.totalBytes
 }
 
-function reassign(context: ControllerContext, { topic, partition, to }: Move, records: MetadataRecord[]): boolean {
-  if (context.image.topics.partition(topic, partition)?.leader === NO_LEADER) return false
-  const topics = [{ name: topic, partitions: [{ partitionIndex: partition, replicas: [...to] }] }]
-  const outcome = alterPartitionReassignments({ timeoutMs: 0, allowReplicationFactorChange: false, topics })(context)
-  records.push(...outcome.records)
-  return outcome.response.responses[0]!.partitions[0]!.errorCode === ErrorCode.NONE
+/** Unlike AlterPartitionReassignments, this lets a replica stay on a node that is no longer registered. */
+function reassign(context: ControllerContext, move: Move, records: MetadataRecord[]): boolean {
+  const { from, to } = move
+  const topic = context.image.topics.byName(move.topic)!
+  if (topic.partitions[move.partition]!.leader === NO_LEADER) return false
+  const [addingReplicas, removingReplicas] = [without(to, from), without(from, to)]
+  const target = { replicas: [...to, ...removingReplicas], addingReplicas, removingReplicas }
+  change(context, topic, move.partition, target, records)
+  return true
+}
+
+function change(
+  context: ControllerContext,
+  topic: TopicImage,
+  partition: number,
+  target: PartitionTarget,
+  records: MetadataRecord[],
+): void {
+  const record = partitionChanger(context)(topic, partition, { target, election: 'online' })
+  if (record !== null) records.push(record)
 }
 
 /** A node keeps its rates until no move is left, because each change makes all brokers apply their options again. */

@@ -161,6 +161,13 @@ test('the replicas of a node that was unregistered are re-created too, and none 
   assert.deepEqual(cluster.counts, [12, 12, 0])
 })
 
+test('a partition is repaired although two of its nodes are no longer registered', async () => {
+  const cluster = await calm(8, 3)
+  for (const id of [1, 2]) cluster.controller.run(unregisterBroker(id))
+  await cluster.pass(40)
+  assert.deepEqual(cluster.counts.slice(0, 2), [0, 0])
+})
+
 test('a new controller counts the time that a node is gone from its own start, and so does one that stood still', async () => {
   const cluster = await calm(3, 2)
   cluster.fence(3)
@@ -398,6 +405,18 @@ test('the replicas for a new node go to the disks that have room', async () => {
   assert.deepEqual(
     disks.map(disk => cluster.usedBytes(disk)),
     [850_000, 40_000],
+  )
+})
+
+test('a move is cancelled if its replica cannot be sent away from a full disk', async () => {
+  const cluster = withDisks([[fileSystem()]], 2, 10_000)
+  cluster.add(2, null, [fileSystem(950_000), fileSystem()])
+  cluster.moveLog = () => {}
+  cluster.isCopying = false
+  await cluster.pass(14)
+  assert.deepEqual(
+    cluster.said(/gives up/).map(line => line.split(': ')[1]),
+    ['/disk0 on node 2 is full'],
   )
 })
 

@@ -186,6 +186,7 @@ export class ModelCluster {
       config: controller.controller.config,
       controller: { run: async command => controller.run(command).response },
       brokers: { call, close: () => {} } as BrokerClients,
+      counts: {},
       clock,
       logger,
     })
