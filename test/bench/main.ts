@@ -9,10 +9,12 @@
  * npm run bench -- filter [options]      compares a filter over Avro records with a Python consumer
  * npm run bench -- planner [options]     measures plans for 100 nodes and 100,000 partitions
  * npm run bench -- scaling [options]     writes the table of docs/scaling.md
+ * npm run bench -- auto-balance [options] measures the heartbeats of a controller while it balances
  * npm run bench -- --against REV         compares this version with an older commit
  */
 
 import { compareWithCommit } from './against/main.js'
+import { autoBalanceBench } from './auto-balance/main.js'
 import { clusterBench } from './cluster/main.js'
 import { filterBench } from './filter/main.js'
 import { groupsBench } from './groups/main.js'
@@ -37,4 +39,5 @@ else if (args[0] === 'scaling') await scalingBench(args.slice(1))
 else if (args[0] === 'registry') await registryBench(args.slice(1))
 else if (args[0] === 'filter') await filterBench(args.slice(1))
 else if (args[0] === 'planner') plannerBench(args.slice(1))
+else if (args[0] === 'auto-balance') await autoBalanceBench(args.slice(1))
 else await brokerBench(args)
