@@ -12,6 +12,7 @@ export interface KeptRun {
   readonly groups: readonly GroupKind[] | null
   readonly io: IoChoice
   readonly drill: boolean | null
+  readonly balance: boolean | null
 }
 
 /** The runs in seeds.txt. */
@@ -21,7 +22,7 @@ export function keptRuns(): KeptRun[] {
     .map(line => line.replace(/#.*/, '').trim())
     .filter(line => line !== '')
     .map(line => {
-      const [seed, nodes, faults, directories, transactions, groups, io, drill] = line
+      const [seed, nodes, faults, directories, transactions, groups, io, drill, balance] = line
         .split(';')
         .map(part => part.trim())
       return {
@@ -34,6 +35,7 @@ export function keptRuns(): KeptRun[] {
         groups: groupKindsOf(groups || 'no'),
         io: ioChoiceOf(io || 'no'),
         drill: drill === 'drill',
+        balance: balance === 'balance',
       }
     })
 }

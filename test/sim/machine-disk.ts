@@ -195,7 +195,7 @@ export class MachineDisk implements Disk {
 
   space(path: string): { totalBytes: number; usableBytes: number } {
     this.wait('space', path, 'journal')
-    return this.#disk.space()
+    return this.#disk.space(path)
   }
 
   lock(path: string): Lock | null {

@@ -7,6 +7,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { BALANCE_MUTANTS } from './balance-mutants.js'
 import { GROUP_MUTANTS } from './group-mutants.js'
 import { IO_MUTANTS } from './io-mutants.js'
 import type { IoChoice } from './io-plan.js'
@@ -27,6 +28,8 @@ export interface Mutant {
   readonly groups?: string
   /** The I/O modes of the nodes. By default they are inline, on ideal devices. */
   readonly io?: IoChoice
+  /** Whether the runs have automatic balancing. By default none has. */
+  readonly balance?: boolean
   /** Simulator options that make the bug visible sooner. */
   readonly focus?: readonly string[]
 }
@@ -287,6 +290,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   ...GROUP_MUTANTS,
   ...IO_MUTANTS,
+  ...BALANCE_MUTANTS,
 ]
 
 const RUNS = '60'
@@ -329,7 +333,7 @@ function tryOne(folder: string, mutant: Mutant, seed: string, runs: string): str
     text.replace(find, () => put),
   )
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
-  const cluster = [...many, '--groups', groups, '--io', io, ...focus]
+  const cluster = [...many, '--groups', groups, '--io', io, '--balance', mutant.balance ? 'yes' : 'no', ...focus]
   const options = ['--seed', seed, '--runs', runs, '--brief', '--until', breaks, ...cluster]
   const run = spawnSync(process.execPath, ['dist/test/sim/main.js', ...options], { cwd: folder, encoding: 'utf8' })
   writeFileSync(path, text)

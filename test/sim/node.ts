@@ -59,6 +59,10 @@ export class SimNode {
   hadDiskFault = false
   /** Whether the machine has power. */
   isPowered = true
+  /** The machine has not joined the cluster yet, or has left it, so no process starts. */
+  isAway = false
+  /** The directory whose file system other programs have filled to 95 %. Writes still succeed. */
+  crowdedDirectory: string | null = null
   /** Do not restart the node before this time. */
   restartAt: Millis = 0
   /** The id of the directory with the metadata log. */
@@ -133,7 +137,7 @@ export class SimNode {
 
   /** Starts a process. */
   start(): void {
-    if (this.process !== null || !this.isPowered) return
+    if (this.process !== null || !this.isPowered || this.isAway) return
     const { scheduler, network } = this.#world
     const process: SimProcess = new SimProcess(`n${this.id}`, () => this.#die(process, AT_EFFECT))
     this.process = process
@@ -286,6 +290,7 @@ export class SimNode {
         world.onDiskChange(this, change)
       },
       wallTime: () => Math.floor(this.clock.wallZero + scheduler.now * this.clock.rate),
+      usedShare: path => (path === this.crowdedDirectory ? 0.95 : 0.5),
     }
   }
 

@@ -1,6 +1,7 @@
 import type { CompressionType } from '#protocol/records/compression.js'
 import type { Millis } from '#src/runtime/ports.js'
 import { SeededRandom } from '../support/random.js'
+import { type BalancePlan, drawBalance } from './balance-plan.js'
 import type { ProcessorOptions } from './client/processor.js'
 import type { ProducerOptions } from './client/producer.js'
 import { drawGroups, type GroupKind, type GroupPlan, QUEUE_TOPIC, SIDE_TOPIC } from './group-plan.js'
@@ -58,6 +59,8 @@ export interface Plan {
   readonly transactions: TransactionPlan | null
   /** Null if all nodes use the inline mode, and only syncs take time. */
   readonly io: IoPlan | null
+  /** Null in seeds without automatic balancing. Its nodes come in addition to `nodes`. */
+  readonly balance: BalancePlan | null
   /** An administrator changes topics, configurations and replicas. */
   readonly hasAdmin: boolean
   /** How long faults are injected, ms. */
@@ -99,17 +102,50 @@ export interface Wanted {
   readonly groups: readonly GroupKind[] | null
   readonly io: IoChoice
   readonly drill: boolean | null
+  readonly balance: boolean | null
 }
 
 export function drawPlan(seed: number, wanted: Wanted): Plan {
-  const cluster = drawCluster(seed, wanted)
-  const io = drawIo(seed, cluster.nodes, wanted.io, wanted.drill)
+  // Choices by hand that balancing does not go with keep their meaning.
+  const isFree = (wanted.nodes ?? 3) === 3 && wanted.transactions !== true && !wanted.groups?.length && !wanted.drill
+  const balance = (wanted.balance ?? (isFree && seed % 8 === 7)) ? drawBalance(seed) : null
+  const cluster = drawCluster(seed, balance === null ? wanted : { ...wanted, nodes: 3, transactions: false })
+  const io = drawIo(seed, balance?.lastNode ?? cluster.nodes, wanted.io, balance === null ? wanted.drill : false)
   const faults = io === null || wanted.faults !== null ? cluster.faults : new Map([...cluster.faults, ...io.faults])
   const options = new Map(cluster.options)
   if (io !== null) options.set('log.segment.delete.delay.ms', String(io.deleteDelayMs))
   const plan = { ...cluster, io, faults, options }
+  if (balance !== null) return withBalance(plan, balance)
   const groups = drawGroups(seed, plan.nodes, wanted.groups)
   return groups === null ? plan : withGroups(plan, groups)
+}
+
+/** One topic with enough partitions to even out and slow clients. The usual administrator would never let it move. */
+function withBalance(plan: Plan, balance: BalancePlan): Plan {
+  const { topic, partitions, replicationFactor } = balance
+  const { configs, allowsUnclean } = plan.topics[0]!
+  const options = new Map([...plan.options, ...balance.options])
+  options.delete('controller.quorum.auto.join.enable')
+  return {
+    ...plan,
+    balance,
+    options,
+    initialVoters: null,
+    faults: new Map([...plan.faults].filter(([fault]) => fault !== 'replace a disk')),
+    topics: [
+      {
+        name: topic,
+        partitions,
+        replicationFactor,
+        configs: allowsUnclean ? configs.slice(0, 1) : [],
+        allowsUnclean,
+        deletes: 'never',
+      },
+    ],
+    producers: slowProducers(topic, partitions).map(one => ({ ...one, pauseMs: 1500 })),
+    groups: [],
+    hasAdmin: false,
+  }
 }
 
 /** The groups and their topics replace the usual clients, so that these seeds do not take longer. */
@@ -240,6 +276,7 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
     groups,
     assignedGroups: null,
     io: null,
+    balance: null,
     transactions,
     hasAdmin: initialVoters !== null || random.below(3) > 0,
     safetyMs: 5000 + random.below(25_000),

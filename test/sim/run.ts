@@ -1,7 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
+import { loadBalancer } from '#src/broker/balancer-switch.js'
 import { PeerError } from '#src/peers/peer.js'
+import { BalanceRun } from './balance.js'
 import { findMisplaced } from './checkers/directories.js'
 import { Violation } from './checkers/history.js'
 import { findOtherImage } from './checkers/images.js'
@@ -43,6 +45,8 @@ export interface RunOptions {
   readonly io?: IoChoice
   /** Whether the run ends with a stall drill. By default, a third of the seeds do. */
   readonly drill?: boolean | null
+  /** Whether nodes come, go and fill under automatic balancing. By default, every eighth seed has that. */
+  readonly balance?: boolean | null
   /** Duration of the fault phase instead of the seed's, ms. */
   readonly safetyMs?: number
 }
@@ -75,11 +79,12 @@ process.on('unhandledRejection', error => {
 /** Runs one seed. Never rejects: the result contains the failure. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
-  const { io = 'mixed', drill = null } = options
-  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill })
+  const { io = 'mixed', drill = null, balance = null } = options
+  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill, balance })
   const plan = options.safetyMs === undefined ? drawn : { ...drawn, safetyMs: options.safetyMs }
   // Nodes load it at first use, which would take real time.
   if (plan.assignedGroups !== null) await import('re2js')
+  if (plan.balance !== null) await loadBalancer()
   const world = new World(seed, plan, options.debug === true)
   if (options.echo !== undefined) world.scheduler.echo = options.echo
   worldNow = world
@@ -140,13 +145,15 @@ class Phases {
   readonly #running: Promise<void>[] = []
   readonly #transactions: TransactionRun | null
   readonly #groups: GroupRun | null
+  readonly #balance: BalanceRun | null
   #director!: ClusterClient
   #admin: SimAdmin | null = null
   #areClientsOver = false
 
   constructor(world: World) {
     this.#world = world
-    const { transactions, assignedGroups } = world.plan
+    const { transactions, assignedGroups, balance } = world.plan
+    this.#balance = balance === null ? null : new BalanceRun(world, balance)
     this.#groups = assignedGroups === null ? null : new GroupRun(world, assignedGroups)
     this.#transactions = transactions === null ? null : new TransactionRun(world, transactions)
   }
@@ -168,11 +175,14 @@ class Phases {
       const faults = new FaultInjector(world, hosts)
       world.note('sim', `faults for ${plan.safetyMs} ms`)
       faults.start()
+      this.#balance?.start()
       await director.clock.sleep(plan.safetyMs)
       faults.heal()
       world.isHealed = true
       world.note('sim', 'the faults have ended')
+      await this.#balance?.settle(director)
       await this.#liveness()
+      await this.#balance?.finish(director)
       this.#areClientsOver = true
       await Promise.all(this.#running)
       world.note('sim', 'final checks')
@@ -193,15 +203,16 @@ class Phases {
         : (['controller.quorum.bootstrap.servers', ids.map(id => `node${id}:9093`).join(',')] as const)
     const random = world.randomOf('directories')
     const initial = ids.slice(0, plan.initialVoters ?? 0).map(id => `${id}@node${id}:9093:${random.uuid()}`)
-    for (const id of ids) {
+    for (let id = 1; id <= (plan.balance?.lastNode ?? plan.nodes); id++) {
+      const isController = id <= plan.nodes
       const node = new SimNode(
         world,
         id,
         new Map([
-          ['process.roles', 'broker,controller'],
+          ['process.roles', isController ? 'broker,controller' : 'broker'],
           ['node.id', String(id)],
           quorum,
-          ['listeners', `PLAINTEXT://node${id}:9092,CONTROLLER://node${id}:9093`],
+          ['listeners', `PLAINTEXT://node${id}:9092${isController ? `,CONTROLLER://node${id}:9093` : ''}`],
           ['inter.broker.listener.name', 'PLAINTEXT'],
           ['controller.listener.names', 'CONTROLLER'],
           ['log.dirs', plan.directories.join(',')],
@@ -217,6 +228,7 @@ class Phases {
       if (plan.initialVoters === null) node.format(CLUSTER_ID, { kind: 'static' })
       else if (id > plan.initialVoters) node.format(CLUSTER_ID, { kind: 'noInitialControllers' })
       else node.format(CLUSTER_ID, { kind: 'initialControllers', voters: initial.join(',') })
+      node.isAway = plan.balance?.lateNodes.includes(id) ?? false
       node.start()
     }
     world.truth.setVoters(world.nodes.slice(0, plan.initialVoters ?? plan.nodes))
@@ -276,7 +288,7 @@ class Phases {
         return () => admin.run(isOver)
       })
     }
-    if (plan.directories.length > 1) {
+    if (plan.directories.length > 1 && plan.balance === null) {
       add('mover', client => {
         const mover = new SimMover(world, client)
         return () => mover.run(() => world.isHealed || isOver())

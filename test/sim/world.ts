@@ -1,3 +1,4 @@
+import type { MetadataDelta } from '#src/metadata/delta.js'
 import type { Millis } from '#src/runtime/ports.js'
 import { SeededRandom } from '../support/random.js'
 import type { DiskChange } from '../support/sim-disk.js'
@@ -45,6 +46,8 @@ export class World {
   isOver = false
   /** Called when records of a partition may be lost. */
   onDisaster: (partition: string) => void = () => {}
+  /** Called for each committed batch of metadata. */
+  onCommitted: (delta: MetadataDelta) => void = () => {}
   readonly #producerIds = new Set<number>()
 
   constructor(seed: number, plan: Plan, logsDebug: boolean) {
@@ -56,7 +59,10 @@ export class World {
     if (plan.io !== null) this.network.onSent = (connection, bytes) => promises.sending(connection, bytes)
     this.scheduler.onThrow = (owner, error) => this.onUncaught(owner, error)
     const directoryOf = (nodeId: number) => this.nodes[nodeId - 1]?.directoryId ?? ''
-    this.truth = new MetadataTruth(this.logs, this.coverage, directoryOf, delta => this.replicas.changed(delta))
+    this.truth = new MetadataTruth(this.logs, this.coverage, directoryOf, delta => {
+      this.replicas.changed(delta)
+      this.onCommitted(delta)
+    })
     this.logs.directoryOf = (nodeId, partition) => this.#directoryOf(nodeId, partition)
     this.logs.events = {
       written: (nodeId, partition, found, bytes, position) => {
@@ -121,7 +127,7 @@ export class World {
   }
 
   get bootstrap(): readonly Address[] {
-    return this.nodes.map(({ hostName }) => ({ host: hostName, port: 9092 }))
+    return this.nodes.slice(0, this.plan.nodes).map(({ hostName }) => ({ host: hostName, port: 9092 }))
   }
 
   /** Number of broker starts. */
@@ -169,7 +175,9 @@ export class World {
     if (change.kind !== 'rename') return
     if (/__consumer_offsets-.*\.log\.swap$/.test(change.path)) this.coverage.count('offsets topic compacted')
     if (/__share_group_state-.*\.log\.deleted$/.test(change.to)) this.coverage.count('share state pruned')
-    if (change.to.endsWith('/quorum-state')) this.truth.voted(node.id, node.disk.readFile(change.to).toString())
+    // A node that is only a broker never votes, and may lose its whole copy of the metadata with the power.
+    const isVote = change.to.endsWith('/quorum-state') && node.config.node.roles.controller
+    if (isVote) this.truth.voted(node.id, node.disk.readFile(change.to).toString())
     if (change.to.endsWith('.checkpoint')) this.truth.snapshot(node.id, node.disk, change.to)
   }
 

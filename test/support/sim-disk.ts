@@ -57,6 +57,8 @@ export interface DiskMachine {
   /** Called after an operation that changed something. */
   changed(change: DiskChange): void
   wallTime(): number
+  /** How much of the file system of a directory is used; half by default. */
+  usedShare?(path: string): number
 }
 
 /** A file: its visible content, the content on the device, and the operations between them. */
@@ -365,8 +367,9 @@ export class SimDisk implements Disk {
     node.modifiedMs = timeMs
   }
 
-  space(): { totalBytes: number; usableBytes: number } {
-    return { totalBytes: 1_000_000_000, usableBytes: 500_000_000 }
+  space(path: string): { totalBytes: number; usableBytes: number } {
+    const totalBytes = 1_000_000_000
+    return { totalBytes, usableBytes: totalBytes - Math.round(totalBytes * (this.machine?.usedShare?.(path) ?? 0.5)) }
   }
 
   lock(path: string): Lock | null {

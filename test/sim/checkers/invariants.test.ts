@@ -1,9 +1,9 @@
-/** Keeps the table of invariants in the docs true. Comments do not count, neither in the code nor in the simulator. */
+/** Keeps the tables of invariants in the docs true. Comments do not count, neither in the code nor in the simulator. */
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 
-const DOCUMENT = 'docs/replication.md'
+const DOCUMENTS = ['docs/replication.md', 'docs/balancing.md']
 const SIMULATOR_ONLY = 'checked by the simulator'
 
 /** A comment, a string, or a single character of other code. */
@@ -19,8 +19,7 @@ interface Row {
 }
 
 function rows(): Row[] {
-  const text = readFileSync(DOCUMENT, 'utf8')
-  const table = text.slice(text.indexOf('## Invariants')).split('\n')
+  const table = DOCUMENTS.flatMap(path => readFileSync(path, 'utf8').split('## Invariants')[1]!.split('\n'))
   const found = table
     .filter(line => line.startsWith('| **'))
     .map(line => {
@@ -34,7 +33,7 @@ function rows(): Row[] {
       )
       return { name, asserting, checking: pathsIn(checked!).map(path => `test/sim/${path}`) }
     })
-  assert.ok(found.length >= 10, `${DOCUMENT} has ${found.length} invariants`)
+  assert.ok(found.length >= 10, `the docs have ${found.length} invariants`)
   return found
 }
 
@@ -84,7 +83,7 @@ test('the table lists exactly the files that assert each invariant', () => {
     .filter(path => path.endsWith('.ts') && readFileSync(path, 'utf8').includes('node:assert'))
   for (const { name, asserting } of rows()) {
     const found = sources.filter(path => says(path, 'asserted', name))
-    assert.deepEqual(asserting.toSorted(), found.sort(), `${DOCUMENT}: '${name}' is asserted in [${found.join(', ')}]`)
+    assert.deepEqual(asserting.toSorted(), found.sort(), `'${name}' is asserted in [${found.join(', ')}]`)
   }
 })
 

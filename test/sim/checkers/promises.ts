@@ -107,6 +107,8 @@ export class PromiseChecker {
     for (const { topic, topicId, partitions } of topics) {
       for (const { partition, fetchOffset, lastFetchedEpoch } of partitions) {
         const name = this.#nameOf(topic, topicId, partition)
+        // A node that is only a broker never votes, so its copy of the metadata counts for nothing.
+        if (name === METADATA_PARTITION && !node.config.node.roles.controller) continue
         this.#expectWritten(node, 'as a follower reports', name, fetchOffset, lastFetchedEpoch)
       }
     }

@@ -1,0 +1,180 @@
+import { unique } from '#src/base/lists.js'
+import { isReassigning, keyOf, type OwnMove, storedState } from '#src/controller/balancer/state.js'
+import { isActiveBroker } from '#src/controller/cluster-view.js'
+import { type MetadataDelta, partitionChange } from '#src/metadata/delta.js'
+import { type MetadataImage, type PartitionImage, ResourceType } from '#src/metadata/image.js'
+import { claimOf } from '#src/planner/throttles.js'
+import type { Millis } from '#src/runtime/ports.js'
+import { type BalancePlan, CHECK_INTERVAL_MS } from '../balance-plan.js'
+import type { World } from '../world.js'
+import { Violation } from './history.js'
+
+/** Below the documented times, because clocks drift and records are committed some time after they are written. */
+const CALM_MS: Millis = 2.5 * CHECK_INTERVAL_MS
+const CLAIM_MS: Millis = 25 * CHECK_INTERVAL_MS
+const REST_MS: Millis = 30 * CHECK_INTERVAL_MS
+
+/** Checks each committed batch of metadata. The state that the controller stores tells which moves are its own. */
+export class BalancingChecker {
+  /** When the administrator first asked to reassign a partition, by number, and to set each claim. */
+  readonly askedAt = new Map<number | string, Millis>()
+  /** The nodes that have had a full disk. */
+  readonly crowded = new Set<number>()
+  /** Called for each move that starts. */
+  onStart: (move: OwnMove) => void = () => {}
+  /** The cluster needs no more moves. */
+  isSettled = false
+  moves: readonly OwnMove[] = []
+  readonly #world: World
+  readonly #plan: BalancePlan
+  readonly #image: MetadataImage
+  /** The latest time at which the administrator asked for something that has taken effect. */
+  #byHandAt: Millis = -Infinity
+  #epoch = -1
+  /** When a replica of each partition arrived on another node under the current controller. */
+  readonly #arrivedAt = new Map<string, Millis>()
+
+  constructor(world: World, plan: BalancePlan) {
+    this.#world = world
+    this.#plan = plan
+    this.#image = world.truth.image
+  }
+
+  get partitions(): readonly PartitionImage[] {
+    return this.#image.topics.byName(this.#plan.topic)?.partitions ?? []
+  }
+
+  committed(delta: MetadataDelta): void {
+    const { coverage, scheduler } = this.#world
+    if (this.#image.epoch !== this.#epoch) {
+      this.#epoch = this.#image.epoch
+      this.#arrivedAt.clear()
+      coverage.count('balancing: move taken over by the next controller', this.moves.length)
+    }
+    const before = this.moves
+    this.moves = storedState(this.#image)?.moves ?? []
+    const isAmong = (moves: readonly OwnMove[], move: OwnMove) =>
+      moves.some(one => JSON.stringify(one) === JSON.stringify(move))
+    // Only the balancer changes options and partitions in one batch.
+    const isOwn = delta.configs.length > 0
+    for (const change of delta.topics.values()) {
+      for (const partition of change.partitions) {
+        const { before: old, after } = partitionChange(change, partition)
+        if (old === null || after === null) continue
+        const move = before.find(one => one.partition === partition)
+        const isEnding = move !== undefined && isReassigning(old) && !isReassigning(after)
+        const isArriving = isEnding && after.replicas.join() === move.to.join()
+        if (isOwn || isArriving) this.#expectInSync(`${change.name}-${partition}`, old, after, isOwn)
+        if (isArriving) this.#arrivedAt.set(keyOf(move), scheduler.now)
+        else if (isOwn && isEnding) coverage.count('balancing: move cancelled')
+        else if (!isOwn && !isReassigning(old) && isReassigning(after)) {
+          this.#byHandAt = Math.max(this.#byHandAt, this.askedAt.get(partition) ?? -Infinity)
+        }
+      }
+    }
+    for (const move of this.moves) if (isOwn && !isAmong(before, move)) this.#started(move)
+    if (isOwn) this.#expectThrottles()
+  }
+
+  /** When a move arrives, the leader may drop another replica from the ISR in the same record. */
+  #expectInSync(name: string, old: PartitionImage, after: PartitionImage, isOwn: boolean): void {
+    const kept = (partition: PartitionImage) => partition.replicas.length - partition.removingReplicas.length
+    const isKept = old.isr.every(id => after.isr.includes(id)) && after.leaderRecoveryState === old.leaderRecoveryState
+    if (kept(after) === kept(old) && (isOwn ? isKept : old.addingReplicas.every(id => after.isr.includes(id)))) return
+    throw new Violation(
+      `balancing keeps replicas in sync: ${name} had the replicas ${old.replicas} with the ISR ${old.isr}, and has ` +
+        `${after.replicas} with ${after.isr}`,
+    )
+  }
+
+  #started(move: OwnMove): void {
+    const { coverage, scheduler } = this.#world
+    const { now } = scheduler
+    const what = `the ${move.reason} of ${keyOf(move)} from ${move.from} to ${move.to} starts`
+    coverage.count(`balancing: ${move.reason} started`)
+    if (move.directories.some(Boolean)) coverage.count('balancing: move between directories started')
+    const others = this.partitions.findIndex(
+      (one, at) => isReassigning(one) && !this.moves.some(own => own.partition === at),
+    )
+    if (others >= 0) throw new Violation(`balancing yields: ${what} during the reassignment of partition ${others}`)
+    if (now - this.#byHandAt < CALM_MS) throw new Violation(`balancing yields: ${what} just after a reassignment`)
+    const claim = claimOf(this.#image.configs.of(ResourceType.BROKER, ''))
+    if (claim !== null && now - this.askedAt.get(claim)! < CLAIM_MS) {
+      throw new Violation(`balancing yields: ${what} while a command runs`)
+    }
+    if (this.isSettled) throw new Violation(`balancing does not oscillate: ${what} although nothing has changed`)
+    const restedMs = now - (this.#arrivedAt.get(keyOf(move)) ?? -Infinity)
+    if (move.reason === 'relief' && restedMs < REST_MS) {
+      throw new Violation(`balancing does not oscillate: ${what} ${Math.round(restedMs)} ms after its last move`)
+    }
+    if (this.#racksOf(move.to) < this.#racksOf(move.from) && (move.reason !== 'repair' || this.#hasFreeRack(move))) {
+      throw new Violation(`balancing keeps racks apart: ${what}`)
+    }
+    this.onStart(move)
+  }
+
+  #racksOf(replicas: readonly number[]): number {
+    return unique(replicas.map(id => this.#image.cluster.broker(id)?.rack)).length
+  }
+
+  /** Whether a repair could have used a node in another rack. */
+  #hasFreeRack({ from, to }: OwnMove): boolean {
+    const { cluster } = this.#image
+    const isFit = (id: number) => isActiveBroker(cluster, id) && !this.crowded.has(id) && !from.includes(id)
+    return [...cluster.brokers.keys()].some(id => isFit(id) && this.#racksOf([...to, id]) > this.#racksOf(to))
+  }
+
+  #expectThrottles(): void {
+    const { configs } = this.#image
+    const followers = configs.of(ResourceType.TOPIC, this.#plan.topic).get('follower.replication.throttled.replicas')
+    for (const { partition, from, to } of this.moves) {
+      const free = to.find(id => !from.includes(id) && !followers?.split(',').includes(`${partition}:${id}`))
+      if (free === undefined) continue
+      throw new Violation(`throttles last as long as their moves: partition ${partition} goes to ${free} without one`)
+    }
+    const left = this.moves.length === 0 ? this.findThrottle() : null
+    if (left !== null) throw new Violation(`throttles last as long as their moves: ${left} is left`)
+  }
+
+  /** An option of a node or a topic. The administrator sets none. */
+  findThrottle(): string | null {
+    const { configs } = this.#image
+    for (const type of [ResourceType.BROKER, ResourceType.TOPIC]) {
+      for (const resource of configs.resourceNames(type).filter(name => name !== '')) {
+        const name = [...configs.of(type, resource).keys()].find(one => /throttled|alter\.log\.dirs/.test(one))
+        if (name !== undefined) return `${name} of ${resource}`
+      }
+    }
+    return null
+  }
+
+  /** What is still to do, or null. `filled` must have got its share. */
+  findWork(filled: number | null): string | null {
+    const { nodes } = this.#world
+    const present = nodes.filter(({ isAway }) => !isAway)
+    const down = present.find(({ id }) => !isActiveBroker(this.#image.cluster, id))
+    if (down !== undefined) return `node ${down.id} is down`
+    if (this.moves.length > 0 || this.partitions.some(isReassigning)) return 'replicas are moving'
+    const settled = storedState(this.#image)?.settled ?? []
+    const fresh = present.find(({ id }) => !settled.includes(id))
+    if (fresh !== undefined) return `node ${fresh.id} still counts as new`
+    const countOf = (id: number) => this.partitions.filter(({ replicas }) => replicas.includes(id)).length
+    for (const [partition, { replicas, directories }] of this.partitions.entries()) {
+      for (const [at, id] of replicas.entries()) {
+        const node = nodes[id - 1]!
+        const what = `partition ${partition} is on node ${id}`
+        const canGoTo = (other: number) =>
+          !replicas.includes(other) && this.#racksOf(replicas.with(at, other)) >= this.#racksOf(replicas)
+        if (node.isAway) return `${what}, which is gone`
+        const isCrowded = node.crowdedDirectory === node.pathOf(directories[at]!)
+        const hasPlace = node.config.node.logDirs.length > 1 || present.some(other => canGoTo(other.id))
+        const hasRecords = this.#world.history.partition(this.#plan.topic, partition).visibleEnd > 0
+        if (isCrowded && hasPlace && hasRecords) return `${what}, on a full disk`
+        if (filled !== null && canGoTo(filled) && countOf(id) >= countOf(filled) + 2) {
+          return `${what}, which has ${countOf(id)} replicas, but the new node ${filled} has ${countOf(filled)}`
+        }
+      }
+    }
+    return null
+  }
+}
