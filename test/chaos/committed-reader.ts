@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { PeerError } from '#src/peers/peer.js'
@@ -38,6 +39,15 @@ async function fetchCommitted(
   return recordsIn(data.records ?? Buffer.alloc(0), offset, `${topic}-${partition}`, data.abortedTransactions)
 }
 
+/**
+ * A client program reports a commit before it sends it. If this process is slow, that line may still be in the pipe when
+ * a fetch returns the committed records. A whole turn of the event loop reads it, so that the history has the true order.
+ */
+async function afterReportsOfPrograms(): Promise<void> {
+  await setImmediate()
+  await setImmediate()
+}
+
 /** Reads an output partition from its start with read_committed. */
 export class CommittedReader {
   readonly #group: string
@@ -75,6 +85,7 @@ export class CommittedReader {
       try {
         const { records, next: to } = await fetchCommitted(this.#client, topic, this.#partition, from)
         if (to === from) continue
+        await afterReportsOfPrograms()
         const read = records.map(({ offset, value }) => [offset, value] as const)
         this.#say({ e: 'processing', group, event: { e: 'stable', partition, from, to, records: read } })
         from = to

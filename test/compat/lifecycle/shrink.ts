@@ -38,7 +38,8 @@ export async function addVoter(site: Site, node: MixedNode): Promise<void> {
 export async function remove(site: Site, node: MixedNode): Promise<void> {
   const voters = (await site.voters()).map(({ id }) => id).filter(id => id !== node.id)
   await site.ottla('cluster', 'remove', node.id, '--yes')
-  await node.stop()
+  // An unregistered broker of Kafka waits five minutes for a controller that allows it to stop.
+  await (node.kind === 'kafka' ? node.kill() : node.stop())
   await expectEmpty(site, node)
   await expectVoters(site, voters)
   await expectRegistered(site)
