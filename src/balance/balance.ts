@@ -2,9 +2,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ascending, unique } from '../base/lists.js'
 import { Failure, Status } from '../kafka-client/failure.js'
 import type { Partition } from '../kafka-client/partitions.js'
-import type { Goal } from '../planner/goal.js'
+import type { Goal, Plan } from '../planner/goal.js'
+import type { Layout } from '../planner/layout.js'
 import type { AnyPlanOf, CarryOptions } from './carry-out.js'
-import { planInSlices } from './sliced-planning.js'
+import { shortfalls } from './shortfalls.js'
+import { planInSlices, sliced } from './sliced-planning.js'
 import { nodesText } from './texts.js'
 
 export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
@@ -12,7 +14,7 @@ export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
   readonly leaders?: boolean | undefined
 }
 
-/** The arguments of `carryOut` that balance a cluster. */
+/** The arguments of `carryOut` that balance a cluster, and the reasons why a plan leaves it uneven. */
 export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?: AbortSignal) {
   const goal: Goal = { topics, fullPercent, evens: leaders ? 'leaders' : 'all', relieves: !leaders }
   const planOf: AnyPlanOf = layout => {
@@ -27,5 +29,6 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
     throw new Failure(message, Status.FAILED, ErrorCode.BROKER_NOT_AVAILABLE)
   }
   const elects = ({ topic }: Partition) => topics?.includes(topic) ?? true
-  return { planOf, options: { isOptional: true, elects } satisfies CarryOptions }
+  const shortfallsOf = (layout: Layout, plan: Plan) => sliced(shortfalls(layout, plan, goal), signal)
+  return { planOf, shortfallsOf, options: { isOptional: true, elects } satisfies CarryOptions }
 }

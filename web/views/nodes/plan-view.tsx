@@ -17,7 +17,7 @@ const MOVE_COLUMNS: readonly Column<Move>[] = [
 
 /** What a plan changes for each broker, and its moves. */
 export function PlanView({ of: preview }: { of: TaskPreview }) {
-  const { loads, moves, moveCount, movingCount, copiedBytes, obstacles, takesOver } = preview
+  const { loads, moves, moveCount, movingCount, copiedBytes, obstacles, shortfalls, takesOver } = preview
   const columns: Column<LoadChange>[] = [
     {
       title: 'Broker',
@@ -36,9 +36,10 @@ export function PlanView({ of: preview }: { of: TaskPreview }) {
           {text}
         </Notice>
       ))}
+      {shortfalls.length > 0 && <Notice>{shortfalls.join(' ')}</Notice>}
       {takesOver && <Notice>This takes over from an earlier run, which stops if it is still in progress.</Notice>}
       {movingCount > 0 && <Notice>The run first waits for {formatCount(movingCount, 'move')} in progress.</Notice>}
-      {moveCount === 0 && movingCount === 0 && obstacles.length === 0 && (
+      {moveCount === 0 && movingCount === 0 && obstacles.length + shortfalls.length === 0 && (
         <Notice tone="good">No partition needs to move.</Notice>
       )}
       <Table

@@ -29,12 +29,14 @@ export async function balance(session: Session, flags: BalanceFlags, names: read
   const { client } = session
   await getTopics(client, names)
   const { leaders, fullPercent } = flags
-  const { planOf, options } = balancing({ topics: names.length > 0 ? names : undefined, leaders, fullPercent })
+  const topics = names.length > 0 ? names : undefined
+  const { planOf, shortfallsOf, options } = balancing({ topics, leaders, fullPercent })
   const subject = names.length > 0 ? names.join(', ') : 'the cluster'
   await runPlan(session, flags, {
     action: `balance ${leaders ? 'the leaders of ' : ''}${subject}`,
     done: `The ${leaders ? 'leaders' : 'replicas'} of ${subject} are balanced.`,
     planOf,
+    shortfallsOf,
     review: ({ nodes }) =>
       nodes.flatMap(({ id, directories }) => {
         const paths = directories.filter(({ isCordoned }) => isCordoned).map(({ path }) => path)

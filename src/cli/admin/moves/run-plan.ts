@@ -32,6 +32,8 @@ export interface Job {
   readonly stepsOf?: (layout: ClusterLayout) => readonly string[] | Promise<readonly string[]>
   /** Returns warnings about the first plan. It may refuse the job with a Failure. */
   readonly review?: (layout: ClusterLayout, plan: Plan) => readonly string[]
+  /** Sentences on why the plan does not reach the goal. If there are any, they are said instead of `done`. */
+  readonly shortfallsOf?: (layout: ClusterLayout, plan: Plan) => Promise<readonly string[]>
   /** Replaces `carryOut(client, planOf, options)`. */
   readonly carry?: (options: CarryOptions) => Promise<Carried>
 }
@@ -48,16 +50,19 @@ export async function runPlan(session: Session, flags: MoveFlags, job: Job): Pro
   const agreed = await job.planOf(layout)
   const steps = (await job.stepsOf?.(layout)) ?? []
   const warnings = job.review?.(layout, agreed) ?? []
-  const summary = { ...summaryOf(layout, agreed, throttle), steps, warnings }
+  const shortfalls = (await job.shortfallsOf?.(layout, agreed)) ?? []
+  const done = shortfalls.length > 0 ? shortfalls.join(' ') : job.done
+  const idle = shortfalls.length > 0 ? 'Nothing can be moved.' : 'Nothing to do.'
+  const summary = { ...summaryOf(layout, agreed, throttle), steps, warnings, shortfalls }
   if (flags.dryRun && agreed.obstacles.some(({ reason }) => reason !== 'moving')) await session.show(summary, [])
   expectNoObstacles(agreed)
   if (flags.savePlan !== undefined) await savePlan(flags.savePlan, agreed)
   const isTaken = await isClaimed(client)
   const hasWork = agreed.moves.length + summary.inProgress + steps.length > 0
-  if (!hasWork && flags.dryRun) return session.show(summary, [...warnings, `${job.done} Nothing to do.`])
+  if (!hasWork && flags.dryRun) return session.show(summary, [...warnings, `${done} ${idle}`])
   if (hasWork) {
     const takeOver = isTaken ? ['Takes over from an earlier command, which stops if it still runs.'] : []
-    const lines = [...planLines(summary, throttle), ...steps, ...warnings, ...takeOver]
+    const lines = [...planLines(summary, throttle), ...steps, ...warnings, ...shortfalls, ...takeOver]
     if (!(await session.confirm(job.action, summary, lines))) return
     // With --yes, nothing was shown yet.
     if (flags.yes) for (const line of lines) terminal.note(line)
@@ -69,8 +74,8 @@ export async function runPlan(session: Session, flags: MoveFlags, job: Job): Pro
     const reports = { onProgress: progressReporter(terminal), onNote: (sentence: string) => terminal.note(sentence) }
     result = await carry({ throttle, parallel: flags.parallel, signal, agreed, ...reports })
   })
-  const cleaned = isTaken ? 'Removed the throttles of an earlier command.' : 'Nothing to do.'
-  const lines = hasWork ? [resultText(result, job)] : [...warnings, `${job.done} ${cleaned}`]
+  const cleaned = isTaken ? 'Removed the throttles of an earlier command.' : idle
+  const lines = hasWork ? [resultText(result, done)] : [...warnings, `${done} ${cleaned}`]
   await session.show({ ...summary, result }, lines)
 }
 
@@ -80,7 +85,7 @@ async function savePlan(path: string, { moves }: Plan): Promise<void> {
   })
 }
 
-function resultText({ moves, copiedBytes, elections, leftMoves }: Carried, { done }: Job): string {
+function resultText({ moves, copiedBytes, elections, leftMoves }: Carried, done: string): string {
   const parts = [
     moves > 0 ? `Moved ${counted(moves, 'partition')} and copied ${sizeText(copiedBytes)}.` : '',
     elections > 0 ? `Elected ${counted(elections, 'preferred leader')}.` : '',

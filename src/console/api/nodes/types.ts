@@ -123,6 +123,8 @@ export interface TaskPreview {
   readonly movingCount: number
   /** Sentences on why the task cannot start. */
   readonly obstacles: readonly string[]
+  /** Sentences on why the cluster stays uneven after the plan. */
+  readonly shortfalls: readonly string[]
   /** Whether another run has throttles in the cluster. It stops when this one starts. */
   readonly takesOver: boolean
   /** The most bytes that pass through one throttle. They decide how long the run takes. */
