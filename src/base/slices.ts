@@ -4,6 +4,8 @@ export interface Slicing {
   readonly clock: Clock
   /** Work yields to the event loop after this time. */
   readonly sliceMs: Millis
+  /** The pause between slices, for work that is not urgent. By default only the waiting events run. */
+  readonly restMs?: Millis
   /** Whether to abort the work. Called before every slice but the first. */
   readonly isOver: () => boolean
 }
@@ -16,19 +18,20 @@ export interface Slicing {
 export function inSlices<T>(work: Iterator<void, T>, slicing: Slicing): T | Promise<T | undefined> {
   const first = slice(work, slicing)
   if (first.done === true) return first.value
-  const { clock, isOver } = slicing
+  const { clock, restMs, isOver } = slicing
+  const later = (wake: () => void) => (restMs === undefined ? clock.soon(wake) : clock.at(clock.now() + restMs, wake))
   return new Promise((resolve, reject) => {
     const proceed = (): void => {
       if (isOver()) return resolve(undefined)
       try {
         const last = slice(work, slicing)
         if (last.done === true) resolve(last.value)
-        else clock.soon(proceed)
+        else later(proceed)
       } catch (error) {
         reject(error)
       }
     }
-    clock.soon(proceed)
+    later(proceed)
   })
 }
 

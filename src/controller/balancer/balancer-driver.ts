@@ -15,7 +15,9 @@ import { Journal, type MoveCounts } from './journal.js'
 import { balanceSettingsOf } from './settings.js'
 import type { DirectoryReport } from './survey.js'
 
-const SLICE_MS: Millis = 2
+const SLICE_MS: Millis = 1
+/** A heartbeat takes several turns of the event loop. Without a rest between slices, it would wait in each. */
+const REST_MS: Millis = 2
 /** How many nodes are asked for all replicas at a time. Responses that arrive together are decoded in one turn. */
 const LARGE_REQUESTS_MAX = 2
 
@@ -123,7 +125,8 @@ export class BalancerDriver {
     if (request.type === 'compute') {
       // Otherwise the last slice of one work and the first of the next would share a turn.
       await new Promise<void>(resolve => clock.soon(resolve))
-      return inSlices(request.work, { clock, sliceMs: SLICE_MS, isOver: () => balancer !== this.#balancer })
+      const isOver = () => balancer !== this.#balancer
+      return inSlices(request.work, { clock, sliceMs: SLICE_MS, restMs: REST_MS, isOver })
     }
     try {
       return await controller.run(request.command)

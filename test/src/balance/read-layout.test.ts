@@ -33,7 +33,7 @@ function clientOf(responders: Responders, timeoutMs = 30_000) {
   const requests: string[] = []
   const all: Responders = {
     ListPartitionReassignments: () => ({ errorCode: 0, topics: [] }),
-    DescribeCluster: () => ({ brokers: [] }),
+    DescribeCluster: () => ({ errorCode: 0, brokers: [] }),
     DescribeLogDirs: () => ({ errorCode: 0, results: [] }),
     DescribeConfigs: minIsrs,
     ...responders,
@@ -58,7 +58,7 @@ test('a layout shows fenced nodes, failed and cordoned directories, and where re
   const { client } = clientOf({
     Metadata: () => metadata([{ name: 't', partitions }]),
     ListPartitionReassignments: () => ({ errorCode: 0, topics: [{ name: 't', partitions: [reassignment] }] }),
-    DescribeCluster: () => ({ brokers: [{ brokerId: 4, rack: 'b' }] }),
+    DescribeCluster: () => ({ errorCode: 0, brokers: [{ brokerId: 4, rack: 'b' }] }),
     DescribeLogDirs: (_, node) => ({ errorCode: 0, results: logDirs[node - 1] }),
   })
   const layout = await readLayout(client)

@@ -19,16 +19,18 @@ function largeCluster(): ModelCluster {
 
 /** Makes each look at the clock take a millisecond, and calls `onTurn` between two slices. */
 function slowDown({ clock }: ModelCluster, onTurn: () => void): void {
-  const [now, soon] = [clock.now.bind(clock), clock.soon.bind(clock)]
+  const [now, at] = [clock.now.bind(clock), clock.at.bind(clock)]
   clock.now = () => {
     clock.standStill(1)
     return now()
   }
-  clock.soon = wake =>
-    soon(() => {
-      onTurn()
+  clock.at = (deadline, wake) => {
+    const isRest = deadline > now() && deadline - now() < 5
+    return at(deadline, () => {
+      if (isRest) onTurn()
       wake()
     })
+  }
 }
 
 test('one step of a census or a survey reads at most 256 partitions or logs', () => {
