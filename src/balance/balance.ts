@@ -5,6 +5,7 @@ import type { Partition } from '../kafka-client/partitions.js'
 import type { Goal, Plan } from '../planner/goal.js'
 import type { Layout } from '../planner/layout.js'
 import type { AnyPlanOf, CarryOptions } from './carry-out.js'
+import { countingFreedSpace } from './freed-space.js'
 import { shortfalls } from './shortfalls.js'
 import { planInSlices, sliced } from './sliced-planning.js'
 import { nodesText } from './texts.js'
@@ -17,12 +18,13 @@ export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
 /** The arguments of `carryOut` that balance a cluster, and the reasons why a plan leaves it uneven. */
 export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?: AbortSignal) {
   const goal: Goal = { topics, fullPercent, evens: leaders ? 'leaders' : 'all', relieves: !leaders }
+  const withFreedSpace = countingFreedSpace()
   const planOf: AnyPlanOf = layout => {
     const up = new Set(layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id))
     // A node that is down and empty, such as a drained one, does not matter.
     const holders = layout.partitions.flatMap(({ replicas }) => replicas.filter(id => !up.has(id)))
     const down = ascending(unique(holders))
-    if (down.length === 0) return planInSlices(layout, goal, signal)
+    if (down.length === 0) return planInSlices(withFreedSpace(layout), goal, signal)
     const [is, it] = down.length === 1 ? ['is', 'it'] : ['are', 'them']
     const remedy = `Start ${it}, or move the replicas away for good with \`ottla cluster drain ${down.join(' ')}\`.`
     const message = `${nodesText(down)} ${is} down, and the cluster would not stay balanced. ${remedy}`

@@ -29,7 +29,11 @@ export function* shortfalls(before: Layout, { moves }: Plan, goal: Goal): Steps<
   }
   const roomy = { ...after, nodes: after.nodes.map(withRoom) }
   const unlimited = yield* planning(roomy, goal)
-  const cramped = targetsOf(unlimited)
+  const overfilled = (yield* applying(after, unlimited.moves)).nodes
+    .filter(node => node.directories.some(one => usedPercent(one) > fullPercent - HEADROOM_PERCENT))
+    .map(({ id }) => id)
+  // Other nodes may gain too, as a side effect.
+  const cramped = targetsOf(unlimited).filter(id => overfilled.includes(id))
   if (cramped.length > 0) {
     const limit = `disks are filled only to ${fullPercent - HEADROOM_PERCENT} %`
     texts.push(`There is no room for an even share on ${nodesText(cramped)}, because ${limit}.`)

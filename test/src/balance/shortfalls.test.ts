@@ -11,7 +11,7 @@ const disk = (usedMib: number) => [
 
 async function reasons(nodes: NodeLayout[], replicas: number[], leaders = false): Promise<string> {
   const more = { bytes: MIB, directories: replicas.map(() => '/d') }
-  const partitions = Array.from({ length: 12 }, (_, at) => partition(at, replicas, more))
+  const partitions = Array.from({ length: 12 }, (_, at) => ({ ...partition(at, replicas, more), stored: [] }))
   const layout = { nodes, partitions } as unknown as ClusterLayout
   const { planOf, shortfallsOf } = balancing({ leaders })
   return (await shortfallsOf(layout, await planOf(layout))).join(' ')
