@@ -14,8 +14,8 @@ const REASONS: Readonly<Record<Hindrance['reason'], string>> = {
   moving: 'a move is in progress. Wait for it, or run `ottla cluster cancel`.',
   changed: 'the replicas keep changing. Find out who else reassigns them.',
   offline:
-    'there is no leader to copy from. Start a node that has the records, or give them up with ' +
-    '`ottla cluster elect-leaders --unclean`.',
+    'there is no leader to copy from. Start a node that has the records. If they are lost, ' +
+    '`ottla cluster elect-leaders --unclean` shows how to go on without them.',
   nodes:
     'too few nodes are up and not cordoned. Add, start or uncordon a node, or lower the replication factor with ' +
     '`ottla topics alter TOPIC --replication-factor N`. If a disk has failed, restart its node with a new one instead.',

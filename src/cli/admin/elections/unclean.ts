@@ -94,9 +94,13 @@ function statementOf(loss: Loss): string[] {
   const [best, ...others] = survivors
   const back = complete.length > 0 ? complete : replicas.filter(node => !survivors.some(one => one.node === node))
   const nodes = `node ${back.join(' or ')}`
+  const disk = back.some(node => survivors.some(one => one.node === node)) ? 'its previous disk' : 'its disk'
   const rescue =
-    complete.length > 0 ? `Nothing is lost if ${nodes} returns with its disk.` : `A longer log may be on ${nodes}.`
-  if (best === undefined) return [`${nameOf(loss)}: no replica runs, so none can be elected.`, `  ${rescue}`]
+    complete.length > 0 ? `Nothing is lost if ${nodes} returns with ${disk}.` : `A longer log may be on ${nodes}.`
+  if (best === undefined) {
+    const way = `If the records are gone for good, start ${nodes} with an empty disk and run this again, or delete the topic.`
+    return [`${nameOf(loss)}: no replica runs, so none can be elected.`, `  ${rescue}`, `  ${way}`]
+  }
   const { node, end, newestTimestamp } = best
   const since = newestTimestamp === null ? '' : ` Its newest record is from ${instantText(newestTimestamp)}.`
   const amount = lostAtLeast > 0 ? `at least ${lostAtLeast}` : 'the cluster does not know how many there are'

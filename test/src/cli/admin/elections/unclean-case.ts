@@ -35,6 +35,7 @@ export async function checkUncleanElection(brokers: Brokers): Promise<void> {
   await reaches({ leader: null })
   const { stdout } = await fails('cluster elect-leaders frail --unclean --yes', 1, /no replica runs for 1 partition/)
   assert.match(stdout, new RegExp(`Nothing is lost if node ${full} returns`))
+  assert.match(stdout, new RegExp(`gone for good, start node ${full} with an empty disk`))
   await Promise.all([brokers.start(short), brokers.start(longer)])
   await eventually(async () => {
     const statement = await ok('cluster elect-leaders frail --unclean -p 0 --dry-run')
