@@ -73,11 +73,11 @@ export async function logDirs(session: Session, _options: unknown, names: readon
     terminal.progress(`Asking broker ${nodeId}`)
     const response = await client.retrying(() => client.toBroker(nodeId, DescribeLogDirs, request))
     for (const result of checked(response, `broker ${nodeId}`).results)
-      rows.push({ broker: nodeId, ...logDirOf(result) })
+      rows.push({ broker: nodeId, ...logDirOf(result), cordoned: result.isCordoned })
   }
   await session.showTable(rows, {
     BROKER: row => row.broker,
-    STATE: row => row.state,
+    STATE: row => (row.cordoned ? `${row.state}, cordoned` : row.state),
     REPLICAS: row => row.replicas,
     SIZE: row => sizeText(row.bytes),
     FREE: row => (row.freeBytes === null ? null : sizeText(row.freeBytes)),

@@ -29,6 +29,7 @@ test('a node is drained, stays empty, and is filled again, and no record is lost
 
   assert.match(await ok('cluster drain 3 --yes'), /^Moved 12 partitions .* No replica is left on node 3.\n$/)
   assert.match(await ok('cluster drain 3'), /Nothing to do/)
+  assert.match(await ok('cluster log-dirs'), /\n +2 +online +\d.*\n +3 +online, cordoned +0 /)
   await ok('topics create later -p 6 -r 1')
   assert.match(await ok('cluster balance'), /^Node 3 is cordoned.*Nothing to do/s)
   assert.deepEqual(await loads(), ['21/12', '21/12', '0/0'])
