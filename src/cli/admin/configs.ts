@@ -1,3 +1,4 @@
+import { ErrorCode } from '#protocol/errors.js'
 import type { Client } from '../../kafka-client/client.js'
 import {
   type ConfigChange,
@@ -8,7 +9,7 @@ import {
   SECRET_NAME,
   withOptionHint,
 } from '../../kafka-client/configs.js'
-import { Failure, missing, suggestion, usage } from '../../kafka-client/failure.js'
+import { Failure, hasCode, missing, suggestion, usage } from '../../kafka-client/failure.js'
 import { getTopics } from '../../kafka-client/partitions.js'
 import { type QuotaOwner, quotaResource } from '../../kafka-client/quotas.js'
 import type { Session } from './session.js'
@@ -68,7 +69,7 @@ async function change(session: Session, options: ResourceOptions, changes: reado
     const isSecret = entry?.sensitive ?? SECRET_NAME.test(name)
     return { name, previous: entry?.value ?? null, value: isSecret && value !== null ? HIDDEN : value }
   })
-  if (options.cluster || options.broker !== undefined) await warnOfUnknown(session, changes)
+  if (options.cluster || options.broker !== undefined) await warnOfUnknown(session, resource, changes)
   const lines = table(rows, { NAME: row => row.name, PREVIOUS: row => row.previous, VALUE: row => row.value })
   const what = `${counted(rows.length, 'option')} of ${resource.subject}`
   const mayDelete = rows.some(
@@ -80,12 +81,24 @@ async function change(session: Session, options: ResourceOptions, changes: reado
   await session.show(rows, [...lines, `Changed ${what}.`])
 }
 
-/** Brokers store options of any name, because plugins may read them. */
-async function warnOfUnknown({ client, terminal }: Session, changes: readonly ConfigChange[]): Promise<void> {
+/**
+ * Brokers store options of any name, because plugins may read them. They do not list their internal options, such as
+ * those of automatic balancing, but they refuse an invalid value for them.
+ */
+async function warnOfUnknown(
+  { client, terminal }: Session,
+  resource: ConfigResource,
+  changes: readonly ConfigChange[],
+): Promise<void> {
   const { brokers } = await client.metadata([])
   const known = (await configResource(client, 'broker', String(brokers[0]?.nodeId)).read()).map(({ name }) => name)
   for (const { name } of changes) {
     if (known.includes(name.replace(/^listener\.name\.[^.]+\.([^.]+\.(?=sasl\.|connections\.))?/, ''))) continue
+    const isChecked = await resource.change([{ name, value: '?' }], true).then(
+      () => false,
+      error => hasCode(error, ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_CONFIG),
+    )
+    if (isChecked) continue
     terminal.note(`Warning: the brokers know no option '${name}'${suggestion(name, known)}`)
   }
 }

@@ -43,6 +43,11 @@ test('only changes that may delete records need consent', async () => {
   assert.equal((await json('configs set --topic orders retention.ms=5 -y'))[0].previous, '-1')
 })
 
+test('an option that the brokers know but do not list gets no warning', async () => {
+  assert.equal((await run('configs set --cluster auto.balance.enable=true --dry-run')).stderr, '')
+  assert.match((await run('configs set --cluster auto.balance.enabled=true --dry-run')).stderr, /know no option/)
+})
+
 test('mistakes are explained', async () => {
   for (const words of ['set retention.sm=1', 'unset retention.sm', 'list retention.sm']) {
     await fails(`configs ${words} --topic orders`, 1, /Did you mean 'retention.ms'/)
