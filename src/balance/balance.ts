@@ -1,14 +1,18 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ascending, unique } from '../base/lists.js'
+import type { Client } from '../kafka-client/client.js'
 import { Failure, Status } from '../kafka-client/failure.js'
 import type { Partition } from '../kafka-client/partitions.js'
 import type { Goal, Plan } from '../planner/goal.js'
-import type { Layout } from '../planner/layout.js'
 import type { AnyPlanOf, CarryOptions } from './carry-out.js'
+import { isAnyHidden } from './drain.js'
 import { countingFreedSpace } from './freed-space.js'
+import type { ClusterLayout } from './read-layout.js'
 import { shortfalls } from './shortfalls.js'
 import { planInSlices, sliced } from './sliced-planning.js'
 import { nodesText } from './texts.js'
+
+const HIDDEN = 'Topics that this user may not describe are left out, so the cluster may stay uneven.'
 
 export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
   /** Whether to even out only the leaders. */
@@ -31,6 +35,10 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
     throw new Failure(message, Status.FAILED, ErrorCode.BROKER_NOT_AVAILABLE)
   }
   const elects = ({ topic }: Partition) => topics?.includes(topic) ?? true
-  const shortfallsOf = (layout: Layout, plan: Plan) => sliced(shortfalls(layout, plan, goal), signal)
+  const shortfallsOf = async (client: Client, layout: ClusterLayout, plan: Plan) => {
+    const unseen = topics === undefined ? unique(layout.strangers.map(({ topic }) => topic)) : []
+    const hidden = (await isAnyHidden(client, unseen)) ? [HIDDEN] : []
+    return [...hidden, ...(await sliced(shortfalls(layout, plan, goal), signal))]
+  }
   return { planOf, shortfallsOf, options: { isOptional: true, elects } satisfies CarryOptions }
 }

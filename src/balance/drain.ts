@@ -82,10 +82,16 @@ export async function expectAllVisible(client: Client, layout: ClusterLayout, pl
   }
   const isBlind = places.some(isUnreadable)
   const suspects = unique(layout.strangers.filter(log => isBlind || isIn(places, log)).map(({ topic }) => topic))
-  const { topics } = await client.metadata(isBlind ? [...suspects, PROBE_TOPIC] : suspects)
-  if (!topics.some(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)) return
+  if (!(await isAnyHidden(client, isBlind ? [...suspects, PROBE_TOPIC] : suspects))) return
   const there = `${places.map(placeText).join(', ')} ${isBlind ? 'may have' : 'has'} replicas`
   throw new Failure(`${there} of topics that this user may not see. Draining needs Describe on all topics.`)
+}
+
+/** Whether the user may not describe one of the topics. */
+export async function isAnyHidden(client: Client, names: readonly string[]): Promise<boolean> {
+  if (names.length === 0) return false
+  const { topics } = await client.metadata(names)
+  return topics.some(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 }
 
 /** Waits until the nodes have dropped their logs. Resolves with false if there is more to move. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { balancing } from '#src/balance/balance.js'
 import type { ClusterLayout } from '#src/balance/read-layout.js'
+import type { Client } from '#src/kafka-client/client.js'
 import type { NodeLayout } from '#src/planner/layout.js'
 import { directory, MIB, node, partition } from '../planner/clusters.js'
 
@@ -12,9 +13,9 @@ const disk = (usedMib: number) => [
 async function reasons(nodes: NodeLayout[], replicas: number[], leaders = false): Promise<string> {
   const more = { bytes: MIB, directories: replicas.map(() => '/d') }
   const partitions = Array.from({ length: 12 }, (_, at) => ({ ...partition(at, replicas, more), stored: [] }))
-  const layout = { nodes, partitions } as unknown as ClusterLayout
+  const layout = { nodes, partitions, strangers: [] } as unknown as ClusterLayout
   const { planOf, shortfallsOf } = balancing({ leaders })
-  return (await shortfallsOf(layout, await planOf(layout))).join(' ')
+  return (await shortfallsOf({} as Client, layout, await planOf(layout))).join(' ')
 }
 
 test('what the plan repairs is no shortfall', async () => {

@@ -36,7 +36,7 @@ export async function balance(session: Session, flags: BalanceFlags, names: read
     action: `balance ${leaders ? 'the leaders of ' : ''}${subject}`,
     done: `The ${leaders ? 'leaders' : 'replicas'} of ${subject} are balanced.`,
     planOf,
-    shortfallsOf,
+    shortfallsOf: (layout, plan) => shortfallsOf(client, layout, plan),
     review: ({ nodes }) =>
       nodes.flatMap(({ id, directories }) => {
         const paths = directories.filter(({ isCordoned }) => isCordoned).map(({ path }) => path)

@@ -59,7 +59,7 @@ export async function previewTask(client: Client, task: Task, signal: AbortSigna
     copiedBytes: sum(moves.map(copiedBytes)),
     movingCount: layout.partitions.filter(({ isMoving }) => isMoving).length,
     obstacles: obstacleTexts(plan),
-    shortfalls: task.kind === 'drain' ? [] : await balancingOf(task, signal).shortfallsOf(layout, plan),
+    shortfalls: task.kind === 'drain' ? [] : await balancingOf(task, signal).shortfallsOf(client, layout, plan),
     takesOver: await isClaimed(client),
     busiestBytes: busiestBytes(layout, moves),
     defaults: { throttle: DEFAULT_THROTTLE, parallel: DEFAULT_PARALLEL },

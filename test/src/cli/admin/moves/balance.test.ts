@@ -115,7 +115,7 @@ test('a user who may not see all topics cannot drain, and needs no AlterConfigs 
   await eventually(() => ann.ok('topics describe t'), WAIT_MS)
   await ann.fails('cluster drain 3 --yes', 1, /node 3 has replicas of topics that this user may not see/)
   await ann.fails('cluster balance --yes', 1, /A throttle needs AlterConfigs/)
-  await ann.ok('cluster balance --yes --throttle none')
+  assert.match(await ann.ok('cluster balance --yes --throttle none'), /may not describe are left out.*uneven\.\n$/)
   assert.deepEqual((await replicas('t')).sort(), ['1', '2', '3'])
   await kafka.nodes[2]!.stop()
   await ann.fails('cluster drain 3 --yes', 1, /node 3 may have replicas of topics that this user may not see/)
