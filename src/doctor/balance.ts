@@ -1,4 +1,4 @@
-/** What `ottla cluster balance` would change much, and the throttles that outlive their moves. */
+/** What `ottla cluster balance` would change much, and the cordons and throttles that outlive their moves. */
 import { readOptions } from '../balance/options.js'
 import { readLayout } from '../balance/read-layout.js'
 import { unique } from '../base/lists.js'
@@ -26,7 +26,8 @@ export async function balanceFindings(client: Client, signal: AbortSignal): Prom
   const slicing = { clock: createNodeClock(), sliceMs: SLICE_MS, isOver: () => signal.aborted }
   const plan = await inSlices(planning(layout, { evens: 'all' }), slicing)
   signal.throwIfAborted()
-  return [...lopsided(layout, applied(layout, plan!.moves)), ...(await leftoverThrottles(client, layout))]
+  const throttles = await leftoverThrottles(client, layout)
+  return [...lopsided(layout, applied(layout, plan!.moves)), ...unfinishedDrains(layout), ...throttles]
 }
 
 /** Comparing with a plan keeps nodes out that are cordoned, smaller, or alone in their rack. */
@@ -53,6 +54,22 @@ function* lopsided(now: Layout, balanced: Layout): Generator<Finding> {
     problem: `The load is uneven: ${listed(texts.map(text => `broker ${text}`))}.`,
     fix: 'Move replicas. The command shows its plan first:',
     commands: ['ottla cluster balance'],
+  }
+}
+
+/** A drain that was cancelled or killed leaves its cordon. With too many of them, no topic can be created. */
+function* unfinishedDrains({ nodes, partitions }: Layout): Generator<Finding> {
+  const ids = nodes
+    .filter(({ directories }) => directories.length > 0 && directories.every(({ isCordoned }) => isCordoned))
+    .map(({ id }) => id)
+    .filter(id => partitions.some(({ replicas }) => replicas.includes(id)))
+  if (ids.length === 0) return
+  yield {
+    id: 'unfinished-drain',
+    severity: 'warning',
+    problem: `Cordoned, but not empty: ${listed(ids.map(id => `broker ${id}`))}. New topics get no replicas there.`,
+    fix: 'Finish the work with `ottla cluster drain`, or take the cordon back:',
+    commands: [`ottla cluster uncordon ${ids.join(' ')}`],
   }
 }
 

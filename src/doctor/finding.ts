@@ -25,6 +25,7 @@ export const FINDING_IDS = [
   'under-replicated',
   'single-rack',
   'unbalanced',
+  'unfinished-drain',
   'leftover-throttle',
   'hanging-transaction',
   'replication-factor',

@@ -18,7 +18,7 @@ async function expectRepaired(address: string, expected: string, problem: RegExp
   await eventually(async () => expectFindings(await diagnose(address)))
 }
 
-test('an empty node, unless it is cordoned', async context => {
+test('an empty node, unless it is cordoned, and a cordoned one that is not empty', async context => {
   const kafka = await cluster(context, { brokers: 1 })
   const address = kafka.brokers[0]!
   const { ok } = commandsFor({ bootstrapServers: address })
@@ -28,6 +28,8 @@ test('an empty node, unless it is cordoned', async context => {
   await eventually(async () => expectFindings(await diagnose(address)))
   await ok('cluster uncordon 2 --yes')
   await expectRepaired(address, 'warning unbalanced', /broker 2 has 0 replicas instead of 4/)
+  await ok('configs set --broker 2 cordoned.log.dirs=*')
+  await expectRepaired(address, 'warning unfinished-drain', /not empty: broker 2/)
 })
 
 test('a node that is gone, and a topic with too few replicas', async context => {

@@ -30,6 +30,7 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
       'voter-behind',
       'voter-replaced',
       'unbalanced',
+      'unfinished-drain',
     ],
   },
 ]
