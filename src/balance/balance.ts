@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ascending, unique } from '../base/lists.js'
+import { nodesText } from '../base/nodes-text.js'
 import type { Client } from '../kafka-client/client.js'
 import { Failure, Status } from '../kafka-client/failure.js'
 import type { Partition } from '../kafka-client/partitions.js'
@@ -10,7 +11,6 @@ import { countingFreedSpace } from './freed-space.js'
 import type { ClusterLayout } from './read-layout.js'
 import { shortfalls } from './shortfalls.js'
 import { planInSlices, sliced } from './sliced-planning.js'
-import { nodesText } from './texts.js'
 
 const HIDDEN = 'Topics that this user may not describe are left out, so the cluster may stay uneven.'
 

@@ -1,7 +1,9 @@
 /** The throttles of a command, and its claim to be the one that moves replicas. See planner/throttles.ts. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../base/concurrency.js'
 import { groupBy, unique } from '../base/lists.js'
+import { nodesText } from '../base/nodes-text.js'
 import { type ConfigMap, EMPTY_CONFIG } from '../config/layers.js'
 import type { Client } from '../kafka-client/client.js'
 import { Failure, hasCode } from '../kafka-client/failure.js'
@@ -21,7 +23,6 @@ import {
 import { createNodeRandom } from '../runtime/node/random.js'
 import { readOptions, settleOptions } from './options.js'
 import { surveyOf } from './read-layout.js'
-import { nodesText } from './texts.js'
 
 const DENIALS = [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
 

@@ -38,8 +38,3 @@ export function partitionsText(partitions: readonly TopicPartition[]): string {
   const rest = partitions.length > NAMED_MAX ? ` and ${partitions.length - NAMED_MAX} more` : ''
   return partitions.slice(0, NAMED_MAX).map(nameOf).join(', ') + rest
 }
-
-/** 'node 1' or 'nodes 1, 2' */
-export function nodesText(ids: readonly number[]): string {
-  return `node${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`
-}

@@ -1,9 +1,10 @@
 /** What speaks against stopping some nodes, given the state of their cluster. */
+
 import { ascending, groupBy, unique } from '../base/lists.js'
+import { nodesText } from '../base/nodes-text.js'
 import { counted } from '../runtime/counted.js'
 import { nameOf, type Partition } from './partitions.js'
 import { majorityOf, votersOf, type WatchedQuorum } from './quorum.js'
-import { nodesText } from './voters.js'
 
 export interface Risk {
   readonly reason: keyof typeof PARTITION_RISKS | 'quorum' | 'no-spare-voter' | 'unknown-node' | 'hidden' | 'no-answer'

@@ -1,9 +1,11 @@
 /** Reads what `stop-risks.ts` needs, from a cluster in which some nodes may be dead, cut off or behind. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { batches, unique } from '../base/lists.js'
+import { nodesText } from '../base/nodes-text.js'
 import { counted } from '../runtime/counted.js'
 import type { Client, ClusterMetadata } from './client.js'
 import { Failure, hasCode, isTemporary, refusal, Status } from './failure.js'
@@ -14,7 +16,6 @@ import { moving } from './reassignments.js'
 import { registeredBrokers } from './registrations.js'
 import { firstOf, partitionRisks, quorumRisks, type Risk, type StopPartition, type StopQuestion } from './stop-risks.js'
 import { Survey } from './survey.js'
-import { nodesText } from './voters.js'
 
 const TOPIC = 2
 const TOPICS_PER_REQUEST = 500

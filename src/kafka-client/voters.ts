@@ -1,9 +1,11 @@
 /** Changes the voters of the quorum (KIP-853). */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { AddRaftVoter } from '#protocol/messages/add-raft-voter.js'
 import { RemoveRaftVoter } from '#protocol/messages/remove-raft-voter.js'
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { UpdateRaftVoter } from '#protocol/messages/update-raft-voter.js'
+import { nodesText } from '../base/nodes-text.js'
 import { KRAFT_VERSION } from '../metadata/supported-features.js'
 import type { RaftEndpoint } from '../metadata/voters.js'
 import { counted } from '../runtime/counted.js'
@@ -14,11 +16,6 @@ import { checked, Failure, hasCode, Status } from './failure.js'
 import { currentQuorum, majorityOf, votersOf, type WatchedMember, type WatchedQuorum } from './quorum.js'
 
 const UPGRADE = 1
-
-/** 'node 1' or 'nodes 1, 2 and 3' */
-export function nodesText(ids: readonly number[]): string {
-  return ids.length === 1 ? `node ${ids[0]}` : `nodes ${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`
-}
 
 /** Throws unless most of these future voters are caught up. */
 export function expectMajority(voters: readonly Pick<WatchedMember, 'node' | 'isCaughtUp'>[]): void {

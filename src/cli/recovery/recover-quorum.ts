@@ -1,14 +1,15 @@
 /** `ottla recover-quorum`: the way back when most voters are gone for good. docs/quorum.md has the procedure. */
+
 import type { Disk } from '#storage/disk.js'
 import { lockName } from '#storage/log-directory.js'
 import { expectOwner, readMetaProperties } from '#storage/meta-properties.js'
 import { nodeDisk } from '#storage/node-disk.js'
 import { ascending, unique } from '../../base/lists.js'
+import { nodesText } from '../../base/nodes-text.js'
 import type { NodeConfig } from '../../config/broker-config.js'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
 import { majorityOf } from '../../kafka-client/quorum.js'
 import { firstOf } from '../../kafka-client/stop-risks.js'
-import { nodesText } from '../../kafka-client/voters.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
 import { isVoter, kraftVersions, type ReplicaKey, replicaKey } from '../../metadata/voters.js'
 import { readQuorumState } from '../../raft/quorum-state.js'

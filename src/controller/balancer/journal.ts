@@ -1,4 +1,5 @@
 import { groupBy } from '../../base/lists.js'
+import { nodesText } from '../../base/nodes-text.js'
 import type { LogLine, Redirect } from './effects.js'
 import type { Wait } from './node-watch.js'
 import { keyOf, type OwnMove, type Reason } from './state.js'
@@ -94,8 +95,4 @@ export class Journal {
 
 function whyOf({ reason, nodes }: Task): string {
   return WHY[reason](nodesText(nodes))
-}
-
-function nodesText(ids: readonly number[]): string {
-  return `${ids.length === 1 ? 'node' : 'nodes'} ${ids.join(', ')}`
 }

@@ -40,5 +40,5 @@ test('a node without room for its share is named', async () => {
 
 test('nodes that get less because of their rack are named', async () => {
   const nodes = [node(1, 'a', disk(20)), node(2, 'b', disk(20)), node(3, 'b', disk(0))]
-  assert.match(await reasons(nodes, [1, 2]), /^Replicas stay on different racks.* nodes 2, 3\.$/)
+  assert.match(await reasons(nodes, [1, 2]), /^Replicas stay on different racks.* nodes 2 and 3\.$/)
 })

@@ -3,10 +3,12 @@
  *
  *   cordon and drain -> remove as voter -> unregister the broker -> delete its options -> unregister the controller
  */
+
 import { type CarryOptions, carryOut } from '../../../balance/carry-out.js'
 import { drain, drainPlan, expectAllVisible } from '../../../balance/drain.js'
 import { readLayout } from '../../../balance/read-layout.js'
 import { ascending, sortedBy, unique } from '../../../base/lists.js'
+import { nodesText } from '../../../base/nodes-text.js'
 import { poll } from '../../../base/retry.js'
 import { clearOptions, clearThroughOther } from '../../../kafka-client/clear-options.js'
 import type { Client } from '../../../kafka-client/client.js'
@@ -15,7 +17,7 @@ import { Failure } from '../../../kafka-client/failure.js'
 import { currentQuorum, votersOf, type WatchedQuorum } from '../../../kafka-client/quorum.js'
 import { registeredBrokers, unregisterBroker, unregisterController } from '../../../kafka-client/registrations.js'
 import type { Address } from '../../../kafka-client/settings.js'
-import { expectMajority, expectUpgradable, makeDynamic, nodesText, removeVoter } from '../../../kafka-client/voters.js'
+import { expectMajority, expectUpgradable, makeDynamic, removeVoter } from '../../../kafka-client/voters.js'
 import type { Place } from '../../../planner/goal.js'
 import type { Layout } from '../../../planner/layout.js'
 import type { MoveFlags } from '../moves/flags.js'

@@ -1,18 +1,13 @@
 /** `ottla cluster add-voter` and `remove-voter`. */
+
 import { ascending } from '../../../base/lists.js'
+import { nodesText } from '../../../base/nodes-text.js'
 import { poll } from '../../../base/retry.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { endpointText, nodeOptionsOf, registeredControllers } from '../../../kafka-client/controllers.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { currentQuorum, votersOf, type WatchedMember, type WatchedQuorum } from '../../../kafka-client/quorum.js'
-import {
-  addVoter,
-  expectMajority,
-  expectUpgradable,
-  makeDynamic,
-  nodesText,
-  removeVoter,
-} from '../../../kafka-client/voters.js'
+import { addVoter, expectMajority, expectUpgradable, makeDynamic, removeVoter } from '../../../kafka-client/voters.js'
 import type { RaftEndpoint } from '../../../metadata/voters.js'
 import type { Session } from '../session.js'
 

@@ -455,7 +455,7 @@ test('a new node is finished although the sizes of the partitions keep changing'
       cluster.sizes[at] = replicas[0] === 3 ? 100_000 + at * 1000 : 1000
     await cluster.pass(1)
   }
-  assert.deepEqual([cluster.said(/^moves/).length, cluster.said(/has filled/)], [4, ['has filled nodes 3, 4']])
+  assert.deepEqual([cluster.said(/^moves/).length, cluster.said(/has filled/)], [4, ['has filled nodes 3 and 4']])
 })
 
 test('a broker that hangs gets no replicas, and does not stop a repair', async () => {
@@ -481,6 +481,6 @@ test('if no broker reports its disks, it says why and balances by the number of 
   assert.deepEqual(cluster.counts, [6, 6, 6, 6])
   assert.match(
     cluster.said(/cannot/).join('\n'),
-    /^cannot .* 1, 2, 3, 4: this node needs DESCRIBE on the cluster.* no disks$/,
+    /^cannot .* 1, 2, 3 and 4: this node needs DESCRIBE on the cluster.* no disks$/,
   )
 })
