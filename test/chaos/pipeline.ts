@@ -37,7 +37,7 @@ export class Pipeline {
   readonly #world: ProcessorWorld
   #isOver = false
 
-  constructor(addresses: readonly string[], random: SeededRandom, say: (event: ChaosEvent) => void) {
+  constructor(addresses: readonly string[], random: SeededRandom, say: (event: ChaosEvent) => void, isKafka = false) {
     const network = createNodeNetwork()
     const clock = { ...createNodeClock(), sleep: pause }
     const bootstrap = addresses.map(address => {
@@ -53,6 +53,7 @@ export class Pipeline {
       history: new History(),
       coverage: { count: () => {} },
       logsDebug: false,
+      isKafka,
       note: () => {},
       client: name => {
         const process = new SimProcess(name, () => {})

@@ -51,6 +51,7 @@ export interface WorkloadOptions {
   readonly changesTopics: boolean
   /** The time between the batches of a writer, if not the usual one. */
   readonly intervalMs?: number
+  readonly isKafka?: boolean
 }
 
 /** All clients of a run. */
@@ -87,7 +88,7 @@ export class Workload {
       return Array.from({ length: partitions }, (_, p) => new CommittedReader(group, topic, p, addresses, say))
     })
     this.#readers = [...tails, ...committed]
-    this.#pipeline = new Pipeline(addresses, random, say)
+    this.#pipeline = new Pipeline(addresses, random, say, options.isKafka)
     this.#committer = new Committer(COMMITTED_GROUP, EXACT_TOPIC, addresses, random, say)
   }
 

@@ -322,6 +322,8 @@ def processor():
                 auto_offset_reset="earliest",
                 enable_auto_commit=False,
                 isolation_level="read_committed",
+                # A replaced client goes on sending heartbeats, and holds up the rebalance of its successor for this time.
+                max_poll_interval_ms=SILENT_S * 1000,
                 session_timeout_ms=6000,
                 heartbeat_interval_ms=500,
                 fetch_wait_max_ms=100,

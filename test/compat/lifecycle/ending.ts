@@ -4,18 +4,17 @@ import type { ChaosEvent } from '../../chaos/history.js'
 import { complaintsOf } from '../mixed/complaints.js'
 import { expectRegistered } from './shrink.js'
 import type { Site } from './site.js'
-import { expectVoters } from './upgrade.js'
 
 /** Stops all nodes without regard for their partitions, and starts them again. */
 export async function restartAll(site: Site): Promise<void> {
   const nodes = site.running
-  const voters = (await site.voters()).map(({ id }) => id)
+  const voters = await site.voters()
   const { end } = await site.metadata()
   for (const node of nodes) await node.stop()
   await Promise.all(nodes.map(node => node.start()))
   await site.untilInSync()
   await expectRegistered(site)
-  await expectVoters(site, voters)
+  assert.deepEqual(await site.voters(), voters)
   assert.notDeepEqual(await site.belowMinIsr(end), [], 'the check of the ISRs notices that')
 }
 

@@ -59,7 +59,7 @@ export async function lifecycleMain(args: readonly string[]): Promise<number> {
   const transcript = join(values.keep ?? logDirectory, `lifecycle-${kind}.log`)
   writeFileSync(transcript, '')
   process.stdout.write(`commands and their output: ${transcript}\n`)
-  const load = new Load(cluster.allAddresses.split(','), Number(values.interval))
+  const load = new Load(cluster.allAddresses.split(','), Number(values.interval), values.kafka)
   const site = new Site(cluster, load, builtOttla(), transcript)
   for (const node of cluster.nodes) if (node.joins) node.install(site.program)
   const results = new Results()

@@ -5,9 +5,11 @@ import { EXACT_TOPIC } from '../../chaos/scene.js'
 import type { MixedNode } from '../mixed/node.js'
 import { BULK_TOPIC } from './load.js'
 import { isMoving, partitionsOf } from './metadata-log.js'
-import { RunningCommand } from './moves.js'
+import { copiesSince, expectThrottled, RunningCommand } from './moves.js'
 import type { Site } from './site.js'
 import { rackViolations, replicasOn } from './spread.js'
+
+const SLOW_KIB = 400
 
 async function replicasOf(site: Site, topic: string): Promise<(readonly number[])[]> {
   return (await site.metadata()).image.topics.byName(topic)!.partitions.map(({ replicas }) => replicas)
@@ -24,12 +26,15 @@ export async function changeFactor(site: Site): Promise<void> {
   }
 }
 
-/** Writes Kafka's file for a move of partitions from their first node to the second disk of one that lacks them. */
+/** Writes Kafka's file for moves that give each partition a new leader, on the second disk of a node in the same rack. */
 async function reassignment(site: Site, topic: string, numbers: readonly number[]) {
-  const current = await replicasOf(site, topic)
+  const { image } = await site.metadata()
+  const rackOf = (id: number) => image.cluster.broker(id)!.rack
   const partitions = numbers.map(partition => {
-    const node = site.running.find(({ id }) => !current[partition]!.includes(id))!
-    const replicas = [node.id, ...current[partition]!.slice(1)]
+    const current = image.topics.partition(topic, partition)!.replicas
+    const node = site.running.find(({ id }) => !current.includes(id))!
+    const replaced = current.find(id => rackOf(id) === rackOf(node.id))
+    const replicas = [node.id, ...current.filter(id => id !== replaced)]
     return { topic, partition, replicas, log_dirs: [node.directories[1]!, 'any', 'any'] }
   })
   const file = join(site.cluster.folder, 'reassignment.json')
@@ -51,6 +56,15 @@ export async function reassign(site: Site): Promise<void> {
       [log_dirs[0]],
     )
   }
+}
+
+/** Moves one of the largest partitions far more slowly than even a busy machine could. */
+export async function reassignSlowly(site: Site): Promise<string> {
+  const { end } = await site.metadata()
+  const { file } = await reassignment(site, BULK_TOPIC, [3])
+  await site.ottla('cluster', 'reassign', file, '--yes', '--throttle', SLOW_KIB * 1024)
+  const rate = expectThrottled(copiesSince(await site.metadata(), end), SLOW_KIB * 1024)
+  return `${Math.round(rate / 1024)} of ${SLOW_KIB} KiB/s`
 }
 
 export async function moveBetweenDisks(site: Site, node: MixedNode): Promise<void> {

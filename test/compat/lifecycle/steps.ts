@@ -1,6 +1,6 @@
 import { balance, balanceWithKill, grow } from './balance.js'
 import { loseDisk, loseDynamicVoter, loseStaticVoter, replaceDisk } from './disks.js'
-import { cancel, changeFactor, moveBetweenDisks, reassign } from './partitions.js'
+import { cancel, changeFactor, moveBetweenDisks, reassign, reassignSlowly } from './partitions.js'
 import { addVoter, drainAndReturn, remove, removeWithKill } from './shrink.js'
 import type { Site } from './site.js'
 import { restartWithRefusal, rollBackAndForward, upgrade } from './upgrade.js'
@@ -19,6 +19,7 @@ const step = (key: string, name: string, run: Step['run']): Step => ({ key, name
 const GROW = [
   step('grow', 'two nodes join', grow),
   step('balance', 'balance fills them, although it is killed halfway', balanceWithKill),
+  step('throttle', 'a move keeps to its throttle', reassignSlowly),
 ]
 const FACTOR = step('factor', 'a replication factor goes up and down', changeFactor)
 const SAFE_TO_STOP = step('restart', 'safe-to-stop refuses a second node, and waits for the first', restartWithRefusal)

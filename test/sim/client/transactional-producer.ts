@@ -53,6 +53,8 @@ export interface ProcessorWorld {
   readonly history: History
   readonly coverage: { count(what: string): void }
   readonly logsDebug: boolean
+  /** Apache Kafka fails with UNKNOWN_SERVER_ERROR if a commit arrives while it fences the producer. Ottla must not. */
+  readonly isKafka?: boolean
   note(who: string, text: string): void
   /** A new client on the machine `host`. */
   client(name: string, host: string): ClusterClient
@@ -157,6 +159,7 @@ export class TransactionalProducer {
     this.#world.coverage.count(`${what} failed with ${errorName(code)}`)
     if (FENCING.has(code)) throw new Fenced(`${what}: ${errorName(code)}`)
     if (ABORTING.has(code)) throw new MustAbort(`${what}: ${errorName(code)}`)
+    if (code === ErrorCode.UNKNOWN_SERVER_ERROR && this.#world.isKafka) throw new Crash(`${what}: ${errorName(code)}`)
     throw unexpected(`${what} of ${this.name}`, code)
   }
 
