@@ -95,6 +95,9 @@ test('machines form one cluster, keep replicas apart, and continue without one o
   const address = `127.0.0.4:${port}`
   const topic = { name: 'orders', numPartitions: 24, replicationFactor: -1, assignments: [], configs: [] }
   await askAddress(address, CreateTopics, { topics: [topic], timeoutMs: WAIT_MS })
+  // The controller gives each machine the same share, but two of them have only one node.
+  const balance = run(`ottla cluster balance orders --yes -b ${address}`)
+  assert.equal(await balance.ended, 0, balance.output())
   await untilHealthy(address)
   const partitions = async () => (await askAddress(address, Metadata, { topics: null })).topics[0]!.partitions
   const replicas = (await partitions()).map(({ replicaNodes }) => replicaNodes)
