@@ -30,6 +30,7 @@ function reportSpace({ ports }: NodeParts, directory: LogDirectory, label: strin
   try {
     // In the inline mode, a failure of LogDirectory.space would take the directory offline.
     const { totalBytes, usableBytes } = io.mode === 'inline' ? ports.disk.space(path) : directory.space()
+    if (totalBytes < 0) return
     report('ottla_log_directory_capacity_bytes', totalBytes, label)
     report('ottla_log_directory_free_bytes', usableBytes, label)
   } catch (error) {

@@ -70,11 +70,14 @@ export class QueuedDisk implements Disk {
     return this.#file(path).modifiedMs
   }
 
-  /** Asks the system only while the directory is fast. Otherwise it returns the last answer, and gets a new one. */
+  /**
+   * Asks the system only while the directory is fast. Otherwise it returns the last answer, and gets a new one. Before
+   * the first answer and after an error, both figures are -1.
+   */
   space(path: string): Space {
-    if (this.#space === null || this.#context.isFast) return (this.#space = this.#context.system.space(path))
+    if (this.#context.isFast) return (this.#space = this.#context.system.space(path))
     void this.measureSpace()
-    return this.#space
+    return this.#space ?? { totalBytes: -1, usableBytes: -1 }
   }
 
   /** Gets the free space off the event loop. Never rejects. */
@@ -82,7 +85,6 @@ export class QueuedDisk implements Disk {
     const measure = async (): Promise<void> => {
       this.#space = await this.#context.threads.space(this.#path)
     }
-    // After an error, the next call asks on the event loop and reports it.
     this.#measuring ??= this.root.lane.shares.read
       .run(measure)
       .catch(() => {

@@ -99,8 +99,10 @@ export class RunningMoves {
       if (ended === null) continue
       reviewed.ended.push(ended)
       this.#moves.delete(key)
+      const arrival = ended.failure === null ? move : this.#arrivalAtNodes(move)
+      if (arrival === null) continue
       this.#arrived.delete(key)
-      if (ended.failure === null) this.#arrived.set(key, { move, at: now })
+      this.#arrived.set(key, { move: arrival, at: now })
     }
     const keptMs = Math.max(settings.restMs, settings.deleteDelayMs + settings.checkIntervalMs)
     for (const [key, { at }] of this.#arrived) {
@@ -108,6 +110,13 @@ export class RunningMoves {
       this.#arrived.delete(key)
     }
     return reviewed
+  }
+
+  /** What a failed move has done if it has reached its nodes, but not its directories. */
+  #arrivalAtNodes(move: OwnMove): OwnMove | null {
+    const { from, to } = move
+    const isThere = this.#image.topics.partitionById(move.topicId, move.partition)?.replicas.join() === to.join()
+    return isThere && to.some(id => !from.includes(id)) ? { ...move, directories: to.map(() => null) } : null
   }
 
   #reviewOne(move: OwnMove, review: Review, reviewed: Reviewed): Ended | null {

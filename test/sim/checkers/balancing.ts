@@ -14,6 +14,10 @@ const CALM_MS: Millis = 2.5 * CHECK_INTERVAL_MS
 const CLAIM_MS: Millis = 25 * CHECK_INTERVAL_MS
 const REST_MS: Millis = 30 * CHECK_INTERVAL_MS
 
+function listsOf({ replicas, addingReplicas, removingReplicas }: PartitionImage): string {
+  return [replicas, addingReplicas, removingReplicas].join(' ')
+}
+
 /** Checks each committed batch of metadata. The state that the controller stores tells which moves are its own. */
 export class BalancingChecker {
   /** When the administrator first asked to reassign a partition, by number, and to set each claim. */
@@ -33,6 +37,8 @@ export class BalancingChecker {
   #epoch = -1
   /** When a replica of each partition arrived on another node under the current controller. */
   readonly #arrivedAt = new Map<string, Millis>()
+  /** As of the last look for work. Their first record is a reason to move them. */
+  readonly #emptyOnFullDisks = new Set<number>()
 
   constructor(world: World, plan: BalancePlan) {
     this.#world = world
@@ -55,7 +61,7 @@ export class BalancingChecker {
     this.moves = storedState(this.#image)?.moves ?? []
     const isAmong = (moves: readonly OwnMove[], move: OwnMove) =>
       moves.some(one => JSON.stringify(one) === JSON.stringify(move))
-    // Only the balancer changes options and partitions in one batch.
+    // Only the balancer changes options and replicas at once. The log may put a change of an ISR into the same batch.
     const isOwn = delta.configs.length > 0
     for (const change of delta.topics.values()) {
       for (const partition of change.partitions) {
@@ -64,10 +70,12 @@ export class BalancingChecker {
         const move = before.find(one => one.partition === partition)
         const isEnding = move !== undefined && isReassigning(old) && !isReassigning(after)
         const isArriving = isEnding && after.replicas.join() === move.to.join()
-        if (isOwn || isArriving) this.#expectInSync(`${change.name}-${partition}`, old, after, isOwn)
+        const isMoved = isOwn && !isArriving && listsOf(old) !== listsOf(after)
+        if (isMoved || isArriving) this.#expectInSync(`${change.name}-${partition}`, old, after, isMoved)
         if (isArriving) this.#arrivedAt.set(keyOf(move), scheduler.now)
         else if (isOwn && isEnding) coverage.count('balancing: move cancelled')
         else if (!isOwn && !isReassigning(old) && isReassigning(after)) {
+          this.#arrivedAt.delete(keyOf({ topic: change.name, partition }))
           this.#byHandAt = Math.max(this.#byHandAt, this.askedAt.get(partition) ?? -Infinity)
         }
       }
@@ -102,7 +110,10 @@ export class BalancingChecker {
     if (claim !== null && now - this.askedAt.get(claim)! < CLAIM_MS) {
       throw new Violation(`balancing yields: ${what} while a command runs`)
     }
-    if (this.isSettled) throw new Violation(`balancing does not oscillate: ${what} although nothing has changed`)
+    const hasGrown = move.reason === 'relief' && this.#emptyOnFullDisks.has(move.partition)
+    if (this.isSettled && !hasGrown) {
+      throw new Violation(`balancing does not oscillate: ${what} although nothing has changed`)
+    }
     const restedMs = now - (this.#arrivedAt.get(keyOf(move)) ?? -Infinity)
     if (move.reason === 'relief' && restedMs < REST_MS) {
       throw new Violation(`balancing does not oscillate: ${what} ${Math.round(restedMs)} ms after its last move`)
@@ -152,6 +163,7 @@ export class BalancingChecker {
   findWork(filled: number | null): string | null {
     const { nodes } = this.#world
     const present = nodes.filter(({ isAway }) => !isAway)
+    this.#emptyOnFullDisks.clear()
     const down = present.find(({ id }) => !isActiveBroker(this.#image.cluster, id))
     if (down !== undefined) return `node ${down.id} is down`
     if (this.moves.length > 0 || this.partitions.some(isReassigning)) return 'replicas are moving'
@@ -170,6 +182,7 @@ export class BalancingChecker {
         const hasPlace = node.config.node.logDirs.length > 1 || present.some(other => canGoTo(other.id))
         const hasRecords = this.#world.history.partition(this.#plan.topic, partition).visibleEnd > 0
         if (isCrowded && hasPlace && hasRecords) return `${what}, on a full disk`
+        if (isCrowded && !hasRecords) this.#emptyOnFullDisks.add(partition)
         if (filled !== null && canGoTo(filled) && countOf(id) >= countOf(filled) + 2) {
           return `${what}, which has ${countOf(id)} replicas, but the new node ${filled} has ${countOf(filled)}`
         }
