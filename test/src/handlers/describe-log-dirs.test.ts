@@ -63,3 +63,15 @@ test('a queued directory reports its current free space, and the previous one if
   disk.waitForThread = () => new Promise(() => {})
   assert.equal(await freeWith(20), 30)
 })
+
+test('a queued directory whose free space cannot be read reports none, and stays online', async () => {
+  const { client, disk, clock } = await replicaSetting({ ioMode: 'queued' })
+  await clock.settle()
+  disk.space = () => {
+    throw Object.assign(new Error('i/o error'), { code: 'EIO' })
+  }
+  client.send(DescribeLogDirs, 4, { topics: [] })
+  await clock.settle()
+  const { errorCode, totalBytes, usableBytes } = client.receive(DescribeLogDirs, 4).results[0]!
+  assert.deepEqual([errorCode, totalBytes, usableBytes], [0, -1, -1])
+})
