@@ -178,7 +178,7 @@ property('adding a node copies at most 1.2 times the replicas and bytes that it 
   assert.ok(sum(copies) <= 1.2 * bytes, `${sum(copies)} bytes for ${bytes}`)
 })
 
-property('a second plan is empty, for any goal', random => {
+property('a second plan is empty, unless it renews a replica that was behind', random => {
   const layout = random.next() < 0.5 ? troubled(random) : randomCluster(random, equalNodes(random))
   const goal = anyGoal(random, layout)
   const { moves } = plan(layout, goal)
