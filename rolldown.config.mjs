@@ -33,10 +33,10 @@ function matching(...patterns) {
 const external = ['@node-rs/crc32', 'fs-native-extensions', '@bokuweb/zstd-wasm']
 /**
  * All that every broker uses is one script: calls from script to script are slower than those within one. TLS and SASL
- * are loaded only by the nodes that use them, and so is automatic balancing.
+ * are loaded only by the nodes that use them, and so are automatic balancing and tiered storage.
  */
 const brokerModules =
-  /dist\/(protocol|storage)\/|dist\/src\/(?!(balance|cli|console|doctor|http|kafka-client|metrics|planner|registry|serde|telemetry|test-controls|testing)\/|index\.|node-servers\.|main\.|broker\/start-balancer\.|controller\/balancer\/|security\/(tls|sasl)\/|runtime\/node\/tls)/
+  /dist\/(protocol|storage)\/|dist\/src\/(?!(backup|balance|cli|console|doctor|http|kafka-client|metrics|object-store|planner|replication\/tiered|registry|serde|telemetry|test-controls|testing)\/|index\.|node-servers\.|main\.|broker\/start-(balancer|tiering)\.|controller\/balancer\/|security\/(tls|sasl)\/|runtime\/node\/tls)/
 
 /** Other commands use these, too. As scripts of their own, they would make each start read more files. */
 const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|say|signals)\.js/

@@ -1,3 +1,5 @@
+import type { LogTiering } from './tiering-types.js'
+
 export type CompressionType = 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
 /**
@@ -34,6 +36,8 @@ export interface LogConfig {
   readonly maxCompactionLagMs: number
   readonly minCleanableDirtyRatio: number
   readonly preallocate: boolean
+  /** Null or missing unless the log is tiered. */
+  readonly tiering?: LogTiering | null
 }
 
 /** Kafka's own defaults. */

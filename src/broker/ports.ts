@@ -1,7 +1,9 @@
 import type { Disk } from '#storage/disk.js'
+import type { BrokerConfig } from '../config/broker-config.js'
 import type { SystemProperties } from '../config/system-properties.js'
 import type { RebalanceListener } from '../coordinator/group/group-turn.js'
 import type { BrokerLoggers } from '../handlers/support/broker-loggers.js'
+import type { ObjectStore } from '../object-store/object-store.js'
 import type { BatchThreads } from '../replication/batch-jobs.js'
 import type { Clock, Logger, Network, Random } from '../runtime/ports.js'
 import type { Web } from '../security/sasl/ports.js'
@@ -27,6 +29,8 @@ export interface BrokerPorts {
   readonly onRun?: (broker: Broker) => void
   /** Requests to an OAuth provider. Only nodes with SASL need it. */
   readonly web?: Web
+  /** Opens the store of tiered storage that the options name, without a request to it. */
+  readonly openObjectStore?: (config: BrokerConfig) => Promise<ObjectStore>
   /** Java's system properties, from `KAFKA_OPTS` and similar variables. */
   readonly systemProperties?: SystemProperties
   /** The log levels that admin tools read and set. */

@@ -42,6 +42,7 @@ import { ReplicaPlacement } from './replica-placement.js'
 import { ReplicaUpdater } from './replica-updater.js'
 import type { ReplicationConfig } from './replication-config.js'
 import { apiError } from './replication-error.js'
+import type { Tier } from './tiered/tier.js'
 import { absenceCode, type HostedTopic, TopicIndex } from './topic-index.js'
 
 export interface ReplicaManagerOptions {
@@ -103,6 +104,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly futures: FutureReplicas
   /** Set by the schema registry when it opens. */
   schemaCheck: SchemaCheck | null = null
+  /** Set before the first metadata if this broker has tiered storage. */
+  tier: Tier | null = null
   readonly #options: ReplicaManagerOptions
   #image: MetadataImage | null = null
   readonly #brokers = brokerViewOf(() => this.#image)

@@ -1,0 +1,56 @@
+import type { StoreFailure } from './store-failure.js'
+
+/** Bytes that are read piece by piece, so that a large object needs little memory. A piece may be read again. */
+export interface Content {
+  readonly size: number
+  /** Fills all of `target` with the bytes from `position` on, or rejects. */
+  read(position: number, target: Buffer): Promise<void>
+}
+
+export interface StoredObject {
+  readonly key: string
+  readonly size: number
+  /** By the clock of the store, ms since 1970. */
+  readonly modifiedMs: number
+}
+
+/** A `put` that is in progress or was interrupted: a multipart upload, or a temporary file. It takes up space. */
+export interface UnfinishedUpload {
+  readonly key: string
+  readonly id: string
+  /** By the clock of the store, ms since 1970. */
+  readonly startedMs: number
+}
+
+/**
+ * A folder or a bucket, below a prefix. Keys are relative to the prefix and have `/` between their parts.
+ *
+ * Each call has a time limit and repeats what may succeed later. It rejects with a {@link StoreFailure}, with the error
+ * of its `Content`, or with the reason of its signal. A call never waits on the event loop, and does not use the
+ * caller's buffers after it has settled.
+ */
+export interface ObjectStore {
+  /** For messages. It has no secrets. */
+  readonly url: string
+  /**
+   * Resolves when the object is durable. Readers see the old object or the whole new one. A `put` that has failed may
+   * still take effect, even much later.
+   */
+  put(key: string, content: Buffer | Content, signal?: AbortSignal): Promise<void>
+  /** A whole object. It is a failure of the kind 'damaged' if it has more than `bytesMax`. */
+  get(key: string, bytesMax: number, signal?: AbortSignal): Promise<Buffer>
+  /** Fills `target` with the bytes from `position` on. Returns their number, which is smaller only at the end. */
+  read(key: string, position: number, target: Buffer, signal?: AbortSignal): Promise<number>
+  /** The objects whose keys begin with `prefix`, page by page, in the order of the UTF-8 bytes of their keys. */
+  list(prefix: string, signal?: AbortSignal): AsyncIterable<readonly StoredObject[]>
+  /** Objects that do not exist are no failure. */
+  delete(keys: readonly string[], signal?: AbortSignal): Promise<void>
+  /** The unfinished uploads whose keys begin with `prefix`, page by page. */
+  listUnfinished(prefix: string, signal?: AbortSignal): AsyncIterable<readonly UnfinishedUpload[]>
+  /** An upload that does not exist is no failure. */
+  abortUnfinished(upload: UnfinishedUpload, signal?: AbortSignal): Promise<void>
+  /** The same folder or bucket with `prefix` instead of this store's prefix. It is closed with this store. */
+  withPrefix(prefix: string): ObjectStore
+  /** Rejects the calls in progress and all later ones. */
+  close(): void
+}
