@@ -35,8 +35,8 @@ function answer(name, parameters) {
   }
   const result = fs[name + 'Sync'](...parameters)
   if (!name.includes('stat')) return { result }
-  const { size, mtimeMs, mode, blocks, bavail, bsize } = result
-  return { result: { size, mtimeMs, mode, blocks, bavail, bsize } }
+  const { size, mtimeMs, mode, dev, blocks, bavail, bsize } = result
+  return { result: { size, mtimeMs, mode, dev, blocks, bavail, bsize } }
 }
 parentPort.on('message', ([name, parameters]) => {
   try {

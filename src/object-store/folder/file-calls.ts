@@ -1,0 +1,97 @@
+import { offLoop } from '#storage/node-calls.js'
+import { isWindows } from '#storage/node-descriptors.js'
+import { poolShares } from '#storage/node-pool-shares.js'
+import { Deadline, Retry, type RetryPolicy } from '../../base/retry.js'
+import { startTimer } from '../../runtime/node/real-time.js'
+import type { Millis } from '../../runtime/ports.js'
+import { Slots } from '../slots.js'
+import { StoreFailure } from '../store-failure.js'
+
+/*
+ * A call to a mount that hangs keeps its thread and cannot be cancelled. So all folder stores of the process together
+ * get only half of the threads for files. If that is more than one, reads and changes each get their own part.
+ */
+let threads: { readonly read: Slots; readonly change: Slots } | undefined
+
+function shareOfThreads(): NonNullable<typeof threads> {
+  const count = Math.max(1, Math.floor(poolShares().files / 2))
+  const change = new Slots(Math.max(1, Math.floor(count / 2)))
+  return { read: count === 1 ? change : new Slots(Math.ceil(count / 2)), change }
+}
+
+/** Errors that may pass. On Windows, a virus scanner or an indexer blocks a file for a moment. */
+const PASSING = ['EAGAIN', 'EBUSY', 'EMFILE', 'ENFILE', ...(isWindows ? ['EPERM'] : [])]
+const RETRY_MS: Millis = 2000
+
+/** The system calls of one call of a store. */
+export class FileCalls {
+  readonly signal: AbortSignal
+  readonly #call: AbortController
+  readonly #slots: Slots
+  readonly #subject: string
+  readonly #timeoutMs: Millis
+
+  constructor(call: AbortController, kind: 'read' | 'change', subject: string, timeoutMs: Millis) {
+    threads ??= shareOfThreads()
+    this.signal = call.signal
+    this.#call = call
+    this.#slots = threads[kind]
+    this.#subject = subject
+    this.#timeoutMs = timeoutMs
+  }
+
+  /** If the system call takes too long, the call of the store is aborted, but this promise waits for the system. */
+  readonly run: typeof offLoop = (name, ...parameters) => {
+    const policy: RetryPolicy = {
+      backOff: { firstMs: 5, factor: 2, maxMs: 250 },
+      isTemporary: error => PASSING.includes(codeOf(error)) && !name.endsWith('sync'),
+      signal: this.signal,
+    }
+    return this.#timed(() =>
+      new Retry(new Deadline(RETRY_MS), policy).run(() =>
+        this.#slots.run(this.signal, () => offLoop(name, ...parameters)),
+      ),
+    )
+  }
+
+  /** For releasing what the call holds. It also runs after an abort. */
+  readonly cleanUp: typeof offLoop = (name, ...parameters) =>
+    this.#timed(() => this.#slots.run(undefined, () => offLoop(name, ...parameters)))
+
+  /** Opens a file for the time of `use`. */
+  async withFile<T>(path: string, flags: number, use: (descriptor: number) => Promise<T>): Promise<T> {
+    return this.closing(await this.run('open', path, flags, 0o644), use)
+  }
+
+  async closing<T>(descriptor: number, use: (descriptor: number) => Promise<T>): Promise<T> {
+    try {
+      return await use(descriptor)
+    } finally {
+      await this.cleanUp('close', descriptor)
+    }
+  }
+
+  async #timed<T>(work: () => Promise<T>): Promise<T> {
+    const cancel = startTimer(this.#timeoutMs, () => {
+      const text = `${this.#subject}: the file system has not answered for ${this.#timeoutMs} ms`
+      this.#call.abort(new StoreFailure('unavailable', text))
+    })
+    try {
+      return await work()
+    } finally {
+      cancel()
+    }
+  }
+}
+
+export function codeOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException | null)?.code ?? ''
+}
+
+/** Resolves with null if the file does not exist. */
+export function unlessAbsent<T>(call: Promise<T>): Promise<T | null> {
+  return call.catch(error => {
+    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR') return null
+    throw error
+  })
+}

@@ -1,0 +1,100 @@
+import { randomBytes } from 'node:crypto'
+import { constants } from 'node:fs'
+import { dirname } from 'node:path'
+import type { Content } from '../object-store.js'
+import { codeOf, type FileCalls } from './file-calls.js'
+import type { RootFolder } from './root-folder.js'
+
+/** The end of the name of a file that is being written, with the id of its upload. */
+export const UPLOAD_SUFFIX = /\.([0-9a-f]{16})\.upload$/
+const PIECE_BYTES = 2 ** 20
+/** A large file is synced in steps, so that no sync holds a thread or the device for long. */
+const SYNC_BYTES = 32 * 2 ** 20
+const CREATE_ATTEMPTS_MAX = 100
+const SPARE_PIECES_MAX = 8
+const sparePieces: Buffer[] = []
+
+export function uploadPathOf(path: string, id: string): string {
+  return `${path}.${id}.upload`
+}
+
+/** Writes a temporary file next to `path`, syncs it and renames it. */
+export async function writeObject(calls: FileCalls, root: RootFolder, path: string, content: Buffer | Content) {
+  await root.create(calls)
+  const temporary = uploadPathOf(path, randomBytes(8).toString('hex'))
+  const created = await createFile(calls, root, temporary)
+  try {
+    await calls.closing(created, descriptor => withPiece(piece => writeAll(calls, descriptor, content, piece)))
+    await calls.run('rename', temporary, path)
+  } catch (error) {
+    // If this fails too, the file stays as an unfinished upload.
+    await calls.cleanUp('unlink', temporary).catch(() => {})
+    await root.prune(calls, dirname(path)).catch(() => {})
+    throw error
+  }
+  await root.sync(calls, dirname(path))
+}
+
+async function createFile(calls: FileCalls, root: RootFolder, path: string): Promise<number> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      if (attempt > 1) await root.makeFolder(calls, dirname(path))
+      return await calls.run('open', path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o644)
+    } catch (error) {
+      // The folder is new, or a concurrent `delete` has just removed it.
+      if (codeOf(error) !== 'ENOENT' || attempt === CREATE_ATTEMPTS_MAX) throw error
+    }
+  }
+}
+
+async function writeAll(calls: FileCalls, descriptor: number, content: Buffer | Content, piece: Buffer): Promise<void> {
+  const isBuffer = Buffer.isBuffer(content)
+  const size = isBuffer ? content.length : content.size
+  for (let position = 0; position < size; position += PIECE_BYTES) {
+    if (position > 0 && position % SYNC_BYTES === 0) await calls.run('fdatasync', descriptor)
+    const length = Math.min(PIECE_BYTES, size - position)
+    const bytes = isBuffer ? content.subarray(position, position + length) : piece.subarray(0, length)
+    calls.signal.throwIfAborted()
+    if (!isBuffer) await content.read(position, bytes)
+    for (let done = 0; done < length; ) {
+      done += await calls.run('writev', descriptor, [bytes.subarray(done)], position + done)
+    }
+  }
+  await calls.run('fsync', descriptor)
+}
+
+/** Reads into a buffer that belongs to the call. Returns the number of bytes. */
+export async function readFully(calls: FileCalls, descriptor: number, position: number, target: Buffer) {
+  let done = 0
+  while (done < target.length) {
+    const length = Math.min(target.length - done, 8 * PIECE_BYTES)
+    const count = await calls.run('read', descriptor, target, done, length, position + done)
+    if (count === 0) break
+    done += count
+  }
+  return done
+}
+
+/** Reads into a buffer of the caller. The system never gets that buffer, because a read may end after its timeout. */
+export function readCopying(calls: FileCalls, descriptor: number, position: number, target: Buffer): Promise<number> {
+  return withPiece(async piece => {
+    let done = 0
+    while (done < target.length) {
+      const length = Math.min(target.length - done, piece.length)
+      const count = await calls.run('read', descriptor, piece, 0, length, position + done)
+      calls.signal.throwIfAborted()
+      if (count === 0) break
+      done += piece.copy(target, done, 0, count)
+    }
+    return done
+  })
+}
+
+async function withPiece<T>(use: (piece: Buffer) => Promise<T>): Promise<T> {
+  const piece = sparePieces.pop() ?? Buffer.allocUnsafeSlow(PIECE_BYTES)
+  try {
+    return await use(piece)
+  } finally {
+    if (sparePieces.length < SPARE_PIECES_MAX) sparePieces.push(piece)
+  }
+}

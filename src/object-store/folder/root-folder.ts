@@ -1,0 +1,97 @@
+import { constants } from 'node:fs'
+import { dirname } from 'node:path'
+import { isWindows } from '#storage/node-descriptors.js'
+import { StoreFailure } from '../store-failure.js'
+import { codeOf, type FileCalls, unlessAbsent } from './file-calls.js'
+
+/** The errors of file systems that cannot sync a folder, and of a parent that we may not open. */
+const WITHOUT_FOLDER_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM', 'EBADF']
+
+/** The folder of a store, and the folders in it. */
+export class RootFolder {
+  readonly path: string
+  /** The device of the folder; null until the folder was seen. */
+  #device: number | null = null
+
+  constructor(path: string) {
+    this.path = path
+  }
+
+  get wasSeen(): boolean {
+    return this.#device !== null
+  }
+
+  /**
+   * Whether the folder exists. Throws if it has existed and is gone. A share that is unmounted leaves no folder, or an
+   * empty one on another device. Its objects are then not missing, and new ones must not go to the disk below it.
+   */
+  async exists(calls: FileCalls): Promise<boolean> {
+    const wasSeen = this.wasSeen
+    const found = await unlessAbsent(calls.run('stat', this.path))
+    if (found === null && !wasSeen) return false
+    const isOther = found !== null && wasSeen && found.dev !== this.#device
+    if (found === null || (isOther && (await calls.run('readdir', this.path)).length === 0)) {
+      throw new StoreFailure('unavailable', `${this.path}: the folder has vanished; is its file system mounted?`)
+    }
+    this.#device = found.dev
+    return true
+  }
+
+  async create(calls: FileCalls): Promise<void> {
+    if (await this.exists(calls)) return
+    await makeFolder(calls, this.path, null)
+    for (let at = this.path; at !== dirname(at); at = dirname(at)) await syncFolder(calls, dirname(at))
+    await this.exists(calls)
+  }
+
+  /** Creates a folder in the root. A concurrent `delete` may remove it again at any time while it is empty. */
+  makeFolder(calls: FileCalls, path: string): Promise<void> {
+    return makeFolder(calls, path, this.path)
+  }
+
+  /** Makes the names in a folder durable, and the names that lead to it. */
+  async sync(calls: FileCalls, folder: string): Promise<void> {
+    for (let at = folder; ; at = dirname(at)) {
+      await syncFolder(calls, at)
+      if (at.length <= this.path.length) return
+    }
+  }
+
+  /** Removes a folder and its parents as far as they are empty, and makes the removals in it durable. */
+  async prune(calls: FileCalls, folder: string): Promise<void> {
+    let at = folder
+    // The system removes only an empty folder, so the temporary file of a `put` protects it.
+    const isRemoved = (): Promise<boolean> =>
+      calls.run('rmdir', at).then(
+        () => true,
+        error => codeOf(error) === 'ENOENT',
+      )
+    while (at.length > this.path.length && (await isRemoved())) at = dirname(at)
+    await syncFolder(calls, at)
+  }
+}
+
+async function makeFolder(calls: FileCalls, path: string, root: string | null): Promise<void> {
+  if (path === root) return
+  const make = (): Promise<void> =>
+    calls.run('mkdir', path, 0o755).catch(error => {
+      if (codeOf(error) !== 'EEXIST') throw error
+    })
+  try {
+    await make()
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT' || path === dirname(path)) throw error
+    await makeFolder(calls, dirname(path), root)
+    await make()
+  }
+}
+
+async function syncFolder(calls: FileCalls, path: string): Promise<void> {
+  try {
+    // Windows flushes only a handle with write access.
+    const flags = isWindows ? constants.O_RDWR : constants.O_RDONLY
+    await unlessAbsent(calls.withFile(path, flags, descriptor => calls.run('fsync', descriptor)))
+  } catch (error) {
+    if (!WITHOUT_FOLDER_SYNC.includes(codeOf(error))) throw error
+  }
+}

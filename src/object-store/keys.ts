@@ -1,0 +1,24 @@
+import { StoreFailure } from './store-failure.js'
+
+/** S3's limit, which includes the prefix. */
+const KEY_BYTES_MAX = 1024
+
+/** Throws unless a key, with its prefix, names the same object in a folder and in a bucket. */
+export function expectKey(url: string, key: string): void {
+  const problem = keyProblem(key)
+  if (problem !== null) throw new StoreFailure('refused', `${url}: the key ${JSON.stringify(key)} ${problem}`)
+}
+
+function keyProblem(key: string): string | null {
+  if (/(^|\/)\.{0,2}(\/|$)/.test(key)) return "has a part that is empty, '.' or '..'"
+  // The XML of S3 cannot carry these characters.
+  if (/[\p{Cc}\p{Cs}\ufffe\uffff]/u.test(key)) return 'has a control character or is not valid Unicode'
+  return Buffer.byteLength(key) > KEY_BYTES_MAX ? `is longer than ${KEY_BYTES_MAX} bytes` : null
+}
+
+/** Compares keys by their UTF-8 bytes, as S3 does. */
+export function compareKeys(a: string, b: string): number {
+  let at = 0
+  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++
+  return (a.codePointAt(at) ?? -1) - (b.codePointAt(at) ?? -1)
+}
