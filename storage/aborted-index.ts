@@ -77,6 +77,18 @@ export class AbortedIndex {
     return count * entryBytes === this.#open().size
   }
 
+  /** The size of the file. */
+  get size(): number {
+    return this.#open().size
+  }
+
+  /** Reads the file off the event loop. `size` must have been read before. */
+  async readAll(): Promise<Buffer> {
+    const bytes = Buffer.allocUnsafeSlow(this.size)
+    const length = await this.#open().readIntoAsync(bytes, 0, bytes.length, 0)
+    return bytes.subarray(0, length - (length % entryBytes))
+  }
+
   sync(): Promise<void> {
     if (!this.#isDirty) return Promise.resolve()
     this.#isDirty = false

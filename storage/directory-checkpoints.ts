@@ -16,7 +16,7 @@ type Logs = ReadonlyMap<string, PartitionLog>
  * The checkpoint files of a log directory. Each has one line per log:
  *
  *   recovery-point-offset-checkpoint     records before this offset are on the device
- *   log-start-offset-checkpoint          the first offset, where DeleteRecords has moved it
+ *   log-start-offset-checkpoint          the first offset, of tiered logs and where DeleteRecords has moved it
  *   replication-offset-checkpoint        the high watermark
  *   cleaner-offset-checkpoint            the first offset that was not compacted yet
  */

@@ -114,6 +114,15 @@ export class EpochHistory {
     this.#startOffsets[0] = startOffset
   }
 
+  /** Adds those of `earlier` that start before the first entry and have no later epoch. */
+  prepend(earlier: readonly EpochEntry[]): void {
+    const known = this.entries()
+    const [firstEpoch, firstOffset] = known[0] ?? [Infinity, Infinity]
+    this.clear()
+    for (const [epoch, start] of earlier) if (epoch <= firstEpoch && start < firstOffset) this.assign(epoch, start)
+    for (const [epoch, start] of known) this.assign(epoch, start)
+  }
+
   clear(): void {
     this.#epochs.length = 0
     this.#startOffsets.length = 0

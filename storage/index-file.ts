@@ -94,6 +94,15 @@ export class IndexFile {
     return page
   }
 
+  /** Reads all entries off the event loop. `count` must have been read before, and the index must not change. */
+  async readAll(): Promise<Buffer> {
+    const storedBytes = this.#stored * this.entryBytes
+    const bytes = Buffer.allocUnsafeSlow(this.count * this.entryBytes)
+    this.#pending.copy(bytes, storedBytes, 0, this.#pendingCount * this.entryBytes)
+    const length = storedBytes === 0 ? 0 : await this.#open().readIntoAsync(bytes, 0, storedBytes, 0)
+    return length < storedBytes ? bytes.subarray(0, length) : bytes
+  }
+
   /** Adds an entry. The caller writes its bytes to `buffer` at `at`. */
   push(): void {
     if (this.#stored < 0) this.#load()

@@ -76,6 +76,9 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   const segments = yield* openSegments(options, place, content)
   if (segments.length === 0) segments.push(newSegment(environment, place, options.logStartOffset, options.nowMs))
   const missing = isClean ? yield* rebuildMissingIndexes(options.config, segments, content, notes) : []
+  // A tiered log starts before its first segment. A start that is too low is raised later, from the remote segments.
+  // One that is too high would make the leader delete them.
+  const firstOffset = options.config.tiering == null ? segments[0]!.baseOffset : 0
   const state = new LogState({
     environment,
     place,
@@ -84,7 +87,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     topicId: options.topicId,
     config: options.config,
     segments,
-    logStartOffset: Math.max(options.logStartOffset, segments[0]!.baseOffset),
+    logStartOffset: Math.max(options.logStartOffset, firstOffset),
     logEndOffset: 0,
     recoveryPoint: options.recoveryPoint,
     snapshots: content.snapshots.sort((left, right) => left - right),

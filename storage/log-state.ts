@@ -48,6 +48,8 @@ export class LogState {
   logStartOffset: number
   logEndOffset: number
   recoveryPoint: number
+  /** The last offset that is known to be in the object store; -1: none. It is not saved. */
+  highestRemoteOffset = -1
   /** Bytes of all segments. */
   size = 0
   snapshots: number[]
@@ -72,6 +74,10 @@ export class LogState {
   #isClean: boolean
   #epochs: EpochHistory | null = null
   #areEpochsDurable = true
+  /** Counts the calls of `storeEpochs`, so that an earlier `syncEpochs` cannot bring older epochs back. */
+  #epochStores = 0
+  /** The log is tiered, or was earlier in this process. */
+  #wasTiered: boolean
   #producers: ProducerState | null = null
   #scanning: Promise<void> | null = null
 
@@ -89,11 +95,31 @@ export class LogState {
     this.checkpointedRecoveryPoint = options.recoveryPoint
     this.snapshots = options.snapshots
     this.#isClean = options.isClean
+    this.#wasTiered = this.isTiered
     for (const segment of options.segments) this.size += segment.size
   }
 
   get active(): Segment {
     return this.segments[this.segments.length - 1]!
+  }
+
+  get isTiered(): boolean {
+    return this.config.tiering != null
+  }
+
+  /** The first offset that can be read from the segments. */
+  get localStartOffset(): number {
+    return Math.max(this.logStartOffset, this.segments[0]!.baseOffset)
+  }
+
+  /** Some records are only in the object store. */
+  get hasRemotePart(): boolean {
+    return this.isTiered && this.logStartOffset < this.segments[0]!.baseOffset
+  }
+
+  setConfig(config: LogConfig): void {
+    this.config = config
+    this.#wasTiered ||= this.isTiered
   }
 
   /** Some changes of file names are not on the device. */
@@ -129,11 +155,12 @@ export class LogState {
 
   /**
    * Whether the checkpoint file must store the log start offset: the first segment does not tell it, or removed
-   * segments could return after a crash.
+   * segments could return after a crash. A tiered log without a line starts at 0 when it is loaded. The line stays when
+   * tiering is turned off, because it may be turned on again.
    */
   get hasOwnStart(): boolean {
     const { logStartOffset, segments, areNamesDirty } = this
-    return logStartOffset > segments[0]!.baseOffset || (logStartOffset > 0 && areNamesDirty)
+    return this.#wasTiered || logStartOffset > segments[0]!.baseOffset || (logStartOffset > 0 && areNamesDirty)
   }
 
   get name(): string {
@@ -188,6 +215,8 @@ export class LogState {
     let history: EpochHistory
     try {
       history = new EpochHistory(readEpochCheckpoint(this.environment.disk, path))
+      // The epochs are synced before a segment is left to the object store, so somebody has removed them.
+      if (history.count === 0 && this.hasRemotePart) throw new Error(`${path} is missing or has no epochs`)
       history.truncateEnd(endOffset)
       history.truncateStart(this.logStartOffset)
     } catch (error) {
@@ -205,7 +234,10 @@ export class LogState {
     return this.#epochs !== null
   }
 
-  /** Rebuilds the epochs from the batches, because the checkpoint file is malformed. */
+  /**
+   * Rebuilds the epochs from the batches, because the checkpoint file is malformed. Those of a remote part are missing
+   * until `prependEpochs` of the log gets them.
+   */
   #epochsFromBatches(): EpochHistory {
     const history = new EpochHistory()
     const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(replayBytes))
@@ -244,11 +276,28 @@ export class LogState {
     }))
   }
 
-  /** Writes the epochs without syncing the file. That is enough if only this process crashes. */
+  /**
+   * Writes the epochs without syncing the file. That is enough if only this process crashes, or if the batches can
+   * replace a file that was lost. Those of a tiered log cannot.
+   */
   writeEpochs(): void {
+    if (this.isTiered) {
+      this.storeEpochs()
+      return
+    }
     const content = formatEpochCheckpoint(this.epochs.epochs, this.epochs.startOffsets)
     this.environment.disk.writeFile(this.pathOf(epochCheckpointName), content)
     this.#areEpochsDurable = false
+  }
+
+  /** Writes the epochs, and syncs them before any later change of the folder. */
+  storeEpochs(): void {
+    const { epochs } = this
+    const content = formatEpochCheckpoint(epochs.epochs, epochs.startOffsets)
+    this.#epochStores++
+    this.environment.disk.replaceFile(this.pathOf(epochCheckpointName), content)
+    epochs.markStored(epochs.entries())
+    this.#areEpochsDurable = true
   }
 
   get areEpochsDurable(): boolean {
@@ -261,7 +310,11 @@ export class LogState {
     if (history === null || this.areEpochsDurable) return
     const entries = history.entries()
     const content = formatEpochCheckpoint(history.epochs, history.startOffsets)
-    await this.inFolder(path => this.environment.disk.replaceFileAsync(`${path}/${epochCheckpointName}`, content))
+    const { disk, io } = this.environment
+    const stores = this.#epochStores
+    const isStale = (): boolean => this.#epochStores !== stores
+    await this.inFolder(path => disk.replaceFileAsync(`${path}/${epochCheckpointName}`, content, isStale))
+    if (isStale()) return io.whenWritten(this.place.path)
     history.markStored(entries)
     this.#areEpochsDurable = true
   }
@@ -326,9 +379,14 @@ export class LogState {
   takeSnapshot(offset: number): void {
     const last = this.snapshots[this.snapshots.length - 1] ?? this.logStartOffset
     if (offset <= last) return
-    const state = this.producers
-    this.environment.disk.writeFile(this.snapshotPath(offset), encodeSnapshot(state))
-    this.snapshots.push(offset)
+    this.addSnapshot(offset, encodeSnapshot(this.producers))
+  }
+
+  /** Writes or replaces the snapshot of `offset`. Does not sync it. */
+  addSnapshot(offset: number, content: Buffer): void {
+    this.environment.disk.writeFile(this.snapshotPath(offset), content)
+    const before = this.snapshots.findLastIndex(other => other <= offset)
+    if (this.snapshots[before] !== offset) this.snapshots.splice(before + 1, 0, offset)
     this.unsyncedSnapshots.push(offset)
     this.namesChanged()
   }

@@ -132,7 +132,7 @@ export interface RecoveryReport {
 export interface DeletedSegment {
   readonly baseOffset: number
   readonly bytes: number
-  readonly reason: 'retention.ms' | 'retention.bytes' | 'log start offset'
+  readonly reason: `${'local.' | ''}retention.${'ms' | 'bytes'}` | 'log start offset'
 }
 
 /** The log to create or open. */

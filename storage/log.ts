@@ -1,6 +1,7 @@
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { Appender } from './appender.js'
 import type { DirectoryIo } from './directory-io.js'
+import type { EpochEntry } from './epoch-history.js'
 import type { LogConfig } from './log-config.js'
 import type { LogState } from './log-state.js'
 import type {
@@ -17,7 +18,9 @@ import type {
 import { Preparer } from './preparer.js'
 import { outOfRange, Reader } from './reader.js'
 import { deleteOldSegments, moveStart } from './retention.js'
+import { closedSegments, copyOf, localBeginningOf } from './segment-copy.js'
 import { Syncer } from './syncer.js'
+import type { ClosedSegment, LocalBeginning, SegmentCopy } from './tiering-types.js'
 import { offsetForTime, offsetOfMaxTimestamp } from './time-lookup.js'
 import { truncateFullyAndStartAt, truncateTo } from './truncation.js'
 import type { VerificationGuard, VerificationRequest } from './verification-guards.js'
@@ -106,9 +109,30 @@ export class PartitionLog {
     return this.state.config
   }
 
-  /** The first offset that can be read. */
+  /** The first offset of the partition. In a tiered log it may be only in the object store. */
   get logStartOffset(): number {
     return this.state.logStartOffset
+  }
+
+  /** The first offset that this log can read. It is above the log start offset only if the log is tiered. */
+  get localStartOffset(): number {
+    return this.state.localStartOffset
+  }
+
+  get isTiered(): boolean {
+    return this.state.isTiered
+  }
+
+  /**
+   * The last offset up to which all records of this log are in the object store; -1 until it is set. Local retention
+   * deletes only segments up to it. A truncation lowers it, and turning tiering off resets it.
+   */
+  get highestRemoteOffset(): number {
+    return this.state.highestRemoteOffset
+  }
+
+  set highestRemoteOffset(offset: number) {
+    this.state.highestRemoteOffset = this.isTiered ? offset : -1
   }
 
   /** The offset that the next record gets. */
@@ -213,7 +237,7 @@ export class PartitionLog {
    * Finds the slice for a fetch. It starts at the batch that contains `offset`, and has only whole batches below
    * `maxOffset`. It is also limited to `maxBytes`, which may cut the last batch. With `minOneBatch`, it includes the
    * first batch whatever its size. Returns false if there is nothing to read. Throws OFFSET_OUT_OF_RANGE outside
-   * [logStartOffset, logEndOffset].
+   * [localStartOffset, logEndOffset].
    */
   locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
     return this.#reader.locate(offset, maxBytes, maxOffset, minOneBatch, into)
@@ -271,6 +295,43 @@ export class PartitionLog {
   /** The epoch of the record at `offset`, -1 if not known. */
   epochOf(offset: number): number {
     return this.state.epochs.epochOf(offset)
+  }
+
+  /** The leader epochs from the log start offset on, ascending. */
+  epochEntries(): EpochEntry[] {
+    return this.state.epochs.entries()
+  }
+
+  /**
+   * Adds epochs before the first one that the log knows. They are those of its remote part, which are lost if
+   * `leader-epoch-checkpoint` was rebuilt from the local batches.
+   */
+  prependEpochs(earlier: readonly EpochEntry[]): void {
+    const { state } = this
+    state.epochs.prepend(earlier)
+    state.epochs.truncateStart(state.logStartOffset)
+    if (state.epochs.isDirty) state.environment.guarded(`writing ${state.place.path}`, () => state.storeEpochs())
+  }
+
+  /** The segments before the active one, from the one that holds `fromOffset`. May throw ColdRead. */
+  closedSegments(fromOffset: number): ClosedSegment[] {
+    return closedSegments(this.state, fromOffset)
+  }
+
+  /** Reads the indexes of a closed segment off the event loop. Rejects with LogError if there is no such segment. */
+  copyOf(baseOffset: number): Promise<SegmentCopy> {
+    return copyOf(this.state, baseOffset)
+  }
+
+  /** What another log needs in order to continue at the first segment of this one. Rejects with LogError. */
+  localBeginning(): Promise<LocalBeginning> {
+    return localBeginningOf(this.state)
+  }
+
+  /** Removes all records, and continues the log behind records that are only in the object store. */
+  restartAt(beginning: LocalBeginning): void {
+    const { offset, logStartOffset } = beginning
+    truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset, beginning)
   }
 
   /** Truncates the log to `offset`; see truncation.ts. */
@@ -382,9 +443,14 @@ export class PartitionLog {
     return this.state.areProducersLoaded ? this.state.producers.expire(nowMs, expirationMs) : 0
   }
 
-  /** Applies the new options from the next operation on. */
+  /** Applies the new options from the next operation on. A log that is no longer tiered gives up its remote part. */
   updateConfig(config: LogConfig): void {
-    this.state.config = config
+    const { state } = this
+    if (config.tiering == null) {
+      if (state.hasRemotePart) moveStart(state, state.localStartOffset)
+      state.highestRemoteOffset = -1
+    }
+    state.setConfig(config)
   }
 
   /**

@@ -7,7 +7,7 @@ import { type ScannedBatch, scanHeaders, wholeBatchBytesMax } from './header-sca
 import type { LogState } from './log-state.js'
 import { ProducerState } from './producer-state.js'
 import type { Segment } from './segment.js'
-import { decodeSnapshot } from './snapshot.js'
+import { decodeSnapshot, encodeSnapshot } from './snapshot.js'
 
 /** How much of a segment is read at a time. */
 const chunkBytes = 65_536
@@ -33,7 +33,31 @@ export function loadProducerState(log: LogState, endOffset: number, isClean: boo
   }
   // A clean shutdown writes a snapshot. Without one, a version of Kafka without producer state wrote the log.
   if (isClean) return new ProducerState(endOffset)
-  return replay(log, new ProducerState(log.logStartOffset), endOffset)
+  return replay(log, new ProducerState(log.localStartOffset), endOffset)
+}
+
+/**
+ * The snapshot of the producers at the base offset of a segment. One that is missing or damaged is rebuilt off the
+ * event loop, from an earlier one and the batches, and is written. Resolves with null if `isOver` becomes true.
+ */
+export async function snapshotAt(log: LogState, offset: number, isOver: () => boolean): Promise<Buffer | null> {
+  const start = await log.environment.io.read(() => (isOver() ? null : loadSnapshot(log, offset)))
+  if (isOver()) return null
+  if (start?.endOffset === offset) return encodeSnapshot(start)
+  const state = start ?? new ProducerState(log.localStartOffset)
+  const from = state.endOffset
+  for (const segment of log.segments.slice(Math.max(0, log.segmentIndexOf(from)), log.segmentIndexOf(offset))) {
+    const visit = (batch: ScannedBatch): boolean => {
+      apply(state, from, segment, batch, batch.size <= wholeBatchBytesMax)
+      return true
+    }
+    if ((await scanHeaders(segment, 0, visit, isOver)) === -1) return null
+  }
+  if (isOver()) return null
+  const content = encodeSnapshot(state)
+  log.addSnapshot(offset, content)
+  log.isTouched = true
+  return content
 }
 
 /** Reads the newest snapshot that is not above `endOffset`. Removes those that are damaged. */
@@ -43,7 +67,8 @@ function loadSnapshot(log: LogState, endOffset: number): ProducerState | null {
     const offset = log.snapshots[index]!
     if (offset > endOffset) continue
     const path = log.snapshotPath(offset)
-    const state = decodeSnapshot(disk.readFile(path), offset)
+    // The file may have been removed by hand.
+    const state = disk.exists(path) ? decodeSnapshot(disk.readFile(path), offset) : null
     if (state !== null) return state
     disk.remove(path)
     log.snapshots.splice(index, 1)

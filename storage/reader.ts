@@ -51,7 +51,7 @@ export class Reader {
 
   #locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
     const state = this.#state
-    if (offset < state.logStartOffset || offset > state.logEndOffset) throw outOfRange(state, offset)
+    if (offset < state.localStartOffset || offset > state.logEndOffset) throw outOfRange(state, offset)
     into.segment = null
     into.length = 0
     const limit = Math.min(maxOffset, state.logEndOffset)
@@ -169,7 +169,7 @@ export class Reader {
 }
 
 export function outOfRange(state: LogState, offset: number): LogError {
-  const { name, logStartOffset, logEndOffset } = state
-  const text = `Offset ${offset} of ${name} is out of range: the log has ${logStartOffset} to ${logEndOffset}`
+  const { name, localStartOffset, logEndOffset } = state
+  const text = `Offset ${offset} of ${name} is out of range: the log has ${localStartOffset} to ${logEndOffset}`
   return new LogError('OFFSET_OUT_OF_RANGE', text)
 }

@@ -170,7 +170,12 @@ export class Segment implements IndexHome {
   /** The time for `retention.ms`: the greatest timestamp, or else when the file was last written. */
   get largestTimestamp(): number {
     const timestamp = this.maxTimestamp
-    return timestamp >= 0 ? timestamp : this.disk.modifiedTime(this.pathOf(logSuffix))
+    return timestamp >= 0 ? timestamp : this.modifiedMs
+  }
+
+  /** When the log file was last written, ms since 1970. */
+  get modifiedMs(): number {
+    return this.disk.modifiedTime(this.pathOf(logSuffix))
   }
 
   /** The timestamp of the first batch, -1 if it has none or there is no batch. */
@@ -245,7 +250,7 @@ export class Segment implements IndexHome {
     if (this.#environment.io.mustNotWait) {
       // The rebuild replaces the time index too, and must not read its size then.
       void this.timeIndex.count
-      throw new ColdRead(this.pathOf(indexSuffix), () => this.#rebuildOffLoop())
+      throw new ColdRead(this.pathOf(indexSuffix), () => this.rebuildOffLoop())
     }
     for (const _ of this.rebuildIndexes(defaultIndexIntervalBytes));
     return this.#cursorAt(this.offsetIndex.lookup(offset))
@@ -272,7 +277,7 @@ export class Segment implements IndexHome {
   }
 
   /** After a truncation during the scan it changes nothing, and the next lookup finds out whether damage is left. */
-  #rebuildOffLoop(): Promise<void> {
+  rebuildOffLoop(): Promise<void> {
     const rebuild = async (): Promise<void> => {
       const draft = new IndexDraft(this.baseOffset, defaultIndexIntervalBytes)
       const { truncations } = this

@@ -1,3 +1,5 @@
+import type { EpochEntry } from './epoch-history.js'
+
 /*
  * A tiered log keeps its oldest records only in an object store:
  *
@@ -36,6 +38,16 @@ export interface SegmentIndexes {
   readonly leaderEpochs: Buffer
   /** Null if no transaction was aborted in the segment. */
   readonly transactionIndex: Buffer | null
+}
+
+/** What a log needs in order to continue at `offset`, if the records before that are only in the object store. */
+export interface LocalBeginning {
+  readonly offset: number
+  readonly logStartOffset: number
+  /** Those that start at `offset` or later are ignored. */
+  readonly epochs: readonly EpochEntry[]
+  /** The producers at `offset`, as in a snapshot file. */
+  readonly producerSnapshot: Buffer
 }
 
 /** All that is copied of a closed segment. */

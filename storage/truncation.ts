@@ -4,6 +4,7 @@ import { newSegment } from './log-loader.js'
 import type { LogState } from './log-state.js'
 import type { FoundBatch } from './segment.js'
 import type { Syncer } from './syncer.js'
+import type { LocalBeginning } from './tiering-types.js'
 
 /**
  * Truncates a log to `offset`: removes the batch that contains `offset` and all later ones.
@@ -11,6 +12,9 @@ import type { Syncer } from './syncer.js'
  * ```
  * {[0,9] [10,30] [31,39]} {[40,99]}   truncated to 31   {[0,9] [10,30]}
  * ```
+ *
+ * A tiered log has no producer state for offsets in its remote part. Truncated there, it continues at its start offset,
+ * and the follower takes the state from the object store again.
  */
 export function truncateTo(state: LogState, appender: Appender, syncer: Syncer, offset: number): void {
   appender.write()
@@ -21,7 +25,7 @@ export function truncateTo(state: LogState, appender: Appender, syncer: Syncer, 
     return
   }
   if (offset < state.segments[0]!.baseOffset) {
-    truncateFullyAndStartAt(state, appender, syncer, offset)
+    truncateFullyAndStartAt(state, appender, syncer, Math.min(offset, state.logStartOffset))
     return
   }
   state.environment.guarded(`truncating ${state.place.path}`, () => {
@@ -35,6 +39,7 @@ export function truncateTo(state: LogState, appender: Appender, syncer: Syncer, 
     state.size -= before - active.size
     state.logEndOffset = offset
     state.logStartOffset = Math.min(offset, state.logStartOffset)
+    state.highestRemoteOffset = Math.min(offset - 1, state.highestRemoteOffset)
     if (state.epochs.truncateEnd(offset)) {
       // The truncated batches belong to an epoch that the leader does not have. Sync at once: after a power failure
       // they could return before the batches that replace them, and nothing would look wrong.
@@ -47,29 +52,43 @@ export function truncateTo(state: LogState, appender: Appender, syncer: Syncer, 
   if (state.active.isTruncationUnsynced) syncer.syncRolled()
 }
 
-/** Removes all batches and continues the log at `offset`. */
+/**
+ * Removes all batches and continues the log at `offset`. The epochs and the producers of `history` are on the device
+ * before the new segment exists, so a crash leaves either all of them or an empty log at the old start offset.
+ */
 export function truncateFullyAndStartAt(
   state: LogState,
   appender: Appender,
   syncer: Syncer,
   offset: number,
   logStartOffset = offset,
+  history: Pick<LocalBeginning, 'epochs' | 'producerSnapshot'> | null = null,
 ): void {
   expectOrderedBounds(state, logStartOffset, offset)
   appender.write()
   const createdMs = state.active.createdMs
+  // Load the epochs while the segments exist, because a malformed file is rebuilt from them.
+  const { epochs } = state
   state.environment.guarded(`truncating ${state.place.path}`, () => {
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
     for (const segment of [...state.segments].reverse()) segment.removeFiles()
     state.removeSnapshots(() => true)
     state.environment.disk.syncDirectory(state.place.path)
+    epochs.clear()
+    if (history !== null) {
+      for (const [epoch, start] of history.epochs) if (start < offset) epochs.assign(epoch, start)
+      epochs.truncateStart(logStartOffset)
+      state.environment.disk.replaceFile(state.snapshotPath(offset), history.producerSnapshot)
+      state.snapshots = [offset]
+      state.storeEpochs()
+    }
     state.segments = [newSegment(state.environment, state.place, offset, createdMs)]
     state.size = 0
     state.logEndOffset = offset
     state.logStartOffset = logStartOffset
-    state.epochs.clear()
-    if (state.epochs.isDirty) state.writeEpochs()
+    state.highestRemoteOffset = logStartOffset < offset && state.isTiered ? offset - 1 : -1
+    if (epochs.isDirty) state.writeEpochs()
     // Sync the folder: a log without segments would start at offset 0.
     state.environment.disk.syncDirectory(state.place.path)
   })

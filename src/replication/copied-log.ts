@@ -35,3 +35,12 @@ export function alignLeftCopy(copy: PartitionLog, log: PartitionLog): void {
   }
   alignCopy(copy, log)
 }
+
+/**
+ * Whether an aligned copy has to begin anew at the first local segment of a tiered log: its next records are only in
+ * the object store, or it starts later than the log, so that the leader would delete remote segments after the move.
+ */
+export function missesRemotePart(copy: PartitionLog, log: PartitionLog): boolean {
+  if (!log.state.hasRemotePart) return false
+  return copy.logEndOffset < log.localStartOffset || copy.logStartOffset > log.logStartOffset
+}

@@ -2,9 +2,10 @@ import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import type { ReadResult } from '#storage/log-types.js'
+import type { LocalBeginning } from '#storage/tiering-types.js'
 import { readRecordsOf } from '#storage/unblocked-read.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
-import { alignCopy, alignLeftCopy } from './copied-log.js'
+import { alignCopy, alignLeftCopy, missesRemotePart } from './copied-log.js'
 import type { Partition } from './partition.js'
 import { guard } from './replica-placement.js'
 
@@ -252,11 +253,28 @@ export class FutureReplicas {
     }
     log.writeGathered()
     alignCopy(future.log, log)
+    if (missesRemotePart(future.log, log)) {
+      this.#skipRemotePart(partition, future)
+      return false
+    }
     if (future.log.logEndOffset < log.logEndOffset) this.#copy(partition, future)
     if (future.log.logEndOffset < log.logEndOffset) return false
     if (this.#isSynced.has(future)) this.#settle(partition, future)
     else this.#sync(partition, future)
     return true
+  }
+
+  /** The copy of a tiered log gets only the local segments. The log has all that it needs, without the store. */
+  #skipRemotePart(partition: Partition, future: Future): void {
+    const { log } = partition
+    const { cuts } = log.state
+    const restartIfCurrent = (beginning: LocalBeginning): void => {
+      const isOver = this.#isClosed || partition.future !== future || partition.isRemoved
+      if (isOver || log.state.cuts !== cuts || !missesRemotePart(future.log, log)) return
+      this.#isSynced.delete(future)
+      future.log.restartAt(beginning)
+    }
+    this.#wait(partition, future, log.localBeginning().then(restartIfCurrent))
   }
 
   #copy(partition: Partition, future: Future): void {

@@ -2,7 +2,7 @@ import { ColdRead } from '#storage/cold-read.js'
 import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
-import { countOldSegments } from '#storage/retention.js'
+import { planRetention, type RetentionPlan } from '#storage/retention.js'
 import { readInSteps } from '#storage/unblocked-read.js'
 import type { Logger } from '../runtime/ports.js'
 import type { Partition } from './partition.js'
@@ -14,6 +14,8 @@ import type { ReplicaManager } from './replica-manager.js'
  *
  *   cleanup.policy without compact    the retention chore, every log.retention.check.interval.ms
  *   cleanup.policy with compact       the log cleaner, every log.cleaner.backoff.ms
+ *
+ * A tiered log follows `local.retention.*`, and is also checked whenever one of its segments has been copied.
  *
  * Neither task waits for a disk. A replica whose timestamps are cold, or whose directory is full of queued writes, goes
  * to the list of its directory, which is worked off in the background.
@@ -32,20 +34,20 @@ export class LogRetention {
   /** Throws LogError. */
   enforce(partition: Partition): void {
     const { log, directory } = partition
-    let count: number
+    let plan: RetentionPlan
     try {
-      count = log.io.withoutWaiting(() => this.#countOld(partition, log))
+      plan = log.io.withoutWaiting(() => this.#plan(partition, log))
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error
       this.#postpone(partition, directory)
       return
     }
-    if (count === 0) return
-    // Deleting all segments rolls the log, which needs its producer state.
-    const preparing = count === log.segmentCount ? log.prepare() : null
+    if (isIdle(plan)) return
+    // Rolling the log needs its producer state.
+    const preparing = plan.rolls ? log.prepare() : null
     // The background work asks again, and gets the same error.
     preparing?.catch(() => {})
-    if (log.io.isFull || preparing !== null) this.#postpone(partition, directory)
+    if (log.io.isFull || preparing !== null || plan.needsSync) this.#postpone(partition, directory)
     else this.#delete(partition)
   }
 
@@ -53,8 +55,8 @@ export class LogRetention {
     this.#isClosed = true
   }
 
-  #countOld({ highWatermark }: Partition, log: PartitionLog): number {
-    return countOldSegments(log.state, this.#replicas.wallTime(), highWatermark)
+  #plan({ highWatermark }: Partition, log: PartitionLog): RetentionPlan {
+    return planRetention(log.state, this.#replicas.wallTime(), highWatermark)
   }
 
   #delete(partition: Partition): void {
@@ -76,13 +78,14 @@ export class LogRetention {
   async #workOff(directory: LogDirectory, waiting: Set<Partition>): Promise<void> {
     this.#waiting.set(directory, waiting)
     for (const partition of waiting) {
+      // If it is postponed again meanwhile, it gets another turn.
+      waiting.delete(partition)
       try {
         await this.#enforceCold(partition)
       } catch (error) {
         // A failed log directory was already logged when it went offline.
         if (!(error instanceof LogError)) this.#logger.error({ err: error }, 'log retention failed')
       }
-      waiting.delete(partition)
     }
     this.#waiting.delete(directory)
   }
@@ -90,11 +93,17 @@ export class LogRetention {
   async #enforceCold(partition: Partition): Promise<void> {
     const { log } = partition
     const isGone = (): boolean => this.#isClosed || partition.log !== log || log.isClosed || partition.isOffline
-    const count = await readInSteps(log, () => (isGone() ? 0 : this.#countOld(partition, log)))
-    if (count === 0) return
-    if (count === log.segmentCount) await log.prepare()
+    const planNow = () => readInSteps(log, () => (isGone() ? null : this.#plan(partition, log)))
+    let plan = await planNow()
+    if (plan?.needsSync === true) plan = await log.sync().then(planNow)
+    if (plan === null || isIdle(plan)) return
+    if (plan.rolls) await log.prepare()
     await log.io.whenRoom()
     // A compacted log is left to the next round of the log cleaner, which finds all that it needs in memory.
     if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
   }
+}
+
+function isIdle({ count, rolls, needsSync }: RetentionPlan): boolean {
+  return count === 0 && !rolls && !needsSync
 }

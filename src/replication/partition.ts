@@ -12,6 +12,7 @@ import {
 import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import type { AppendInfo, AppendOptions } from '#storage/log-types.js'
+import type { LocalBeginning } from '#storage/tiering-types.js'
 import type { VerificationGuard } from '#storage/verification-guards.js'
 import { SHARE_TOPIC } from '../controller/internal-topics.js'
 import type { PartitionImage } from '../metadata/image.js'
@@ -156,8 +157,9 @@ export class Partition {
     this.directory = place.directory
     this.config = config
     this.policy = appendPolicyOf(config)
-    const { logStartOffset, logEndOffset } = place.log
-    this.highWatermark = Math.min(Math.max(place.highWatermark, logStartOffset), logEndOffset)
+    // Only committed records are left to the object store.
+    const { localStartOffset, logEndOffset } = place.log
+    this.highWatermark = Math.min(Math.max(place.highWatermark, localStartOffset), logEndOffset)
     this.#context = { topicPartition: this.name, nowMs: 0, isFromClient: true }
     this.#options = { origin: 'client', verification: host.verification, leaderEpoch: -1, nowMs: 0, guard: null }
   }
@@ -173,8 +175,13 @@ export class Partition {
   updateConfig(config: PartitionConfig): void {
     this.config = config
     this.policy = appendPolicyOf(config)
+    const wasTiered = this.log.isTiered
     this.log.updateConfig(config)
     this.future?.log.updateConfig(config)
+    if (this.log.isTiered !== wasTiered) {
+      this.#wakeLater()
+      this.#checkpointStart()
+    }
     if (this.leader !== null) {
       this.leader.minInsyncReplicas = config.minInsyncReplicas
       this.advanceHighWatermark()
@@ -314,7 +321,7 @@ export class Partition {
       if (this.topic.name !== SHARE_TOPIC) log.advanceStart(Math.min(logStartOffset, log.logEndOffset))
       else if (highWatermark <= log.logEndOffset) this.#pruneAfterSync(logStartOffset)
     }
-    this.#setHighWatermark(Math.min(Math.max(highWatermark, log.logStartOffset), log.logEndOffset))
+    this.#setHighWatermark(Math.min(Math.max(highWatermark, log.localStartOffset), log.logEndOffset))
     this.#wakeLater()
   }
 
@@ -343,10 +350,11 @@ export class Partition {
     this.#afterTruncation()
   }
 
-  /** Deletes all records; the log continues at `offset`. Throws LogError. */
-  restartAt(offset: number): void {
+  /** Deletes all records; the log continues at an offset, or behind its remote part. Throws LogError. */
+  restartAt(start: number | LocalBeginning): void {
     expectFollower(this)
-    this.log.truncateFullyAndStartAt(offset)
+    if (typeof start === 'number') this.log.truncateFullyAndStartAt(start)
+    else this.log.restartAt(start)
     this.#alignCopy()
     this.#afterTruncation()
   }
@@ -358,10 +366,10 @@ export class Partition {
   }
 
   #afterTruncation(): void {
-    const { logStartOffset, logEndOffset } = this.log
+    const { localStartOffset, logEndOffset } = this.log
     this.#progress.truncate(logEndOffset)
     this.#queued.truncate(logEndOffset)
-    const highWatermark = Math.min(Math.max(this.highWatermark, logStartOffset), logEndOffset)
+    const highWatermark = Math.min(Math.max(this.highWatermark, localStartOffset), logEndOffset)
     if (highWatermark !== this.highWatermark) {
       this.highWatermark = highWatermark
       if (!this.isHighWatermarkMoved) this.#host.markHighWatermarkMoved(this)
@@ -372,17 +380,19 @@ export class Partition {
   /** Replaces the log with its copy in another directory, which has the same records, synced as far as required. */
   replaceLog(log: PartitionLog, directory: LogDirectory): void {
     log.adoptGuards(this.log)
+    log.highestRemoteOffset = this.log.highestRemoteOffset
     this.log = log
     this.directory = directory
     this.future = null
     this.#isEpochAssigned = false
     // A copy that missed a truncation of the log may start later than the log did.
-    this.#setHighWatermark(log.logStartOffset)
+    this.#setHighWatermark(log.localStartOffset)
     guard(() => {
       // Until the copy's new name is synced, a power failure brings the old log back, without its unsynced records.
       directory.syncNames()
       this.#countWhenRenamed()
     })
+    if (log.isTiered) this.#checkpointStart()
   }
 
   /** The records of a copy count when its rename is written, because that comes after them in the queue. */
@@ -667,6 +677,13 @@ export class Partition {
   }
 
   /* ---- Log start offset ---- */
+
+  /** The segments of a tiered log do not tell its start offset, so it is written without waiting for the chore. */
+  #checkpointStart(): void {
+    const { log, directory } = this
+    if (directory.offline !== null || directory.isClosed) return
+    directory.checkpointLogStartOffsets().catch(error => this.#host.onSyncFailure(this, log, error))
+  }
 
   /** Retention raised the log start offset. */
   onLogStartMoved(): void {
