@@ -90,7 +90,11 @@ async function findRecord(
 }
 
 /** Searches the start of a batch on the event loop, and leaves a longer search to a job. */
-async function findInBatch(bytes: Buffer, query: TimestampQuery, runJob?: RunBatchJob): Promise<FoundRecord | null> {
+export async function findInBatch(
+  bytes: Buffer,
+  query: TimestampQuery,
+  runJob?: RunBatchJob,
+): Promise<FoundRecord | null> {
   try {
     const steps = findTimestamp(bytes, query, runJob === undefined ? Infinity : searchedOnLoopBytesMax)
     for (;;) {

@@ -172,7 +172,9 @@ export class ShareState implements MetadataSubscriber {
 }
 
 /** The record was delivered, so it is committed, even if the high watermark of a new leader is still below it. */
-async function batchAt({ log }: Partition, offset: number): Promise<Uint8Array | null> {
+async function batchAt(partition: Partition, offset: number): Promise<Uint8Array | null> {
+  const { log } = partition
   if (offset < log.logStartOffset || offset >= log.logEndOffset) return null
+  if (offset < log.localStartOffset) return partition.remote.batchAt(partition, offset)
   return (await readRecordsOf(log, offset, 1, log.logEndOffset))?.buffer ?? null
 }

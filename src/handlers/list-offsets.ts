@@ -4,6 +4,7 @@ import { type FoundOffset, findOffset } from '../replication/offset-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
+import type { Millis } from '../runtime/ports.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
 
 const CONSUMER = -1
@@ -35,7 +36,8 @@ type PartitionResponse = Partial<FoundOffset> & { readonly partitionIndex: numbe
  * Behaviour: returns the offset of the first record at or after a timestamp; for -1 the end of the log as far as the
  *            client may read it, -2 the log start offset, -3 the record with the greatest timestamp, -4 the local log
  *            start offset, -5 and -6 offsets of tiered storage. If there is no such record, the offset is -1 without an
- *            error.
+ *            error. A search in remote records ends with REQUEST_TIMED_OUT after the request's timeout, or after
+ *            `remote.list.offsets.request.timeout.ms`.
  * Needs:     DESCRIBE on the topic.
  * Versions:  2 isolation, 4 leader epochs, 5 OFFSET_NOT_AVAILABLE, 6 flexible, 7 -3, 8 -4, 9 -5, 10 timeout, 11 -6.
  */
@@ -43,6 +45,7 @@ export const listOffsets = handler(
   ListOffsets,
   async ({ replicas }: { readonly replicas: ReplicaManager }, request, { apiVersion }, permissions) => {
     const { isolationLevel } = request
+    const asked = { ...request, version: apiVersion, startedAt: replicas.now() }
     if (isolationLevel !== READ_UNCOMMITTED && isolationLevel !== READ_COMMITTED) {
       // Kafka has no error code for this.
       throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, `unknown isolation level ${isolationLevel}`)
@@ -58,7 +61,7 @@ export const listOffsets = handler(
         const at = responses.push({ partitionIndex, errorCode: ErrorCode.INVALID_REQUEST }) - 1
         if (partition === REPEATED) continue
         lookups.push(async () => {
-          responses[at] = { partitionIndex, ...(await lookUp(replicas, name, partition, request, apiVersion)) }
+          responses[at] = { partitionIndex, ...(await lookUp(replicas, name, partition, asked)) }
         })
       }
       topics.push({ name, partitions: responses })
@@ -99,9 +102,9 @@ async function lookUp(
   replicas: ReplicaManager,
   topic: string,
   { partitionIndex, timestamp, currentLeaderEpoch }: PartitionRequest,
-  { replicaId, isolationLevel }: ListOffsetsRequest,
-  version: number,
+  request: ListOffsetsRequest & { readonly version: number; readonly startedAt: Millis },
 ): Promise<FoundOffset & { readonly errorCode: number }> {
+  const { replicaId, isolationLevel, version, startedAt, timeoutMs } = request
   const nothing = { timestamp: -1, offset: -1, leaderEpoch: -1 }
   if (timestamp < 0 && (SPECIAL_FROM.get(timestamp) ?? Infinity) > version) {
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, ...nothing }
@@ -112,6 +115,8 @@ async function lookUp(
       currentLeaderEpoch,
       reader: replicaId !== CONSUMER ? 'replica' : isolationLevel === READ_COMMITTED ? 'committed' : 'uncommitted',
       onlyLeader: replicaId !== DEBUGGING_CONSUMER,
+      startedAt,
+      timeoutMs,
     })
     return { errorCode: ErrorCode.NONE, ...found }
   } catch (error) {

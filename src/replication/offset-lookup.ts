@@ -1,3 +1,5 @@
+import type { PartitionLog } from '#storage/log.js'
+import type { Millis } from '../runtime/ports.js'
 import type { Partition } from './partition.js'
 import { lookUpIn, whileInPlace } from './partition-lookup.js'
 import { apiError } from './replication-error.js'
@@ -17,6 +19,9 @@ export interface OffsetQuery {
   /** Determines the read limit. */
   readonly reader: 'uncommitted' | 'committed' | 'replica'
   readonly onlyLeader: boolean
+  /** When the request arrived, and how long it may search remote records. With 0, the broker's option decides. */
+  readonly startedAt?: Millis
+  readonly timeoutMs?: Millis
 }
 
 /** All fields are -1 if no offset was found. */
@@ -40,16 +45,26 @@ export async function findOffset(partition: Partition, query: OffsetQuery): Prom
   const answered = timestamp === LATEST && reader !== 'committed' ? answer() : lookUpIn(partition, answer)
   const known = answered instanceof Promise ? await answered : answered
   if ('offset' in known) return known
-  const { log, runJob } = partition
-  const search =
-    timestamp === MAX_TIMESTAMP
-      ? log.offsetOfMaxTimestamp(runJob)
-      : log.offsetForTime(timestamp, log.logEndOffset, runJob)
-  const found = await whileInPlace(partition, search)
+  const found = await whileInPlace(partition, search(partition, query))
   if (found === null) return NOTHING
   if (found.offset < known.end) return found
   if (known.mayLag) throw notAvailable(partition)
   return NOTHING
+}
+
+/**
+ * The local log is searched first. So the remote search covers the segments that local retention has deleted meanwhile.
+ * Unlike Kafka, the search for the largest timestamp includes remote records.
+ */
+async function search(partition: Partition, query: OffsetQuery): Promise<FoundOffset | null> {
+  const { log, runJob } = partition
+  const isLargest = query.timestamp === MAX_TIMESTAMP
+  const local = await (isLargest
+    ? log.offsetOfMaxTimestamp(runJob)
+    : log.offsetForTime(query.timestamp, log.logEndOffset, runJob))
+  if (log.logStartOffset >= log.localStartOffset) return local
+  const timestamp = isLargest ? Math.max(0, local?.timestamp ?? 0) : query.timestamp
+  return (await partition.remote.search(partition, { timestamp, isLargest }, query)) ?? local
 }
 
 /** The limits of a search by time. */
@@ -75,17 +90,29 @@ function answerAtOnce(partition: Partition, query: OffsetQuery): FoundOffset | S
       if (mayLag) throw notAvailable(partition)
       return { timestamp: -1, offset: end, leaderEpoch: partition.leaderEpoch }
     case EARLIEST:
+      return withEpoch(partition, log.logStartOffset)
     case EARLIEST_LOCAL:
-      return {
-        timestamp: -1,
-        offset: log.logStartOffset,
-        leaderEpoch: partition.logWithEpoch.epochOf(log.logStartOffset),
-      }
+      return withEpoch(partition, log.localStartOffset)
     case LATEST_TIERED:
-    case EARLIEST_PENDING_UPLOAD:
+    case EARLIEST_PENDING_UPLOAD: {
+      const offset = timestamp === LATEST_TIERED ? log.highestRemoteOffset : earliestPendingUpload(log)
+      if (!log.isTiered || offset === -1) return NOTHING
+      if (offset < end) return withEpoch(partition, offset)
+      if (mayLag) throw notAvailable(partition)
       return NOTHING
+    }
   }
   return { end, mayLag }
+}
+
+/** It is -1 while a replica with remote records does not know yet where they end. */
+function earliestPendingUpload({ highestRemoteOffset, logStartOffset, localStartOffset }: PartitionLog): number {
+  if (highestRemoteOffset === -1 && logStartOffset < localStartOffset) return -1
+  return Math.max(highestRemoteOffset + 1, logStartOffset)
+}
+
+function withEpoch(partition: Partition, offset: number): FoundOffset {
+  return { timestamp: -1, offset, leaderEpoch: partition.logWithEpoch.epochOf(offset) }
 }
 
 function notAvailable({ name, highWatermark, leaderEpochStartOffset }: Partition): Error {

@@ -28,6 +28,7 @@ import { ConditionalAppends, isConditional } from './produce/conditional-append.
 import { guard } from './replica-placement.js'
 import { apiError } from './replication-error.js'
 import { SyncProgress } from './sync-progress.js'
+import type { Tier } from './tiered/tier.js'
 import type { HostedTopic } from './topic-index.js'
 import { type WaitingFetch, WaitingFetches } from './waiting-fetches.js'
 
@@ -42,6 +43,8 @@ export interface PartitionHost {
   readonly verification: { readonly transactionVerification: boolean }
   /** Runs work on a batch that takes too long for the event loop. */
   readonly runJob?: RunBatchJob
+  /** Null or missing without tiered storage. */
+  readonly tier?: Pick<Tier, 'reader'> | null
   /** Monotonic time. */
   now(): Millis
   /** The partition has gathered records: the host calls `write` at the end of the turn. */
@@ -166,6 +169,13 @@ export class Partition {
 
   get runJob(): RunBatchJob | undefined {
     return this.#host.runJob
+  }
+
+  /** Reads the records before the local log. Throws ApiError if this broker has no tiered storage. */
+  get remote(): Tier['reader'] {
+    const reader = this.#host.tier?.reader
+    if (reader === undefined) throw apiError('REPLICA_NOT_AVAILABLE', `The first records of ${this.name} are remote`)
+    return reader
   }
 
   get isLeader(): boolean {

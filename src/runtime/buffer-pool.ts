@@ -52,6 +52,12 @@ export class BufferPool {
   }
 }
 
+/** The size of the buffer that `take` returns for `bytes`. */
+export function pooledBytes(bytes: number): number {
+  const index = classOf(bytes)
+  return index >= CLASSES ? bytes : capacityOf(index)
+}
+
 function capacityOf(index: number): number {
   return (1 << (SMALLEST_LOG2 + index)) + SLACK_BYTES
 }

@@ -9,13 +9,22 @@ import type { Channel } from '../request/raw-handler.js'
 import type { Parkable } from '../runtime/parked.js'
 import type { Millis } from '../runtime/ports.js'
 import { accessCode, type Requester } from './acknowledgements.js'
-import type { AcquiredRange, Demand } from './partition/acquire.js'
+import { type AcquiredRange, type Demand, lastWantedOffset, skipGap } from './partition/acquire.js'
 import { sizeOf } from './partition/in-flight.js'
 import type { SharePartition, ShareWaiter } from './partition/share-partition.js'
 import type { DeliveryConfig } from './share-config.js'
 import type { ShareLeaderOptions } from './share-leader.js'
 import type { SharePartitions } from './share-partitions.js'
-import { batchesOf, locateAvailable, markAborted, type ReadBatch, recordsOf, trimToDemand } from './share-reading.js'
+import {
+  batchesOf,
+  isRemote,
+  loadAvailable,
+  locateAvailable,
+  markAborted,
+  type ReadBatch,
+  recordsOf,
+  trimToDemand,
+} from './share-reading.js'
 import type { SessionPartition } from './share-sessions.js'
 
 export const AcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
@@ -131,8 +140,12 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       const share = fetched.share!
       if (missing <= 0 && share.canAcquire(config)) return true
       if (!share.hasRecords(config)) continue
-      if (missing === 1 && !share.isAtGap) return true
+      if (missing === 1 && !share.isAtGap && !isRemote(share)) return true
       try {
+        if (isRemote(share)) {
+          if (loadAvailable(share, config) !== null) return true
+          continue
+        }
         const location = share.partition.log.io.withoutWaiting(() => locateAvailable(share, config, missing))
         if (location === null) continue
         missing -= location.length
@@ -197,6 +210,10 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
   #readCached(fetched: FetchedPartition): boolean {
     const share = fetched.share!
     if (!share.canAcquire(this.config)) return true
+    if (isRemote(share)) {
+      this.#readRemote(fetched)
+      return true
+    }
     const { log } = share.partition
     const location = log.io.withoutWaiting(() => this.#locate(share))
     if (location === null) return true
@@ -209,6 +226,32 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       this.#keepOrRelease(fetched, buffer)
     }
     return true
+  }
+
+  /** Never waits for the store: a fetch that gets nothing here is woken when the records have arrived. */
+  #readRemote(fetched: FetchedPartition): void {
+    const share = fetched.share!
+    const inFlight = share.inFlight!
+    const load = loadAvailable(share, this.config)
+    if (load === null) return
+    const lastOffset = lastWantedOffset(inFlight, this.#demand, this.config)
+    const { bytes, nextOffset } = load.portion(this.#partitionBytesMax, this.bytes === 0, lastOffset)
+    if (bytes === 0) return
+    const { fetchOffset } = load.request
+    const buffer = this.#takeBuffer(bytes)
+    try {
+      load.copy(buffer, 0, 0, bytes)
+      const batches = batchesOf(buffer, bytes, fetchOffset)
+      const { firstOffset } = batches[0]!
+      if (firstOffset > fetchOffset) skipGap(inFlight, { firstOffset: fetchOffset, lastOffset: firstOffset - 1 })
+      const aborted = { abortedTransactions: () => load.abortedBefore(nextOffset) }
+      if (this.config.isReadCommitted) markAborted(batches, buffer, aborted)
+      this.#acquire(fetched, buffer, batches)
+      const goesOnAt = Math.min(nextOffset, Math.max(fetchOffset, inFlight.fetchOffset))
+      share.partition.remote.take(load, fetched.records?.length ?? 0, goesOnAt)
+    } finally {
+      this.#keepOrRelease(fetched, buffer)
+    }
   }
 
   /**
@@ -247,7 +290,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     try {
       const length = await log.readIntoAsync(location, buffer, 0)
       const batches = await log.readWithoutBlocking(() =>
-        isOver() ? [] : this.#batchesIn(share, buffer, length, fetchOffset),
+        isOver() || fetchOffset < log.localStartOffset ? [] : this.#batchesIn(share, buffer, length, fetchOffset),
       )
       if (!isOver()) this.#acquire(fetched, buffer, batches)
     } finally {
@@ -257,13 +300,17 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
 
   /** The bytes to read for this fetch; null if there are none. It is safe to repeat after a cold read. */
   #locate(share: SharePartition): ReadLocation | null {
-    const bytesMax = Math.min(Math.floor(this.#bytesMax / this.#led.length), this.#bytesMax - this.bytes)
+    const bytesMax = this.#partitionBytesMax
     const location = locateAvailable(share, this.config, bytesMax)
-    share.isAtGap = location === null && share.hasUnreadRecords(this.config)
+    share.isAtGap = location === null && share.hasUnreadRecords(this.config) && !isRemote(share)
     // Only the first batch of a response may exceed the limit.
     if (location === null || (location.length > bytesMax && this.bytes > 0)) return null
     trimToDemand(location, share, this.#demand, this.config)
     return location
+  }
+
+  get #partitionBytesMax(): number {
+    return Math.min(Math.floor(this.#bytesMax / this.#led.length), this.#bytesMax - this.bytes)
   }
 
   get #demand(): Demand {

@@ -4,10 +4,14 @@ import { baseOffsetAt, lastOffsetAt } from '#storage/any-batch.js'
 import type { PartitionLog } from '#storage/log.js'
 import type { AbortedTransaction, ReadLocation } from '#storage/log-types.js'
 import { readLocation } from '#storage/reader.js'
+import type { RemoteLoad } from '../replication/tiered/reading/remote-load.js'
 import { canAcquire, type Demand, type LogBatch, lastWantedOffset, skipGap } from './partition/acquire.js'
 import type { OffsetRange } from './partition/in-flight.js'
 import type { SharePartition } from './partition/share-partition.js'
 import type { DeliveryConfig } from './share-config.js'
+
+/** Clients allow 50 MB, but acquire few records at a time. */
+const REMOTE_BYTES = 1048576
 
 /** A batch in `buffer[start, end)`. */
 export interface ReadBatch extends LogBatch {
@@ -28,10 +32,35 @@ export function locateAvailable(share: SharePartition, config: DeliveryConfig, b
   if (inFlight.fetchOffset < log.logStartOffset) inFlight.startAt(log.logStartOffset)
   while (canAcquire(inFlight, config)) {
     const { fetchOffset } = inFlight
+    if (fetchOffset < log.localStartOffset) break
     if (fetchOffset >= bound || !log.locate(fetchOffset, bytesMax, bound, true, location)) break
     if (location.firstBatchOffset <= fetchOffset || isOldFormat(log, location)) return location
     skipGap(inFlight, { firstOffset: fetchOffset, lastOffset: location.firstBatchOffset - 1 })
   }
+  return null
+}
+
+/** Whether the first available record is only in the remote storage. */
+export function isRemote(share: SharePartition): boolean {
+  const { logStartOffset, localStartOffset } = share.partition.log
+  return Math.max(share.inFlight!.fetchOffset, logStartOffset) < localStartOffset
+}
+
+/**
+ * The finished load of the first available records, which are remote. If it is null because the load is still running,
+ * the share partition wakes its fetches later. Throws ApiError.
+ */
+export function loadAvailable(share: SharePartition, config: DeliveryConfig): RemoteLoad | null {
+  const { partition } = share
+  const inFlight = share.inFlight!
+  if (inFlight.fetchOffset < partition.log.logStartOffset) inFlight.startAt(partition.log.logStartOffset)
+  const { fetchOffset } = inFlight
+  const boundOffset = share.readBound(config)
+  if (fetchOffset >= boundOffset || !canAcquire(inFlight, config) || !isRemote(share)) return null
+  const { isReadCommitted } = config
+  const load = partition.remote.load({ partition, fetchOffset, boundOffset, bytesMax: REMOTE_BYTES, isReadCommitted })
+  if (load === null || load.state === 'done') return load?.bytes === 0 ? null : load
+  load.waiters.add(share)
   return null
 }
 
@@ -69,7 +98,11 @@ export function batchesOf(buffer: Buffer, length: number, fetchOffset: number): 
 }
 
 /** Marks the batches of aborted transactions, without their markers. Throws LogError. */
-export function markAborted(batches: readonly ReadBatch[], buffer: Buffer, log: PartitionLog): void {
+export function markAborted(
+  batches: readonly ReadBatch[],
+  buffer: Buffer,
+  log: Pick<PartitionLog, 'abortedTransactions'>,
+): void {
   const transactional = batches.filter(
     ({ start }) =>
       batch.magic(buffer, start) === batch.currentMagic &&

@@ -1,6 +1,6 @@
 import type { Millis } from '../../runtime/ports.js'
 import type { FetchPass } from './fetch-pass.js'
-import type { LoadWaiter, RecordLoad } from './record-load.js'
+import type { Load, LoadWaiter } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
 /** A consumer's records that are ready wait this long for those of loads that are moving. */
@@ -26,6 +26,9 @@ export interface ColdWaitTerms {
  *
  * A load is moving if it has just begun, or if its directory has just finished another one. So a stalled directory
  * delays a consumer's other records only once, and a busy one does not cause a response for each load.
+ *
+ * For a remote load, `remote.fetch.max.wait.ms` takes the place of EMPTY_WAIT_MS, and counts from the first fetch that
+ * asked for it. Remote records are always enough, and local records never wait for remote ones.
  */
 export class ColdWait {
   readonly #terms: ColdWaitTerms
@@ -34,11 +37,15 @@ export class ColdWait {
   readonly #movedSince: Millis
   readonly #lingersUntil: Millis
   /** The loads of the last pass, how many of them have not ended, and the moving ones among these. */
-  #loads: readonly RecordLoad[] = []
+  #loads: readonly Load[] = []
   #pending = 0
-  readonly #moving = new Set<RecordLoad>()
+  readonly #moving = new Set<Load>()
   #bytes = 0
   #loadedBytes = 0
+  #remoteBytes = 0
+  /** Until when the loads are worth waiting for without records, and how many of the moving ones are remote. */
+  #emptyUntil: Millis = -Infinity
+  #movingRemote = 0
   /** A load has failed, or a load of a follower has ended. */
   #hasNews = false
 
@@ -61,26 +68,38 @@ export class ColdWait {
     this.#pending = pass.pending.length
     this.#bytes = pass.bytes
     this.#loadedBytes = pass.loadedBytes
+    this.#remoteBytes = pass.remoteBytes
+    this.#emptyUntil = -Infinity
+    const { startedAt } = this.#terms
     for (const load of pass.pending) {
       load.waiters.add(this.#waiter)
-      if (this.#lanes.isMoving(load, this.#movedSince)) this.#moving.add(load)
+      const until = load.isRemote
+        ? Math.min(startedAt, load.askedAt!) + load.request.partition.remote.fetchWaitMs
+        : startedAt + EMPTY_WAIT_MS
+      this.#emptyUntil = Math.max(this.#emptyUntil, until)
+      if (load.isRemote ? load.askedAt! <= this.#movedSince : !this.#lanes.isMoving(load, this.#movedSince)) continue
+      this.#moving.add(load)
+      if (load.isRemote) this.#movingRemote++
     }
   }
 
-  onLoaded(load: RecordLoad): void {
+  onLoaded(load: Load): void {
     this.#pending--
-    this.#moving.delete(load)
+    if (this.#moving.delete(load) && load.isRemote) this.#movingRemote--
     this.#bytes += load.bytes
-    this.#loadedBytes += load.bytes
+    if (load.isRemote) this.#remoteBytes += load.bytes
+    else this.#loadedBytes += load.bytes
     this.#hasNews ||= load.error !== null || this.#terms.isFollower
   }
 
   /** When the fetch must respond although loads are pending. */
   get deadline(): Millis {
-    const { startedAt, waitsUntil, minBytes } = this.#terms
+    const { waitsUntil, minBytes } = this.#terms
     if (this.#hasNews) return -Infinity
-    if (this.#bytes === 0) return Math.max(waitsUntil, startedAt + EMPTY_WAIT_MS)
-    const lingersUntil = this.#moving.size > 0 ? this.#lingersUntil : -Infinity
+    if (this.#bytes === 0) return Math.max(waitsUntil, this.#emptyUntil)
+    const moving = this.#moving.size - (this.#bytes > this.#remoteBytes ? this.#movingRemote : 0)
+    const lingersUntil = moving > 0 ? this.#lingersUntil : -Infinity
+    if (this.#remoteBytes > 0) return lingersUntil
     // A lane holds little more than this for all fetches, so it is useless to wait for a larger `minBytes`.
     const isEnough = this.#bytes >= minBytes || this.#loadedBytes >= this.#lanes.laneBytesMax / 2
     return isEnough ? lingersUntil : Math.max(waitsUntil, lingersUntil)
@@ -91,5 +110,6 @@ export class ColdWait {
     this.#loads = []
     this.#pending = 0
     this.#moving.clear()
+    this.#movingRemote = 0
   }
 }

@@ -311,7 +311,7 @@ export class FetchHandler {
     if (partition === undefined || partition.isOffline || !partition.log.isHistoryLoaded) return 0
     const { log } = partition
     const bound = readBound(partition, parameters)
-    if (bound <= asked.fetchOffset) return 0
+    if (bound <= asked.fetchOffset || asked.fetchOffset < log.localStartOffset) return 0
     const location = (asked.location ??= readLocation())
     try {
       log.io.withoutWaiting(() => log.locate(asked.fetchOffset, asked.maxBytes, bound, true, location))
@@ -349,7 +349,8 @@ export class FetchHandler {
   /** Returns the loads that the response uses; null for none. Those of a throttled consumer stay for its next fetch. */
   #takeLoads(partitions: readonly FetchPartition[]): RecordLoad[] | null {
     let taken: RecordLoad[] | null = null
-    for (const { load } of partitions) {
+    for (const { load, remote, bytes, remoteNextOffset } of partitions) {
+      remote?.request.partition.remote.take(remote, bytes, remoteNextOffset)
       if (load === null) continue
       this.loads.take(load)
       taken ??= []
@@ -365,6 +366,7 @@ export class FetchHandler {
       const { partition: asked, from, length, target, at } = piece
       try {
         if (asked.load !== null) asked.load.buffer!.copy(target, at, from, from + length)
+        else if (asked.remote !== null) asked.remote.copy(target, at, from, length)
         else if (asked.bytes > 0 && !this.#takeAhead(piece)) readPiece(piece)
       } catch (error) {
         isComplete = false
@@ -422,6 +424,7 @@ export class FetchHandler {
   #readAhead(pieces: readonly RecordPiece[]): void {
     const [piece, ...others] = pieces
     if (piece === undefined || others.length > 0 || piece.partition.load !== null) return
+    if (piece.partition.remote !== null) return
     const { partition, target, at } = piece
     this.#ahead.follow(partition.log!, partition.location!, target, at)
   }
@@ -445,7 +448,7 @@ function sendsFiles({ parameters, response, channel }: FetchOperation, partition
   // A small response is sent sooner from a buffer that was filled ahead.
   if (!isConsumer(parameters.replicaId) || totalBytes(partitions) <= AHEAD_BYTES_MAX) return false
   return (
-    partitions.some(({ bytes, load }) => bytes >= RANGE_BYTES_MIN && load === null) &&
+    partitions.some(({ bytes, load, remote }) => bytes >= RANGE_BYTES_MIN && load === null && remote === null) &&
     channel.responses.takesFiles?.(response) === true
   )
 }

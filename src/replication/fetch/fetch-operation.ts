@@ -10,7 +10,7 @@ import type { FetchPass } from './fetch-pass.js'
 import { readBound } from './fetch-reading.js'
 import type { FetchContext } from './fetch-session.js'
 import type { FollowerFetchSession } from './follower-fetch-session.js'
-import type { LoadWaiter, RecordLoad } from './record-load.js'
+import type { Load, LoadWaiter } from './record-load.js'
 
 export interface FetchOutcome {
   readonly results: readonly FetchPartition[]
@@ -80,7 +80,9 @@ export class FetchOperation implements Parkable, LoadWaiter {
   deadlineAfter(pass: FetchPass, isWoken: boolean, now: Millis): Millis {
     const { startedAt, waitsUntil, parameters, partitions } = this
     if (this.#mustRespondNow || (partitions.length === 0 && this.followerSession === null)) return now
-    if (pass.pending.length === 0) return isWoken || pass.bytes >= parameters.minBytes ? now : waitsUntil
+    if (pass.pending.length === 0) {
+      return isWoken || pass.bytes >= parameters.minBytes || pass.remoteBytes > 0 ? now : waitsUntil
+    }
     const terms = { startedAt, waitsUntil, minBytes: parameters.minBytes, isFollower: parameters.replicaId >= 0 }
     this.#cold ??= new ColdWait(terms, this, this.#handler.loads, now)
     this.#cold.watch(pass)
@@ -119,7 +121,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     if (this.#isEnough(moved)) this.#finish(true)
   }
 
-  onLoaded(load: RecordLoad): void {
+  onLoaded(load: Load): void {
     if (this.parkedAt === -1) return
     const cold = this.#cold!
     const { parking, clock } = this.#handler

@@ -2,6 +2,7 @@ import type { PartitionLog } from '#storage/log.js'
 import type { AbortedTransaction, ReadLocation } from '#storage/log-types.js'
 import type { LeaderHint } from '../leader-hint.js'
 import type { Partition } from '../partition.js'
+import type { RemoteLoad } from '../tiered/reading/remote-load.js'
 import type { HostedTopic } from '../topic-index.js'
 import type { WaitingFetch } from '../waiting-fetches.js'
 import type { FetchOperation } from './fetch-operation.js'
@@ -49,7 +50,10 @@ export class FetchPartition implements WaitingFetch {
   log: PartitionLog | null = null
   /** The finished load that has the records, instead of `location`. Valid only until the end of the turn. */
   load: RecordLoad | null = null
-  /** The result has no records because a load is still reading them, or the history of the log. */
+  /** The same for records of the remote storage, and the offset behind them. */
+  remote: RemoteLoad | null = null
+  remoteNextOffset = -1
+  /** The result has no records because they are remote, or a load is still reading them or the history of the log. */
   isLoading = false
   /** The history of the log was not loaded, so the fetch offset was not checked, and some offsets are unknown. */
   isUnchecked = false
@@ -101,6 +105,7 @@ export class FetchPartition implements WaitingFetch {
     this.preferredReadReplica = -1
     this.bytes = 0
     this.load = null
+    this.remote = null
     this.isLoading = false
     this.isUnchecked = false
     this.boundOffset = -1

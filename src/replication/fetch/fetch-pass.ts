@@ -1,3 +1,4 @@
+import { ErrorCode } from '#protocol/errors.js'
 import { ColdRead } from '#storage/cold-read.js'
 import type { DirectoryIo } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log.js'
@@ -6,7 +7,7 @@ import { apiError, errorCodeOf, isExpectedError } from '../replication-error.js'
 import { type FetchParameters, isConsumer } from './fetch-parameters.js'
 import type { FetchPartition } from './fetch-partition.js'
 import { locateRecords, readOffsets, requireReader } from './fetch-reading.js'
-import type { RecordLoad } from './record-load.js'
+import type { Load, RecordLoad } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
 /** One pass locates this many partitions, which takes some tens of milliseconds. Loads locate the others. */
@@ -24,10 +25,13 @@ const LOAD_BYTES_MIN = 16384
  */
 export class FetchPass {
   /** The loads that this fetch needs and that have not ended. */
-  readonly pending: RecordLoad[] = []
+  readonly pending: Load[] = []
   /** The bytes of all records so far, and the part of them that loads have read. */
   bytes = 0
   loadedBytes = 0
+  /** The part that is from the remote storage, and the most that the pending remote loads bring. */
+  remoteBytes = 0
+  #expectedRemoteBytes = 0
   readonly #loads: RecordLoads
   readonly #parameters: FetchParameters
   readonly #bytesMax: number
@@ -57,7 +61,10 @@ export class FetchPass {
     try {
       requireReader(asked, partition, this.#parameters)
       if (!this.#hasHistory(partition.log)) this.#awaitHistory(asked, partition, wantsRecords)
-      else if (readOffsets(asked, partition, this.#parameters) && wantsRecords) this.#findRecords(asked, partition)
+      else if (readOffsets(asked, partition, this.#parameters)) {
+        if (asked.fetchOffset < partition.log.localStartOffset) this.#findRemote(asked, partition, wantsRecords)
+        else if (wantsRecords) this.#findRecords(asked, partition)
+      }
     } catch (error) {
       if (!isExpectedError(error)) this.#onUnexpected(error)
       asked.fail(errorCodeOf(error))
@@ -84,7 +91,7 @@ export class FetchPass {
       asked.logStartOffset = log.logStartOffset
     }
     if (parameters.isReadCommitted) asked.abortedTransactions = []
-    if (wantsRecords && asked.maxBytes > 0 && fetchOffset >= log.logStartOffset && fetchOffset < log.logEndOffset) {
+    if (wantsRecords && asked.maxBytes > 0 && fetchOffset >= log.localStartOffset && fetchOffset < log.logEndOffset) {
       const known = this.#loads.find(log, parameters, fetchOffset)
       if (known?.isDone === true) this.#discard(known)
       if (this.#load(asked, partition)) return
@@ -94,12 +101,55 @@ export class FetchPass {
     else if (load !== null) this.#await(asked, load)
   }
 
-  #findRecords(asked: FetchPartition, partition: Partition): void {
-    const { log } = partition
+  #limitOf(asked: FetchPartition): number {
     const limit = Math.min(asked.maxBytes, this.#room)
-    const minOneBatch = this.bytes === 0
     // Kafka responds with this error if there are records to read.
     if (limit < 0) throw apiError('UNKNOWN_SERVER_ERROR', `a fetch of ${limit} bytes`)
+    return limit
+  }
+
+  #findRemote(asked: FetchPartition, partition: Partition, wantsRecords: boolean): void {
+    const { replicaId, isReadCommitted, maxBytes } = this.#parameters
+    if (!isConsumer(replicaId)) {
+      // Unlike other errors, this one comes with the high watermark and the log start offset.
+      asked.errorCode = ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE
+      asked.lastStableOffset = -1
+      return
+    }
+    if (!wantsRecords) return
+    // Records that are appended meanwhile are no reason to respond.
+    asked.isLoading = true
+    const limit = this.#limitOf(asked)
+    const minOneBatch = this.bytes === 0
+    if (limit === 0 && !minOneBatch) return
+    const { fetchOffset, boundOffset } = asked
+    const bytesMax = Math.min(asked.maxBytes, maxBytes)
+    const taken = this.bytes + this.#expectedRemoteBytes
+    const request = { partition, fetchOffset, boundOffset, bytesMax, isReadCommitted }
+    const load = partition.remote.load(request, taken === 0 || taken < this.#bytesMax)
+    if (load === null) return
+    if (load.state !== 'done') {
+      this.pending.push(load)
+      this.#expectedRemoteBytes += load.request.bytesMax
+      return
+    }
+    const { bytes, nextOffset } = load.portion(limit, minOneBatch)
+    if (bytes === 0) {
+      // The response is nearly full, and these records wait for the next one.
+      this.#expectedRemoteBytes += load.bytes
+      return
+    }
+    asked.remote = load
+    asked.remoteNextOffset = nextOffset
+    asked.bytes = bytes
+    if (isReadCommitted) asked.abortedTransactions = load.abortedBefore(nextOffset)
+    this.remoteBytes += bytes
+  }
+
+  #findRecords(asked: FetchPartition, partition: Partition): void {
+    const { log } = partition
+    const limit = this.#limitOf(asked)
+    const minOneBatch = this.bytes === 0
     if (limit === 0 && !minOneBatch) return
     const load = this.#loads.find(log, this.#parameters, asked.fetchOffset)
     if (load?.isDone === false) {
@@ -185,6 +235,6 @@ export function startLoad(
 
 /** The bytes from the fetch offset to the end of the log, if all of its records had the same size. */
 export function probableBytes({ fetchOffset }: FetchPartition, { log }: Partition): number {
-  const { logStartOffset, logEndOffset } = log
-  return Math.ceil((log.size * Math.max(0, logEndOffset - fetchOffset)) / Math.max(1, logEndOffset - logStartOffset))
+  const { localStartOffset, logEndOffset } = log
+  return Math.ceil((log.size * Math.max(0, logEndOffset - fetchOffset)) / Math.max(1, logEndOffset - localStartOffset))
 }

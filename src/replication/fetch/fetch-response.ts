@@ -332,8 +332,9 @@ function countTopics(partitions: readonly FetchPartition[]): number {
   return count
 }
 
-function isInserted({ bytes, load }: FetchPartition, rangeBytesMin: number): boolean {
-  return bytes >= (load === null ? rangeBytesMin : LOADED_BYTES_MIN)
+/** Remote records are copied, so that a client that reads slowly cannot hold on to the memory of the cache. */
+function isInserted({ bytes, load, remote }: FetchPartition, rangeBytesMin: number): boolean {
+  return remote === null && bytes >= (load === null ? rangeBytesMin : LOADED_BYTES_MIN)
 }
 
 /** Upper limit for the size of the buffers. */

@@ -5,12 +5,15 @@ import type { AbortedTransaction, ReadLocation } from '#storage/log-types.js'
 import { readLocation } from '#storage/reader.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition.js'
+import type { RemoteLoad } from '../tiered/reading/remote-load.js'
 import type { FetchParameters } from './fetch-parameters.js'
 import { readBound } from './fetch-reading.js'
 
+export type Load = RecordLoad | RemoteLoad
+
 export interface LoadWaiter {
   /** The load has ended, with or without records. */
-  onLoaded(load: RecordLoad): void
+  onLoaded(load: Load): void
 }
 
 export interface LoadRequest {
@@ -27,6 +30,7 @@ export interface LoadRequest {
  * belong to a request. If the fetch is answered without it, the next fetch of the same offset finds it.
  */
 export class RecordLoad {
+  readonly isRemote = false
   readonly request: LoadRequest
   /** The log of the partition when the load began. A move to another directory replaces that log. */
   readonly log: PartitionLog
@@ -83,7 +87,7 @@ export class RecordLoad {
     this.#location.segment = null
     this.#bound = -1
     if (partition.log !== log || log.isClosed) return false
-    if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) return false
+    if (fetchOffset < log.localStartOffset || fetchOffset > log.logEndOffset) return false
     const bound = readBound(partition, parameters)
     const isFound = log.locate(fetchOffset, bytesMax, bound, true, location)
     if (isFound) this.#truncations = location.segment!.truncations

@@ -7,8 +7,8 @@
  */
 import type { SegmentCopy, SegmentIndexes } from '#storage/tiering-types.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
-import { StoreFailure } from '../../object-store/store-failure.js'
 import { customPlaceOf } from './objects/custom-metadata.js'
+import { damaged, objectName } from './objects/damage.js'
 import {
   decodeManifest,
   encodeManifest,
@@ -89,10 +89,7 @@ export async function readManifest(
   const name = objectName(home, key)
   const manifest = decodeManifest(await home.get(key, MANIFEST_BYTES_MAX, signal), name)
   if (manifest.size === segment.size) return manifest
-  throw new StoreFailure(
-    'damaged',
-    `${name} is damaged: it has ${manifest.size} bytes for a segment of ${segment.size}`,
-  )
+  throw damaged(name, `it has ${manifest.size} bytes for a segment of ${segment.size}`)
 }
 
 export async function readIndexes(
@@ -106,7 +103,7 @@ export async function readIndexes(
   const end = Math.max(...Object.values(places).map(place => (place === null ? 0 : place.position + place.size)))
   // The object decides how much is allocated, so a damaged manifest alone cannot use much memory.
   const bytes = await home.get(key, end, signal)
-  if (bytes.length < end) throw tooShort(home, key, end)
+  if (bytes.length < end) throw damaged(objectName(home, key), `it has fewer than ${end} bytes`)
   const part = ({ position, size }: IndexPlace): Buffer => bytes.subarray(position, position + size)
   return {
     offsetIndex: part(places.offsetIndex),
@@ -115,13 +112,4 @@ export async function readIndexes(
     leaderEpochs: part(places.leaderEpochs),
     transactionIndex: places.transactionIndex === null ? null : part(places.transactionIndex),
   }
-}
-
-/** Names an object in messages. */
-export function objectName(store: ObjectStore, key: string): string {
-  return `${key} in ${store.url}`
-}
-
-export function tooShort(store: ObjectStore, key: string, bytes: number): StoreFailure {
-  return new StoreFailure('damaged', `${objectName(store, key)} is damaged: it has fewer than ${bytes} bytes`)
 }

@@ -5,6 +5,7 @@
 import type { ObjectStore } from '../../object-store/object-store.js'
 import type { Partition } from '../partition.js'
 import type { Catalog } from './catalog.js'
+import type { RemoteReader } from './reading/remote-reader.js'
 
 /** Counts since the start of the broker. */
 export interface TierCounts {
@@ -41,6 +42,7 @@ export interface TierStatus {
 export interface Tier {
   readonly store: ObjectStore
   readonly catalog: Catalog
+  readonly reader: RemoteReader
   /** Those of the topics that exist, by name. */
   readonly counts: ReadonlyMap<string, TierCounts>
   /** Those of all topics, including deleted ones. */

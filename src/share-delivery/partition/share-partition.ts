@@ -1,6 +1,7 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import type { ShareKey, ShareStateClient, StateResult } from '../../coordinator/share/share-state.js'
 import type { StateAccount } from '../../coordinator/state-budget.js'
+import type { Load, LoadWaiter } from '../../replication/fetch/record-load.js'
 import { findOffset } from '../../replication/offset-lookup.js'
 import type { Partition } from '../../replication/partition.js'
 import { apiError, errorCodeOf, isExpectedError } from '../../replication/replication-error.js'
@@ -61,7 +62,7 @@ interface Change {
  * stores each transition before it takes effect. One write is in progress at a time, and the next one has all
  * transitions that began meanwhile. So acknowledged share records are not delivered again by a later leader.
  */
-export class SharePartition implements WaitingFetch, Parkable {
+export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   readonly key: ShareKey
   readonly partition: Partition
   /** The records in flight, or null until the state is loaded. */
@@ -188,6 +189,12 @@ export class SharePartition implements WaitingFetch, Parkable {
   hasUnreadRecords(config: DeliveryConfig): boolean {
     if (this.inFlight === null || !this.isOpen || !canAcquire(this.inFlight, config)) return false
     return Math.max(this.inFlight!.fetchOffset, this.partition.log.logStartOffset) < this.readBound(config)
+  }
+
+  /** Remote records have arrived, or their load has failed. */
+  onLoaded(load: Load): void {
+    load.waiters.delete(this)
+    this.wake()
   }
 
   /** Serves waiting fetches as long as there are records. */

@@ -4,6 +4,7 @@
 import type { SegmentIndexes } from '#storage/tiering-types.js'
 import { StoreFailure } from '../../../object-store/store-failure.js'
 import type { RemoteSegment } from '../remote-segment.js'
+import { damaged } from './damage.js'
 
 /** The plugin's readers fetch and cache this much at a time. The bytes of the log do not depend on it. */
 const CHUNK_BYTES = 4 * 1048576
@@ -33,7 +34,7 @@ export interface Manifest {
 export interface Compression {
   /** The size of each chunk but the last, before compression. */
   readonly chunkBytes: number
-  /** The sizes of the frames: encoded (see chunk-sizes.ts), or those of all but the last and of the last. */
+  /** The sizes of the frames: encoded (see log-object.ts), or those of all but the last and of the last. */
   readonly frameSizes: Buffer | readonly [each: number, last: number]
 }
 
@@ -112,8 +113,8 @@ export function decodeManifest(bytes: Buffer, name: string): Manifest {
 function parse(bytes: Buffer, name: string): unknown {
   try {
     return JSON.parse(bytes.toString())
-  } catch (cause) {
-    throw new StoreFailure('damaged', `${name} is damaged: it is not JSON`, { cause })
+  } catch {
+    throw damaged(name, 'it is not JSON')
   }
 }
 
@@ -155,7 +156,7 @@ class Fields {
 
   constructor(value: unknown, name: string, path: string) {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-      throw new StoreFailure('damaged', `${name} is damaged: ${path.slice(0, -1) || 'it'} must be an object`)
+      throw damaged(name, `${path.slice(0, -1) || 'it'} must be an object`)
     }
     this.#values = value as Record<string, unknown>
     this.#name = name
@@ -178,6 +179,6 @@ class Fields {
   }
 
   wrong(key: string, expected: string): StoreFailure {
-    return new StoreFailure('damaged', `${this.#name} is damaged: ${this.#path}${key} must be ${expected}`)
+    return damaged(this.#name, `${this.#path}${key} must be ${expected}`)
   }
 }

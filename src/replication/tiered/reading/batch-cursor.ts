@@ -1,0 +1,101 @@
+import { baseOffsetAt, completeSizeAt, headerBytesMax, lastOffsetAt } from '#storage/any-batch.js'
+import { damaged } from '../objects/damage.js'
+import { positionsAround } from '../objects/indexes.js'
+import type { ChunkLease } from './chunk-lease.js'
+import type { HeldBytes } from './held-bytes.js'
+import type { IndexedSegment, SegmentFiles } from './segment-files.js'
+
+/** Where a batch begins. */
+export interface BatchPlace {
+  readonly segmentId: string
+  readonly position: number
+}
+
+/** Moves over the batches of a remote segment, and checks that their headers are possible. */
+export class BatchCursor {
+  readonly of: IndexedSegment
+  position = 0
+  /** These describe the batch at `position` after `peek` has returned true. Its header is at `held.at`. */
+  size = 0
+  baseOffset = -1
+  lastOffset = -1
+  held: HeldBytes | null = null
+  readonly #lease: ChunkLease
+  readonly #readBytesMin: number
+  /** The batch at `position` cannot begin before this offset. */
+  #offsetMin: number
+  /** The wanted batch is at most this far behind the position from the index. */
+  #slackBytes = 0
+  /** The index has promised that the batch at `position` does not begin after this offset. */
+  #offsetMax = Infinity
+
+  constructor(of: IndexedSegment, lease: ChunkLease, readBytesMin: number) {
+    this.of = of
+    this.#lease = lease
+    this.#readBytesMin = readBytesMin
+    this.#offsetMin = of.segment.startOffset
+  }
+
+  get isAtEnd(): boolean {
+    return this.position === this.of.log.size
+  }
+
+  /** Moves to the batch with `offset` or to an earlier one. A sequential reader knows the place and needs no index. */
+  async approach(files: SegmentFiles, offset: number, known: BatchPlace | null): Promise<void> {
+    const { segment } = this.of
+    if (known?.segmentId === segment.id) this.position = known.position
+    else if (offset > segment.startOffset) {
+      const [from, to] = positionsAround(await files.index(this.of, 'offsetIndex'), segment, offset)
+      this.position = from
+      this.#slackBytes = to - from
+      if (from > 0) this.#offsetMax = offset
+    }
+  }
+
+  /** Holds `bytes` from the position on, or as many as the segment has. It must not be at the end. */
+  async hold(bytes: number): Promise<void> {
+    const wanted = Math.max(headerBytesMax, bytes + Math.min(this.#slackBytes, Math.max(bytes, this.#readBytesMin)))
+    const end = Math.min(this.of.log.size, this.position + wanted)
+    this.#slackBytes = 0
+    this.held = await this.#lease.hold(this.of, this.position, end, this.#readBytesMin)
+    this.#lease.requireOpen()
+  }
+
+  /** Reads the header at the position. Returns false at the end, or if it is not held. Throws StoreFailure. */
+  peek(): boolean {
+    const { held, position } = this
+    const { log, segment } = this.of
+    const left = log.size - position
+    if (held === null || left === 0 || position + Math.min(left, headerBytesMax) > held.end) return false
+    held.seek(position)
+    const { buffer, at } = held
+    this.size = completeSizeAt(buffer, at, left)
+    if (this.size === 0) throw damaged(log.name, `no batch begins at position ${position}`)
+    const baseOffset = baseOffsetAt(buffer, at)
+    const lastOffset = lastOffsetAt(buffer, at)
+    if (baseOffset < this.#offsetMin || lastOffset < baseOffset || lastOffset > segment.endOffset) {
+      throw damaged(
+        log.name,
+        `the batch at position ${position} cannot have the offsets ${baseOffset} to ${lastOffset}`,
+      )
+    }
+    if (baseOffset > this.#offsetMax) {
+      throw damaged(`The offset index of ${log.name}`, `it points behind offset ${this.#offsetMax}`)
+    }
+    this.baseOffset = baseOffset
+    this.lastOffset = lastOffset
+    return true
+  }
+
+  /** Whether all of the batch that was peeked at is held. */
+  get isBatchHeld(): boolean {
+    return this.position + this.size <= this.held!.end
+  }
+
+  /** Moves behind the batch that was peeked at. */
+  skip(): void {
+    this.position += this.size
+    this.#offsetMin = this.lastOffset + 1
+    this.#offsetMax = Infinity
+  }
+}

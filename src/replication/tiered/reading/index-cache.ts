@@ -1,0 +1,106 @@
+import type { Clock, Millis } from '../../../runtime/ports.js'
+import type { ReadSlots, SlotTask } from './read-slots.js'
+import type { ReadCounts, ReaderMemory } from './reader-parts.js'
+
+/** The estimated memory of an entry without its buffers. */
+const ENTRY_BYTES = 1000
+
+export interface Sized<T> {
+  readonly value: T
+  readonly bytes: number
+}
+
+interface Kept extends Sized<unknown> {
+  usedAt: Millis
+}
+
+export interface IndexCacheParts {
+  readonly slots: ReadSlots
+  readonly clock: Clock
+  readonly budget: ReaderMemory
+  readonly counts: ReadCounts
+  readonly bytesMax: () => number
+}
+
+/**
+ * The manifests and indexes that were used last. Each is read once, however many readers wait for it. One that is
+ * larger than the whole cache is handed to them and not kept.
+ */
+export class IndexCache {
+  readonly #parts: IndexCacheParts
+  /** The least recently used entry is the first. */
+  readonly #kept = new Map<string, Kept>()
+  readonly #reading = new Map<string, SlotTask & { readonly result: Promise<unknown> }>()
+  #bytes = 0
+  #isClosed = false
+
+  constructor(parts: IndexCacheParts) {
+    this.#parts = parts
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Undefined if the value is not in memory. */
+  peek<T>(key: string): T | undefined {
+    const kept = this.#kept.get(key)
+    if (kept === undefined) return undefined
+    this.#kept.delete(key)
+    this.#kept.set(key, kept)
+    kept.usedAt = this.#parts.clock.now()
+    return kept.value as T
+  }
+
+  /** `read` runs in a slot, so it must not wait for another entry. A failure is not remembered. */
+  get<T>(key: string, read: () => Promise<Sized<T>>, isNeeded: boolean): Promise<T> {
+    const { slots, counts } = this.#parts
+    const value = this.peek<T>(key)
+    if (isNeeded) counts[value === undefined ? 'indexMisses' : 'indexHits']++
+    if (value !== undefined) return Promise.resolve(value)
+    const known = this.#reading.get(key)
+    if (known !== undefined) {
+      if (isNeeded) slots.promote(known)
+      return known.result as Promise<T>
+    }
+    let run!: SlotTask['run']
+    const result = new Promise<T>((resolve, reject) => {
+      run = () => this.#read(key, read).then(resolve, reject)
+    })
+    const task = { run, result }
+    this.#reading.set(key, task)
+    slots.add(task, isNeeded)
+    return result
+  }
+
+  async #read<T>(key: string, read: () => Promise<Sized<T>>): Promise<T> {
+    try {
+      const sized = await read()
+      const bytes = sized.bytes + ENTRY_BYTES
+      if (!this.#isClosed && bytes <= this.#parts.bytesMax()) {
+        this.#kept.set(key, { value: sized.value, bytes, usedAt: this.#parts.clock.now() })
+        this.#bytes += bytes
+        this.#parts.budget.take(bytes)
+        this.trim(-Infinity)
+      }
+      return sized.value
+    } finally {
+      this.#reading.delete(key)
+    }
+  }
+
+  /** Drops what exceeds the limit, and what was last used before `usedSince`. */
+  trim(usedSince: Millis): void {
+    for (const [key, { bytes, usedAt }] of this.#kept) {
+      if (this.#bytes <= this.#parts.bytesMax() && usedAt >= usedSince) return
+      this.#kept.delete(key)
+      this.#bytes -= bytes
+      this.#parts.budget.give(bytes)
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.trim(Infinity)
+  }
+}

@@ -1,0 +1,42 @@
+import type { RunBatchJob } from '#protocol/records/jobs.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import type { BufferPool } from '../../../runtime/buffer-pool.js'
+import type { MemoryBudget } from '../../../runtime/memory-budget.js'
+import type { Clock, Logger, Millis } from '../../../runtime/ports.js'
+import type { Catalog } from '../catalog.js'
+import type { Tier } from '../tier.js'
+
+export type ReaderMemory = Pick<MemoryBudget, 'bytesMax' | 'isShort' | 'take' | 'give'>
+
+export interface RemoteReaderParts {
+  readonly store: ObjectStore
+  readonly catalog: Catalog
+  readonly count: Tier['count']
+  readonly config: () => BrokerConfig
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly pool: BufferPool
+  /** The memory of requests and responses. The caches use at most a quarter of it. */
+  readonly budget: ReaderMemory
+  readonly runJob: RunBatchJob
+}
+
+/** Counts since the start of the broker. */
+export interface ReadCounts {
+  /** Reads of records that found all their bytes in memory, and those that had to wait for the store. */
+  chunkHits: number
+  chunkMisses: number
+  /** The same for manifests and indexes. */
+  indexHits: number
+  indexMisses: number
+  /** The bytes of records that were read from the store, after decompression. */
+  storeBytes: number
+  /** How often the fetch quota has held back records, and the sum of the times until it would allow them. */
+  throttles: number
+  throttleMs: Millis
+  /** Reads that were put off because `remote.log.reader.max.pending.tasks` were waiting. */
+  refusals: number
+  /** ListOffsets lookups that have timed out. */
+  expiredLookups: number
+}

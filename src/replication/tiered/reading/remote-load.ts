@@ -1,0 +1,202 @@
+import { currentMagic, isTransactional, magic, sizeInBytes } from '#protocol/records/batch.js'
+import { lastOffsetAt } from '#storage/any-batch.js'
+import type { PartitionLog } from '#storage/log.js'
+import type { AbortedTransaction } from '#storage/log-types.js'
+import { readRecordsOf } from '#storage/unblocked-read.js'
+import type { Millis } from '../../../runtime/ports.js'
+import type { LoadWaiter } from '../../fetch/record-load.js'
+import type { Partition } from '../../partition.js'
+import type { RemoteSegment } from '../remote-segment.js'
+import { type AbortedRange, abortedWithin, collectAborted } from './aborted-transactions.js'
+import { BatchCursor, type BatchPlace } from './batch-cursor.js'
+import type { ChunkLease } from './chunk-lease.js'
+import { HeldBytes } from './held-bytes.js'
+import { readAhead, type Window } from './read-ahead.js'
+import type { ReadTools } from './read-tools.js'
+import { SegmentSpans, type Span } from './segment-spans.js'
+
+export interface RemoteRequest {
+  readonly partition: Partition
+  readonly fetchOffset: number
+  /** Only records before this offset are read. */
+  readonly boundOffset: number
+  /** The first batch is read even if it is larger. */
+  readonly bytesMax: number
+  readonly isReadCommitted: boolean
+}
+
+/** What a load hands to the load of the following records. */
+export interface Heritage {
+  readonly place: BatchPlace | null
+  /** The bytes that the reader has taken in sequence. The more there are, the further it reads ahead. */
+  readonly takenBytes: number
+  /** The aborted transactions of the rest of a segment, and the leader epoch in which they were collected. */
+  readonly aborted: (AbortedRange & { readonly leaderEpoch: number }) | null
+}
+
+export const NO_HERITAGE: Heritage = { place: null, takenBytes: 0, aborted: null }
+
+/** The first batches of a load. */
+export interface Portion {
+  readonly bytes: number
+  readonly nextOffset: number
+}
+
+/**
+ * The whole batches from one offset on, of one remote segment. Like a RecordLoad, it does not belong to a request: if
+ * the fetch is answered without it, the next fetch of the same offset finds it.
+ */
+export class RemoteLoad implements Portion {
+  readonly isRemote = true
+  request: RemoteRequest
+  readonly log: PartitionLog
+  readonly lease: ChunkLease
+  readonly waiters = new Set<LoadWaiter>()
+  /** A dormant load only remembers where a reader will go on. */
+  state: 'dormant' | 'running' | 'done' = 'dormant'
+  /** When a fetch first asked for the load; null while it only reads ahead. */
+  askedAt: Millis | null = null
+  /** When a fetch last asked for the load, or when it was made or ended. */
+  wantedAt: Millis
+  /** After a failure, the store is not asked again before this time. */
+  startsAt: Millis = -Infinity
+  /** An ApiError or LogError for the client; null if the load has not failed. */
+  error: unknown = null
+
+  bytes = 0
+  nextOffset = -1
+  /** The segment and the position of the records. The segment is null if they are local. */
+  segment: RemoteSegment | null = null
+  position = 0
+  heritage: Heritage
+  #held: HeldBytes | null = null
+  #lastEpoch = -1
+  #isTransactional = false
+
+  constructor(request: RemoteRequest, lease: ChunkLease, heritage: Heritage, now: Millis) {
+    this.request = request
+    this.log = request.partition.log
+    this.lease = lease
+    this.heritage = heritage
+    this.wantedAt = now
+  }
+
+  async run(tools: ReadTools, window: Window): Promise<void> {
+    const { partition, fetchOffset, boundOffset, isReadCommitted } = this.request
+    const { leaderEpoch } = partition
+    const spans = await SegmentSpans.of(tools.catalog, partition)
+    let endOffset = fetchOffset
+    // A topic that was once compacted can have segments without records at their end.
+    while (this.bytes === 0 && endOffset < boundOffset) {
+      const offset = endOffset
+      if (offset >= this.log.localStartOffset) {
+        await this.#readLocal(offset)
+        endOffset = this.nextOffset
+        break
+      }
+      const span = await spans.require(offset)
+      endOffset = Math.min(span.endOffset, boundOffset)
+      await this.#readSpan(tools, spans, span, offset, window)
+    }
+    if (this.bytes === 0) return
+    this.#lastEpoch = spans.epochOf(this.nextOffset - 1)
+    if (!isReadCommitted || !this.#isTransactional) return
+    const known = this.heritage.aborted
+    if (known?.leaderEpoch === leaderEpoch && known.from <= fetchOffset && known.to >= this.nextOffset) return
+    const aborted = await collectAborted(tools, spans, fetchOffset, Math.max(endOffset, this.nextOffset))
+    this.heritage = { ...this.heritage, aborted: { ...aborted, leaderEpoch } }
+  }
+
+  async #readSpan({ files }: ReadTools, spans: SegmentSpans, span: Span, offset: number, window: Window) {
+    const { bytesMax, boundOffset, isReadCommitted } = this.request
+    const cursor = new BatchCursor(await files.open(span.segment), this.lease, window.readBytes)
+    await cursor.approach(files, offset, this.heritage.place)
+    for (let wanted = bytesMax, isFirst = true; !cursor.isAtEnd; isFirst = false) {
+      const holding = cursor.hold(wanted)
+      const { position } = cursor
+      if (isFirst) readAhead(files, this.lease, { ...window, spans, span, position, isReadCommitted })
+      await holding
+      this.lease.requireOpen()
+      while (cursor.peek() && cursor.lastOffset < offset) cursor.skip()
+      if (!cursor.peek()) continue
+      wanted = Math.max(bytesMax, cursor.size)
+      if (Math.min(cursor.position + wanted, span.segment.size) > cursor.held!.end) continue
+      this.#takeBatches(cursor, Math.min(span.endOffset, boundOffset), wanted)
+      return
+    }
+  }
+
+  #takeBatches(cursor: BatchCursor, endOffset: number, bytesMax: number): void {
+    const held = cursor.held!
+    this.#held = held
+    this.segment = cursor.of.segment
+    this.position = cursor.position
+    while (cursor.peek() && cursor.lastOffset < endOffset && this.bytes + cursor.size <= bytesMax) {
+      this.#isTransactional ||= magic(held.buffer, held.at) === currentMagic && isTransactional(held.buffer, held.at)
+      this.bytes += cursor.size
+      this.nextOffset = cursor.lastOffset + 1
+      cursor.skip()
+    }
+  }
+
+  /** Reads one batch, which takes the reader across the gap before the local log. */
+  async #readLocal(offset: number): Promise<void> {
+    const result = await readRecordsOf(this.log, offset, 1, this.request.boundOffset)
+    if (result === null) return
+    const { buffer } = result
+    this.#held = new HeldBytes([{ start: 0, end: buffer.length, buffer }])
+    this.segment = null
+    this.position = 0
+    this.bytes = buffer.length
+    this.nextOffset = lastOffsetAt(buffer, 0) + 1
+    this.#isTransactional = true
+  }
+
+  /** Whether the finished load is a correct answer. The history of the log must be loaded. */
+  answers({ partition, boundOffset }: RemoteRequest): boolean {
+    if (partition.log !== this.log) return false
+    if (this.bytes === 0) return boundOffset === this.request.boundOffset
+    const { aborted } = this.heritage
+    if (this.#isTransactional && aborted !== null && aborted.leaderEpoch !== partition.leaderEpoch) return false
+    // Two logs with the same epoch at an offset are the same up to there.
+    return this.nextOffset <= boundOffset && this.log.epochOf(this.nextOffset - 1) === this.#lastEpoch
+  }
+
+  /** The batches that fit into `bytesMax`, up to the one with `lastOffset`. `minOneBatch` allows a larger first one. */
+  portion(bytesMax: number, minOneBatch: boolean, lastOffset = Infinity): Portion {
+    if (this.bytes <= bytesMax && this.nextOffset - 1 <= lastOffset) return this
+    const held = this.#held!
+    let bytes = 0
+    let nextOffset = this.request.fetchOffset
+    while (bytes < this.bytes && (bytes === 0 || nextOffset <= lastOffset)) {
+      held.seek(this.position + bytes)
+      const size = sizeInBytes(held.buffer, held.at)
+      if (bytes + size > bytesMax && !(bytes === 0 && minOneBatch)) break
+      bytes += size
+      nextOffset = lastOffsetAt(held.buffer, held.at) + 1
+    }
+    return { bytes, nextOffset }
+  }
+
+  /** The size of the batches that end before `offset`. */
+  bytesBefore(offset: number): number {
+    if (offset >= this.nextOffset) return this.bytes
+    const held = this.#held!
+    for (let bytes = 0; ; bytes += sizeInBytes(held.buffer, held.at)) {
+      held.seek(this.position + bytes)
+      if (lastOffsetAt(held.buffer, held.at) >= offset) return bytes
+    }
+  }
+
+  /** The aborted transactions of the records before `offset`. */
+  abortedBefore(offset: number): AbortedTransaction[] {
+    const { aborted } = this.heritage
+    return aborted === null || !this.#isTransactional ? [] : abortedWithin(aborted, this.request.fetchOffset, offset)
+  }
+
+  /** Copies `length` bytes of the records, beginning with byte `from`. Valid only until the load is taken. */
+  copy(target: Buffer, at: number, from: number, length: number): void {
+    this.lease.requireOpen()
+    this.#held!.copy(target, at, this.position + from, length)
+  }
+}

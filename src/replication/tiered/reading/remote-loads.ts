@@ -1,0 +1,247 @@
+import type { Clock, Millis, Timer } from '../../../runtime/ports.js'
+import type { Partition } from '../../partition.js'
+import type { ChunkCache } from './chunk-cache.js'
+import { AHEAD_SHARE, ChunkLease } from './chunk-lease.js'
+import type { Window } from './read-ahead.js'
+import type { ReadTools } from './read-tools.js'
+import type { ReadCounts } from './reader-parts.js'
+import { type Heritage, NO_HERITAGE, RemoteLoad, type RemoteRequest } from './remote-load.js'
+
+const LOADS_MAX = 20_000
+/** One load reads at most this much, and at most this share of the cache, unless its first batch is larger. */
+const LOAD_BYTES_MAX = 8 * 1048576
+const LOAD_SHARE = 1 / 8
+/** The sizes of a call of the store. */
+const READ_BYTES_MIN = 65536
+const READ_BYTES_MAX = 4 * 1048576
+/** A reader reads this many times as far ahead as it has come. So a look at a few records costs few bytes. */
+const AHEAD_FACTOR = 8
+/** The window has this many more calls than there are slots, so that none is idle while the reader takes a chunk. */
+const WINDOW_FACTOR = 1.5
+
+/** A load that no fetch has asked for is dropped after this time. */
+const UNWANTED_MS: Millis = 30_000
+/** It is dropped sooner if a fetch waits for its memory. */
+const UNTAKEN_MS: Millis = 1000
+/** Clients repeat a fetch at once after an error, so the next load pauses. */
+const RETRY_MS: Millis = 250
+
+export interface RemoteLoadsParts {
+  readonly tools: ReadTools
+  readonly chunks: ChunkCache
+  readonly clock: Clock
+  readonly counts: ReadCounts
+  readonly slotsMax: () => number
+  readonly pendingMax: () => number
+  /** Reports the failure of a load, and returns the error for the client. */
+  readonly onFailure: (partition: Partition, error: unknown) => unknown
+}
+
+/**
+ * The loads of all remote fetches. When a reader takes the records of a load, the load of the following records takes
+ * its place and inherits what was read ahead:
+ *
+ *   fetch 100 -> load 100 -> taken -> load 180 runs    fetch 180 -> taken at once -> load 260 runs    ...
+ *
+ * The readers share the memory for reading ahead equally. If a share is too small for a load, the next load is dormant
+ * until it is asked for, so nothing is read that might be evicted before it is used.
+ */
+export class RemoteLoads {
+  readonly #parts: RemoteLoadsParts
+  readonly #loads = new Map<string, RemoteLoad>()
+  readonly #pauses = new Map<RemoteLoad, Timer>()
+  #running = 0
+  #isClosed = false
+
+  constructor(parts: RemoteLoadsParts) {
+    this.#parts = parts
+  }
+
+  get size(): number {
+    return this.#loads.size
+  }
+
+  get running(): number {
+    return this.#running
+  }
+
+  get loadBytesMax(): number {
+    return Math.min(LOAD_BYTES_MAX, Math.ceil(this.#parts.chunks.bytesMax * LOAD_SHARE))
+  }
+
+  /**
+   * The load for a request, which is running or done. If there is none and `mayStart` is true, one starts. Null if too
+   * many are running. The history of the log must be loaded.
+   */
+  ask(wanted: RemoteRequest, mayStart: boolean): RemoteLoad | null {
+    const { clock, slotsMax, pendingMax, counts } = this.#parts
+    const request = { ...wanted, bytesMax: Math.max(1, Math.min(wanted.bytesMax, this.loadBytesMax)) }
+    const now = clock.now()
+    let load = this.#loads.get(keyOf(request))
+    if (load !== undefined && isUseless(load, request)) {
+      const isSameLog = load.log === request.partition.log
+      load = this.#replace(load, request, isSameLog ? load.heritage : NO_HERITAGE)
+    }
+    if (load !== undefined) load.wantedAt = now
+    if (load === undefined || load.state === 'dormant') {
+      if (!mayStart || this.#isClosed) return null
+      if (this.#running >= slotsMax() + pendingMax() || (load === undefined && !this.#makeRoom())) {
+        counts.refusals++
+        return null
+      }
+      load ??= this.#add(request, new ChunkLease(this.#parts.chunks, counts), NO_HERITAGE)
+      load.request = request
+      this.#start(load)
+    }
+    load.askedAt ??= now
+    return load
+  }
+
+  /** A reader has taken the records before `nextOffset`, and will probably go on there. */
+  take(load: RemoteLoad, nextOffset: number): void {
+    const request = { ...load.request, fetchOffset: nextOffset }
+    const { segment, log } = load
+    const isRemote = segment !== null && nextOffset < Math.min(log.localStartOffset, request.boundOffset)
+    if (isRemote && !this.#loads.has(keyOf(request)) && this.#loads.size < LOADS_MAX) {
+      const bytes = load.bytesBefore(nextOffset)
+      const position = load.position + bytes
+      const place = { segmentId: segment.id, position }
+      const heritage = { ...load.heritage, place, takenBytes: load.heritage.takenBytes + bytes }
+      const next = this.#add(request, load.lease.forkFrom(segment, position), heritage)
+      const isReadAlready = next.lease.bytesFrom(segment, position) >= request.bytesMax
+      const isAffordable = this.#shareBytes >= 2 * request.bytesMax && this.#parts.chunks.waiters.size === 0
+      if (isReadAlready || isAffordable) this.#startAhead(next)
+      else next.lease.release()
+    }
+    if (load.waiters.size === 0 && nextOffset !== load.request.fetchOffset) this.#drop(load)
+  }
+
+  /** A reader has got the error of a load. */
+  takeError(load: RemoteLoad): void {
+    if (load.waiters.size > 0) return
+    const next = this.#replace(load, load.request, load.heritage)
+    next.startsAt = this.#parts.clock.now() + RETRY_MS
+  }
+
+  /** Drops the loads that nobody wants. `isShort`: other parts of the broker wait for memory. */
+  sweep(isShort: boolean): void {
+    const now = this.#parts.clock.now()
+    const loads = [...this.#loads.values()]
+    const unasked = (ms: Millis) => loads.filter(load => load.waiters.size === 0 && now - load.wantedAt >= ms)
+    for (const load of unasked(UNWANTED_MS)) this.#drop(load)
+    const starving = loads.filter(load => load.lease.isWaitingForMemory && load.waiters.size > 0)
+    const { waiters } = this.#parts.chunks
+    const abandoned = unasked(UNTAKEN_MS)
+    // Lookups by time wait for memory too, and are not among the loads.
+    const hasLookups = waiters.size > loads.filter(({ lease }) => lease.isWaitingForMemory).length
+    if (!isShort && !hasLookups && starving.length === 0) return
+    // Loads that wait themselves go first. Otherwise they would get the memory, and be the next ones to lose it.
+    for (const load of abandoned) if (load.lease.isWaitingForMemory) this.#drop(load)
+    for (const load of abandoned) {
+      if (!isShort && waiters.size === 0) return
+      if (load.state === 'dormant') load.lease.release()
+      else this.#drop(load)
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const load of [...this.#loads.values()]) this.#drop(load)
+  }
+
+  /** The memory that one reader may use for reading ahead. */
+  get #shareBytes(): number {
+    return (this.#parts.chunks.bytesMax * AHEAD_SHARE) / Math.max(1, this.#loads.size)
+  }
+
+  #windowOf({ heritage, request }: RemoteLoad): Window {
+    const calls = Math.ceil(this.#parts.slotsMax() * WINDOW_FACTOR)
+    // The rest of the share is for the rounding to whole chunks.
+    const affordable = (this.#shareBytes * 3) / 4
+    const wanted = Math.min(heritage.takenBytes * AHEAD_FACTOR, calls * READ_BYTES_MAX, affordable)
+    const bytes = Math.floor(wanted)
+    // Buffers have the sizes of powers of two. A call has at least the size of a load, if the window has that.
+    const perCall = Math.max(READ_BYTES_MIN, bytes / calls, Math.min(request.bytesMax, bytes / 2))
+    return { bytes, readBytes: Math.min(READ_BYTES_MAX, 2 ** Math.floor(Math.log2(perCall))) }
+  }
+
+  #makeRoom(): boolean {
+    if (this.#loads.size < LOADS_MAX) return true
+    for (const load of this.#loads.values()) {
+      if (load.waiters.size > 0) continue
+      this.#drop(load)
+      return true
+    }
+    return false
+  }
+
+  #add(request: RemoteRequest, lease: ChunkLease, heritage: Heritage): RemoteLoad {
+    const load = new RemoteLoad(request, lease, heritage, this.#parts.clock.now())
+    this.#loads.set(keyOf(request), load)
+    return load
+  }
+
+  /** Returns a dormant load with the same chunks. */
+  #replace(load: RemoteLoad, request: RemoteRequest, heritage: Heritage): RemoteLoad {
+    const lease = load.lease.forkFrom(null, 0)
+    this.#drop(load)
+    return this.#add(request, lease, heritage)
+  }
+
+  #drop(load: RemoteLoad): void {
+    const key = keyOf(load.request)
+    if (this.#loads.get(key) !== load) return
+    this.#loads.delete(key)
+    load.lease.close()
+    this.#pauses.get(load)?.cancel()
+    if (this.#pauses.delete(load)) this.#running--
+  }
+
+  /** Loads that nobody has asked for leave half of the queue to the others. */
+  #startAhead(load: RemoteLoad): void {
+    const { slotsMax, pendingMax } = this.#parts
+    if (this.#running < slotsMax() + pendingMax() / 2) this.#start(load)
+  }
+
+  #start(load: RemoteLoad): void {
+    const { clock } = this.#parts
+    load.state = 'running'
+    this.#running++
+    if (load.startsAt > clock.now())
+      this.#pauses.set(
+        load,
+        clock.at(load.startsAt, () => void this.#run(load)),
+      )
+    else void this.#run(load)
+  }
+
+  async #run(load: RemoteLoad): Promise<void> {
+    const { tools, clock, onFailure } = this.#parts
+    this.#pauses.delete(load)
+    try {
+      await load.run(tools, this.#windowOf(load))
+    } catch (error) {
+      load.bytes = 0
+      load.lease.release()
+      if (!load.lease.isClosed) load.error = onFailure(load.request.partition, error)
+    }
+    this.#running--
+    load.state = 'done'
+    load.wantedAt = clock.now()
+    if (!this.#isClosed) for (const waiter of [...load.waiters]) waiter.onLoaded(load)
+  }
+}
+
+/** Whether a load must be made again for this request. */
+function isUseless(load: RemoteLoad, request: RemoteRequest): boolean {
+  if (load.state === 'running') return false
+  if (load.log !== request.partition.log) return true
+  if (load.state === 'dormant') return false
+  // A failure while reading ahead may be long past.
+  if (load.error !== null) return load.askedAt === null
+  return !load.answers(request) || (load.askedAt === null && load.request.bytesMax < request.bytesMax)
+}
+
+function keyOf({ partition, isReadCommitted, fetchOffset }: RemoteRequest): string {
+  return `${partition.topic.id} ${partition.index} ${isReadCommitted} ${fetchOffset}`
+}

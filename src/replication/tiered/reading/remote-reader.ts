@@ -1,0 +1,263 @@
+/*
+ * Reads the records that are only in the store, for consumers, share groups and lookups by time:
+ *
+ *   RemoteLoad or TimeSearch -> SegmentSpans (which segment) -> SegmentFiles (manifest, indexes) -> IndexCache
+ *                            -> BatchCursor -> ChunkLease -> ChunkCache -> ReadSlots -> the store
+ */
+import { setMaxListeners } from 'node:events'
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { TimestampOffset } from '#storage/log-types.js'
+import { LATE, within } from '../../../base/waits.js'
+import { StoreFailure } from '../../../object-store/store-failure.js'
+import { OnceLog } from '../../../runtime/once-log.js'
+import type { Millis, Timer } from '../../../runtime/ports.js'
+import type { Partition } from '../../partition.js'
+import { apiError, errorCodeOf, isExpectedError } from '../../replication-error.js'
+import { ReplicationQuota } from '../../replication-quota.js'
+import { ChunkCache } from './chunk-cache.js'
+import { ChunkLease } from './chunk-lease.js'
+import { IndexCache } from './index-cache.js'
+import { ReadSlots } from './read-slots.js'
+import type { ReadTools } from './read-tools.js'
+import type { ReadCounts, RemoteReaderParts } from './reader-parts.js'
+import { NO_HERITAGE, RemoteLoad, type RemoteRequest } from './remote-load.js'
+import { RemoteLoads } from './remote-loads.js'
+import { SegmentFiles } from './segment-files.js'
+import { SegmentSpans } from './segment-spans.js'
+import { TimeSearch } from './time-search.js'
+
+/** The shares of the caches in the memory for requests and responses. */
+const CHUNKS_SHARE = 3 / 16
+const INDEXES_SHARE = 1 / 16
+/** Chunks that no reader needs are freed after this time. */
+const IDLE_CHUNK_MS: Millis = 30_000
+const SWEEP_MS: Millis = 250
+/** A walk over segments lets other events run after this many. */
+const STEPS_PER_TURN = 4096
+/** Dead letters have ascending offsets, so the following batches will probably be needed too. */
+const SINGLE_BATCH_WINDOW = { bytes: 0, readBytes: 262_144 }
+
+export class RemoteReader {
+  readonly counts: ReadCounts = {
+    chunkHits: 0,
+    chunkMisses: 0,
+    indexHits: 0,
+    indexMisses: 0,
+    storeBytes: 0,
+    throttles: 0,
+    throttleMs: 0,
+    refusals: 0,
+    expiredLookups: 0,
+  }
+  readonly #parts: RemoteReaderParts
+  readonly #closing = new AbortController()
+  readonly #slots: ReadSlots
+  readonly #indexes: IndexCache
+  readonly #chunks: ChunkCache
+  readonly #loads: RemoteLoads
+  readonly #tools: ReadTools
+  readonly #quota: ReplicationQuota
+  readonly #warnings: OnceLog
+  /** Those of the lookups in progress. */
+  readonly #leases = new Set<ChunkLease>()
+  #sweep: Timer | null = null
+
+  constructor(parts: RemoteReaderParts) {
+    const { config, clock, logger, pool, budget, catalog, runJob } = parts
+    const { counts } = this
+    const { signal } = this.#closing
+    setMaxListeners(0, signal)
+    this.#parts = parts
+    const slotsMax = (): number => config().get('remote.log.reader.threads')
+    const slots = (this.#slots = new ReadSlots(slotsMax))
+    this.#indexes = new IndexCache({ slots, clock, budget, counts, bytesMax: () => this.#indexBytesMax })
+    const bytesMax = Math.ceil(budget.bytesMax * CHUNKS_SHARE)
+    this.#chunks = new ChunkCache({ slots, clock, pool, budget, counts, signal, bytesMax })
+    const pace = (steps: number) => (steps % STEPS_PER_TURN > 0 ? null : new Promise<void>(done => clock.soon(done)))
+    this.#tools = { catalog, runJob, pace, files: new SegmentFiles(parts, this.#indexes, signal) }
+    this.#loads = new RemoteLoads({
+      tools: this.#tools,
+      chunks: this.#chunks,
+      clock,
+      counts,
+      slotsMax,
+      pendingMax: () => config().get('remote.log.reader.max.pending.tasks'),
+      onFailure: (partition, error) => this.#report(partition, error),
+    })
+    this.#quota = new ReplicationQuota({
+      bytesPerSecondMax: () => config().get('remote.log.manager.fetch.max.bytes.per.second'),
+      windowCount: config().get('remote.log.manager.fetch.quota.window.num'),
+      windowMs: 1000 * config().get('remote.log.manager.fetch.quota.window.size.seconds'),
+    })
+    this.#warnings = new OnceLog(clock, (fields, message) => logger.warn(fields, message))
+  }
+
+  /** The memory that the caches use, and their limit. */
+  get cacheBytes(): number {
+    return this.#chunks.bytes + this.#indexes.bytes
+  }
+
+  get cacheBytesMax(): number {
+    return this.#chunks.bytesMax + this.#indexBytesMax
+  }
+
+  get #indexBytesMax(): number {
+    const { config, budget } = this.#parts
+    const wanted = config().get('remote.log.index.file.cache.total.size.bytes')
+    return Math.min(wanted, Math.ceil(budget.bytesMax * INDEXES_SHARE))
+  }
+
+  /** The reads that wait for the store or for memory. */
+  get queueSize(): number {
+    return this.#loads.running + this.#leases.size
+  }
+
+  /** The calls of the store in progress, at most `remote.log.reader.threads`. */
+  get activeCalls(): number {
+    return this.#slots.running
+  }
+
+  /** `remote.fetch.max.wait.ms`. */
+  get fetchWaitMs(): Millis {
+    return this.#parts.config().get('remote.fetch.max.wait.ms')
+  }
+
+  /**
+   * The load of these records, which is running or done. It starts only if `mayStart` is true. Null if there is none,
+   * if the fetch quota is exceeded, or if too many reads wait. The history of the log must be loaded. Throws the error
+   * of a load that has failed, which clients retry.
+   */
+  load(request: RemoteRequest, mayStart = true): RemoteLoad | null {
+    if (this.#isThrottled()) return null
+    this.#sweepLater()
+    const load = this.#loads.ask(request, mayStart)
+    if (load === null || load.error === null) return load
+    this.#loads.takeError(load)
+    throw load.error
+  }
+
+  /** A response has copied `bytes` of a load, and its reader will go on at `nextOffset`. */
+  take(load: RemoteLoad, bytes: number, nextOffset: number): void {
+    const { count, clock } = this.#parts
+    const topic = load.request.partition.topic.name
+    count(topic, 'fetchRequests')
+    count(topic, 'fetchBytes', bytes)
+    this.#quota.record(bytes, clock.now())
+    this.#loads.take(load, nextOffset)
+  }
+
+  #isThrottled(): boolean {
+    const { config, clock } = this.#parts
+    const now = clock.now()
+    if (!this.#quota.isExceeded(now)) return false
+    const excess = this.#quota.rate(now) / config().get('remote.log.manager.fetch.max.bytes.per.second') - 1
+    const windows = Math.max(1, config().get('remote.log.manager.fetch.quota.window.num') - 1)
+    const windowMs = 1000 * config().get('remote.log.manager.fetch.quota.window.size.seconds')
+    this.counts.throttles++
+    this.counts.throttleMs += Math.round(excess * windows * windowMs)
+    return true
+  }
+
+  /** The first batch that ends at or after a remote offset; null if there is none. */
+  batchAt(partition: Partition, fetchOffset: number): Promise<Buffer | null> {
+    const boundOffset = partition.log.logEndOffset
+    const request = { partition, fetchOffset, boundOffset, bytesMax: 1, isReadCommitted: false }
+    return this.#withLease(partition, 0, async lease => {
+      const load = new RemoteLoad(request, lease, NO_HERITAGE, this.#parts.clock.now())
+      await load.run(this.#tools, SINGLE_BATCH_WINDOW)
+      if (load.bytes === 0) return null
+      const batch = Buffer.allocUnsafe(load.bytes)
+      load.copy(batch, 0, 0, load.bytes)
+      this.#parts.count(partition.topic.name, 'fetchRequests')
+      this.#parts.count(partition.topic.name, 'fetchBytes', load.bytes)
+      return batch
+    })
+  }
+
+  /**
+   * Searches the records before the local log, for the first one with at least `timestamp`, or for the largest of
+   * those. The search began at `startedAt`, and may take `timeoutMs`, or the time of the broker's option if that is 0.
+   */
+  search(
+    partition: Partition,
+    query: { readonly timestamp: number; readonly isLargest: boolean },
+    { startedAt, timeoutMs }: { readonly startedAt?: Millis; readonly timeoutMs?: Millis },
+  ): Promise<TimestampOffset | null> {
+    const spentMs = startedAt === undefined ? 0 : this.#parts.clock.now() - startedAt
+    return this.#withLease(
+      partition,
+      timeoutMs ?? 0,
+      async lease => {
+        const search = new TimeSearch(this.#tools, await SegmentSpans.of(this.#tools.catalog, partition), lease)
+        return query.isLargest ? search.largest(query.timestamp) : search.firstFrom(query.timestamp)
+      },
+      spentMs,
+    )
+  }
+
+  async #withLease<T>(partition: Partition, timeoutMs: Millis, work: (lease: ChunkLease) => Promise<T>, spentMs = 0) {
+    const { config, clock } = this.#parts
+    const limitMs = timeoutMs > 0 ? timeoutMs : config().get('remote.list.offsets.request.timeout.ms')
+    const leasesMax = config().get('remote.log.reader.threads') + config().get('remote.log.reader.max.pending.tasks')
+    if (this.#leases.size >= leasesMax || this.#closing.signal.aborted) {
+      this.counts.refusals++
+      throw apiError('REPLICA_NOT_AVAILABLE', 'Too many reads wait for the remote storage')
+    }
+    const lease = new ChunkLease(this.#chunks, this.counts)
+    this.#leases.add(lease)
+    this.#sweepLater()
+    try {
+      const result = spentMs < limitMs ? await within(clock, limitMs - spentMs, work(lease)) : LATE
+      if (result !== LATE) return result
+    } catch (error) {
+      throw this.#report(partition, error)
+    } finally {
+      this.#leases.delete(lease)
+      lease.close()
+    }
+    this.counts.expiredLookups++
+    throw apiError('REQUEST_TIMED_OUT', `Reading the remote records of ${partition.name} took more than ${limitMs} ms`)
+  }
+
+  /**
+   * Returns the error for the client. Java's consumer and librdkafka retry KAFKA_STORAGE_ERROR at the same offset.
+   * Kafka sends UNKNOWN_SERVER_ERROR, which librdkafka reports to the application.
+   */
+  #report(partition: Partition, error: unknown): unknown {
+    if (this.#closing.signal.aborted || partition.isRemoved) return apiError('NOT_LEADER_OR_FOLLOWER')
+    const code = errorCodeOf(error)
+    // A local segment was deleted during the read. The next attempt finds out where its records are.
+    if (code === ErrorCode.OFFSET_OUT_OF_RANGE) return apiError('REPLICA_NOT_AVAILABLE', (error as Error).message)
+    const isRemoteFailure = error instanceof ApiError && code === ErrorCode.KAFKA_STORAGE_ERROR && !partition.isOffline
+    if (isExpectedError(error) && !isRemoteFailure) return error
+    this.#parts.count(partition.topic.name, 'fetchErrors')
+    const fields = { topic: partition.topic.name, partition: partition.index }
+    const message = `cannot read remote records: ${(error as Error).message}`
+    this.#warnings.warn(error instanceof StoreFailure || isRemoteFailure ? fields : { ...fields, err: error }, message)
+    return apiError('KAFKA_STORAGE_ERROR', message)
+  }
+
+  #sweepLater(): void {
+    const { clock, config, budget } = this.#parts
+    if (this.#sweep !== null || this.#closing.signal.aborted) return
+    this.#sweep = clock.at(clock.now() + SWEEP_MS, () => {
+      this.#sweep = null
+      const now = clock.now()
+      const ttlMs = config().get('remote.log.index.file.cache.ttl.ms')
+      this.#loads.sweep(budget.isShort)
+      this.#chunks.trim(budget.isShort ? Infinity : now - IDLE_CHUNK_MS)
+      this.#indexes.trim(budget.isShort ? Infinity : ttlMs < 0 ? -Infinity : now - ttlMs)
+      if (this.#loads.size + this.#leases.size + this.#slots.running + this.cacheBytes > 0) this.#sweepLater()
+    })
+  }
+
+  /** Gives up all reads without waiting for the store. */
+  close(): void {
+    this.#closing.abort()
+    this.#sweep?.cancel()
+    this.#loads.close()
+    for (const lease of this.#leases) lease.close()
+    this.#chunks.trim(Infinity)
+    this.#indexes.close()
+  }
+}

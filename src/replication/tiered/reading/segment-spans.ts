@@ -1,0 +1,103 @@
+/*
+ * After an unclean election, a remote segment may begin with records of this replica's history and go on with records
+ * that were given up. Readers use only the span in which both have the same leader epochs:
+ *
+ *   replica   | epoch 3          | epoch 5
+ *   segment       | epoch 3              | epoch 4 |
+ *   span          |--------------|
+ */
+import type { EpochEntry } from '#storage/epoch-history.js'
+import type { Partition } from '../../partition.js'
+import { lookUpIn } from '../../partition-lookup.js'
+import { apiError } from '../../replication-error.js'
+import type { Catalog, Lineage } from '../catalog.js'
+import type { RemoteSegment, TieredPartitionId } from '../remote-segment.js'
+
+export interface Span {
+  readonly segment: RemoteSegment
+  /** Exclusive. */
+  readonly endOffset: number
+}
+
+/** The remote segments of a replica, by its history at one moment. */
+export class SegmentSpans {
+  readonly partition: Partition
+  readonly #catalog: Catalog
+  readonly #of: TieredPartitionId
+  readonly #lineage: Lineage
+
+  private constructor(catalog: Catalog, partition: Partition) {
+    const { topic, index, log } = partition
+    this.partition = partition
+    this.#catalog = catalog
+    this.#of = { topic: topic.name, topicId: topic.id, partition: index }
+    this.#lineage = { epochs: log.epochEntries(), logStartOffset: log.logStartOffset, logEndOffset: log.logEndOffset }
+  }
+
+  /** Rejects with REPLICA_NOT_AVAILABLE while the catalog is not ready. */
+  static async of(catalog: Catalog, partition: Partition): Promise<SegmentSpans> {
+    const spans = await lookUpIn(partition, () => new SegmentSpans(catalog, partition))
+    if (catalog.isReady(spans.#of)) return spans
+    throw apiError('REPLICA_NOT_AVAILABLE', `The list of the remote segments of ${partition.name} is not loaded yet`)
+  }
+
+  /** -1 if it is unknown. */
+  epochOf(offset: number): number {
+    const { epochs } = this.#lineage
+    return epochs[countUpTo(epochs, offset) - 1]?.[0] ?? -1
+  }
+
+  /** The span with this offset; null if the catalog has none now. */
+  find(offset: number): Span | null {
+    const epoch = this.epochOf(offset)
+    const segment = epoch === -1 ? undefined : this.#catalog.segmentAt(this.#of, epoch, offset)
+    if (segment !== undefined && offset >= segment.startOffset && offset <= segment.endOffset) {
+      const endOffset = agreedEnd(segment, this.#lineage.epochs, offset)
+      if (endOffset > offset) return { segment, endOffset }
+    }
+    // Records of old message formats have no epoch, and a segment's first epoch may begin after its start offset.
+    const [first] = this.#catalog.segmentsFrom(this.#of, this.#lineage, offset)
+    return first === undefined || first.startOffset > offset ? null : { segment: first, endOffset: first.endOffset + 1 }
+  }
+
+  /**
+   * Another broker may have copied the segment a moment ago, so the catalog catches up before a span counts as missing.
+   * Kafka answers OFFSET_OUT_OF_RANGE then, which would make consumers skip records that may still exist.
+   */
+  async require(offset: number): Promise<Span> {
+    const known = this.find(offset)
+    if (known !== null) return known
+    const { name, log } = this.partition
+    await this.#catalog.catchUp(this.#of).catch(error => {
+      const why = (error as Error).message
+      throw apiError('REPLICA_NOT_AVAILABLE', `The list of the remote segments of ${name} is not up to date: ${why}`)
+    })
+    const span = this.find(offset)
+    if (span !== null) return span
+    if (offset < log.logStartOffset) throw apiError('REPLICA_NOT_AVAILABLE', `The start of ${name} has just moved`)
+    throw apiError('KAFKA_STORAGE_ERROR', `No remote segment of ${name} has offset ${offset}`)
+  }
+}
+
+/** The number of epochs that start at or before `offset`. */
+function countUpTo(epochs: readonly EpochEntry[], offset: number): number {
+  let low = 0
+  let high = epochs.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (epochs[middle]![1] <= offset) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+/** The first offset from `offset` on that the segment lacks, or that has another epoch in it. */
+function agreedEnd(segment: RemoteSegment, own: readonly EpochEntry[], offset: number): number {
+  const { epochs, endOffset } = segment
+  for (let at = offset; at <= endOffset; ) {
+    const [inSegment, inOwn] = [countUpTo(epochs, at), countUpTo(own, at)]
+    if (epochs[inSegment - 1]?.[0] !== own[inOwn - 1]?.[0]) return at
+    at = Math.min(epochs[inSegment]?.[1] ?? Infinity, own[inOwn]?.[1] ?? Infinity)
+  }
+  return endOffset + 1
+}
