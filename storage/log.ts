@@ -313,6 +313,20 @@ export class PartitionLog {
     if (state.epochs.isDirty) state.environment.guarded(`writing ${state.place.path}`, () => state.storeEpochs())
   }
 
+  /** The size of the closed segments that have records above the highest remote offset. It reads no file. */
+  get uncopiedBytes(): number {
+    const { segments, highestRemoteOffset } = this.state
+    let bytes = 0
+    for (let at = segments.length - 1; at > 0 && segments[at]!.baseOffset > highestRemoteOffset + 1; at--) {
+      bytes += segments[at - 1]!.size
+    }
+    return bytes
+  }
+
+  get activeSegmentBytes(): number {
+    return this.state.segments.at(-1)!.size
+  }
+
   /** The segments before the active one, from the one that holds `fromOffset`. May throw ColdRead. */
   closedSegments(fromOffset: number): ClosedSegment[] {
     return closedSegments(this.state, fromOffset)

@@ -10,7 +10,7 @@ import { copiesOf } from '../planner/schedule.js'
 import type { Steps } from '../planner/steps.js'
 
 const NAMED_MAX = 3
-const REMEDY = 'Add a node or a disk, free some space, or shorten the retention.'
+const REMEDY = 'Add a node or a disk, free some space, or shorten the (local) retention.'
 
 /** Returns sentences about the state after the plan. Plans again without a rule to learn whether that is in the way. */
 export function* shortfalls(before: Layout, { moves }: Plan, goal: Goal): Steps<string[]> {

@@ -21,7 +21,7 @@ const REASONS: Readonly<Record<Hindrance['reason'], string>> = {
     '`ottla topics alter TOPIC --replication-factor N`. If a disk has failed, restart its node with a new one instead.',
   down: 'a node that the move needs is down. Start it.',
   closed: 'the target directory is cordoned, offline or unknown. See `ottla cluster log-dirs`.',
-  space: 'no target has enough free space. Add a node or a disk, or shorten the retention.',
+  space: 'no target has enough free space. Add a node or a disk, or shorten the (local) retention.',
   'min-isr':
     'fewer replicas than min.insync.replicas would be in sync. Bring the other replicas back in sync, or lower ' +
     'min.insync.replicas.',

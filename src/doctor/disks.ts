@@ -33,7 +33,7 @@ export function* diskFindings(nodeId: number, { results }: DescribeLogDirsRespon
         problem: `${subject} has ${Math.floor(usableBytes / MIB)} MiB left. It goes offline when it is full.`,
         fix:
           'Enlarge the disk, or move replicas to disks with room by the command below. To delete old records instead, ' +
-          'set on the largest topics:',
+          'set on the largest topics (on tiered ones, local.retention.bytes frees space and loses no records):',
         commands: ['ottla cluster balance'],
         settings: { 'retention.bytes': '<bytes to keep in each partition>' },
       }

@@ -13,16 +13,18 @@ import { keepProcessAlive, startTimer } from '../runtime/node/real-time.js'
 import type { Millis, Network } from '../runtime/ports.js'
 import type { Address } from './address.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
+import { examineBackups } from './backups.js'
 import { balanceFindings } from './balance.js'
 import { brokerOptionFindings } from './broker-options.js'
 import { CLIENT_ID, type Client, type Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
 import { connect, type Link } from './connect.js'
 import { diskFindings } from './disks.js'
-import { type Check, type Finding, listed, type Report, Skipped } from './finding.js'
+import { type Check, type Examined, type Finding, listed, type Report, Skipped } from './finding.js'
 import { protocolOf } from './handshake.js'
 import { type Placement, partitionFindings, readPlacement } from './partitions.js'
 import { clockFindings, type Quorum, readQuorum, voterFindings } from './quorum.js'
+import { examineTiering } from './tiering.js'
 import { transactionFindings } from './transactions.js'
 
 /** One step may take this share of the time, so that time remains to find out why it failed. */
@@ -55,6 +57,8 @@ export async function examine(addresses: readonly Address[], client: Client, tim
     clock: async () => examination.clock(),
     balance: () => examination.balance(),
     transactions: () => examination.transactions(),
+    tiering: () => examination.tiering(),
+    backups: () => examination.backups(),
   }
   const checks: Check[] = []
   const findings: Finding[] = []
@@ -232,10 +236,33 @@ class Examination {
     return `open ones in ${counted(partitions.filter(({ hasLeader }) => hasLeader).length, 'partition')}`
   }
 
-  #placementFor(command: string): Placement {
-    if (this.#placement === null) throw new Skipped('needs the check of the partitions')
+  tiering(): Promise<string> {
+    return this.#examineWith(client => examineTiering(client, this.#options))
+  }
+
+  backups(): Promise<string> {
+    return this.#examineWith(client => examineBackups(client, this.#visit.wallTime()))
+  }
+
+  async #examineWith(check: (client: KafkaClient) => Promise<Examined>): Promise<string> {
+    this.#expectAllBrokers()
+    let detail = ''
+    await this.#withClient(async client => {
+      const examined = await check(client)
+      detail = examined.detail
+      return examined.findings
+    })
+    return detail
+  }
+
+  #expectAllBrokers(): void {
     const isUnreachable = ({ link, findings }: VisitedBroker) => link === null || findings.some(isError)
     if (this.#brokers.some(isUnreachable)) throw new Skipped('needs all brokers')
+  }
+
+  #placementFor(command: string): Placement {
+    if (this.#placement === null) throw new Skipped('needs the check of the partitions')
+    this.#expectAllBrokers()
     if (this.#placement.partitions.length <= PARTITIONS_MAX) return this.#placement
     throw new Skipped(`more than ${PARTITIONS_MAX} partitions; run ${command}`)
   }

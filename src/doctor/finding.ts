@@ -36,6 +36,13 @@ export const FINDING_IDS = [
   'disk-full',
   'disk-stalled',
   'disk-slow',
+  'store-missing',
+  'store-failing',
+  'upload-behind',
+  'remote-unreadable',
+  'local-retention',
+  'remote-metadata',
+  'backup-old',
   'no-controller',
   'voter-behind',
   'voter-replaced',
@@ -61,6 +68,12 @@ export interface Check {
   readonly status: 'ok' | 'skipped' | Finding['severity']
   /** What the check saw, or why it was skipped. */
   readonly detail: string
+}
+
+/** The result of a check that has a file of its own. */
+export interface Examined {
+  readonly detail: string
+  readonly findings: readonly Finding[]
 }
 
 export interface Report {

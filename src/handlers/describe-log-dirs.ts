@@ -7,6 +7,7 @@ import type { DirectoryWatches } from '../replication/health/directory-watches.j
 import { asksForHealth, healthFields } from '../replication/health/health-tag.js'
 import type { Partition } from '../replication/partition.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
+import { asksForTier, tierFields } from '../replication/tier-tag.js'
 import { clusterHandler } from '../request/handler.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
@@ -31,7 +32,8 @@ interface DescribedPartition {
  * DescribeLogDirs 1-5.
  * Behaviour: returns the log directories of this broker by absolute path, with all replicas or the requested ones. A
  *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory.
- *            On request, a tagged field says whether a directory is slow or stalled (not in Kafka).
+ *            On request, a tagged field says whether a directory is slow or stalled, and another one has the
+ *            remote size and the upload lag of each tiered partition that this broker leads (not in Kafka).
  * Needs:     DESCRIBE on the cluster.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
  */
@@ -52,7 +54,7 @@ export const describeLogDirs = clusterHandler(
 function responseOf({ replicas, watches }: DescribeLogDirsServices, request: DescribeLogDirsRequest) {
   const isWanted = filterOf(request.topics)
   const results = replicas.directories.map(directory => {
-    const result = describe(replicas, directory, isWanted)
+    const result = describe(replicas, directory, isWanted, asksForTier(request))
     if (watches === undefined || !asksForHealth(request)) return result
     const handedOver = replicas.cluster?.handOver?.countIn(directory) ?? 0
     return { ...result, ...healthFields({ state: watches.stateOf(directory), handedOver }) }
@@ -73,13 +75,13 @@ function filterOf(topics: DescribeLogDirsRequest['topics']): Filter {
   return (topic, partition) => wanted.get(topic)?.has(partition) === true
 }
 
-function describe(replicas: ReplicaManager, directory: LogDirectory, isWanted: Filter) {
+function describe(replicas: ReplicaManager, directory: LogDirectory, isWanted: Filter, tellsTier: boolean) {
   const offline = { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: directory.absolutePath, topics: [] }
   if (directory.offline !== null) return offline
   try {
     const topics = new Map<string, DescribedPartition[]>()
-    for (const log of directory.logs()) add(topics, replicas, log, false, isWanted)
-    for (const log of directory.futureLogs()) add(topics, replicas, log, true, isWanted)
+    for (const log of directory.logs()) add(topics, replicas, log, false, isWanted, tellsTier)
+    for (const log of directory.futureLogs()) add(topics, replicas, log, true, isWanted, false)
     return {
       errorCode: ErrorCode.NONE,
       logDir: directory.absolutePath,
@@ -102,16 +104,19 @@ function add(
   log: PartitionLog,
   isFutureKey: boolean,
   isWanted: Filter,
+  tellsTier: boolean,
 ): void {
   if (!isWanted(log.topic, log.partition)) return
   const partitions = topics.get(log.topic) ?? []
   topics.set(log.topic, partitions)
   const replica = replicas.topics.byName(log.topic)?.hosted[log.partition]
+  const status = tellsTier && replica !== undefined ? replicas.tier?.statusOf(replica) : null
   partitions.push({
     partitionIndex: log.partition,
     partitionSize: log.size,
     offsetLag: offsetLagOf(replica, log, isFutureKey),
     isFutureKey,
+    ...(status && tierFields(status)),
   })
 }
 

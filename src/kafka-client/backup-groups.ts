@@ -7,6 +7,7 @@
 const PREFIX = 'ottla-backup.'
 /** Every offset has the text, and brokers allow 4096 bytes for it by default. */
 const DESTINATION_LENGTH_MAX = 200
+const HOUR_MS = 3_600_000
 
 export interface BackupMark {
   /** In ms since 1970. */
@@ -51,4 +52,17 @@ export function decodeBackupMark(metadata: string | null): BackupMark | null {
 /** The upper limit is that of a Date. */
 function isCount(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 8.64e15
+}
+
+/** The newest mark in the metadata of a group's offsets. */
+export function latestBackupMark(metadata: Iterable<string | null>): BackupMark | null {
+  const marks = [...new Set(metadata)].flatMap(text => decodeBackupMark(text) ?? [])
+  return marks.length === 0
+    ? null
+    : marks.reduce((newest, one) => (one.completedMs > newest.completedMs ? one : newest))
+}
+
+/** When a backup is too old without a newer one. A single backup is taken for a daily one. */
+export function overdueMsOf({ completedMs, intervalMs }: BackupMark): number {
+  return completedMs + (intervalMs === null ? 26 * HOUR_MS : HOUR_MS + 2 * intervalMs)
 }

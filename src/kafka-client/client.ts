@@ -7,6 +7,7 @@ import { addressText } from './address-text.js'
 import { Connections } from './connections.js'
 import { checked, Failure, hasCode, type Outcome, refusal, Status } from './failure.js'
 import { inOrder, leaderless, type Topic } from './partitions.js'
+import { REMOTE_METADATA_TOPIC } from './remote-metadata-topic.js'
 import type { Address, ClientSettings } from './settings.js'
 import { brokerTimeoutOf, type LedPartition, REQUEST_RETRIES, type Transport } from './transport.js'
 
@@ -165,5 +166,6 @@ function topicOf(metadata: ClusterMetadata['topics'][number]): Topic {
     replicas: one.replicaNodes,
     isr: one.isrNodes,
   }))
-  return { name, id: metadata.topicId, isInternal: metadata.isInternal, partitions: inOrder(partitions) }
+  const isInternal = metadata.isInternal || name === REMOTE_METADATA_TOPIC
+  return { name, id: metadata.topicId, isInternal, partitions: inOrder(partitions) }
 }

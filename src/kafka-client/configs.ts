@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
-import { sortedBy } from '../base/lists.js'
+import { batches, sortedBy } from '../base/lists.js'
 import { topicOptions } from '../config/topic-options.js'
 import { withoutUnit } from '../config/units.js'
 import type { Client } from './client.js'
@@ -55,6 +55,10 @@ const SOURCES: Readonly<Record<number, string>> = {
 }
 const Operation = { SET: 0, DELETE: 1 } as const
 const TOPICS_PER_REQUEST = 500
+const NO_STORE = /Tiered Storage functionality is disabled/
+const STORE_HINT =
+  'Start all nodes with remote.log.storage.system.enable=true and an object store, which for Ottla is ' +
+  'remote.log.storage.url=s3://BUCKET/PREFIX or a folder.'
 export const SECRET_NAME = /password|secret|jaas|\.key$/i
 
 export function configResource(client: Client, source: ConfigType, resourceName: string): DocumentedResource {
@@ -116,22 +120,36 @@ function entriesOf({ configs }: Described): ConfigEntry[] {
 }
 
 /** The options without default values, by topic. A topic whose options the user may not read has none. */
-export async function topicConfigs(
+export async function topicConfigs(client: Client, topics: readonly Topic[], names: readonly string[] | null) {
+  const all = await topicEntries(client, topics, names)
+  return new Map(all.map(([topic, entries]) => [topic, entries.filter(({ source }) => source !== 'default')]))
+}
+
+/** Like `topicConfigs`, but with the default values. */
+export async function topicValues(client: Client, topics: readonly Pick<Topic, 'name'>[], names: readonly string[]) {
+  const all = await topicEntries(client, topics, names)
+  return new Map(all.map(([topic, entries]) => [topic, new Map(entries.map(({ name, value }) => [name, value]))]))
+}
+
+async function topicEntries(
   client: Client,
-  topics: readonly Topic[],
+  topics: readonly Pick<Topic, 'name'>[],
   configurationKeys: readonly string[] | null,
 ) {
-  const configs = new Map<string, readonly ConfigEntry[]>()
-  for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST) {
-    const resources = topics
-      .slice(at, at + TOPICS_PER_REQUEST)
-      .map(({ name }) => ({ resourceType: RESOURCE_TYPES.topic, resourceName: name, configurationKeys }))
-    for (const result of (await client.toAny(DescribeConfigs, { resources })).results) {
-      const entries = entriesOf(result).filter(({ source }) => source !== 'default')
-      configs.set(result.resourceName, entries)
-    }
+  const found: [topic: string, entries: readonly ConfigEntry[]][] = []
+  for (const batch of batches(topics, TOPICS_PER_REQUEST)) {
+    const resourceType = RESOURCE_TYPES.topic
+    const resources = batch.map(({ name }) => ({ resourceType, resourceName: name, configurationKeys }))
+    const { results } = await client.toAny(DescribeConfigs, { resources })
+    for (const result of results) found.push([result.resourceName, entriesOf(result)])
   }
-  return configs
+  return found
+}
+
+/** The value of a retention option. Null stands for no limit, for which some people write the largest 64-bit number. */
+export function limitOf(text: string | null | undefined): number | null {
+  const limit = Number(text ?? -1)
+  return limit >= 0 && limit <= Number.MAX_SAFE_INTEGER ? limit : null
 }
 
 /** The value for a broker: 604800000 for retention.ms=7d. */
@@ -147,15 +165,16 @@ export function mayDeleteRecords({
   value,
 }: ConfigChange & { readonly previous: string | null }): boolean {
   if (/^(log\.)?cleanup\.policy$/.test(name)) return value !== previous
+  if (name === 'remote.storage.enable') return previous === 'true' && value?.trim().toLowerCase() !== 'true'
   if (!/^(log\.)?retention\.(ms|bytes)$/.test(name)) return false
-  const limitOf = (text: string | null) => (text === null || Number(text) < 0 ? Infinity : Number(text))
-  return value === null || limitOf(value) < limitOf(previous)
+  return value === null || (limitOf(value) ?? Infinity) < (limitOf(previous) ?? Infinity)
 }
 
-/** Adds the closest name to a broker's complaint about an unknown option of a topic. */
+/** Adds a remedy to a broker's complaint about the options of a topic, such as the closest name to an unknown one. */
 export function withOptionHint(error: unknown, changes: readonly ConfigChange[]): unknown {
   if (!hasCode(error, ErrorCode.INVALID_CONFIG)) return error
   const { message } = error as Failure
+  if (NO_STORE.test(message)) return new Failure(`${message} ${STORE_HINT}`)
   const known = Object.keys(topicOptions)
   const unknown = changes.find(({ name }) => !known.includes(name) && message.includes(name))
   return unknown === undefined ? error : new Failure(message.replace(/\.$/, '') + suggestion(unknown.name, known))

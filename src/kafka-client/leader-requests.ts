@@ -17,6 +17,9 @@ import type { LedPartition, Transport } from './transport.js'
 /** The timestamps with which ListOffsets asks for the end and the start of a log. */
 export const LATEST = -1
 export const EARLIEST = -2
+/** The first offset on the broker's disk, and the last one in the object store. */
+export const EARLIEST_LOCAL = -4
+export const LATEST_TIERED = -5
 
 const CONSUMER = -1
 /** With this replica id, followers respond too, and with the end of their log instead of the high watermark. */

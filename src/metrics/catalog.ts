@@ -58,10 +58,10 @@ export const METRICS = {
   kafka_cluster_partition_replicascount: metric('Assigned replicas. From the leader.', 'topic', 'partition'),
 
   // Disks
-  kafka_log_log_size: metric('Bytes of a replica.', 'topic', 'partition'),
+  kafka_log_log_size: metric('Local bytes of a replica.', 'topic', 'partition'),
   kafka_log_log_logstartoffset: metric('First offset of a replica.', 'topic', 'partition'),
   kafka_log_log_logendoffset: metric('Next offset of a replica.', 'topic', 'partition'),
-  kafka_log_log_numlogsegments: metric('Segments of a replica.', 'topic', 'partition'),
+  kafka_log_log_numlogsegments: metric('Local segments of a replica.', 'topic', 'partition'),
   kafka_log_logmanager_offlinelogdirectorycount: metric('Failed log directories.'),
   ottla_log_directory_capacity_bytes: metric('Size of the file system.', 'directory'),
   ottla_log_directory_free_bytes: metric('Usable space on the file system.', 'directory'),
@@ -96,6 +96,65 @@ export const METRICS = {
   ),
   kafka_server_brokertopicmetrics_replicationbytesin_total: metric('Bytes copied from leaders.'),
   kafka_server_brokertopicmetrics_replicationbytesout_total: metric('Bytes of records sent to followers.'),
+
+  // Tiered storage
+  kafka_server_brokertopicmetrics_remotecopybytes_total: metric('Bytes uploaded to the object store.', 'topic'),
+  kafka_server_brokertopicmetrics_remotecopyrequests_total: metric('Uploads of a segment.', 'topic'),
+  kafka_server_brokertopicmetrics_remotecopyerrors_total: metric('Uploads that failed.', 'topic'),
+  kafka_server_brokertopicmetrics_remotefetchbytes_total: metric('Bytes of remote records that were read.', 'topic'),
+  kafka_server_brokertopicmetrics_remotefetchrequests_total: metric('Remote reads of a partition.', 'topic'),
+  kafka_server_brokertopicmetrics_remotefetcherrors_total: metric('Remote reads that failed.', 'topic'),
+  kafka_server_brokertopicmetrics_remotedeleterequests_total: metric('Deletions of a remote segment.', 'topic'),
+  kafka_server_brokertopicmetrics_remotedeleteerrors_total: metric('Deletions that failed.', 'topic'),
+  kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total: metric(
+    'Attempts of a follower to start its log behind the remote part.',
+    'topic',
+  ),
+  kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total: metric('Those that failed.', 'topic'),
+  kafka_server_brokertopicmetrics_remotelogsizebytes: metric('Bytes in the object store. From the leaders.', 'topic'),
+  kafka_server_brokertopicmetrics_remotelogmetadatacount: metric(
+    'Segments in the object store. From the leaders.',
+    'topic',
+  ),
+  kafka_server_brokertopicmetrics_remotecopylagbytes: metric(
+    'Bytes of closed segments that are not uploaded.',
+    'topic',
+  ),
+  kafka_server_brokertopicmetrics_remotecopylagsegments: metric('Closed segments that are not uploaded.', 'topic'),
+  kafka_server_brokertopicmetrics_remotedeletelagbytes: metric(
+    'Bytes of expired remote segments that are not deleted.',
+    'topic',
+  ),
+  kafka_server_brokertopicmetrics_remotedeletelagsegments: metric(
+    'Expired remote segments that are not deleted.',
+    'topic',
+  ),
+  ottla_remote_copy_lag_seconds: metric('Longest wait of a segment that is due for its upload.', 'topic'),
+  ottla_remote_failing_partitions: metric('Led partitions whose last upload or deletion failed.', 'topic'),
+  kafka_log_remote_remotelogmanager_retentionsizeinpercent: metric(
+    'Size of both tiers, in % of retention.bytes.',
+    'topic',
+    'partition',
+  ),
+  kafka_log_remote_remotelogmanager_localretentionsizeinpercent: metric(
+    'Local size, in % of local.retention.bytes.',
+    'topic',
+    'partition',
+  ),
+  ottla_remote_swept_objects_total: metric('Orphaned objects and unfinished uploads that were removed.'),
+  ottla_log_directory_upload_backlog_bytes: metric(
+    'Closed segments of leaders and followers that wait for their upload.',
+    'directory',
+  ),
+
+  // Backups
+  ottla_backup_completed_timestamp_seconds: metric('End of the last completed run, since 1970.', 'backup'),
+  ottla_backup_overdue_timestamp_seconds: metric('When that run is too old, since 1970.', 'backup'),
+  ottla_backup_problems: metric('Things that this run has reported as missing or not proven.', 'backup'),
+  ottla_backup_unsaved_records: metric(
+    'Offsets that were written since, in the partitions that it has saved.',
+    'backup',
+  ),
 
   // Requests
   kafka_network_requestmetrics_requests_total: metric(

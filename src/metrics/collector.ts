@@ -2,6 +2,7 @@ import { inSlices } from '../base/slices.js'
 import type { Broker } from '../broker/create-broker.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
+import { reportBackups } from './backup-metrics.js'
 import { METRICS, type MetricName, type Report, type SeriesTarget, type Steps } from './catalog.js'
 import { reportClients } from './client-metrics.js'
 import { reportController } from './controller-metrics.js'
@@ -18,6 +19,8 @@ import { reportTraffic } from './traffic-metrics.js'
 
 /** A metric reports at most this many series that name a topic or a group. */
 export const SERIES_MAX = 50_000
+/** The labels that have a name which users chose. */
+const NAMES = ['topic', 'consumergroup', 'backup']
 /** After this much work on metrics, the collector pauses so that the node can handle requests. */
 const SLICE_MS: Millis = 3
 /** Quantiles cover one to two periods. */
@@ -58,13 +61,13 @@ export class Collector {
     this.#eventLoop.times.beginPeriod()
   }
 
-  /** Without `showsNames`, leaves out all series that name a topic, a group or a client. */
+  /** Without `showsNames`, leaves out all series that name a topic, a group, a backup or a client. */
   async collect(target: SeriesTarget, showsNames: boolean): Promise<void> {
     const counts = new Map<MetricName, number>()
     let omitted = 0
     const report: Report = (name, value, ...labels) => {
       const [first] = METRICS[name].labels
-      if (labels.length === 0 || (first !== 'topic' && first !== 'consumergroup')) return target(name, value, ...labels)
+      if (labels.length === 0 || !NAMES.includes(first!)) return target(name, value, ...labels)
       if (!showsNames) return
       const count = (counts.get(name) ?? 0) + 1
       counts.set(name, count)
@@ -98,6 +101,10 @@ export class Collector {
     const { replicas, groups } = parts.broker
     await run(reportReplicas(replicas, parts.image, report))
     await run(reportTraffic(replicas.topics, report))
+    if (replicas.tier !== null) {
+      const { reportTier } = await import('./tier-metrics.js')
+      await run(reportTier(replicas, replicas.tier, report))
+    }
     await run(reportGroups(groups.machines(), report))
     if (!showsNames) return
     await run(reportClients(parts.broker.telemetry.metrics?.series(parts.ports.clock.now()) ?? [], target))
@@ -109,5 +116,6 @@ export class Collector {
     await ends.askLeaders(clock, this.#lateLeaders)
     await pauseUntil(clock, deadline, Promise.all(shares.answers))
     await run(reportLag(consumedTopics(groups.machines(), shares.topics), ends, report))
+    await run(reportBackups(groups.machines(), ends, report))
   }
 }

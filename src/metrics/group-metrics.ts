@@ -1,5 +1,6 @@
 import type { GroupMachine } from '../coordinator/group/group-machine.js'
 import type { Group } from '../coordinator/group/group-types.js'
+import { backupNameOf } from '../kafka-client/backup-groups.js'
 import type { Report, Steps } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
 import { labelOf } from './label.js'
@@ -62,9 +63,11 @@ export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighW
   }
 }
 
+/** The groups of backups have metrics of their own, so that alerts on the lag of consumers leave them out. */
 export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks, report: Report): Steps {
   let unknown = 0
   for (const { group, topic, partitions } of topics) {
+    if (backupNameOf(group) !== null) continue
     let sum: number | null = null
     for (const [partition, position] of partitions) {
       yield

@@ -11,7 +11,7 @@ import * as acls from './acls.js'
 import * as brokers from './brokers.js'
 import { addCompletion } from './completion.js'
 import * as configs from './configs.js'
-import { type Add, careful, numbers, POSITIONS, type Run, registryOption, type Task } from './definition.js'
+import { type Add, careful, numbers, POSITIONS, type Run, registryOption, type Task, tiering } from './definition.js'
 import { addElections } from './elections/commands.js'
 import { addExamples } from './examples.js'
 import * as features from './features.js'
@@ -139,7 +139,7 @@ function listing(command: Command, list: ReturnType<Run>): Command {
 
 function addTopics(parent: Command, run: Run): void {
   const forceable = (command: Command) =>
-    command.option('--force', 'allow this for a topic _schemas that no registry uses any more')
+    command.option('--force', 'allow this for a topic _schemas or __remote_log_metadata that is no longer used')
   const changing = (syntax: string) => forceable(careful(parent.command(syntax)))
   parent
     .command('list')
@@ -151,8 +151,7 @@ function addTopics(parent: Command, run: Run): void {
     .description('show options, leaders, replicas, offsets and health')
     .option('--unhealthy', 'only partitions that are offline or lack in-sync replicas')
     .action(run(topics.describe))
-  parent
-    .command('create <names...>')
+  tiering(parent.command('create <names...>'))
     .description('create topics, and wait until they have leaders')
     .option('-p, --partitions <count>', "default: the broker's num.partitions", integer(1))
     .option(

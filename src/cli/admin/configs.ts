@@ -12,6 +12,7 @@ import {
 import { Failure, hasCode, missing, suggestion, usage } from '../../kafka-client/failure.js'
 import { getTopics } from '../../kafka-client/partitions.js'
 import { type QuotaOwner, quotaResource } from '../../kafka-client/quotas.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../kafka-client/remote-metadata-topic.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
 
@@ -75,6 +76,7 @@ async function change(session: Session, options: ResourceOptions, changes: reado
   const mayDelete = rows.some(
     row => (row.value !== null || entries.get(row.name)?.source === resource.source) && mayDeleteRecords(row),
   )
+  if (mayDelete && options.topic === REMOTE_METADATA_TOPIC) session.terminal.note(`Warning: ${REMOTE_METADATA_WARNING}`)
   const action = `change ${what}${mayDelete ? ', which may delete records' : ''}`
   if ((mayDelete || options.dryRun) && !(await session.confirm(action, rows, lines))) return
   await resource.change(changes, false)

@@ -22,6 +22,14 @@ export function careful(command: Command): Command {
   return command.option('--dry-run', 'show the change, but do not make it').option('-y, --yes', 'do not ask')
 }
 
+/** Adds the options with which `topics create` and `topics alter` tier a topic. */
+export function tiering(command: Command): Command {
+  const about = 'what stays on local disks, such as 1h or 10GiB for each partition; implies --tiered (repeatable)'
+  return command
+    .option('--tiered', "move closed segments to the brokers' object store")
+    .option('--local-retention <limit>', about, repeated(nonEmpty))
+}
+
 export function keySeparator(description: string): Option {
   return new Option('--key-separator <text>', description)
     .argParser(text => nonEmpty(text).replaceAll('\\t', '\t'))

@@ -34,8 +34,16 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'random-uuid': [''],
   'topics list': ['', '--internal --profile prod'],
   'topics describe': ['orders', '--unhealthy'],
-  'topics create': ['orders --partitions 3 --config retention.ms=7d', 'prices -c cleanup.policy=compact'],
-  'topics alter': ['orders --partitions 6', '__consumer_offsets --replication-factor 3'],
+  'topics create': [
+    'orders --partitions 3 --config retention.ms=7d',
+    'prices -c cleanup.policy=compact',
+    'events --tiered --local-retention 1h -c retention.ms=365d',
+  ],
+  'topics alter': [
+    'orders --partitions 6',
+    '__consumer_offsets --replication-factor 3',
+    'orders --tiered --local-retention 10GiB',
+  ],
   'topics truncate': ['orders --before 30d --dry-run', 'orders --partition 0 --before 1000'],
   'topics empty': ['orders --dry-run', 'orders --yes'],
   'topics delete': ['orders', 'scratch --if-exists --yes'],

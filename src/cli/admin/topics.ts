@@ -4,10 +4,13 @@ import { timeHint } from '../../kafka-client/beyond-end.js'
 import type { Client } from '../../kafka-client/client.js'
 import { plainValueOf, topicConfigs } from '../../kafka-client/configs.js'
 import { deletedBy, deleteRecords, keptBy, planEmptying, type Truncation } from '../../kafka-client/delete-records.js'
-import { Failure, hasCode } from '../../kafka-client/failure.js'
+import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
 import { offsetsAt, rangesOf } from '../../kafka-client/offsets.js'
 import { healthOf, worstHealth } from '../../kafka-client/partition-health.js'
 import { findTopics, getPartitions, getTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../kafka-client/remote-metadata-topic.js'
+import { tierOptions } from '../../kafka-client/tier-options.js'
+import { totalOfTiers } from '../../kafka-client/tiers.js'
 import {
   createPartitions,
   createTopic,
@@ -20,21 +23,28 @@ import {
 import type { Position } from '../../kafka-client/values.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
+import { readTiers, SIZE_COLUMNS, type TierFlags, tieringText, uploadProblems } from './tiering.js'
 
 export async function list(session: Session, options: { readonly internal?: boolean }): Promise<void> {
   const topics = (await findTopics(session.client, null)).filter(({ isInternal }) => options.internal || !isInternal)
   const configs = await topicConfigs(session.client, topics, ['min.insync.replicas'])
-  const rows = topics.map(({ name, partitions }) => ({
-    topic: name,
-    partitions: partitions.length,
-    replicationFactor: partitions[0]?.replicas.length ?? 0,
-    health: worstHealth(partitions.map(partition => healthOf(partition, configs))),
-  }))
+  const tiers = await readTiers(session, topics)
+  const rows = topics.map(({ name, partitions }) => {
+    const parts = partitions.flatMap(partition => tiers.get(nameOf(partition)) ?? [])
+    return {
+      topic: name,
+      partitions: partitions.length,
+      replicationFactor: partitions[0]?.replicas.length ?? 0,
+      health: worstHealth(partitions.map(partition => healthOf(partition, configs))),
+      tiers: parts.length > 0 ? totalOfTiers(parts) : undefined,
+    }
+  })
   await session.showTable(rows, {
     TOPIC: row => row.topic,
     PARTITIONS: row => row.partitions,
     REPLICAS: row => row.replicationFactor,
     HEALTH: row => row.health,
+    ...(tiers.size > 0 && { TIERED: row => (row.tiers ? 'yes' : 'no'), ...SIZE_COLUMNS }),
   })
 }
 
@@ -42,6 +52,7 @@ export async function describe(session: Session, options: { readonly unhealthy?:
   const { client } = session
   const topics = await (names.length > 0 ? getTopics(client, names) : findTopics(client, null))
   const configs = await topicConfigs(client, topics, null)
+  const tiers = await readTiers(session, topics)
   const ranges = await onlineRanges(client, topics)
   const described = topics
     .map(({ name, id, partitions }) => ({
@@ -54,7 +65,8 @@ export async function describe(session: Session, options: { readonly unhealthy?:
         .map(one => {
           const { partition, leader, replicas, isr } = one
           const { start = null, end = null } = ranges.get(nameOf(one)) ?? {}
-          return { partition, leader, replicas, isr, start, end, health: healthOf(one, configs) }
+          const health = healthOf(one, configs)
+          return { partition, leader, replicas, isr, start, end, health, tiers: tiers.get(nameOf(one)) }
         })
         .filter(({ health }) => !options.unhealthy || health !== 'ok'),
     }))
@@ -69,9 +81,15 @@ export async function describe(session: Session, options: { readonly unhealthy?:
       REPLICAS: row => row.replicas,
       ISR: row => row.isr,
       START: row => row.start,
+      ...(partitions[0]!.tiers && {
+        'LOCAL-START': row => row.tiers!.localStart,
+        UPLOADED: row => row.tiers!.uploadedEnd,
+      }),
       END: row => row.end,
       HEALTH: row => row.health,
+      ...(partitions[0]!.tiers && SIZE_COLUMNS),
     }),
+    ...uploadProblems(totalOfTiers(partitions.flatMap(row => row.tiers ?? []))),
   ])
   const nothing = options.unhealthy ? 'All partitions are healthy.' : 'There are no topics.'
   await session.show(described, lines.length > 0 ? lines.slice(1) : [nothing])
@@ -82,15 +100,21 @@ async function onlineRanges(client: Client, topics: readonly Topic[]) {
   return new Map((await rangesOf(client, partitions, { skipsOffline: true })).map(range => [nameOf(range), range]))
 }
 
-interface CreateOptions extends TopicOptions {
+interface CreateOptions extends TopicOptions, TierFlags {
   readonly ifNotExists?: boolean
 }
 
-export function create(session: Session, options: CreateOptions, names: readonly string[]): Promise<void> {
+export async function create(session: Session, options: CreateOptions, names: readonly string[]): Promise<void> {
   const config = (options.config ?? []).map(([name, text]) => [name, plainValueOf(name, text)] as const)
+  const isTiered = options.tiered === true || options.localRetention !== undefined
+  for (const { name, value } of isTiered ? tierOptions(options.localRetention ?? []) : []) {
+    if (config.some(([given]) => given === name)) throw usage(`--tiered and --local-retention set ${name} already`)
+    config.push([name, value])
+  }
   const createOne = async (name: string) => {
     try {
       await untilUsable(session, name, await createTopic(session.client, name, { ...options, config }))
+      if (isTiered) session.terminal.note(await tieringText(session, name))
       return { topic: name, created: true }
     } catch (error) {
       if (options.ifNotExists && hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) return { topic: name, created: false }
@@ -117,7 +141,11 @@ interface Forceable {
  * recognizes their topic by its name.
  */
 function expectChangeable(topics: readonly Topic[], { force }: Forceable): void {
-  expectNotInternal(topics)
+  const isRemoteMetadata = ({ name }: Topic) => name === REMOTE_METADATA_TOPIC
+  expectNotInternal(topics.filter(topic => !isRemoteMetadata(topic)))
+  if (!force && topics.some(isRemoteMetadata)) {
+    throw new Failure(`${REMOTE_METADATA_WARNING} Add --force if no broker has tiered storage any more.`)
+  }
   if (force || !topics.some(({ name }) => name === SCHEMAS_TOPIC)) return
   throw new Failure(`topic '${SCHEMAS_TOPIC}' is internal to a schema registry; add --force if none uses it any more`)
 }

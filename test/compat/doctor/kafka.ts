@@ -74,7 +74,7 @@ async function checkListeners(context: SuiteContext, at: Listeners, tls: Propert
       expectFindings(report)
       assert.deepEqual(
         report.checks.map(({ status }) => status),
-        Array(9).fill('ok'),
+        Array(11).fill('ok'),
       )
     }, 60_000),
   )

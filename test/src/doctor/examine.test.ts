@@ -27,7 +27,7 @@ test('a healthy cluster passes every check', async context => {
   expectFindings(report)
   assert.deepEqual(
     report.checks.map(({ status }) => status),
-    Array(9).fill('ok'),
+    Array(11).fill('ok'),
   )
 })
 
@@ -41,8 +41,9 @@ test('the doctor sends only requests that read', async context => {
   const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
   const direct = `127.0.0.1:${port}`
   expectFindings(await diagnose(address))
-  // Metadata, ApiVersions, DescribeConfigs, DescribeLogDirs, ListPartitionReassignments, DescribeQuorum and DescribeCluster
-  assert.deepEqual(keys, new Set([3, 18, 32, 35, 46, 55, 60]))
+  // Metadata, ListGroups, ApiVersions, DescribeConfigs, DescribeLogDirs, ListPartitionReassignments, DescribeQuorum and
+  // DescribeCluster
+  assert.deepEqual(keys, new Set([3, 16, 18, 32, 35, 46, 55, 60]))
   assert.equal((await diagnose(address)).checks[3]!.detail, '0 partitions in 0 topics')
 })
 
@@ -60,7 +61,7 @@ test('a request without a response fails only its own check', async context => {
   const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
   const report = await diagnose(address, {}, { timeoutMs: 12_000 })
   assert.match(expectFindings(report, 'error incomplete').problem, /disks .* DescribeLogDirs/)
-  assert.equal(report.checks.filter(({ status }) => status === 'ok').length, 7)
+  assert.equal(report.checks.filter(({ status }) => status === 'ok').length, 9)
 })
 
 test('a stopped broker leaves partitions offline, blocked and under-replicated until it is back', async context => {

@@ -13,7 +13,7 @@ import { scrape } from './scrape.js'
 const options = { 'http.listener': 0 }
 const TRAFFIC = 'kafka_server_brokertopicmetrics'
 
-test('a node reports every metric, counts traffic exactly, and keeps the totals of a deleted topic', async t => {
+test('a node without a store and backups reports every other metric, counts traffic exactly, and keeps the totals of a deleted topic', async t => {
   const broker = await startBroker({ options, topics: { orders: { config: { 'max.message.bytes': 1000 } } } })
   t.after(() => broker.close())
   const address = broker.bootstrapServers
@@ -40,7 +40,9 @@ test('a node reports every metric, counts traffic exactly, and keeps the totals 
   }
   for (const [name, value] of Object.entries(expected)) assert.equal(series.get(name), value, name)
   assert.ok(series.get('kafka_network_requestmetrics_totaltimems{request="Produce",quantile="0.99"}')! > 0)
-  const names = Object.keys(METRICS).filter(name => process.platform === 'linux' || !name.endsWith('_fds'))
+  const names = Object.keys(METRICS)
+    .filter(name => process.platform === 'linux' || !name.endsWith('_fds'))
+    .filter(name => !/remote|upload|backup/.test(name))
   assert.deepEqual(new Set([...series.keys()].map(key => key.split('{')[0])), new Set(names))
 
   await askAddress(address, DeleteTopics, { topicNames: ['orders'], timeoutMs: 60_000 }, 5)

@@ -32,10 +32,11 @@ function useChange(resource: Props<unknown>['resource'], option: string, value: 
   const change = JSON.stringify([option, value])
   const [heldBack, setHeldBack] = useState('')
   const [agreed, setAgreed] = useState('')
+  const [warning, setWarning] = useState<string>()
   const isDestructive = heldBack === change
   const mayDeleteRecords = agreed === change
   const onSubmit = async () => {
-    const { isChanged } = await api<ConfigOutcome>('POST', '/api/configs', {
+    const { isChanged, warning: consequence } = await api<ConfigOutcome>('POST', '/api/configs', {
       ...resource,
       option,
       value,
@@ -43,10 +44,12 @@ function useChange(resource: Props<unknown>['resource'], option: string, value: 
     })
     if (isChanged) notify(`${value === null ? 'Reset' : 'Changed'} ${option}.`)
     else setHeldBack(change)
+    setWarning(consequence)
     return isChanged
   }
   const question = isDestructive && (
     <Notice tone="warning" title="This change may delete messages, which cannot be undone.">
+      {warning && <p>{warning}</p>}
       <Checkbox
         label="Change it anyway"
         required

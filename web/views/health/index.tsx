@@ -16,6 +16,7 @@ import {
 } from '../../ui/index.js'
 import { ActivityCharts, GROUP_COLUMNS, RATE, SIZE, TOPIC } from '../topics/activity.js'
 import { Checks, Findings } from './report.js'
+import { Backups, TieredStorage } from './storage.js'
 
 export function View() {
   const report = useData<Report>('/api/health', { pollMs: 5000 })
@@ -50,7 +51,7 @@ function Activity(overview: Overview) {
         <Stat label="Topics" value={formatNumber(overview.topics)} />
         <Stat label="Partitions" value={formatNumber(overview.partitions)} hint={unhealthy} />
         <Stat label="Groups" value={formatNumber(overview.groups)} />
-        <Stat label="Size" value={formatBytes(overview.bytes)} />
+        <Stat label={overview.tiers ? 'Local size' : 'Size'} value={formatBytes(overview.bytes)} />
       </Stats>
       <ActivityCharts history={overview.history} />
       <div class="columns">
@@ -78,6 +79,10 @@ function Activity(overview: Overview) {
             empty={<Empty title="No lag found" />}
           />
         </Card>
+      </div>
+      <div class="columns">
+        <TieredStorage {...overview} />
+        <Backups {...overview} />
       </div>
     </>
   )

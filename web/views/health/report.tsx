@@ -16,7 +16,7 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
     ids: ['partitions-offline', 'under-min-isr', 'under-replicated'],
   },
   { label: 'Show largest topics', href: '/topics?sort=-size&internal=true', ids: ['disk-full'] },
-  { label: 'Show topics', href: '/topics', ids: ['min-isr'] },
+  { label: 'Show topics', href: '/topics', ids: ['min-isr', 'store-failing', 'upload-behind', 'local-retention'] },
   { label: 'Show configs', href: '/configs', ids: ['broker-options', 'replication-factor'] },
   {
     label: 'Show nodes',

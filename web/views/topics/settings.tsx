@@ -1,4 +1,4 @@
-import type { TopicRetention, TopicSchema, TopicSchemas } from '#src/console/api/topics/types.js'
+import type { Retention, TopicRetention, TopicSchema, TopicSchemas } from '#src/console/api/topics/types.js'
 import {
   formatBytes,
   formatDuration,
@@ -24,6 +24,7 @@ export function Settings({ topic }: { topic: string }) {
   return (
     <Stats>
       <Stat label="Retention" {...(retention.data ? retentionOf(retention.data) : unknown)} />
+      {retention.data?.local && <Stat label="Local retention" {...limitsOf(retention.data.local)} />}
       <Stat label="Cleanup policy" {...(retention.data ? policyOf(retention.data) : unknown)} />
       {hasRegistry && <Stat label="Key schema" {...schemaOf(schemas.data?.key, schemas)} />}
       {hasRegistry && <Stat label="Value schema" {...schemaOf(schemas.data?.value, schemas)} />}
@@ -35,8 +36,12 @@ function problemOf({ error }: Resource<unknown>) {
   return error && <span title={error.message}>Not available</span>
 }
 
-function retentionOf({ isDeleted, ms, bytes }: TopicRetention) {
-  if (!isDeleted || (ms === null && bytes === null)) return { value: 'Unlimited' }
+function retentionOf(retention: TopicRetention) {
+  return limitsOf(retention.isDeleted ? retention : { ms: null, bytes: null })
+}
+
+function limitsOf({ ms, bytes }: Retention) {
+  if (ms === null && bytes === null) return { value: 'Unlimited' }
   if (ms === null) return { value: formatBytes(bytes), hint: 'for each partition' }
   return { value: formatDuration(ms), hint: bytes !== null && `or ${formatBytes(bytes)} for each partition` }
 }

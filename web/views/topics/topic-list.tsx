@@ -16,6 +16,7 @@ import {
 } from '../../ui/index.js'
 import { HEALTH, LAG, RATE, SIZE, TOPIC } from './activity.js'
 import { CreateDialog } from './dialogs.js'
+import { REMOTE } from './tiers.js'
 
 const COLUMNS: readonly Column<TopicRow>[] = [
   TOPIC,
@@ -24,6 +25,7 @@ const COLUMNS: readonly Column<TopicRow>[] = [
   { title: 'Replicas', isNumeric: true, isOptional: true, value: row => row.replicas },
   { title: 'Messages', isNumeric: true, isOptional: true, value: row => row.messages },
   { ...SIZE, isOptional: true },
+  REMOTE,
   RATE,
   LAG,
 ]
@@ -66,7 +68,7 @@ export function TopicListPage() {
               filterLabel="Filter topics"
               sort="topic"
               rows={rows}
-              columns={COLUMNS}
+              columns={COLUMNS.filter(column => column !== REMOTE || rows.some(({ tiers }) => tiers))}
               rowKey={row => row.name}
               empty={empty}
               toolbar={[toggle('internal', 'Show internal'), toggle('unhealthy', 'Only unhealthy')]}

@@ -23,6 +23,7 @@ import {
 import { ActivityCharts, GROUP_COLUMNS, HEALTH, HealthBadge, SIZE } from './activity.js'
 import { DeleteDialog, EmptyDialog, PartitionsDialog } from './dialogs.js'
 import { Settings } from './settings.js'
+import { REMOTE, TIER_OFFSETS, TierDialog, TierFailure, TierStats } from './tiers.js'
 
 export function TopicPage({ name }: { name: string }) {
   const detail = useData<TopicDetail>(url('/api/topic', { topic: name }), { pollMs: 2000 })
@@ -35,6 +36,11 @@ export function TopicPage({ name }: { name: string }) {
       <Button writes onClick={() => setDialog(<PartitionsDialog detail={data} onClose={close} />)}>
         Add partitions
       </Button>
+      {!data.topic.tiers && (
+        <Button writes onClick={() => setDialog(<TierDialog detail={data} onClose={close} />)}>
+          Turn on tiering
+        </Button>
+      )}
       <Button writes onClick={() => setDialog(<EmptyDialog detail={data} onClose={close} />)}>
         Empty topic
       </Button>
@@ -60,13 +66,19 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
   return (
     <>
       <Gaps gaps={gaps} />
+      {topic.tiers && <TierFailure {...topic.tiers} />}
       <Stats>
         <Stat label="Messages" value={formatNumber(topic.messages)} />
-        <Stat label="Size" value={formatBytes(topic.bytes)} />
+        {!topic.tiers && <Stat label="Size" value={formatBytes(topic.bytes)} />}
         <Stat label="Partitions" value={formatNumber(topic.partitions)} />
         <Stat label="Replicas" value={topic.replicas} />
         <Stat label="Health" value={<HealthBadge health={topic.health} />} />
       </Stats>
+      {topic.tiers && (
+        <Stats>
+          <TierStats {...topic.tiers} />
+        </Stats>
+      )}
       <Settings topic={topic.name} />
       <ActivityCharts history={history} />
       <Card title="Partitions">
@@ -74,7 +86,7 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
           label="Partitions"
           pageSize={25}
           rows={partitions}
-          columns={columnsOf(topic.name)}
+          columns={columnsOf(topic.name, topic.tiers !== undefined)}
           rowKey={row => row.partition}
         />
       </Card>
@@ -96,7 +108,7 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
   )
 }
 
-function columnsOf(topic: string): Column<PartitionRow>[] {
+function columnsOf(topic: string, isTiered: boolean): Column<PartitionRow>[] {
   return [
     {
       title: 'Partition',
@@ -121,7 +133,8 @@ function columnsOf(topic: string): Column<PartitionRow>[] {
       cell: row => row.replicas.filter(id => row.isr.includes(id)).join(', ') || NONE,
     },
     { title: 'Start offset', isNumeric: true, isOptional: true, value: row => row.start },
+    ...(isTiered ? TIER_OFFSETS : []),
     { title: 'End offset', isNumeric: true, value: row => row.end },
-    SIZE,
+    ...(isTiered ? [{ ...SIZE, title: 'Local' }, REMOTE] : [SIZE]),
   ]
 }

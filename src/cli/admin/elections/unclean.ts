@@ -1,10 +1,12 @@
 /** `ottla cluster elect-leaders --unclean`: states what would be lost, and then elects. */
 import { groupBy, unique } from '../../../base/lists.js'
 import { poll } from '../../../base/retry.js'
+import { backupNameOf } from '../../../kafka-client/backup-groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure } from '../../../kafka-client/failure.js'
 import { listGroups, offsetsOfGroups } from '../../../kafka-client/group-list.js'
 import { choosePartitions, findTopics, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
+import { REMOTE_METADATA_TOPIC } from '../../../kafka-client/remote-metadata-topic.js'
 import { shellWord } from '../../../kafka-client/shell-word.js'
 import { Survey } from '../../../kafka-client/survey.js'
 import { electSurvivors, examineLeaderless, type Leaderless } from '../../../kafka-client/unclean-election.js'
@@ -27,6 +29,7 @@ const INTERNAL_LOSSES: Readonly<Record<string, string>> = {
   __consumer_offsets: 'Its groups return to older offsets, and read records again.',
   __transaction_state: 'Its transactions return to older states, so some may hang or be only partly committed.',
   __share_group_state: 'Its share groups get records again that they have acknowledged.',
+  [REMOTE_METADATA_TOPIC]: 'Tiered topics lose the remote segments that those records describe.',
 }
 
 export async function electUncleanLeaders(session: Session, options: ElectionOptions, names: readonly string[]) {
@@ -119,7 +122,10 @@ function resultOf(loss: Loss, elected: number): string[] {
   const { topic, partition, end, groups, leader } = loss
   const reset = (group: string) =>
     `ottla groups reset-offsets ${shellWord(group)} --topic ${topic} --partition ${partition} --to ${end}`
-  const advice = groups.map(({ group }) => `  So that ${group} skips no new records, stop it and run: ${reset(group)}`)
+  // The group of a backup only reports what was saved.
+  const advice = groups
+    .filter(({ group }) => backupNameOf(group) === null)
+    .map(({ group }) => `  So that ${group} skips no new records, stop it and run: ${reset(group)}`)
   return [`Node ${elected} leads ${nameOf(loss)}.`, ...(elected === leader ? advice : [])]
 }
 

@@ -1,7 +1,8 @@
 /** The definitions of `ottla cluster assignment`, `reassign` and `move`, and of `ottla topics alter`. */
 import { type Command, Option } from 'commander'
 import { integer, nonEmpty, once } from '../../../kafka-client/values.js'
-import { lazy, numbers, type Run } from '../definition.js'
+import { lazy, numbers, type Run, tiering } from '../definition.js'
+import { alterTiering } from '../tiering.js'
 import * as topics from '../topics.js'
 import { moving } from './flags.js'
 
@@ -26,21 +27,28 @@ export function addAssigning(add: (syntax: string) => Command, run: Run): void {
   ).action(run(task('move')))
 }
 
-/** One run makes one of the two changes, because each has its own question and its own result. */
+/** One run makes one of the three changes, because each has its own question and its own result. */
 export function addAlter(command: Command, run: Run): Command {
-  const partitions = new Option('-p, --partitions <count>', 'the new total')
-    .argParser(integer(1))
-    .conflicts(['replicationFactor', 'throttle', 'parallel', 'savePlan'])
+  const ofMoves = ['replicationFactor', 'throttle', 'parallel', 'savePlan']
+  const partitions = new Option('-p, --partitions <count>', 'the new total').argParser(integer(1)).conflicts(ofMoves)
   command
-    .description('add partitions, or change the replication factor')
+    .description('add partitions, change the replication factor, or turn tiered storage on or off')
     .addOption(partitions)
     .option('-r, --replication-factor <count>', 'copy or delete replicas to reach this', integer(1, FACTOR_MAX))
+  tiering(command).option('--no-tiered', 'delete the records that only the object store has, and stop using it')
+  for (const option of command.options.filter(({ long }) => /tiered|local-retention/.test(long!))) {
+    option.conflicts(['partitions', ...ofMoves])
+  }
   return moving(command).action(() => {
     const given = command.opts()
     if (given.partitions !== undefined) return run(topics.alter).call(command)
     if (given.replicationFactor !== undefined) return run(task('changeFactor')).call(command)
+    if (given.tiered === false && given.localRetention !== undefined) {
+      return command.error("error: option '--no-tiered' cannot be used with option '--local-retention <limit>'")
+    }
+    if (given.tiered !== undefined || given.localRetention !== undefined) return run(alterTiering).call(command)
     return command.error(
-      "error: required option '--partitions <count>' or '--replication-factor <count>' not specified",
+      "error: required option '--tiered', '--partitions <count>' or '--replication-factor <count>' not specified",
     )
   })
 }

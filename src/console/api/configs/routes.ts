@@ -10,6 +10,7 @@ import {
 import { Failure } from '../../../kafka-client/failure.js'
 import { listGroups } from '../../../kafka-client/group-list.js'
 import { topicNames } from '../../../kafka-client/partitions.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../../kafka-client/remote-metadata-topic.js'
 import { Survey } from '../../../kafka-client/survey.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
 import { bodyOf, flag, nonEmpty, nullable, oneOf, optional, queryOf, text } from '../fields.js'
@@ -58,7 +59,8 @@ async function change(request: HttpRequest, { client }: ConsoleContext): Promise
     }
     throw type === 'topic' ? withOptionHint(error, changes) : error
   })
-  if (mustAsk) return { isChanged: false }
+  const isRemoteMetadata = type === 'topic' && name === REMOTE_METADATA_TOPIC
+  if (mustAsk) return { isChanged: false, ...(isRemoteMetadata && { warning: REMOTE_METADATA_WARNING }) }
   await untilVisible(async () => {
     const own = (await resource.read()).find(one => one.name === option && one.source === type)
     if (value === null) return own === undefined

@@ -25,4 +25,6 @@ export interface ConfigListing {
 export interface ConfigOutcome {
   /** False if the change may delete records, and the request lacked `mayDeleteRecords`. */
   readonly isChanged: boolean
+  /** What else such a change would destroy. */
+  readonly warning?: string
 }

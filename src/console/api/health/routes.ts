@@ -1,5 +1,6 @@
 import { sortedBy } from '../../../base/lists.js'
 import { examine } from '../../../doctor/examine.js'
+import { totalOfTiers } from '../../../kafka-client/tiers.js'
 import { now, wallTime } from '../../../runtime/node/real-time.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
@@ -42,11 +43,12 @@ async function reportOf({ settings, signal }: ConsoleContext): Promise<Report> {
 }
 
 async function overviewOf(context: ConsoleContext): Promise<Overview> {
-  const { topics, rows, groups, history, gaps } = await watchesOf(context).read(null)
+  const { topics, rows, groups, backups, history, gaps } = await watchesOf(context).read(null)
   const own = rows.filter(({ isInternal }) => !isInternal)
   const partitions = topics.flatMap(topic => (topic.isInternal ? [] : topic.partitions))
   const largestFirst = sortedBy(own, ({ bytes }) => -(bytes ?? 0))
   const lagging = groups.filter(({ lag }) => lag !== null && lag > 0)
+  const tiered = own.flatMap(({ tiers }) => tiers ?? [])
   return {
     brokers: (await context.client.metadata([])).brokers.length,
     topics: own.length,
@@ -57,6 +59,8 @@ async function overviewOf(context: ConsoleContext): Promise<Overview> {
     history,
     busiestTopics: sortedBy(largestFirst, ({ rate }) => -(rate ?? 0)).slice(0, RANKED_MAX),
     slowestGroups: sortedBy(lagging, ({ lag }) => -lag!).slice(0, RANKED_MAX),
+    tiers: tiered.length === 0 ? null : { ...totalOfTiers(tiered), topics: tiered.length },
+    backups,
     gaps,
   }
 }

@@ -1,6 +1,9 @@
-import type { HistoryPoint, TopicGroup, TopicRow } from '../topics/types.js'
+import type { RecordedBackup } from '../../../kafka-client/recorded-backups.js'
+import type { HistoryPoint, TierTotals, TopicGroup, TopicRow } from '../topics/types.js'
 
 export type { Check, Finding, Report } from '../../../doctor/finding.js'
+
+export type { RecordedBackup }
 
 /** What the user may see of the cluster, without internal topics. */
 export interface Overview {
@@ -13,5 +16,8 @@ export interface Overview {
   readonly history: readonly HistoryPoint[]
   readonly busiestTopics: readonly TopicRow[]
   readonly slowestGroups: readonly TopicGroup[]
+  /** Null if no topic is tiered. */
+  readonly tiers: (TierTotals & { readonly topics: number }) | null
+  readonly backups: readonly RecordedBackup[]
   readonly gaps: readonly string[]
 }

@@ -5,6 +5,7 @@
 import { sum } from '../../../base/lists.js'
 import type { Pace } from '../../../base/pace.js'
 import { worstHealth } from '../../../kafka-client/partition-health.js'
+import { totalOfTiers } from '../../../kafka-client/tiers.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { HISTORY_MS, type Moment, pointOf, ratesAt, roundedRate } from '../../history/moment.js'
 import type { Sample, SampledTopic } from './sample.js'
@@ -75,6 +76,7 @@ export function activityOf(
 }
 
 function rowOf({ name, isInternal, partitions, groups }: SampledTopic, rate: number | null): TopicRow {
+  const tiers = partitions.flatMap(partition => partition.tiers ?? [])
   return {
     name,
     isInternal,
@@ -85,6 +87,7 @@ function rowOf({ name, isInternal, partitions, groups }: SampledTopic, rate: num
     bytes: total(partitions.map(({ bytes }) => bytes)),
     rate,
     lag: highest(groups.map(({ lag }) => lag)),
+    ...(tiers.length > 0 && { tiers: totalOfTiers(tiers) }),
   }
 }
 

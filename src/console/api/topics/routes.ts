@@ -1,8 +1,9 @@
 import { parseProperties } from '../../../config/properties.js'
 import { HttpError, type HttpRequest } from '../../../http/route.js'
-import { plainValueOf } from '../../../kafka-client/configs.js'
+import { configResource, plainValueOf, withOptionHint } from '../../../kafka-client/configs.js'
 import { deletedBy, deleteRecords, keptBy, planEmptying } from '../../../kafka-client/delete-records.js'
 import { findTopics, type Topic, topicNames } from '../../../kafka-client/partitions.js'
+import { tieredTopics, turnOn } from '../../../kafka-client/tier-options.js'
 import {
   createPartitions,
   createTopic,
@@ -29,6 +30,7 @@ export function topicRoutes(): ConsoleRoute[] {
     { method: 'GET', path: '/api/topic', handle: describe },
     { method: 'PATCH', path: '/api/topic', handle: addPartitions },
     { method: 'DELETE', path: '/api/topic', handle: remove },
+    { method: 'POST', path: '/api/topic/tiering', handle: tier },
     { method: 'GET', path: '/api/topic/empty', handle: previewEmptying },
     { method: 'POST', path: '/api/topic/empty', handle: empty },
     {
@@ -79,6 +81,27 @@ async function addPartitions(request: HttpRequest, context: ConsoleContext): Pro
   await expectChangeable(context, topic, id)
   await createPartitions(context.client, topic, partitions)
   return untilUsable(context, topic, partitions)
+}
+
+/** `localRetention` is a time such as 1h, or a size such as 10GiB. */
+async function tier(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
+  const { client } = context
+  const { topic, id, localRetention } = await bodyOf(request, {
+    topic: nonEmpty,
+    id: nonEmpty,
+    localRetention: nonEmpty,
+  })
+  const found = await expectChangeable(context, topic, id)
+  const isTiered = async () => (await tieredTopics(client, [found])).has(topic)
+  const changes = turnOn([localRetention], await isTiered())
+  try {
+    await configResource(client, 'topic', topic).change(changes, false)
+  } catch (error) {
+    throw withOptionHint(error, changes)
+  }
+  await untilVisible(isTiered)
+  watchesOf(context).expire(topic)
+  return { warning: null }
 }
 
 async function remove(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {

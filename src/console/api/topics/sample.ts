@@ -1,19 +1,24 @@
 /** Reads offsets, sizes and lag of topics, with a few requests for each broker. */
-import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import { allFinished } from '../../../base/concurrency.js'
-import { batches, groupBy } from '../../../base/lists.js'
+import { groupBy } from '../../../base/lists.js'
+import { backupNameOf } from '../../../kafka-client/backup-groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { topicConfigs } from '../../../kafka-client/configs.js'
 import { groupLags } from '../../../kafka-client/group-list.js'
+import { leaderLogs } from '../../../kafka-client/leader-logs.js'
 import { EARLIEST, LATEST } from '../../../kafka-client/offsets.js'
 import { healthOf } from '../../../kafka-client/partition-health.js'
-import { byTopic, nameOf, type Partition, type Topic } from '../../../kafka-client/partitions.js'
+import { nameOf, type Partition, type Topic } from '../../../kafka-client/partitions.js'
+import { type RecordedBackup, recordedBackups } from '../../../kafka-client/recorded-backups.js'
+import { REMOTE_METADATA_TOPIC } from '../../../kafka-client/remote-metadata-topic.js'
 import { Survey } from '../../../kafka-client/survey.js'
+import { tieredTopics } from '../../../kafka-client/tier-options.js'
+import { surveyTiers } from '../../../kafka-client/tiers.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { PartitionRow, TopicGroup } from './types.js'
 
-const PARTITIONS_PER_REQUEST = 2000
+/** The options of more topics are read only if the cluster shows signs of tiered storage. */
+const FEW_TOPICS = 500
 
 export interface SampledTopic extends Omit<Topic, 'partitions'> {
   readonly partitions: readonly PartitionRow[]
@@ -24,8 +29,9 @@ export interface Sample {
   /** When the end offsets were requested. */
   readonly time: Millis
   readonly topics: readonly SampledTopic[]
-  /** All groups of the cluster, each with its lag in these topics. */
+  /** All groups of the cluster except those of backups, each with its lag in these topics. */
   readonly groups: readonly TopicGroup[]
+  readonly backups: readonly RecordedBackup[]
   readonly gaps: readonly string[]
 }
 
@@ -36,8 +42,21 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
   const starts = await survey.offsets(all, EARLIEST)
   const time = wallTime()
   const ends = await survey.offsets(all, LATEST)
-  const sizes = await sizesOf(survey, all)
-  const groups = await groupLags(survey, ends)
+  const logs = await leaderLogs(survey, all)
+  const mayBeTiered =
+    topics.length <= FEW_TOPICS ||
+    topics.some(({ name }) => name === REMOTE_METADATA_TOPIC) ||
+    [...logs.values()].some(({ tier }) => tier !== null)
+  const tiered = await tieredTopics(client, mayBeTiered ? topics : [])
+  const tiers = await surveyTiers(
+    survey,
+    all.filter(({ topic }) => tiered.has(topic)),
+    logs,
+  )
+  const listed = await groupLags(survey, ends)
+  // The lag of a backup grows between its runs, so it would hide the groups that are really behind.
+  const groups = listed.filter(({ group }) => backupNameOf(group) === null)
+  const backups = await recordedBackups(survey, listed, time)
   const weakened = topics.filter(({ partitions }) => partitions.some(one => one.isr.length < one.replicas.length))
   const configs = await topicConfigs(client, weakened, ['min.insync.replicas'])
   const lags = groups.flatMap(({ group, state, topics: read }) => read.map(one => ({ group, state, ...one })))
@@ -45,8 +64,9 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
   const rowOf = (one: Partition): PartitionRow => {
     const { partition, leader, replicas, isr } = one
     const name = nameOf(one)
-    const [start = null, end = null, bytes = null] = [starts.get(name), ends.get(name), sizes.get(name)]
-    return { partition, leader, replicas, isr, health: healthOf(one, configs), start, end, bytes }
+    const [start = null, end = null, bytes = null] = [starts.get(name), ends.get(name), logs.get(name)?.bytes]
+    const row = { partition, leader, replicas, isr, health: healthOf(one, configs), start, end, bytes }
+    return tiers.has(name) ? { ...row, tiers: tiers.get(name)! } : row
   }
   return {
     time,
@@ -56,31 +76,11 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
       groups: groupsByTopic.get(topic.name)?.map(groupRowOf) ?? [],
     })),
     groups: groups.map(groupRowOf),
+    backups,
     gaps: survey.gaps,
   }
 }
 
 function groupRowOf({ group, state, lag }: TopicGroup): TopicGroup {
   return { group, state, lag }
-}
-
-/** The size of each leader's log, by the name of the partition. */
-async function sizesOf(survey: Survey, partitions: readonly Partition[]): Promise<Map<string, number>> {
-  const sizes = new Map<string, number>()
-  const askLeader = async ([leader, led]: [number | null, Partition[]]) => {
-    if (leader === null) return
-    for (const batch of batches(led, PARTITIONS_PER_REQUEST)) {
-      const topics = byTopic(batch, one => one.partition).map(one => ({ topic: one.name, partitions: one.partitions }))
-      const response = await survey.ask(leader, DescribeLogDirs, { topics })
-      if (response === null) return
-      if (response.results.length === 0) return survey.addGap('Sizes need the permission Describe on the cluster.')
-      for (const { name: topic, partitions: logs } of response.results.flatMap(directory => directory.topics)) {
-        for (const { partitionIndex: partition, partitionSize, isFutureKey } of logs) {
-          if (!isFutureKey) sizes.set(nameOf({ topic, partition }), partitionSize)
-        }
-      }
-    }
-  }
-  await allFinished([...groupBy(partitions, ({ leader }) => leader)].map(askLeader))
-  return sizes
 }

@@ -2,8 +2,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { HttpError } from '../../../http/route.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { configResource } from '../../../kafka-client/configs.js'
+import { configResource, limitOf } from '../../../kafka-client/configs.js'
 import { hasCode } from '../../../kafka-client/failure.js'
+import { tieringOf } from '../../../kafka-client/tier-options.js'
 import type { RegistryAccess } from '../../../serde/registry/access.js'
 import { getSchema, segment } from '../../../serde/registry/registry-calls.js'
 import type { TopicRetention, TopicSchema, TopicSchemas } from './types.js'
@@ -12,17 +13,14 @@ import type { TopicRetention, TopicSchema, TopicSchemas } from './types.js'
 export async function retentionOf(client: Client, topic: string): Promise<TopicRetention | null> {
   try {
     const values = new Map((await configResource(client, 'topic', topic).read()).map(one => [one.name, one.value]))
-    const limitOf = (name: string) => {
-      const limit = Number(values.get(name) ?? -1)
-      // Some people write the largest 64-bit number for "no limit".
-      return limit >= 0 && limit <= Number.MAX_SAFE_INTEGER ? limit : null
-    }
+    const tiering = tieringOf(values)
     const policy = values.get('cleanup.policy') ?? ''
     return {
       isCompacted: policy.includes('compact'),
       isDeleted: policy.includes('delete'),
-      ms: limitOf('retention.ms'),
-      bytes: limitOf('retention.bytes'),
+      ms: limitOf(values.get('retention.ms')),
+      bytes: limitOf(values.get('retention.bytes')),
+      ...(tiering && { local: tiering.local }),
     }
   } catch (error) {
     if (hasCode(error, ErrorCode.TOPIC_AUTHORIZATION_FAILED)) return null

@@ -1,5 +1,9 @@
 /** In all of these types, null stands for a number that is unknown. */
 import type { Health } from '../../../kafka-client/partition-health.js'
+import type { Retention } from '../../../kafka-client/tier-options.js'
+import type { Tiers, TierTotals } from '../../../kafka-client/tiers.js'
+
+export type { Retention, TierTotals }
 
 export interface TopicRow {
   readonly name: string
@@ -9,12 +13,14 @@ export interface TopicRow {
   readonly health: Health
   /** The number of offsets, which includes transaction markers and the gaps of compaction. */
   readonly messages: number | null
-  /** The size of the topic, counting one replica of each partition. */
+  /** The size of the topic on local disks, counting one replica of each partition. */
   readonly bytes: number | null
   /** Messages per second since the previous sample. */
   readonly rate: number | null
   /** The lag of the slowest group. It is also null if no group has offsets. */
   readonly lag: number | null
+  /** Only a tiered topic has this. */
+  readonly tiers?: TierTotals
 }
 
 export interface PartitionRow {
@@ -26,6 +32,8 @@ export interface PartitionRow {
   readonly start: number | null
   readonly end: number | null
   readonly bytes: number | null
+  /** Only a partition of a tiered topic has this. */
+  readonly tiers?: Tiers
 }
 
 export interface TopicGroup {
@@ -82,6 +90,8 @@ export interface TopicRetention {
   /** Here, null stands for no limit. `bytes` applies to each partition. */
   readonly ms: number | null
   readonly bytes: number | null
+  /** Only a tiered topic has this. The limits above then cover both tiers. */
+  readonly local?: Retention
 }
 
 /** 'hidden': the user may not read the subject. */

@@ -17,6 +17,8 @@ export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {
       ['Clock'],
       ['Balance'],
       ['Transactions'],
+      ['Tiering', 'Passed', 'off'],
+      ['Backups', 'Passed', /^none is recorded/],
     ])
     await tab.see('Brokers online')
     await tab.audit('health')

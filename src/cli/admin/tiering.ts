@@ -1,0 +1,113 @@
+/** The parts of `ottla topics` for tiered topics. */
+
+import { sum } from '../../base/lists.js'
+import { poll } from '../../base/retry.js'
+import { configResource, withOptionHint } from '../../kafka-client/configs.js'
+import { leaderLogs } from '../../kafka-client/leader-logs.js'
+import { EARLIEST } from '../../kafka-client/offsets.js'
+import { getTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
+import { Survey } from '../../kafka-client/survey.js'
+import {
+  type Retention,
+  savesSpace,
+  type Tiering,
+  TURN_OFF,
+  tieredTopics,
+  turnOn,
+} from '../../kafka-client/tier-options.js'
+import { surveyTiers, type Tiers, type TierTotals } from '../../kafka-client/tiers.js'
+import { expectNotInternal } from '../../kafka-client/topics.js'
+import type { Session } from './session.js'
+import { type Columns, counted, durationText, sizeText } from './table.js'
+
+export interface TierFlags {
+  /** False for --no-tiered. */
+  readonly tiered?: boolean
+  readonly localRetention?: readonly string[]
+  readonly dryRun?: boolean
+}
+
+const POLL_MS = 50
+const DAY_MS = 86_400_000
+
+/** The tiers of the partitions of those topics that are tiered, by `nameOf` the partitions. */
+export async function readTiers({ client, terminal }: Session, topics: readonly Topic[]): Promise<Map<string, Tiers>> {
+  const tiered = await tieredTopics(client, topics)
+  const partitions = topics.flatMap(topic => (tiered.has(topic.name) ? topic.partitions : []))
+  const survey = new Survey(client)
+  const tiers = await surveyTiers(survey, partitions, await leaderLogs(survey, partitions))
+  for (const gap of survey.gaps) terminal.note(gap)
+  return tiers
+}
+
+export const SIZE_COLUMNS: Columns<{ readonly tiers?: TierTotals | undefined }> = {
+  REMOTE: ({ tiers }) => knownSize(tiers?.remoteBytes),
+  LOCAL: ({ tiers }) => knownSize(tiers?.localBytes),
+  WAITING: ({ tiers }) => knownSize(tiers?.waitingBytes),
+}
+
+function knownSize(bytes: number | null | undefined): string | null {
+  return typeof bytes === 'number' ? sizeText(bytes) : null
+}
+
+/** What is wrong with the uploads of a topic. */
+export function uploadProblems({ failure, waitingMs }: TierTotals): string[] {
+  const isLate = waitingMs !== null && waitingMs >= 60_000
+  return [
+    ...(isLate ? [`The oldest segment has waited ${durationText(waitingMs)} for its upload.`] : []),
+    ...(failure === null ? [] : [`The last upload or deletion has failed: ${failure}`]),
+  ]
+}
+
+/** `ottla topics alter` with --tiered, --no-tiered or --local-retention. */
+export async function alterTiering(session: Session, flags: TierFlags, name: string): Promise<void> {
+  const { client } = session
+  const topics = await getTopics(client, [name])
+  expectNotInternal(topics)
+  const isTiered = (await tieredTopics(client, topics)).has(name)
+  const tiered = flags.tiered !== false
+  const result = { topic: name, tiered }
+  const resource = configResource(client, 'topic', name)
+  const changes = tiered ? turnOn(flags.localRetention ?? [], isTiered) : TURN_OFF
+  const change = (validateOnly: boolean) =>
+    resource.change(changes, validateOnly).catch(error => {
+      throw withOptionHint(error, changes)
+    })
+  await change(true)
+  if (!tiered && !(await session.confirm(await lossOf(session, topics[0]!), result, []))) return
+  if (tiered && flags.dryRun && !(await session.confirm(`tier ${name}`, result, []))) return
+  await change(false)
+  // A broker may describe the old options for a moment.
+  await poll(client.timeoutMs, POLL_MS, async () => {
+    const entries = await resource.read()
+    return changes.every(one => one.value === null || entries.some(e => e.name === one.name && e.value === one.value))
+  })
+  await session.show(result, [tiered ? await tieringText(session, name) : `Topic ${name} is not tiered.`])
+}
+
+async function lossOf(session: Session, topic: Topic): Promise<string> {
+  const { client } = session
+  const starts = await new Survey(client).offsets(topic.partitions, EARLIEST)
+  const tiers = await readTiers(session, [topic])
+  const counts = topic.partitions
+    .map(nameOf)
+    .map(name => Math.max(0, (tiers.get(name)?.localStart ?? Number.NaN) - (starts.get(name) ?? Number.NaN)))
+  const records = Number.isNaN(sum(counts)) ? 'all records' : counted(sum(counts), 'record')
+  return `turn tiering off for ${topic.name}, which deletes ${records} that only the object store has`
+}
+
+/** Says how long records stay in each tier, because the total retention is easily forgotten. */
+export async function tieringText({ client }: Session, name: string): Promise<string> {
+  const tiering = (await tieredTopics(client, [{ name }])).get(name)
+  return `Topic ${name} is tiered.${tiering === undefined ? '' : retentionSentences(tiering)}`
+}
+
+function retentionSentences(tiering: Tiering): string {
+  const both = ` Local retention: ${retentionText(tiering.local)}. Total retention: ${retentionText(tiering.total)}.`
+  return savesSpace(tiering) ? both : `${both} To save disk space, set a shorter --local-retention.`
+}
+
+function retentionText({ ms, bytes }: Retention): string {
+  const time = ms === null ? [] : [ms >= 2 * DAY_MS ? `${Number((ms / DAY_MS).toFixed(1))} d` : durationText(ms)]
+  return [...time, ...(bytes === null ? [] : [`${sizeText(bytes)} for each partition`])].join(' or ') || 'unlimited'
+}

@@ -1,0 +1,6 @@
+/** The only record of which segments an object store has. Metadata does not flag this topic as internal. */
+export const REMOTE_METADATA_TOPIC = '__remote_log_metadata'
+
+export const REMOTE_METADATA_WARNING =
+  `${REMOTE_METADATA_TOPIC} says which segments the object store has. If it loses records, tiered topics lose their ` +
+  'remote records for good.'

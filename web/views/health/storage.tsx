@@ -1,0 +1,68 @@
+import type { Overview, RecordedBackup } from '#src/console/api/health/types.js'
+import {
+  Badge,
+  Card,
+  type Column,
+  Empty,
+  formatCount,
+  formatDuration,
+  formatNumber,
+  Stat,
+  Stats,
+  Table,
+} from '../../ui/index.js'
+import { TierFailure, TierStats } from '../topics/tiers.js'
+
+const COLUMNS: readonly Column<RecordedBackup>[] = [
+  { title: 'Backup', hasNames: true, value: row => row.name },
+  { title: 'Destination', hasNames: true, isOptional: true, value: row => row.destination },
+  {
+    title: 'Completed',
+    value: row => row.ageMs,
+    cell: ({ ageMs, isOld, problems }) => (
+      <>
+        {formatDuration(Math.round(ageMs / 1000) * 1000)} ago {isOld && <Badge tone="warning">Old</Badge>}{' '}
+        {problems > 0 && <Badge tone="warning">{formatCount(problems, 'problem')}</Badge>}
+      </>
+    ),
+  },
+]
+
+export function TieredStorage({ tiers }: Overview) {
+  return (
+    <Card title="Tiered storage">
+      {tiers === null ? (
+        <Empty title="No topic is tiered">
+          If the brokers have an object store, turn it on in the page of a topic.
+        </Empty>
+      ) : (
+        <div class="stack">
+          <TierFailure {...tiers} />
+          <Stats>
+            <Stat label="Tiered topics" value={formatNumber(tiers.topics)} />
+            <TierStats {...tiers} />
+          </Stats>
+        </div>
+      )}
+    </Card>
+  )
+}
+
+export function Backups({ backups }: Overview) {
+  return (
+    <Card title="Backups">
+      <Table
+        label="Backups"
+        prefix="backups"
+        rows={backups}
+        columns={COLUMNS}
+        rowKey={row => row.name}
+        empty={
+          <Empty title="No recent backup is recorded">
+            <code>ottla backup DESTINATION</code> makes one.
+          </Empty>
+        }
+      />
+    </Card>
+  )
+}
