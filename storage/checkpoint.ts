@@ -70,8 +70,12 @@ export function formatOffsetCheckpoint(lines: readonly CheckpointLine[]): Buffer
 
 /** Reads epochs and their start offsets, in ascending order. A missing file has none. Throws if it is malformed. */
 export function readEpochCheckpoint(disk: Disk, path: string): [epoch: number, startOffset: number][] {
-  if (!disk.exists(path)) return []
-  const rows = parseLines(path, disk.readFile(path).toString('utf8'), 2)
+  return disk.exists(path) ? parseEpochCheckpoint(path, disk.readFile(path)) : []
+}
+
+/** Throws an Error that begins with `name` if the content is malformed. */
+export function parseEpochCheckpoint(name: string, content: Buffer): [epoch: number, startOffset: number][] {
+  const rows = parseLines(name, content.toString('utf8'), 2)
   return rows.map(([epoch, startOffset]): [number, number] => [Number(epoch), Number(startOffset)])
 }
 

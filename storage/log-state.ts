@@ -71,6 +71,8 @@ export class LogState {
   checkpointedRecoveryPoint: number
   /** Snapshot files that are not synced yet. */
   unsyncedSnapshots: number[] = []
+  /** Those that the running sync has taken from that list. */
+  syncingSnapshots: readonly number[] = []
   #isClean: boolean
   #epochs: EpochHistory | null = null
   #areEpochsDurable = true
@@ -366,6 +368,12 @@ export class LogState {
   /** The state of the producers at `endOffset`. */
   loadProducers(endOffset: number): ProducerState {
     return loadProducerState(this, endOffset, this.#isClean)
+  }
+
+  /** Whether a log that begins at this segment, with the producers of its snapshot, would survive a power failure. */
+  isDurableFrom({ baseOffset }: Segment): boolean {
+    if (baseOffset > this.recoveryPoint) return false
+    return !this.unsyncedSnapshots.includes(baseOffset) && !this.syncingSnapshots.includes(baseOffset)
   }
 
   snapshotPath(offset: number): string {

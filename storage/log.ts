@@ -344,7 +344,9 @@ export class PartitionLog {
 
   /** Removes all records, and continues the log behind records that are only in the object store. */
   restartAt(beginning: LocalBeginning): void {
-    const { offset, logStartOffset } = beginning
+    const { offset } = beginning
+    // Tiering may have been turned off since the beginning was read.
+    const logStartOffset = this.isTiered ? beginning.logStartOffset : offset
     truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset, beginning)
   }
 

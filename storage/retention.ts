@@ -60,7 +60,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     if (next === undefined) plan.rolls = true
     if (next === undefined || next.baseOffset - 1 > state.highestRemoteOffset) return true
     // The name of the next segment and its producer snapshot must be on the device: they replace these batches.
-    plan.needsSync = next.baseOffset > state.recoveryPoint || state.unsyncedSnapshots.includes(next.baseOffset)
+    plan.needsSync = !state.isDurableFrom(next)
     return plan.needsSync
   }
   const sweep = (reason: Reason, isOld: (segment: Segment, next: Segment | undefined) => boolean): void => {

@@ -134,6 +134,7 @@ export class Syncer {
     // removed batch returns without its epoch.
     do await this.#syncNames()
     while (state.areNamesDirty)
+    state.syncingSnapshots = []
     // Epochs matter only for batches below the recovery point.
     if (this.#target > state.recoveryPoint) await state.syncEpochs()
     const target = Math.min(this.#target, state.logEndOffset)
@@ -150,6 +151,7 @@ export class Syncer {
     const state = this.#state
     const snapshots = state.unsyncedSnapshots
     state.unsyncedSnapshots = []
+    state.syncingSnapshots = snapshots
     const waiting = snapshots.map(offset => this.#syncFile(state.snapshotPath(offset)))
     if (!state.isMetadataDurable) {
       state.namesChanged()

@@ -55,6 +55,10 @@ export class LiveReplicationConfig implements ReplicationConfig {
     return this.#config().get('replica.fetch.backoff.ms')
   }
 
+  get followerSkipsUploaded() {
+    return this.#config().get('follower.fetch.last.tiered.offset.enable')
+  }
+
   get replicaSocketTimeoutMs() {
     return this.#config().get('replica.socket.timeout.ms')
   }

@@ -16,6 +16,7 @@ import type { Partition } from './partition.js'
 import { guard } from './replica-placement.js'
 import type { ReplicationConfig } from './replication-config.js'
 import { ReplicationQuota } from './replication-quota.js'
+import type { Tier } from './tiered/tier.js'
 import type { TopicIndex } from './topic-index.js'
 
 export interface ClusterReplicationParts {
@@ -30,6 +31,7 @@ export interface ClusterReplicationParts {
   readonly topics: TopicIndex
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
+  readonly tier: () => Tier | null
   /** This broker stopped leading a partition before its metadata said so. */
   readonly onResigned: (partition: Partition) => void
 }
@@ -75,6 +77,7 @@ export class ClusterReplication {
       topics,
       brokerEpoch,
       interBrokerListener,
+      tier: parts.tier,
       versions: () => fetchVersionsOf(image()?.features.metadataVersion ?? 0),
     })
     const onSettled = (): void => turn.request()

@@ -172,6 +172,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       topics: this.topics,
       image: () => this.#image,
       partitions: () => this.onlinePartitions(),
+      tier: () => this.tier,
       onResigned: partition => {
         this.#deletions.onMoved(partition)
         this.#options.onLeadership?.(partition, false)

@@ -22,6 +22,8 @@ export interface ReplicationConfig {
   readonly replicaFetchResponseBytesMax: number
   /** `replica.fetch.backoff.ms`. */
   readonly replicaFetchBackoffMs: Millis
+  /** `follower.fetch.last.tiered.offset.enable`. */
+  readonly followerSkipsUploaded?: boolean
   /** `replica.socket.timeout.ms`. */
   readonly replicaSocketTimeoutMs: Millis
   /** `replica.selector.class`; null if consumers read only from leaders. */

@@ -13,6 +13,8 @@ await Promise.all([
   import('./recovery.test.js'),
   import('./retention.test.js'),
   import('./syncer.test.js'),
+  import('./tiered-faults.test.js'),
+  import('./tiering-types.test.js'),
   import('./truncation.test.js'),
   import('../src/handlers/alter-replica-log-dirs.test.js'),
   import('../src/metadata/snapshot-file.test.js'),

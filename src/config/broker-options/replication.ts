@@ -107,6 +107,6 @@ export const replicationOptions = {
   'follower.fetch.last.tiered.offset.enable': boolean(
     false,
     'Lets a new follower start at the last offset of remote storage.',
-    { importance: 'MEDIUM', mode: 'cluster-wide', acts: false },
+    { importance: 'MEDIUM', mode: 'cluster-wide', acts: true },
   ),
 }

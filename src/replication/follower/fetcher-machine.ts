@@ -1,10 +1,12 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { EpochEnd } from '#storage/log-types.js'
+import type { LocalBeginning } from '#storage/tiering-types.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import { truncationTarget } from '../truncation-target.js'
 import { FollowerFetchState, type FollowerReplica } from './follower-replica.js'
 import { FollowerSession, type SessionRequest } from './follower-session.js'
+import { type Answer, afterMovedToStore, afterOutOfRange, type Question, type RemoteTarget } from './reset.js'
 
 /** The leader's response for one partition. */
 export interface FetchedPart {
@@ -22,9 +24,6 @@ export interface FollowerFetchResponse {
   readonly sessionId: number
   readonly parts: readonly { readonly topicId: string; readonly index: number; readonly part: FetchedPart }[]
 }
-
-/** LATEST and EARLIEST of ListOffsets. */
-export type OffsetKind = 'latest' | 'earliest'
 
 /** Why a log could not be changed: the batches are damaged, or the log cannot accept them. */
 export interface ApplyFailure {
@@ -56,15 +55,16 @@ export type FetcherEvent =
   | { readonly type: 'connected' }
   | { readonly type: 'disconnected' }
   | { readonly type: 'response'; readonly response: FollowerFetchResponse }
-  | { readonly type: 'offset'; readonly state: FollowerFetchState; readonly kind: OffsetKind; readonly found: FoundEnd }
+  | { readonly type: 'offset'; readonly state: FollowerFetchState; readonly found: FoundEnd }
+  /** The result of the effect `restore`; null if it has failed. */
+  | { readonly type: 'restored'; readonly state: FollowerFetchState; readonly beginning: LocalBeginning | null }
   /** The effects of the previous step on logs are done. */
   | ({ readonly type: 'applied' } & Applied)
   | { readonly type: 'synced'; readonly state: FollowerFetchState; readonly succeeded: boolean }
   | { readonly type: 'tick' }
 
-export interface FoundEnd {
+export interface FoundEnd extends Answer {
   readonly errorCode: number
-  readonly offset: number
 }
 
 export type FetcherEffect =
@@ -74,12 +74,14 @@ export type FetcherEffect =
   | { readonly type: 'timedOut'; readonly waitedMs: Millis }
   /** `waitMsMax`: how long the leader may hold the fetch, if that is less than `replica.fetch.wait.max.ms`. */
   | { readonly type: 'fetch'; readonly request: SessionRequest; readonly waitMsMax: Millis }
-  | { readonly type: 'listOffset'; readonly state: FollowerFetchState; readonly kind: OffsetKind }
+  | { readonly type: 'ask'; readonly state: FollowerFetchState; readonly question: Question }
+  /** Reads the epochs and the producers at the target from the object store. The event `restored` has the result. */
+  | { readonly type: 'restore'; readonly state: FollowerFetchState; readonly target: RemoteTarget }
   /** Appends the records, if there are any, then applies the leader's high watermark and log start offset. */
   | { readonly type: 'append'; readonly state: FollowerFetchState; readonly part: FetchedPart }
   | { readonly type: 'truncate'; readonly state: FollowerFetchState; readonly offset: number }
-  /** Deletes all records; the log continues at the offset. */
-  | { readonly type: 'restart'; readonly state: FollowerFetchState; readonly offset: number }
+  /** Deletes all records; the log continues at an offset, or behind its remote part. */
+  | { readonly type: 'restart'; readonly state: FollowerFetchState; readonly start: number | LocalBeginning }
   /** Waits until the log can be fetched for, and syncs it if necessary. The event `synced` has the result. */
   | { readonly type: 'sync'; readonly state: FollowerFetchState }
   | { readonly type: 'log'; readonly state: FollowerFetchState | null; readonly message: string; readonly code: number }
@@ -91,6 +93,8 @@ export interface FetcherOptions {
   readonly responseMsMax: () => Millis
   /** Whether the replication quota is exceeded, so that throttled replicas must pause. */
   readonly isThrottling: (now: Millis) => boolean
+  /** `follower.fetch.last.tiered.offset.enable`, if all brokers support it. */
+  readonly skipsUploaded: () => boolean
 }
 
 /** First pause after an error. It doubles with each error, up to `backoffMs`. */
@@ -144,7 +148,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   /** When the pending fetch will be interrupted, and when the last interruption happened. */
   #interruptAt: Millis = Infinity
   #interruptedAt: Millis = -Infinity
-  /** Number of pending ListOffsets requests. */
+  /** Number of questions to the leader that are not answered yet. */
   #lookups = 0
   #lookupAt: Millis = 0
   /** Logs are being changed. The next request waits until that is done. */
@@ -207,7 +211,10 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
         this.#onResponse(event.response, effects, now)
         break
       case 'offset':
-        this.#offset(event.state, event.kind, event.found, effects, now)
+        this.#offset(event.state, event.found, effects, now)
+        break
+      case 'restored':
+        this.#restored(event.state, event.beginning, effects, now)
         break
       case 'applied':
         this.#applied(event, now)
@@ -302,7 +309,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     this.#dirty = []
     for (const state of this.#states.values()) {
       state.isDirty = false
-      // The response to ListOffsets is lost. The next fetch leads to the same error and asks again.
+      // The answer to a question is lost. The next fetch leads to the same error and asks again.
       if (state.stage === 'resetting') state.stage = 'fetching'
       this.#markDirty(state)
     }
@@ -362,6 +369,10 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
 
   #take(state: FollowerFetchState, part: FetchedPart, effects: FetcherEffect[], now: Millis): void {
     const code = part.errorCode
+    if (code === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE && state.replica.isTiered === true) {
+      this.#reset(state, afterMovedToStore, effects, now)
+      return
+    }
     switch (code) {
       case ErrorCode.NONE:
         if (part.diverging !== null) {
@@ -374,9 +385,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
         }
         return
       case ErrorCode.OFFSET_OUT_OF_RANGE:
-        state.stage = 'resetting'
-        this.#markDirty(state)
-        this.#lookUp(state, 'latest', effects, now)
+        this.#reset(state, afterOutOfRange, effects, now)
         return
       case ErrorCode.FENCED_LEADER_EPOCH:
         // The metadata with the new epoch has not arrived here yet.
@@ -389,40 +398,65 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     }
   }
 
-  #lookUp(state: FollowerFetchState, kind: OffsetKind, effects: FetcherEffect[], now: Millis): void {
-    this.#lookups++
-    this.#lookupAt = now
-    effects.push({ type: 'listOffset', state, kind })
+  #reset(state: FollowerFetchState, begin: typeof afterOutOfRange, effects: FetcherEffect[], now: Millis): void {
+    const { replica } = state
+    state.stage = 'resetting'
+    state.reset = begin(
+      replica,
+      replica.isTiered === true && replica.logEndOffset === 0 && this.#options.skipsUploaded(),
+    )
+    this.#markDirty(state)
+    this.#continueReset(state, { offset: -1, epoch: -1 }, effects, now)
   }
 
-  /**
-   * Handles the leader's log end offset or log start offset after OFFSET_OUT_OF_RANGE. This log either ends after the
-   * leader's log (after an unclean election), or before the leader's log start offset.
-   */
-  #offset(state: FollowerFetchState, kind: OffsetKind, found: FoundEnd, effects: FetcherEffect[], now: Millis): void {
+  #offset(state: FollowerFetchState, found: FoundEnd, effects: FetcherEffect[], now: Millis): void {
     this.#lookups = Math.max(0, this.#lookups - 1)
     if (state.isOver || state.stage !== 'resetting') return
-    const { errorCode, offset } = found
-    if (errorCode !== ErrorCode.NONE || offset < 0) {
-      effects.push({ type: 'log', state, message: 'the leader returned no offset; retrying', code: errorCode })
-      state.stage = 'fetching'
-      this.#delay(state, now)
+    if (found.errorCode === ErrorCode.NONE) this.#continueReset(state, found, effects, now)
+    else this.#retryReset(state, found.errorCode, effects, now)
+  }
+
+  #continueReset(state: FollowerFetchState, answer: Answer, effects: FetcherEffect[], now: Millis): void {
+    const step = state.reset!.next(answer)
+    if (step.done !== true) {
+      this.#lookups++
+      this.#lookupAt = now
+      effects.push({ type: 'ask', state, question: step.value })
       return
     }
-    const end = state.replica.logEndOffset
-    if (kind === 'latest' && offset >= end) {
-      this.#lookUp(state, 'earliest', effects, now)
-      return
+    const decision = step.value
+    state.stage = decision.type === 'restore' ? 'restoring' : 'fetching'
+    switch (decision.type) {
+      case 'truncate':
+        this.#change(effects, { type: 'truncate', state, offset: decision.offset })
+        break
+      case 'restart':
+        this.#change(effects, { type: 'restart', state, start: decision.offset })
+        break
+      case 'restore':
+        effects.push({ type: 'restore', state, target: decision.target })
+        break
+      case 'unknown':
+        this.#retryReset(state, ErrorCode.NONE, effects, now)
+        break
+      case 'in range':
+        state.refresh()
+        // Pause, in case the leader returns the same error again.
+        this.#delay(state, now)
     }
+  }
+
+  #retryReset(state: FollowerFetchState, code: number, effects: FetcherEffect[], now: Millis): void {
+    effects.push({ type: 'log', state, message: 'the leader returned no offset; retrying', code })
     state.stage = 'fetching'
-    if (kind === 'latest') this.#change(effects, { type: 'truncate', state, offset })
-    else if (offset > end) this.#change(effects, { type: 'restart', state, offset })
-    else {
-      state.refresh()
-      this.#markDirty(state)
-      // The offset is in range after all. Pause, in case the leader returns the same error again.
-      this.#delay(state, now)
-    }
+    this.#delay(state, now)
+  }
+
+  #restored(state: FollowerFetchState, start: LocalBeginning | null, effects: FetcherEffect[], now: Millis): void {
+    if (state.isOver || state.stage !== 'restoring') return
+    state.stage = 'fetching'
+    if (start === null) this.#delay(state, now)
+    else this.#change(effects, { type: 'restart', state, start })
   }
 
   #applied({ failures, syncing, writing = [], deferred = [] }: Applied, now: Millis): void {
@@ -536,7 +570,8 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
    * would delay the partitions whose sync ends meanwhile, and with them the high watermark.
    */
   #waitMsMax(): Millis {
-    if (this.#syncing.size === 0) return Infinity
+    // The next question of a reset waits behind this fetch.
+    if (this.#syncing.size === 0) return this.#lookups > 0 ? SYNC_WAIT_MS_MAX : Infinity
     const waitMs = this.#syncWaitMs
     this.#syncWaitMs = Math.min(2 * waitMs, SYNC_WAIT_MS_MAX)
     return waitMs

@@ -1,7 +1,5 @@
 import { AssertionError } from 'node:assert'
 import { ErrorCode, errorName } from '#protocol/errors.js'
-import { decodeResponse, encodeRequest } from '#protocol/frame.js'
-import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { ProtocolError } from '#protocol/protocol-error.js'
 import type { PartitionLog } from '#storage/log.js'
 import { LogError } from '#storage/log-error.js'
@@ -13,6 +11,7 @@ import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import type { ReplicationQuota } from '../replication-quota.js'
+import type { Tier } from '../tiered/tier.js'
 import type { TopicIndex } from '../topic-index.js'
 import {
   type ApplyFailure,
@@ -20,7 +19,6 @@ import {
   type FetcherEffect,
   type FetcherEvent,
   FetcherMachine,
-  type OffsetKind,
 } from './fetcher-machine.js'
 import { appendFetched } from './follower-log.js'
 import type { FollowerPartition } from './follower-partition.js'
@@ -28,6 +26,8 @@ import type { FollowerFetchState } from './follower-replica.js'
 import type { SessionRequest } from './follower-session.js'
 import { correlationIdOf, decodeFollowerFetch, encodeFollowerFetch } from './follower-wire.js'
 import { LeaderConnection } from './leader-connection.js'
+import type { Question, RemoteTarget } from './reset.js'
+import { type EncodedQuestion, encodeQuestion } from './reset-wire.js'
 
 /** The address of a leader. */
 export interface LeaderEndpoint {
@@ -50,10 +50,12 @@ export interface FetcherParts {
   readonly brokerEpoch: () => number
   /** API versions that all brokers support, according to the metadata.version. */
   readonly versions: () => { readonly fetch: number; readonly listOffsets: number }
+  /** Null if this broker has no object store. */
+  readonly tier: () => Pick<Tier, 'findBeginning'> | null
 }
 
-const LATEST = -1
-const EARLIEST = -2
+/** From this version on, ListOffsets tells the first offset that is not uploaded. */
+const PENDING_UPLOAD_FROM = 11
 /** Connection timeout, ms. */
 const CONNECT_MS_MAX: Millis = 3000
 /** Pause before a fetcher without a broker epoch checks again, ms. */
@@ -63,17 +65,18 @@ const UNREGISTERED_MS: Millis = 20
 const LASTING_ERRORS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, 'the principal of this broker needs CLUSTER_ACTION on the cluster'],
   [ErrorCode.TOPIC_AUTHORIZATION_FAILED, 'the principal of this broker needs CLUSTER_ACTION on the cluster'],
-  [ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE, 'the records are in tiered storage, which Ottla cannot read'],
 ])
+const NO_STORE =
+  'the records are in tiered storage, and this broker has no object store. Set remote.log.storage.system.enable=true ' +
+  'and remote.log.storage.url as on the leader'
 
 type Request =
   | { readonly api: 'fetch'; readonly correlationId: number }
   | {
-      readonly api: 'listOffsets'
+      readonly api: 'question'
       readonly correlationId: number
-      readonly version: number
       readonly state: FollowerFetchState
-      readonly kind: OffsetKind
+      readonly decode: EncodedQuestion['decode']
     }
 
 type Change = Extract<FetcherEffect, { readonly type: 'append' | 'truncate' | 'restart' }>
@@ -116,6 +119,8 @@ export class Fetcher {
       backoffMs: () => parts.config.replicaFetchBackoffMs,
       responseMsMax: () => parts.config.replicaSocketTimeoutMs,
       isThrottling: now => parts.quota.isExceeded(now),
+      skipsUploaded: () =>
+        parts.config.followerSkipsUploaded === true && parts.versions().listOffsets >= PENDING_UPLOAD_FROM,
     })
   }
 
@@ -184,8 +189,11 @@ export class Fetcher {
       case 'sync':
         this.#sync(effect.state)
         break
-      case 'listOffset':
-        this.#listOffset(effect.state, effect.kind)
+      case 'ask':
+        this.#ask(effect.state, effect.question)
+        break
+      case 'restore':
+        void this.#restore(effect.state, effect.target)
         break
       case 'timedOut':
         this.#reportFailure(
@@ -196,7 +204,9 @@ export class Fetcher {
       case 'log': {
         const { state, message, code } = effect
         const fields = { leader: this.leaderId, partition: state?.replica.name, code: errorName(code) }
-        const why = LASTING_ERRORS.get(code)
+        // With a store, the error passes when the metadata says that the topic is tiered.
+        const hasNoStore = code === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE && this.#parts.tier() === null
+        const why = hasNoStore ? NO_STORE : LASTING_ERRORS.get(code)
         if (why === undefined) this.#parts.logger.debug(fields, message)
         else this.#lastingErrors.warn(fields, `cannot fetch from broker ${this.leaderId}: ${why} (${fields.code})`)
       }
@@ -226,13 +236,16 @@ export class Fetcher {
           }
           partition.truncateTo(effect.offset)
           break
-        case 'restart':
-          logger.info(
-            { partition: partition.name, offset: effect.offset },
-            'deleting all records: the log ends before the log start offset of the leader',
-          )
-          partition.restartAt(effect.offset)
+        case 'restart': {
+          const { start } = effect
+          const [offset, why] =
+            typeof start === 'number'
+              ? [start, 'the log ends before the log start offset of the leader']
+              : [start.offset, 'the log continues behind the records in tiered storage']
+          logger.info({ partition: partition.name, offset }, `deleting all records: ${why}`)
+          partition.restartAt(start)
           this.#awaitWritten(state, outcomes)
+        }
       }
     } catch (error) {
       if (error instanceof AssertionError) throw error
@@ -350,23 +363,36 @@ export class Fetcher {
     this.#connection?.send([encodeFollowerFetch(terms, request)])
   }
 
-  #listOffset(state: FollowerFetchState, kind: OffsetKind): void {
-    const version = this.#parts.versions().listOffsets
+  #ask(state: FollowerFetchState, question: Question): void {
+    const { nodeId, config, versions } = this.#parts
+    const { topic, index } = (state.replica as FollowerPartition).partition
     const correlationId = this.#correlationId++
-    const partition = {
-      partitionIndex: state.replica.index,
+    const { request, decode } = encodeQuestion(question, {
+      listOffsetsVersion: versions().listOffsets,
+      correlationId,
+      clientId: this.#clientId,
+      replicaId: nodeId,
+      timeoutMs: config.replicaSocketTimeoutMs,
+      topic: topic.name,
+      partition: index,
       currentLeaderEpoch: state.leaderEpoch,
-      timestamp: kind === 'latest' ? LATEST : EARLIEST,
-    }
-    const { topic } = (state.replica as FollowerPartition).partition
-    const request = {
-      replicaId: this.#parts.nodeId,
-      isolationLevel: 0,
-      topics: [{ name: topic.name, partitions: [partition] }],
-      timeoutMs: this.#parts.config.replicaSocketTimeoutMs,
-    }
-    this.#requests.push({ api: 'listOffsets', correlationId, version, state, kind })
-    this.#connection?.send(encodeRequest(ListOffsets, { version, correlationId, clientId: this.#clientId }, request))
+    })
+    this.#requests.push({ api: 'question', correlationId, state, decode })
+    this.#connection?.send(request)
+  }
+
+  /** The other replicas are fetched meanwhile, however long the store takes. */
+  async #restore(state: FollowerFetchState, target: RemoteTarget): Promise<void> {
+    const { partition } = state.replica as FollowerPartition
+    const isOver = (): boolean => state.isOver || this.#isClosed
+    const finding = this.#parts.tier()?.findBeginning(partition, target, isOver) ?? Promise.reject(new Error(NO_STORE))
+    const beginning = await finding.catch((error: Error) => {
+      const fields = { leader: this.leaderId, partition: partition.name, offset: target.offset }
+      const text = `cannot continue ${partition.name} behind its records in tiered storage; retrying: ${error.message}`
+      if (!isOver()) this.#lastingErrors.warn(fields, text)
+      return null
+    })
+    if (!isOver()) this.run({ type: 'restored', state, beginning })
   }
 
   #onFrame(buffer: Buffer, start: number, end: number): void {
@@ -380,7 +406,7 @@ export class Fetcher {
         const response = decodeFollowerFetch(buffer, start, end, this.#parts.topics)
         this.#parts.network.reachability?.responded(this.#endpoint)
         this.run({ type: 'response', response })
-      } else this.run(offsetOf(request, buffer.subarray(start, end)))
+      } else this.run({ type: 'offset', state: request.state, found: request.decode(buffer.subarray(start, end)) })
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error
       this.#refuse(error.message)
@@ -421,11 +447,4 @@ function obstacleOf(change: Change, log: PartitionLog): Promise<void> | null {
     case 'restart':
       return null
   }
-}
-
-function offsetOf(request: Request & { readonly api: 'listOffsets' }, frame: Buffer): FetcherEvent {
-  const { response } = decodeResponse(ListOffsets, request.version, frame)
-  const partition = response.topics[0]?.partitions[0]
-  const found = { errorCode: partition?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR, offset: partition?.offset ?? -1 }
-  return { type: 'offset', state: request.state, kind: request.kind, found }
 }

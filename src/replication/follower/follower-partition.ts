@@ -49,6 +49,10 @@ export class FollowerPartition implements FollowerReplica {
     return log.isWritten && log.areEpochsLoaded
   }
 
+  get isTiered(): boolean {
+    return this.partition.log.isTiered
+  }
+
   get isThrottled(): boolean {
     return this.partition.config.followerThrottledReplicas?.has(this.partition.index, this.#nodeId) === true
   }

@@ -1,5 +1,6 @@
 import type { Millis } from '../../runtime/ports.js'
 import type { FollowerEpochs } from '../truncation-target.js'
+import type { Reset } from './reset.js'
 
 /** What FetcherMachine needs to know about a follower's log. */
 export interface FollowerReplica extends FollowerEpochs {
@@ -16,21 +17,25 @@ export interface FollowerReplica extends FollowerEpochs {
   readonly isReady?: boolean
   /** The replica is in `follower.replication.throttled.replicas`. */
   readonly isThrottled: boolean
+  readonly isTiered?: boolean
 }
 
 /**
  * - fetching: the replica is in the fetch session, unless it is delayed;
  * - syncing: its records count only after a write or a sync (`flush.messages`), or its log directory is busy;
- * - resetting: its log end offset is out of the leader's range, and ListOffsets is pending;
+ * - resetting: its log end offset is out of the leader's range, and a question to the leader is pending;
+ * - restoring: the records that it needs next are only in the object store, and the state behind them is being read;
  * - failed: nothing is fetched until the metadata contains a new leader or epoch.
  */
-export type FollowerFetchStage = 'fetching' | 'syncing' | 'resetting' | 'failed'
+export type FollowerFetchStage = 'fetching' | 'syncing' | 'resetting' | 'restoring' | 'failed'
 
 /** The progress of a follower with its leader. */
 export class FollowerFetchState {
   readonly replica: FollowerReplica
   readonly leaderEpoch: number
   stage: FollowerFetchStage = 'fetching'
+  /** The questions of the stage `resetting`. */
+  reset: Reset | null = null
   /** The offsets and the epoch below were read from the log. */
   hasBegun = false
   fetchOffset = 0

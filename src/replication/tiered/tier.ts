@@ -2,7 +2,9 @@
  * What the other parts of a broker know of tiered storage. This file has only types: the code in this folder is loaded
  * only by brokers that have a store.
  */
+import type { LocalBeginning } from '#storage/tiering-types.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
+import type { RemoteTarget } from '../follower/reset.js'
 import type { Partition } from '../partition.js'
 import type { Catalog } from './catalog.js'
 import type { RemoteReader } from './reading/remote-reader.js'
@@ -49,6 +51,11 @@ export interface Tier {
   readonly totals: TierCounts
   /** Adds to the counts of a topic and to the totals. */
   count(topic: string, name: keyof TierCounts, amount?: number): void
+  /**
+   * Reads what a follower needs in order to continue at the target, or soon after it (see beginning.ts).
+   * Resolves with null if `isOver` became true. Rejects if the segment is not listed, or if the store fails.
+   */
+  findBeginning(partition: Partition, target: RemoteTarget, isOver: () => boolean): Promise<LocalBeginning | null>
   /** Null unless the partition is tiered and this broker leads it. */
   statusOf(partition: Partition): TierStatus | null
 }

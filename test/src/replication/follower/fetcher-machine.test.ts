@@ -5,7 +5,6 @@ import {
   type FetcherEffect,
   type FetcherEvent,
   FetcherMachine,
-  type OffsetKind,
 } from '#src/replication/follower/fetcher-machine.js'
 import type { FollowerFetchState, FollowerReplica } from '#src/replication/follower/follower-replica.js'
 import type { EpochEnd } from '#storage/log-types.js'
@@ -21,6 +20,7 @@ class PlainReplica implements FollowerReplica {
   highWatermark = 0
   isThrottled = false
   needsSync = false
+  isTiered = false
   /** Leader epochs with their start offsets. */
   epochs: [number, number][] = []
 
@@ -53,6 +53,7 @@ class Scene {
   readonly #machine: FetcherMachine
   #now = 0
   #isThrottling = false
+  #skipsUploaded = false
   #failNext: ApplyFailure['kind'] | 'sync' | null = null
 
   constructor() {
@@ -60,6 +61,7 @@ class Scene {
       backoffMs: () => 1000,
       responseMsMax: () => 30_000,
       isThrottling: () => this.#isThrottling,
+      skipsUploaded: () => this.#skipsUploaded,
     })
   }
 
@@ -72,6 +74,9 @@ class Scene {
         return this.#setLog(names[0]!, options)
       case 'throttle':
         this.#isThrottling = names[0] === 'on'
+        return []
+      case 'skip-uploaded':
+        this.#skipsUploaded = true
         return []
       case 'fail':
         this.#failNext = names[0] as ApplyFailure['kind']
@@ -97,6 +102,7 @@ class Scene {
     replica.logStartOffset = Number(options.get('start') ?? 0)
     replica.highWatermark = Number(options.get('hw') ?? 0)
     replica.isThrottled = options.get('throttled') === 'yes'
+    replica.isTiered = options.get('tiered') === 'yes'
     replica.needsSync = options.get('unsynced') === 'yes'
     replica.epochs = (options.get('epochs') ?? '')
       .split(',')
@@ -133,9 +139,18 @@ class Scene {
       case 'synced':
         return { type: 'synced', state: this.#machine.stateOf(replicas[0]!)!, succeeded: true }
       case 'offset': {
-        const [kind, name] = names as [OffsetKind, string]
-        const found = { errorCode: code, offset: Number(options.get('is') ?? -1) }
-        return { type: 'offset', state: this.#machine.stateOf(this.#replica(name))!, kind, found }
+        const [offset = -1, epoch = -1] = options.get('is')?.split('/').map(Number) ?? []
+        return {
+          type: 'offset',
+          state: this.#machine.stateOf(replicas[1]!)!,
+          found: { errorCode: code, offset, epoch },
+        }
+      }
+      case 'restored': {
+        const [offset, epoch = -1] = options.get('at')?.split('/').map(Number) ?? []
+        const rest = { logStartOffset: 0, epochs: [[epoch, 0] as const], producerSnapshot: Buffer.alloc(0) }
+        const beginning = offset === undefined ? null : { offset, ...rest }
+        return { type: 'restored', state: this.#machine.stateOf(replicas[0]!)!, beginning }
       }
       case 'response': {
         const parts = replicas.map(({ topicId, index }) => ({ topicId, index, part: partOf(code, options) }))
@@ -171,7 +186,10 @@ class Scene {
     if (effect.type === 'truncate') replica.cut(effect.offset)
     else if (effect.type === 'restart') {
       replica.cut(0)
-      replica.logStartOffset = replica.logEndOffset = effect.offset
+      const { start } = effect
+      replica.logEndOffset = typeof start === 'number' ? start : start.offset
+      replica.logStartOffset = typeof start === 'number' ? start : start.logStartOffset
+      if (typeof start !== 'number') replica.epochs = start.epochs.map(entry => [...entry])
     } else if (effect.type === 'append') {
       const records = effect.part.records
       const [epoch = 0, count = 0] = records === null ? [] : [records[0]!, records[1]!]
@@ -208,13 +226,21 @@ function textOf(effect: FetcherEffect): string {
       const wait = effect.waitMsMax === Infinity ? [] : [`for ${effect.waitMsMax} ms`]
       return [`fetch session ${sessionId}/${sessionEpoch}`, ...asked, ...gone, ...wait].join(' ')
     }
-    case 'listOffset':
-      return `list ${effect.kind} of ${effect.state.replica.name}`
+    case 'ask': {
+      const { question, state } = effect
+      return `list ${typeof question === 'string' ? question : `end of epoch ${question.endOfEpoch}`} of ${state.replica.name}`
+    }
+    case 'restore': {
+      const { offset, logStartOffset, epoch, epochEndOffset } = effect.target
+      const before = `start ${logStartOffset}, after epoch ${epoch} that ends at ${epochEndOffset}`
+      return `restore ${effect.state.replica.name} at ${offset}: ${before}`
+    }
     case 'append':
       return `append to ${effect.state.replica.name}: ${effect.part.records?.[1] ?? 0} records, hw ${effect.part.highWatermark}`
     case 'truncate':
+      return `truncate ${effect.state.replica.name} at ${effect.offset}`
     case 'restart':
-      return `${effect.type} ${effect.state.replica.name} at ${effect.offset}`
+      return `restart ${effect.state.replica.name} at ${typeof effect.start === 'number' ? effect.start : effect.start.offset}`
     case 'sync':
       return `sync ${effect.state.replica.name}`
     case 'log':

@@ -1,0 +1,157 @@
+/*
+ * A follower does not copy records that are only in the object store. It continues behind them, and needs the epochs
+ * and the producers there. A remote segment has both for its end:
+ *
+ *   leader     ... only remote ...|--- local ------------
+ *   segment             [=================]
+ *                                 ^ target ^ the follower continues here
+ *
+ * After an unclean election, the end of that segment may belong to a history that the leader does not have. Then the
+ * follower continues at the target, with the snapshot of an earlier segment and the remote batches after it.
+ */
+import { hasProducerId, magic } from '#protocol/records/batch.js'
+import type { RunBatchJob } from '#protocol/records/jobs.js'
+import { baseOffsetAt, completeSizeAt, headerBytesMax, isIntactAt } from '#storage/any-batch.js'
+import { parseEpochCheckpoint } from '#storage/checkpoint.js'
+import { type EpochEntry, EpochHistory } from '#storage/epoch-history.js'
+import { ProducerState } from '#storage/producer-state.js'
+import { Permits } from '#storage/queue/permits.js'
+import { decodeSnapshot, encodeSnapshot } from '#storage/snapshot.js'
+import type { LocalBeginning } from '#storage/tiering-types.js'
+import type { RemoteTarget } from '../follower/reset.js'
+import type { Lineage } from './catalog.js'
+import { damaged } from './objects/damage.js'
+import { openLogObject } from './objects/log-object.js'
+import type { RemoteSegment, TieredPartitionId } from './remote-segment.js'
+import { keysOf, readIndexes, readManifest, storeOf } from './segment-objects.js'
+import type { Tier } from './tier.js'
+
+/** A replaced broker asks for all its replicas at once, and each holds the indexes of a segment in memory. */
+const CONCURRENT_MAX = 8
+const REPLAY_BYTES = 1_048_576
+
+export interface BeginningParts extends Pick<Tier, 'store' | 'catalog' | 'count'> {
+  readonly runJob: RunBatchJob
+}
+
+interface Replica {
+  readonly topic: { readonly name: string; readonly id: string }
+  readonly index: number
+}
+
+/** Closing the store ends all its work. */
+export class Beginnings {
+  readonly #parts: BeginningParts
+  readonly #permits = new Permits(CONCURRENT_MAX)
+
+  constructor(parts: BeginningParts) {
+    this.#parts = parts
+  }
+
+  /** See Tier.findBeginning. */
+  async find({ topic, index }: Replica, target: RemoteTarget, isOver: () => boolean): Promise<LocalBeginning | null> {
+    const parts = this.#parts
+    const of = { topic: topic.name, topicId: topic.id, partition: index }
+    parts.count(of.topic, 'restartRequests')
+    try {
+      const lookUp = (): RemoteSegment | undefined => {
+        const before = target.offset - 1
+        const lineage = { epochs: [[target.epoch, before] as const], logStartOffset: 0 }
+        return this.#segmentWith(of, { ...lineage, logEndOffset: target.epochEndOffset }, before)
+      }
+      // The leader may have read the record of the segment before this broker.
+      if (!parts.catalog.isReady(of) || lookUp() === undefined) await parts.catalog.catchUp(of)
+      return await this.#permits.run(async () => {
+        if (isOver()) return null
+        const segment = lookUp()
+        if (segment !== undefined) return this.#read(segment, target)
+        throw new Error(
+          `__remote_log_metadata has no segment with offset ${target.offset - 1} in epoch ${target.epoch}`,
+        )
+      })
+    } catch (error) {
+      parts.count(of.topic, 'restartErrors')
+      throw error
+    }
+  }
+
+  #segmentWith(of: TieredPartitionId, lineage: Lineage, offset: number): RemoteSegment | undefined {
+    const [segment] = this.#parts.catalog.segmentsFrom(of, lineage, offset)
+    return segment !== undefined && segment.startOffset <= offset ? segment : undefined
+  }
+
+  async #read(segment: RemoteSegment, target: RemoteTarget): Promise<LocalBeginning> {
+    const { epochs, producers } = await this.#stateBehind(segment)
+    const { logStartOffset } = target
+    const end = segment.endOffset + 1
+    const isShared = end <= target.epochEndOffset && (epochs.at(-1)?.[0] ?? target.epoch) === target.epoch
+    if (isShared) return { offset: end, logStartOffset, epochs, producerSnapshot: encodeSnapshot(producers) }
+    const { offset } = target
+    const replayed = await this.#producersWithin(segment, { epochs, logStartOffset, logEndOffset: offset })
+    return { offset, logStartOffset, epochs, producerSnapshot: encodeSnapshot(replayed) }
+  }
+
+  async #stateBehind(segment: RemoteSegment): Promise<{ epochs: EpochEntry[]; producers: ProducerState }> {
+    const { store } = this.#parts
+    const { leaderEpochs, producerSnapshot } = await readIndexes(store, segment)
+    const name = keysOf(segment).indexes
+    const end = segment.endOffset + 1
+    const producers = decodeSnapshot(producerSnapshot, end)
+    if (producers === null) throw damaged(name, 'its producer snapshot cannot be read')
+    const history = new EpochHistory(parseEpochCheckpoint(`The leader epochs in ${name}`, leaderEpochs))
+    history.truncateEnd(end)
+    return { epochs: history.entries(), producers }
+  }
+
+  /** The producers at the end of `lineage`, which is in `last`. */
+  async #producersWithin(last: RemoteSegment, lineage: Lineage): Promise<ProducerState> {
+    const { logEndOffset } = lineage
+    const replayed = [last]
+    let producers: ProducerState | null = null
+    while (producers === null) {
+      const before = replayed[0]!.startOffset - 1
+      const earlier = before < lineage.logStartOffset ? undefined : this.#segmentWith(last.of, lineage, before)
+      if (earlier === undefined) producers = new ProducerState(0)
+      else if (isWithin(earlier, lineage)) producers = (await this.#stateBehind(earlier)).producers
+      else replayed.unshift(earlier)
+    }
+    for (const [index, segment] of replayed.entries()) {
+      await this.#replay(segment, producers, replayed[index + 1]?.startOffset ?? logEndOffset)
+    }
+    return producers
+  }
+
+  /** Applies the batches of the segment from the end of `producers` up to `endOffset`. */
+  async #replay(segment: RemoteSegment, producers: ProducerState, endOffset: number): Promise<void> {
+    const { store, runJob } = this.#parts
+    const { signal } = new AbortController()
+    const manifest = await readManifest(store, segment)
+    const log = await openLogObject(storeOf(store, segment), keysOf(segment).log, manifest, runJob)
+    const step = Math.ceil(REPLAY_BYTES / log.alignment) * log.alignment
+    let rest: Buffer = Buffer.alloc(0)
+    for (let position = 0; position < log.size; position += step) {
+      const buffer = Buffer.allocUnsafe(rest.length + Math.min(step, log.size - position))
+      rest.copy(buffer)
+      await log.read(position, buffer.subarray(rest.length), signal)
+      const start = position - rest.length
+      let at = 0
+      while (at < buffer.length && at + Math.min(headerBytesMax, log.size - start - at) <= buffer.length) {
+        const size = completeSizeAt(buffer, at, log.size - start - at)
+        if (at + size > buffer.length) break
+        if (size === 0 || !isIntactAt(buffer, at)) throw damaged(log.name, `no intact batch at position ${start + at}`)
+        const offset = baseOffsetAt(buffer, at)
+        if (offset >= endOffset) return
+        const counts = offset >= producers.endOffset && magic(buffer, at) === 2 && hasProducerId(buffer, at)
+        if (counts) producers.apply(buffer, at)
+        at += size
+      }
+      rest = buffer.subarray(at)
+    }
+  }
+}
+
+/** Whether the history has all records of the segment. */
+function isWithin({ endOffset, epochs }: RemoteSegment, lineage: Lineage): boolean {
+  const lastEpoch = (entries: readonly EpochEntry[]) => entries.findLast(([, start]) => start <= endOffset)?.[0]
+  return endOffset < lineage.logEndOffset && lastEpoch(epochs) === lastEpoch(lineage.epochs)
+}
