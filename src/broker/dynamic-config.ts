@@ -1,6 +1,8 @@
 import type { BrokerConfig } from '../config/broker-config.js'
+import { REMOTE_METADATA_TOPIC } from '../config/tiering-settings.js'
 import { type TopicConfig, topicConfigOf } from '../config/topic-config.js'
 import { changeWarnings } from '../config/warnings.js'
+import { INTERNAL_TOPICS } from '../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import { type MetadataImage, ResourceType } from '../metadata/image.js'
 import type { PartitionConfig } from '../replication/partition-config.js'
@@ -32,7 +34,9 @@ export class DynamicConfig implements MetadataSubscriber {
   /** The options of a topic. */
   ofTopic(name: string): TopicConfig & PartitionConfig {
     const overrides = this.#image?.configs.of(ResourceType.TOPIC, name) ?? new Map<string, string>()
-    return partitionConfig(topicConfigOf(this.#current, overrides))
+    const config = topicConfigOf(this.#current, overrides)
+    const mustStayLocal = config.tiering !== null && (name === REMOTE_METADATA_TOPIC || INTERNAL_TOPICS.includes(name))
+    return partitionConfig(mustStayLocal ? { ...config, tiering: null } : config)
   }
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {

@@ -3,6 +3,7 @@ import { networkInterfaces, tmpdir } from 'node:os'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
 import { LogError } from '#storage/log-error.js'
 import { nodeDisk } from '#storage/node-disk.js'
+import { openConfiguredStore } from '../broker/configured-store.js'
 import type { Broker } from '../broker/create-broker.js'
 import type { BrokerPorts } from '../broker/ports.js'
 import { readyLine } from '../broker/ready-line.js'
@@ -232,6 +233,7 @@ function processPorts({ logger, loggers }: Logging, hostname: string): BrokerPor
     disk: nodeDisk(),
     batchThreads: processBatchThreads(),
     web: createNodeWeb(),
+    openObjectStore: openConfiguredStore,
     systemProperties: processProperties(),
     logger,
     loggers,

@@ -1,15 +1,14 @@
 import { AUTHORIZER_OPTIONS } from './authorizer.js'
 import { checkBrokerValues } from './broker-checks.js'
 import { type BrokerConfig, brokerValuesOf } from './broker-config.js'
-import { retentionMsOf } from './durations.js'
 import { inHashOrder, trimText } from './java-text.js'
 import { bareSecurityNames, type ConfigMap, overlay, perBrokerNames, readOnlyNames } from './layers.js'
-import { longText } from './option.js'
 import { type BrokerOptionName, type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } from './options.js'
 import { clientMessage } from './problem.js'
 import { optionWithVariable } from './providers.js'
+import { retentionChangeProblem } from './remote-retention.js'
 import { readNode } from './start.js'
-import { invalidValue, isKnownClass, parseValue, splitList } from './values.js'
+import { isKnownClass, parseValue, splitList } from './values.js'
 
 /**
  * Kafka's error message for invalid dynamic broker options, or null. The error code is INVALID_REQUEST.
@@ -85,7 +84,7 @@ function outcomeProblem(proposed: ConfigMap, perBroker: boolean, broker: BrokerC
     connectionsProblem(broker, values, effective) ??
     threadsProblem(broker, values, proposed) ??
     cleanerThreadsProblem(broker.values['log.cleaner.threads'], values['log.cleaner.threads']) ??
-    localRetentionProblem(broker.values, values) ??
+    retentionChangeProblem(broker.values, values) ??
     metricReportersProblem(broker.values, values)
   return step === null ? null : componentRefusal(step)
 }
@@ -156,63 +155,6 @@ function cleanerThreadsProblem(before: number, after: number): string | null {
   if (after > before * 2)
     return `Log cleaner threads cannot be increased to more than double the current value ${before}`
   return null
-}
-
-function localRetentionProblem(before: BrokerValues, after: BrokerValues): string | null {
-  const options = [
-    'log.local.retention.ms',
-    'log.local.retention.bytes',
-    'log.retention.bytes',
-    'log.remote.copy.lag.ms',
-    'log.remote.copy.lag.bytes',
-  ] as const
-  const changed = options.some(option => before[option] !== after[option])
-  if (!changed && retentionMsOf(before) === retentionMsOf(after)) return null
-  return (
-    boundedByRetention(
-      'log.local.retention.ms',
-      after['log.local.retention.ms'],
-      'log.retention.ms',
-      retentionMsOf(after),
-    ) ??
-    boundedByRetention(
-      'log.local.retention.bytes',
-      after['log.local.retention.bytes'],
-      'log.retention.bytes',
-      after['log.retention.bytes'],
-    ) ??
-    boundedByLocal('ms', after['log.remote.copy.lag.ms'], after['log.local.retention.ms'], retentionMsOf(after)) ??
-    boundedByLocal(
-      'bytes',
-      after['log.remote.copy.lag.bytes'],
-      after['log.local.retention.bytes'],
-      after['log.retention.bytes'],
-    )
-  )
-}
-
-/** A segment must be copied before it may be deleted locally. -2 means the total retention. */
-function boundedByLocal(unit: 'ms' | 'bytes', lag: number, local: number, retention: number): string | null {
-  const effective = local === -2 ? retention : local
-  if (lag <= 0 || effective < 0 || lag <= effective) return null
-  return invalidValue(
-    `log.remote.copy.lag.${unit}`,
-    longText(lag),
-    `Value must not exceed log.local.retention.${unit} (effective value: ${longText(effective)})`,
-  )
-}
-
-function boundedByRetention(name: string, local: number, retentionName: string, retention: number): string | null {
-  if (retention <= -1 || local === -2) return null
-  if (local === -1) {
-    return invalidValue(name, local, `Value must not be -1 as ${retentionName} value is set as ${longText(retention)}.`)
-  }
-  if (local <= retention) return null
-  return invalidValue(
-    name,
-    longText(local),
-    `Value must not be more than ${retentionName} property value: ${longText(retention)}`,
-  )
 }
 
 function metricReportersProblem(before: BrokerValues, after: BrokerValues): string | null {

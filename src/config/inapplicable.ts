@@ -4,6 +4,7 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^principal\.builder\.class$/, "principals are built as by Kafka's default class, and other classes are rejected"],
   [/^client\.quota\.callback\.class$|\.policy\.class\.name$/, 'Java classes cannot be loaded, and are rejected'],
   [/^group\.(share|streams)\.assignors$|^streams\.assignor\.name$/, 'this type of group has only one assignor'],
+  [/^remote\.log\..*\.class\.path$/, 'tiered storage is built in, and loads no Java classes'],
 ]
 
 /** Why an option of Kafka will never have an effect here; null for all other options. */

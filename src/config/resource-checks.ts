@@ -3,7 +3,9 @@ import { inHashOrder } from './java-text.js'
 import type { ConfigMap } from './layers.js'
 import type { OptionScope, OptionValue } from './option.js'
 import { type BrokerOptionName, findOption, optionsOf } from './options.js'
-import { type TopicOptionName, topicDefaults } from './topic-config.js'
+import { tieredTopicProblem } from './remote-retention.js'
+import { tieringSettingsOf, whyNoStore } from './tiering-settings.js'
+import { type TopicOptionName, topicDefaults, topicValuesOf } from './topic-config.js'
 import { parseValue, splitList } from './values.js'
 
 interface ParsedOptions {
@@ -41,13 +43,12 @@ export function validateTopicConfigs(config: ConfigMap, broker: BrokerConfig): s
   if ((min?.value as number) > (max?.value as number)) {
     return `conflict topic config setting min.compaction.lag.ms (${min?.text}) > max.compaction.lag.ms (${max?.text})`
   }
-  if (topicValue('remote.storage.enable')?.value === true) {
-    if (broker.get('remote.log.storage.system.enable')) {
-      return 'Ottla has no tiered storage. Topic cannot be configured with remote log storage.'
-    }
-    return 'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.'
-  }
-  return null
+  if (topicValue('remote.storage.enable')?.value !== true) return null
+  if (tieringSettingsOf(broker) !== null) return tieredTopicProblem(topicValuesOf(broker, config))
+  const reason = whyNoStore(broker)
+  const refusal = 'Topic cannot be configured with remote log storage.'
+  if (reason === null) return `Tiered Storage functionality is disabled in the broker. ${refusal}`
+  return `Node ${broker.node.nodeId} has no store for tiered storage: ${reason}. ${refusal}`
 }
 
 /** Kafka's error for a change that would abandon the remote records of a topic that it has tiered, or null. */

@@ -5,6 +5,7 @@ import { type Endpoint, readEndpoints, readSecurityProtocolMap, type SecurityPro
 import { type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } from './options.js'
 import { describeProblem, type Problem, problem, requirement } from './problem.js'
 import { type ProviderSources, resolveVariables } from './providers.js'
+import { tieringProblems } from './tiering-settings.js'
 import { type HostPort, parseHostPort, parseValue } from './values.js'
 import { startWarnings } from './warnings.js'
 
@@ -48,15 +49,16 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
   problems.push(...checkBrokerValues(values).filter(found => !faulty.has(found.option)))
   const node = NODE_OPTIONS.some(name => faulty.has(name)) ? { problems: [], node: null } : readNode(values, sound)
   problems.push(...node.problems)
-  if (problems.length > 0 || node.node === null) {
+  const config = problems.length > 0 || node.node === null ? null : BrokerConfig.ofStatic(node.node, staticConfig)
+  if (config !== null) problems.push(...tieringProblems(config))
+  if (config === null || problems.length > 0) {
     const lines = problems.map(
       found => describeProblem(found, input.origins?.get(found.option) ?? null) + adviceFor(found),
     )
     return { ok: false, problems, lines }
   }
-  const config = BrokerConfig.ofStatic(node.node, staticConfig)
   const given = new Map([...input.properties.keys()].map(name => [name, staticConfig.get(name)!]))
-  return { ok: true, config, warnings: startWarnings(given, input.origins ?? new Map()) }
+  return { ok: true, config, warnings: startWarnings(config, given, input.origins ?? new Map()) }
 }
 
 /** Options without which the node's identity and addresses are unknown. */

@@ -1,8 +1,11 @@
 import type { CompressionType, LogConfig } from '#storage/log-config.js'
+import type { LogTiering } from '#storage/tiering-types.js'
 import type { BrokerConfig } from './broker-config.js'
 import type { ConfigMap } from './layers.js'
 import { longText, type OptionValue } from './option.js'
 import { brokerOptionOf, type TopicValues } from './options.js'
+import { logTieringOf } from './remote-retention.js'
+import { tieringSettingsOf } from './tiering-settings.js'
 import { type SubjectNameStrategy, strategyOf, topicOptions } from './topic-options.js'
 import { parseValue } from './values.js'
 
@@ -14,14 +17,9 @@ export interface TopicConfig extends LogConfig {
   readonly leaderReplicationThrottledReplicas: readonly string[]
   readonly followerReplicationThrottledReplicas: readonly string[]
   readonly remoteStorageEnable: boolean
-  readonly remoteLogCopyDisable: boolean
   readonly remoteLogDeleteOnDisable: boolean
-  readonly remoteCopyLagMs: number
-  readonly remoteCopyLagBytes: number
-  /** -2: the same as retentionMs. */
-  readonly localRetentionMs: number
-  /** -2: the same as retentionBytes. */
-  readonly localRetentionBytes: number
+  /** Null unless the topic asks for tiered storage, is not compacted, and this node has a store. */
+  readonly tiering: LogTiering | null
   readonly errorsDeadletterqueueGroupEnable: boolean
   /** Null if the topic validates neither keys nor values. */
   readonly schemaValidation: SchemaValidation | null
@@ -51,7 +49,7 @@ function baseOf(broker: BrokerConfig): TopicBase {
   let base = bases.get(broker)
   if (base === undefined) {
     const defaults = new Map(TOPIC_OPTION_NAMES.map(name => [name, defaultOf(broker, name)]))
-    base = { defaults, config: configOf(valuesOver(defaults, new Map())) }
+    base = { defaults, config: configOf(broker, valuesOver(defaults, new Map())) }
     bases.set(broker, base)
   }
   return base
@@ -109,12 +107,16 @@ function valuesOver(defaults: ReadonlyMap<TopicOptionName, TopicDefault>, overri
  * anyway, the default stays in effect.
  */
 export function topicConfigOf(broker: BrokerConfig, overrides: ConfigMap): TopicConfig {
-  const base = baseOf(broker)
-  return overrides.size === 0 ? base.config : configOf(valuesOver(base.defaults, overrides))
+  return overrides.size === 0 ? baseOf(broker).config : configOf(broker, topicValuesOf(broker, overrides))
 }
 
-function configOf(values: TopicValues): TopicConfig {
+export function topicValuesOf(broker: BrokerConfig, overrides: ConfigMap): TopicValues {
+  return valuesOver(baseOf(broker).defaults, overrides)
+}
+
+function configOf(broker: BrokerConfig, values: TopicValues): TopicConfig {
   const policy = values['cleanup.policy']
+  const isTiered = values['remote.storage.enable'] && !policy.includes('compact') && tieringSettingsOf(broker) !== null
   return Object.freeze({
     segmentBytes: values['internal.segment.bytes'] ?? values['segment.bytes'],
     segmentMs: values['segment.ms'],
@@ -146,12 +148,8 @@ function configOf(values: TopicValues): TopicConfig {
     leaderReplicationThrottledReplicas: values['leader.replication.throttled.replicas'],
     followerReplicationThrottledReplicas: values['follower.replication.throttled.replicas'],
     remoteStorageEnable: values['remote.storage.enable'],
-    remoteLogCopyDisable: values['remote.log.copy.disable'],
     remoteLogDeleteOnDisable: values['remote.log.delete.on.disable'],
-    remoteCopyLagMs: values['remote.copy.lag.ms'],
-    remoteCopyLagBytes: values['remote.copy.lag.bytes'],
-    localRetentionMs: values['local.retention.ms'],
-    localRetentionBytes: values['local.retention.bytes'],
+    tiering: isTiered ? logTieringOf(values) : null,
     errorsDeadletterqueueGroupEnable: values['errors.deadletterqueue.group.enable'],
     schemaValidation: schemaValidationOf(
       values['confluent.key.schema.validation'] && values['confluent.key.subject.name.strategy'],

@@ -203,37 +203,37 @@ export const topicOptions = {
   ),
   'remote.storage.enable': boolean(false, 'Enables tiered storage for this topic.', {
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'local.retention.ms': long(-2, 'Age at which copied segments are deleted locally; -2 follows retention.ms.', {
     rule: atLeast(-2),
     importance: 'MEDIUM',
     synonyms: ['log.local.retention.ms'],
-    acts: false,
+    acts: true,
   }),
   'local.retention.bytes': long(
     -2,
     'Local size of a partition above which copied segments are deleted locally; -2 follows retention.bytes.',
-    { rule: atLeast(-2), importance: 'MEDIUM', synonyms: ['log.local.retention.bytes'], acts: false },
+    { rule: atLeast(-2), importance: 'MEDIUM', synonyms: ['log.local.retention.bytes'], acts: true },
   ),
   'remote.log.copy.disable': boolean(false, 'Stops copying to remote storage and keeps what is there readable.', {
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'remote.copy.lag.ms': long(0, 'Age a closed segment must reach before it is copied; -1 follows local retention.', {
     rule: atLeast(-1),
     importance: 'MEDIUM',
     synonyms: ['log.remote.copy.lag.ms'],
-    acts: false,
+    acts: true,
   }),
   'remote.copy.lag.bytes': long(
     -1,
     'Newer bytes that must follow a closed segment before it is copied; -1 follows local retention.',
-    { rule: atLeast(-1), importance: 'MEDIUM', synonyms: ['log.remote.copy.lag.bytes'], acts: false },
+    { rule: atLeast(-1), importance: 'MEDIUM', synonyms: ['log.remote.copy.lag.bytes'], acts: true },
   ),
   'remote.log.delete.on.disable': boolean(false, 'Whether turning tiered storage off deletes the remote records.', {
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'errors.deadletterqueue.group.enable': boolean(false, 'Whether share groups may use this topic for dead letters.', {
     importance: 'MEDIUM',

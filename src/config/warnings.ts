@@ -1,9 +1,11 @@
 import type { NamedValue } from './alter.js'
+import type { BrokerConfig } from './broker-config.js'
 import { closestName } from './closest-name.js'
 import { whyInapplicable } from './inapplicable.js'
 import type { ConfigMap } from './layers.js'
 import type { OptionScope } from './option.js'
 import { brokerOptionOf, brokerOptions, findOption, listenerBaseName } from './options.js'
+import { isTieringOption, tieringWarning } from './tiering-settings.js'
 import { parseValue } from './values.js'
 
 /** Options of earlier Kafka versions, and why they are gone. */
@@ -26,10 +28,14 @@ const REMOVED_OPTIONS: Readonly<Record<string, string>> = {
 }
 
 /** One log line for each option that is unknown or not effective yet. */
-export function startWarnings(given: ConfigMap, origins: ReadonlyMap<string, string>): readonly string[] {
+export function startWarnings(
+  config: BrokerConfig,
+  given: ConfigMap,
+  origins: ReadonlyMap<string, string>,
+): readonly string[] {
   const warnings: string[] = []
   for (const [name, text] of given) {
-    const warning = startWarning(name, text)
+    const warning = isTieringOption(config, name) ? tieringWarning(config, name) : startWarning(name, text)
     const origin = origins.get(name)
     if (warning !== null) warnings.push(origin === undefined ? warning : `${origin}: ${warning}`)
   }
@@ -67,9 +73,6 @@ function noEffectWarning(scope: OptionScope, name: string, text: string): string
   if (option === null || option.acts === true) return null
   const parsed = parseValue(name, option, text)
   if (!parsed.ok || (exact !== null && parsed.text === option.defaultText)) return null
-  if (name === 'remote.log.storage.system.enable') {
-    return `option ${name} has no effect yet: Ottla has no tiered storage, and does not start with a tiered topic`
-  }
   const reason = whyInapplicable(listenerBaseName(name) ?? name)
   if (reason !== null) return `option ${name} has no effect: ${reason}`
   if (option.acts === false) return `option ${name} has no effect yet`

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
 import { nodeDisk } from '#storage/node-disk.js'
+import { openConfiguredStore } from '../broker/configured-store.js'
 import type { BrokerPorts } from '../broker/ports.js'
 import { processBatchThreads } from '../runtime/node/batch-threads.js'
 import { createNodeClock } from '../runtime/node/clock.js'
@@ -21,6 +22,7 @@ export function embeddedPorts(keepAlive: boolean): Omit<BrokerPorts, 'logger'> {
     disk: nodeDisk(),
     batchThreads: processBatchThreads(),
     web: createNodeWeb(),
+    openObjectStore: openConfiguredStore,
     systemProperties: processProperties(),
     loggers: { levels: () => new Map([['root', 'INFO']]), setLevel: () => {} },
     hostname: hostname(),

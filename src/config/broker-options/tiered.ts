@@ -1,34 +1,40 @@
 import { atLeast, between, boolean, double, int, long, string } from '../option.js'
 
+const OWN = { importance: 'MEDIUM', internal: true, acts: true } as const
+
 /** Broker options of tiered storage. */
 export const tieredOptions = {
   'remote.log.storage.system.enable': boolean(false, 'Enables tiered storage on this broker.', {
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'remote.log.storage.manager.impl.prefix': string(
     'rsm.config.',
     'Prefix of the properties that are passed to the plugin that stores segments remotely.',
-    { rule: { rule: 'non-empty' }, importance: 'MEDIUM', acts: false },
+    { rule: { rule: 'non-empty' }, importance: 'MEDIUM', acts: true },
   ),
   'remote.log.metadata.manager.impl.prefix': string(
     'rlmm.config.',
     'Prefix of the properties that are passed to the plugin that stores metadata of remote segments.',
-    { rule: { rule: 'non-empty' }, importance: 'MEDIUM', acts: false },
+    { rule: { rule: 'non-empty' }, importance: 'MEDIUM', acts: true },
   ),
-  'remote.log.storage.manager.class.name': string(null, 'Class of the plugin that stores segments remotely.', {
-    rule: { rule: 'non-empty' },
-    importance: 'MEDIUM',
-    acts: false,
-  }),
+  'remote.log.storage.manager.class.name': string(
+    null,
+    "Class of the plugin that stores segments remotely; Ottla stands in for Aiven's, and for no other.",
+    {
+      rule: { rule: 'non-empty' },
+      importance: 'MEDIUM',
+      acts: true,
+    },
+  ),
   'remote.log.storage.manager.class.path': string(null, 'Class path of the remote storage plugin.', {
     importance: 'MEDIUM',
     acts: false,
   }),
   'remote.log.metadata.manager.class.name': string(
     'org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager',
-    'Class of the plugin that stores metadata of remote segments.',
-    { rule: { rule: 'non-empty' }, importance: 'MEDIUM', acts: false },
+    'Class of the plugin that stores metadata of remote segments; only the default is supported.',
+    { rule: { rule: 'non-empty' }, importance: 'MEDIUM', acts: true },
   ),
   'remote.log.metadata.manager.class.path': string(null, 'Class path of the remote metadata plugin.', {
     importance: 'MEDIUM',
@@ -114,22 +120,22 @@ export const tieredOptions = {
     rule: atLeast(-2),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: false,
+    acts: true,
   }),
   'log.local.retention.bytes': long(
     -2,
     'Local size of a partition above which copied segments are deleted locally; -2 follows log.retention.bytes.',
-    { rule: atLeast(-2), importance: 'MEDIUM', mode: 'cluster-wide', acts: false },
+    { rule: atLeast(-2), importance: 'MEDIUM', mode: 'cluster-wide', acts: true },
   ),
   'log.remote.copy.lag.ms': long(
     0,
     'Age a closed segment must reach before it is copied; -1 follows local retention.',
-    { rule: atLeast(-1), importance: 'MEDIUM', mode: 'cluster-wide', acts: false },
+    { rule: atLeast(-1), importance: 'MEDIUM', mode: 'cluster-wide', acts: true },
   ),
   'log.remote.copy.lag.bytes': long(
     -1,
     'Newer bytes that must follow a closed segment before it is copied; -1 follows local retention.',
-    { rule: atLeast(-1), importance: 'MEDIUM', mode: 'cluster-wide', acts: false },
+    { rule: atLeast(-1), importance: 'MEDIUM', mode: 'cluster-wide', acts: true },
   ),
   'remote.log.manager.copy.max.bytes.per.second': long(
     Number.POSITIVE_INFINITY,
@@ -173,4 +179,19 @@ export const tieredOptions = {
     mode: 'cluster-wide',
     acts: false,
   }),
+  'remote.log.storage.url': string(
+    null,
+    'The folder or bucket of tiered storage: a path, file:///PATH or s3://BUCKET/PREFIX. Not in Kafka.',
+    OWN,
+  ),
+  'remote.log.sweep.interval.ms': long(
+    3_600_000,
+    'Pause between two searches for orphaned objects and unfinished uploads; -1 for none. Not in Kafka.',
+    { ...OWN, rule: atLeast(-1) },
+  ),
+  'remote.log.sweep.min.age.ms': long(
+    86_400_000,
+    'Age that an orphaned object or an unfinished upload must reach before it is removed. Not in Kafka.',
+    { ...OWN, rule: atLeast(0) },
+  ),
 }

@@ -76,7 +76,7 @@ test('a running broker reports a topic that becomes tiered, and does not abandon
     const request = { resources: [{ ...resource, configs }], validateOnly: false }
     return (await node.ask(client, IncrementalAlterConfigs, 1, request)).responses[0]!
   }
-  assert.match((await alter({ 'remote.storage.enable': 'true' })).errorMessage!, /Ottla has no tiered storage/)
+  assert.match((await alter({ 'remote.storage.enable': 'true' })).errorMessage!, /has no store for tiered storage/)
   // A Kafka controller would accept the option.
   const records: MetadataRecord[] = [
     { type: 'ConfigRecord', version: 0, value: { ...resource, name: 'remote.storage.enable', value: 'true' } },

@@ -9,9 +9,19 @@ import { GROUP_BOUNDS } from '#src/config/resource-checks.js'
 import { topicOptions } from '#src/config/topic-options.js'
 
 /** Files of src/config that pass options on to the rest of the program. The others only declare and validate them. */
-const ACCESSORS = ['broker-config', 'durations', 'listeners', 'start'].map(name => `src/config/${name}.ts`)
+const ACCESSORS = ['broker-config', 'durations', 'listeners', 'start', 'tiering-settings'].map(
+  name => `src/config/${name}.ts`,
+)
 /** The properties of a topic's configuration, each with the option from which it comes. */
 const TOPIC_ACCESSORS = 'src/config/topic-config.ts'
+/** The properties of `TopicConfig.tiering`, by the option from which they come. */
+const TIERING_PROPERTIES: Readonly<Record<string, string>> = {
+  'local.retention.ms': 'localRetentionMs',
+  'local.retention.bytes': 'localRetentionBytes',
+  'remote.copy.lag.ms': 'copyLagMs',
+  'remote.copy.lag.bytes': 'copyLagBytes',
+  'remote.log.copy.disable': 'isCopyDisabled',
+}
 
 /** The code of a file, without comments. */
 function codeOf(path: string): string {
@@ -32,6 +42,7 @@ function isNamedIn(texts: readonly string[], option: string): boolean {
 /** Whether code outside src/config uses the property of a topic option. */
 function isTopicOptionRead(option: string): boolean {
   if (isNamedIn(users, option)) return true
+  if (option in TIERING_PROPERTIES) return users.some(text => text.includes(`.${TIERING_PROPERTIES[option]}`))
   const value = option.includes('.') ? `\\['${option.replaceAll('.', '\\.')}'\\]` : `\\.${option}\\b`
   const properties = [...topicAccessors.matchAll(new RegExp(`(\\w+): [^:]*values${value}`, 'g'))].map(
     match => match[1]!,

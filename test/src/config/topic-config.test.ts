@@ -11,7 +11,7 @@ test("a topic without options has Kafka's defaults", () => {
   const names = Object.keys(defaultLogConfig) as (keyof LogConfig)[]
   assert.deepEqual(Object.fromEntries(names.map(name => [name, config[name]])), defaultLogConfig)
   assert.equal(config.minInsyncReplicas, 1)
-  assert.equal(config.localRetentionMs, -2)
+  assert.equal(config.tiering, null)
 })
 
 test("the broker's options are the defaults of its topics", () => {

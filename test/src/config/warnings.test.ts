@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { changeWarnings, startWarnings } from '#src/config/warnings.js'
+import { nodeConfig } from '../controller/support.js'
 
 function warningsFor(
   properties: Readonly<Record<string, string>>,
   origins: readonly (readonly [string, string])[] = [],
 ) {
-  return startWarnings(new Map(Object.entries(properties)), new Map(origins))
+  return startWarnings(nodeConfig(), new Map(Object.entries(properties)), new Map(origins))
 }
 
 test('an option that is not effective causes one warning, with its origin', () => {

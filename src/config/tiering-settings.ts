@@ -1,0 +1,180 @@
+import { isAbsolute, relative, sep } from 'node:path'
+import { AIVEN_PLUGIN, aivenLocationOf, BACKEND_OPTION, expectPlainSegments, whyUnused } from './aiven-options.js'
+import type { BrokerConfig } from './broker-config.js'
+import { tieredOptions } from './broker-options/tiered.js'
+import type { ConfigMap } from './layers.js'
+import { PluginOptions, UnusableOption } from './plugin-options.js'
+import { type Problem, problem } from './problem.js'
+import { brokerRetentionProblem } from './remote-retention.js'
+import { parseStoreUrl, type StoreLocation, StoreUrlError } from './store-url.js'
+
+export const REMOTE_METADATA_TOPIC = '__remote_log_metadata'
+const ENABLE = 'remote.log.storage.system.enable'
+const URL_OPTION = 'remote.log.storage.url'
+
+/** The options of tiered storage that are spread over several names or have a prefix. They are fixed at the start. */
+export interface TieringSettings {
+  readonly location: StoreLocation
+  readonly metadataTopic: {
+    readonly partitions: number
+    readonly replicationFactor: number
+    readonly minInsyncReplicas: number
+    readonly retentionMs: number
+  }
+  /** How long a broker waits until it has read back a record that it has written to that topic. */
+  readonly consumeWaitMs: number
+  /** How long the topic may be out of reach after the start. */
+  readonly initializationTimeoutMs: number
+  /** -1 if there is no sweep. */
+  readonly sweepIntervalMs: number
+  readonly sweepMinAgeMs: number
+}
+
+interface Reading {
+  readonly settings: TieringSettings | null
+  /** Why there are no settings although tiered storage is enabled. */
+  readonly unusable: UnusableOption | null
+  /** The full names of the options of the plugins that have no effect. */
+  readonly unused: readonly string[]
+}
+
+const OFF: Reading = { settings: null, unusable: null, unused: [] }
+const readings = new WeakMap<ConfigMap, Reading>()
+
+/** Null unless tiered storage is enabled and the options name a store that Ottla can use. */
+export function tieringSettingsOf(config: BrokerConfig): TieringSettings | null {
+  return readingOf(config).settings
+}
+
+/** Why a node has no tiered storage although it is enabled; otherwise null. */
+export function whyNoStore(config: BrokerConfig): string | null {
+  const { unusable } = readingOf(config)
+  return unusable === null ? null : `${unusable.option} ${unusable.message}`
+}
+
+function readingOf(config: BrokerConfig): Reading {
+  if (!config.get(ENABLE)) return OFF
+  const reading = readings.get(config.staticConfig) ?? read(config)
+  readings.set(config.staticConfig, reading)
+  return reading
+}
+
+function read(config: BrokerConfig): Reading {
+  const [storage, metadata] = prefixesOf(config).map(prefix => new PluginOptions(config.staticConfig, prefix))
+  try {
+    const settings: TieringSettings = {
+      location: locationOf(config, storage!),
+      ...metadataSettingsOf(config, metadata!),
+      sweepIntervalMs: config.get('remote.log.sweep.interval.ms'),
+      sweepMinAgeMs: config.get('remote.log.sweep.min.age.ms'),
+    }
+    return { settings, unusable: null, unused: [...storage!.unused, ...metadata!.unused] }
+  } catch (error) {
+    if (!(error instanceof UnusableOption)) throw error
+    return { ...OFF, unusable: error }
+  }
+}
+
+function prefixesOf(config: BrokerConfig): readonly [storage: string, metadata: string] {
+  return [config.get('remote.log.storage.manager.impl.prefix'), config.get('remote.log.metadata.manager.impl.prefix')]
+}
+
+function locationOf(config: BrokerConfig, options: PluginOptions): StoreLocation {
+  const url = config.get(URL_OPTION)
+  const hasBackend = options.text(BACKEND_OPTION) !== undefined
+  expectPlainSegments(options)
+  const pluginOption = 'remote.log.storage.manager.class.name'
+  const plugin = config.get(pluginOption) ?? AIVEN_PLUGIN
+  if (plugin !== AIVEN_PLUGIN) {
+    const reason = plugin.endsWith('.LocalTieredStorage')
+      ? `is LocalTieredStorage, whose files Ottla cannot read. Remove it, and set ${URL_OPTION} to another folder`
+      : `names a Java class that Ottla cannot load. It knows only the objects and options of ${AIVEN_PLUGIN}`
+    throw new UnusableOption(pluginOption, reason)
+  }
+  if (url === null && hasBackend) return aivenLocationOf(options)
+  if (url === null) throw new UnusableOption(URL_OPTION, 'must name a folder or a bucket')
+  if (hasBackend) options.refuse(BACKEND_OPTION, `must not be set together with ${URL_OPTION}`)
+  try {
+    return parseStoreUrl(url)
+  } catch (error) {
+    throw error instanceof StoreUrlError ? new UnusableOption(URL_OPTION, `is invalid: ${error.message}`) : error
+  }
+}
+
+function metadataSettingsOf(config: BrokerConfig, options: PluginOptions) {
+  const pluginOption = 'remote.log.metadata.manager.class.name'
+  if (config.get(pluginOption) !== tieredOptions[pluginOption].defaultText) {
+    throw new UnusableOption(pluginOption, `names a Java class, but Ottla knows only ${REMOTE_METADATA_TOPIC}`)
+  }
+  const integer = (name: string, min: number, max?: number) => options.integer(`remote.log.metadata.${name}`, min, max)
+  // Kafka's defaults are 3 and 2. A cluster with fewer brokers has already said so for the offsets of groups.
+  const replicationFactor =
+    integer('topic.replication.factor', 1, 2 ** 15 - 1) ?? Math.min(3, config.get('offsets.topic.replication.factor'))
+  return {
+    metadataTopic: {
+      partitions: integer('topic.num.partitions', 1, 2 ** 31 - 1) ?? 50,
+      replicationFactor,
+      minInsyncReplicas: integer('topic.min.isr', 1, 2 ** 15 - 1) ?? (replicationFactor >= 3 ? 2 : 1),
+      retentionMs: integer('topic.retention.ms', -1) ?? -1,
+    },
+    consumeWaitMs: integer('consume.wait.ms', 0) ?? 120_000,
+    initializationTimeoutMs: integer('initialization.retry.max.timeout.ms', 0) ?? 120_000,
+  }
+}
+
+/**
+ * The errors that prevent the start. Earlier releases have started with any options of Kafka's plugins, so a store that
+ * cannot be used is an error only if it is named by the URL.
+ */
+export function tieringProblems(config: BrokerConfig): readonly Problem[] {
+  const { settings, unusable } = readingOf(config)
+  // The value is left out, because a wrong URL may have a secret.
+  if (unusable !== null && config.get(URL_OPTION) !== null)
+    return [problem(unusable.option, null, `It ${unusable.message}`)]
+  if (settings === null) return []
+  const found = [
+    brokerRetentionProblem(config.values),
+    config.node.roles.broker ? (listenerProblem(config) ?? folderProblem(config, settings.location)) : null,
+    settings.sweepIntervalMs === 0 ? problem('remote.log.sweep.interval.ms', '0', 'It must be positive, or -1') : null,
+  ]
+  return found.filter(candidate => candidate !== null)
+}
+
+function listenerProblem(config: BrokerConfig): Problem | null {
+  const option = 'remote.log.metadata.manager.listener.name'
+  const name = config.get(option)
+  const names = config.node.brokerListeners.map(listener => listener.name)
+  if (name === null || names.includes(name.toUpperCase())) return null
+  return problem(option, name, `Should be set as a listener name within valid broker listener name list: ${names}`)
+}
+
+function folderProblem(config: BrokerConfig, location: StoreLocation): Problem | null {
+  if (location.kind !== 'folder') return null
+  const directory = [...config.node.logDirs, config.node.metadataLogDir].find(candidate => {
+    const path = relative(candidate, location.path)
+    return path.split(sep)[0] !== '..' && !isAbsolute(path)
+  })
+  if (directory === undefined) return null
+  const option = config.get(URL_OPTION) === null ? `${prefixesOf(config)[0]}storage.root` : URL_OPTION
+  return problem(option, location.path, `The folder must be outside of the log directory ${directory}`)
+}
+
+/** Whether `tieringWarning` is responsible for this option. */
+export function isTieringOption(config: BrokerConfig, name: string): boolean {
+  return name === ENABLE || name === URL_OPTION || prefixesOf(config).some(prefix => name.startsWith(prefix))
+}
+
+/** The warning for an option that is set at the start, or null. */
+export function tieringWarning(config: BrokerConfig, name: string): string | null {
+  const { unusable, unused } = readingOf(config)
+  if (!config.get(ENABLE)) return name === ENABLE ? null : `option ${name} has no effect without ${ENABLE}=true`
+  if (name === ENABLE && unusable !== null) {
+    return `option ${name} has no effect, and tiered topics are refused: ${whyNoStore(config)}`
+  }
+  if (!unused.includes(name) || /\.compression\.enabled=\s*false/i.test(`${name}=${config.staticConfig.get(name)}`)) {
+    return null
+  }
+  const [storage] = prefixesOf(config)
+  const reason = name.startsWith(storage) ? whyUnused(name.slice(storage.length)) : 'Ottla does not use it'
+  return `option ${name} has no effect: ${reason}`
+}
