@@ -23,12 +23,16 @@ export class WireClient {
     this.transport.feed(this.frame(api, version, request))
   }
 
+  /** Whether the next response has arrived completely. */
+  get hasFrame(): boolean {
+    this.#received = Buffer.concat([this.#received, this.transport.take()])
+    return this.#received.length >= 4 && this.#received.length >= 4 + this.#received.readInt32BE(0)
+  }
+
   /** The next response if it has arrived completely. */
   receiveFrame(): Buffer | null {
-    this.#received = Buffer.concat([this.#received, this.transport.take()])
-    if (this.#received.length < 4) return null
+    if (!this.hasFrame) return null
     const size = this.#received.readInt32BE(0)
-    if (this.#received.length < 4 + size) return null
     const frame = Buffer.from(this.#received.subarray(4, 4 + size))
     this.#received = this.#received.subarray(4 + size)
     return frame

@@ -239,7 +239,7 @@ function isUseless(load: RemoteLoad, request: RemoteRequest): boolean {
   if (load.state === 'dormant') return false
   // A failure while reading ahead may be long past.
   if (load.error !== null) return load.askedAt === null
-  return !load.answers(request) || (load.askedAt === null && load.request.bytesMax < request.bytesMax)
+  return !load.answers(request) || load.request.bytesMax < request.bytesMax
 }
 
 function keyOf({ partition, isReadCommitted, fetchOffset }: RemoteRequest): string {

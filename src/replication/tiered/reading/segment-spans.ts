@@ -49,15 +49,17 @@ export class SegmentSpans {
 
   /** The span with this offset; null if the catalog has none now. */
   find(offset: number): Span | null {
-    const epoch = this.epochOf(offset)
-    const segment = epoch === -1 ? undefined : this.#catalog.segmentAt(this.#of, epoch, offset)
-    if (segment !== undefined && offset >= segment.startOffset && offset <= segment.endOffset) {
-      const endOffset = agreedEnd(segment, this.#lineage.epochs, offset)
-      if (endOffset > offset) return { segment, endOffset }
-    }
-    // Records of old message formats have no epoch, and a segment's first epoch may begin after its start offset.
+    const span = this.#spanOf(this.#catalog.segmentAt(this.#of, this.epochOf(offset), offset), offset)
+    if (span !== null) return span
+    // The epoch may be unknown: records of old message formats have none.
     const [first] = this.#catalog.segmentsFrom(this.#of, this.#lineage, offset)
-    return first === undefined || first.startOffset > offset ? null : { segment: first, endOffset: first.endOffset + 1 }
+    return this.#spanOf(first, offset)
+  }
+
+  #spanOf(segment: RemoteSegment | undefined, offset: number): Span | null {
+    if (segment === undefined || segment.startOffset > offset) return null
+    const endOffset = agreedEnd(segment, this.#lineage.epochs, offset)
+    return endOffset > offset ? { segment, endOffset } : null
   }
 
   /**
@@ -96,7 +98,7 @@ function agreedEnd(segment: RemoteSegment, own: readonly EpochEntry[], offset: n
   const { epochs, endOffset } = segment
   for (let at = offset; at <= endOffset; ) {
     const [inSegment, inOwn] = [countUpTo(epochs, at), countUpTo(own, at)]
-    if (epochs[inSegment - 1]?.[0] !== own[inOwn - 1]?.[0]) return at
+    if (inSegment > 0 && inOwn > 0 && epochs[inSegment - 1]![0] !== own[inOwn - 1]![0]) return at
     at = Math.min(epochs[inSegment]?.[1] ?? Infinity, own[inOwn]?.[1] ?? Infinity)
   }
   return endOffset + 1
