@@ -115,6 +115,8 @@ export interface File {
    * pages until its peer has read them, so the bytes must not be overwritten.
    */
   sendCached?(socket: number, position: number, length: number): number
+  /** Lets the system take these bytes out of the page cache, if it can. They must be on the device. */
+  dropCached?(position: number, length: number): void
   /** Like `readInto`, but off the event loop. Use it for data that may have left the page cache. */
   readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number>
   /**

@@ -105,6 +105,14 @@ export class CachedPages {
     return 0
   }
 
+  /** See File.dropCached. */
+  drop(descriptor: number, position: number, length: number): void {
+    this.#confirmedAt = -Infinity
+    this.#freshAt = -Infinity
+    // The length 0 would stand for the rest of the file.
+    if (length > 0) loadLinuxCalls()?.dropCached(descriptor, position, length)
+  }
+
   /** Tries the flag with a read behind the end of the file, which needs no device. */
   #takesNoWait(calls: LinuxCalls, descriptor: number): boolean {
     if (this.#hasNoWait === null) {

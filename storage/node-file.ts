@@ -107,6 +107,10 @@ export class NodeFile implements SystemFile, EvictableFile {
     return Math.max(0, calls.sendFile(socket, this.#descriptor, position, length))
   }
 
+  dropCached(position: number, length: number): void {
+    if (this.#descriptor !== noDescriptor) this.#cached.drop(this.#use(), position, length)
+  }
+
   readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     this.#cached.beginDeviceRead()
     return this.#holding(async descriptor => {

@@ -17,6 +17,7 @@ const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 
 const CACHESTAT = 451
 
 const RWF_NOWAIT = 8
+const POSIX_FADV_DONTNEED = 4
 const PROT_NONE = 0
 const MAP_SHARED = 1
 const MSG_DONTWAIT = 0x40
@@ -30,6 +31,8 @@ export interface LinuxCalls {
   readNoWait(descriptor: number, target: Uint8Array, offset: number, length: number, position: number): number
   /** cachestat: how many pages of a range are in the page cache, including those that the device is still filling. */
   countCached(descriptor: number, position: number, length: number): number
+  /** posix_fadvise: frees the whole, clean pages of a range. */
+  dropCached(descriptor: number, position: number, length: number): void
   /** Maps a part of a file without access to it, and returns the address. `position` is the start of a page. */
   map(descriptor: number, position: number, length: number): number
   unmap(address: number, length: number): void
@@ -84,6 +87,7 @@ function callsOf(koffi: Koffi, preadv2Number: number): LinuxCalls {
   const libc = koffi.load(null)
   const preadv2 = libc.func('long syscall(long, long, const void *, long, long, long, long)')
   const cachestat = libc.func('long syscall(long, long, const void *, void *, long)')
+  const fadvise = libc.func('int posix_fadvise(int, int64_t, int64_t, int)')
   const mmap = libc.func('intptr_t mmap(intptr_t, size_t, int, int, int, int64_t)')
   const munmap = libc.func('int munmap(intptr_t, size_t)')
   const mincore = libc.func('int mincore(intptr_t, size_t, void *)')
@@ -112,6 +116,7 @@ function callsOf(koffi: Koffi, preadv2Number: number): LinuxCalls {
       const result = checked(cachestat(CACHESTAT, descriptor, words, counts, 0))
       return result < 0 ? result : counts[0]!
     },
+    dropCached: (descriptor, position, length) => void fadvise(descriptor, position, length, POSIX_FADV_DONTNEED),
     map: (descriptor, position, length) => checked(mmap(0, length, PROT_NONE, MAP_SHARED, descriptor, position)),
     unmap: (address, length) => void munmap(address, length),
     findResident: (address, length, pages) =>

@@ -38,16 +38,28 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
     epochs.map(([epoch]) => epoch),
     epochs.map(([, start]) => start),
   )
+  const isCold = await isColdSegment(source)
   return {
     ...(await source.lookUp(() => describe(segment, nextOffset))),
     indexes: { ...files, producerSnapshot, leaderEpochs },
     async read(position, target) {
       const length = await source.run(() => segment.file.readIntoAsync(target, 0, target.length, position))
+      // The backlog of a topic that was just tiered must not push the records that consumers read out of the cache.
+      if (isCold) segment.file.dropCached?.(position, length)
       if (length === target.length) return
       const text = `Segment ${baseOffset} of ${state.name} ends at byte ${position + length}`
       throw new LogError('CORRUPT_MESSAGE', `${text}, before byte ${position + target.length}`)
     },
   }
+}
+
+/** Whether the segment is on the device and has left the page cache. */
+async function isColdSegment(source: Source): Promise<boolean> {
+  const { segment } = source
+  if (segment.size === 0 || segment.syncedSize < segment.size) return false
+  // The system can only be asked about an open file.
+  await source.run(() => segment.file.readIntoAsync(Buffer.alloc(1), 0, 1, 0))
+  return source.lookUp(() => segment.file.isCached?.(Math.floor(segment.size / 2), 1) === false)
 }
 
 /** See PartitionLog.localBeginning. */

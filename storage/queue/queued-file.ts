@@ -45,6 +45,10 @@ export class QueuedFile implements File {
     return storedBytes > 0 ? (stored.file?.sendCached?.(socket, position, storedBytes) ?? 0) : 0
   }
 
+  dropCached(position: number, length: number): void {
+    this.#open.stored.file?.dropCached?.(position, length)
+  }
+
   async readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     return this.#open.readAsync(target, offset, length, position)
   }

@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import type { IoMode } from '#storage/directory-io.js'
 import { offsetName } from '#storage/file-names.js'
 import type { PartitionLog } from '#storage/log.js'
+import { openLogDirectory } from '#storage/log-directory.js'
+import { nodeDisk } from '#storage/node-disk.js'
 import type { SegmentCopy } from '#storage/tiering-types.js'
 import { SimDisk } from '../support/sim-disk.js'
-import { marker, put, type Rig, rig, startMs } from './support.js'
+import { SlowDisk, whyNoSlowDisk } from '../support/slow/disk.js'
+import { configOf, load, marker, put, type Rig, rig, startMs, topicId } from './support.js'
 import { tiered } from './tiered-support.js'
 
 const config = tiered({ localRetentionBytes: 0 }, { indexIntervalBytes: 1 })
@@ -110,3 +114,32 @@ for (const mode of ['inline', 'queued'] satisfies IoMode[]) {
     })
   }
 }
+
+test('a copy leaves the page cache as it was', { skip: whyNoSlowDisk() ?? false }, async t => {
+  const disk = await SlowDisk.create(64)
+  const io = { mode: 'queued', now: () => 0, wallTime: () => startMs } as const
+  const directory = openLogDirectory({ disk: nodeDisk(), path: `${disk.path}/data`, io })
+  t.after(async () => {
+    await directory.close(1, () => null)
+    await disk.close()
+  })
+  load(directory, configOf(config))
+  const log = directory.create({ topic: 'events', partition: 0, topicId, config: configOf(config), nowMs: startMs })
+  const copied = async (offset: number): Promise<number> => {
+    const copy = await log.copyOf(offset)
+    const piece = Buffer.alloc(1 << 20)
+    for (let at = 0; at < copy.size; at += piece.length) await copy.read(at, piece.subarray(0, copy.size - at))
+    const path = `${log.directoryPath}/${offsetName(offset)}.log`
+    return Number(execFileSync('fincore', ['--bytes', '--noheadings', '--output=RES', path])) / copy.size
+  }
+  const addSegment = async (): Promise<void> => {
+    for (let count = 0; count < 16; count++) put(log, ['x'.repeat(1_000_000)])
+    log.roll(startMs)
+    await log.sync()
+  }
+  await addSegment()
+  await disk.evict()
+  await addSegment()
+  assert.ok((await copied(16)) >= 1)
+  assert.ok((await copied(0)) < 0.25)
+})

@@ -2,6 +2,7 @@ import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { type BatchOptions, buildBatch } from '#protocol/records/build.js'
 import type { PartitionVerifier } from '#src/coordinator/transaction/partition-verifier.js'
+import type { PartitionConfig } from '#src/replication/partition-config.js'
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import type { AnyHandler } from '#src/request/api-table.js'
 import type { ServerLimits } from '#src/server/server.js'
@@ -24,6 +25,8 @@ export interface BrokerSettingOptions {
   readonly disk?: SimDisk
   readonly clock?: VirtualClock
   readonly handlers?: readonly AnyHandler<unknown>[]
+  /** The options of topics when their logs are loaded. */
+  readonly topicConfig?: (topic: string) => Partial<PartitionConfig>
   /** Creates metadata before the broker starts. */
   readonly prepare?: (broker: ReplicaBroker) => void
 }

@@ -2,6 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Produce } from '#protocol/messages/produce.js'
 import type { PartitionConfig } from '#src/replication/partition-config.js'
+import type { PartitionLog } from '#storage/log.js'
+import { batchOf as storedBatchOf } from '../../storage/support.js'
+import { tiered } from '../../storage/tiered-support.js'
 import { SeededRandom } from '../../support/random.js'
 import { SimDisk } from '../../support/sim-disk.js'
 import { StallingDisk } from '../../support/stalling-disk.js'
@@ -110,3 +113,63 @@ for (const isPowerLoss of [false, true]) {
     }
   })
 }
+
+/** t-0 in /one has the offsets 1 to 5 only remote, and 6 to 8 local. Each record has its own producer. */
+async function tieredBroker() {
+  const config = tiered({ localRetentionBytes: 0 })
+  const setting = await queuedBroker(0, config)
+  const { broker, clock, partition } = setting
+  const append = (count: number): void => {
+    broker.changePartition('t', 0, { leader: 1 })
+    for (let left = count; left > 0; left--) {
+      const producer = { producerId: partition.log.logEndOffset, producerEpoch: 0, baseSequence: 0 }
+      partition.appendFromCoordinator(storedBatchOf({ values: ['x'.repeat(600_000)], ...producer }), clock.wallTime())
+    }
+    partition.log.roll(clock.wallTime())
+  }
+  const retain = async (highestRemoteOffset: number): Promise<void> => {
+    await clock.settle()
+    partition.log.highestRemoteOffset = highestRemoteOffset
+    broker.replicas.retention.enforce(partition)
+    await clock.settle()
+  }
+  for (const count of [3, 3, 3]) append(count)
+  await retain(5)
+  partition.deleteRecords(1)
+  return { ...setting, config, append, retain }
+}
+
+function historyOf(log: PartitionLog) {
+  const producers = log.activeProducers().map(({ producerId }) => producerId)
+  return { bounds: [log.logStartOffset, log.localStartOffset, log.logEndOffset], epochs: log.epochEntries(), producers }
+}
+
+test('a tiered log moves without a store, and keeps its start, its epochs and its producers', async () => {
+  const { broker, clock, disk, stalling, move, partition, config } = await tieredBroker()
+  const before = historyOf(partition.log)
+  assert.deepEqual([before.bounds, before.epochs.length, before.producers.length], [[1, 6, 9], 3, 9])
+  stalling.isCold = true
+  move(0, '/three')
+  await clock.settle()
+  assert.deepEqual([partition.directory.path, partition.log.highestRemoteOffset], ['/three', 5])
+  assert.deepEqual([historyOf(partition.log), stalling.blockingReads], [before, []])
+  const id = broker.topicIds.get('t')!
+  const directories = [partition.directory.metaProperties!.directoryId!]
+  const prepare = (it: typeof broker) => it.createTopic('t', 1, { id, directories })
+  const next = await replicaSetting({ logDirs, disk: disk.crashed(1), topicConfig: () => config, prepare })
+  assert.deepEqual(historyOf(next.broker.replicas.partitionOf('t', 0).log), before)
+})
+
+test('a move that local retention overtakes begins again at the first local segment', async () => {
+  const { clock, stalling, move, partition, append, retain } = await tieredBroker()
+  append(2)
+  stalling.stall('/three')
+  move(0, '/three')
+  const copy = partition.future!.log
+  for (await clock.settle(); copy.logEndOffset < 7; await clock.settle()) stalling.waiting.shift()!.run()
+  await retain(8)
+  const before = historyOf(partition.log)
+  stalling.release()
+  await clock.settle()
+  assert.deepEqual([partition.log === copy, historyOf(copy), before.bounds], [true, before, [1, 9, 11]])
+})
