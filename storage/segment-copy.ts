@@ -7,6 +7,9 @@ import { snapshotAt } from './producer-loader.js'
 import type { Segment } from './segment.js'
 import type { ClosedSegment, LocalBeginning, SegmentCopy, SegmentIndexes } from './tiering-types.js'
 
+/** The page cache has units of up to this size, and drops only those that lie in a range completely. */
+const PAGE_BYTES_MAX = 2 * 1024 * 1024
+
 /** See PartitionLog.closedSegments. */
 export function closedSegments(state: LogState, fromOffset: number): ClosedSegment[] {
   const { segments, environment } = state
@@ -45,7 +48,8 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
     async read(position, target) {
       const length = await source.run(() => segment.file.readIntoAsync(target, 0, target.length, position))
       // The backlog of a topic that was just tiered must not push the records that consumers read out of the cache.
-      if (isCold) segment.file.dropCached?.(position, length)
+      const from = position - (position % PAGE_BYTES_MAX)
+      if (isCold) segment.file.dropCached?.(from, position + length - from)
       if (length === target.length) return
       const text = `Segment ${baseOffset} of ${state.name} ends at byte ${position + length}`
       throw new LogError('CORRUPT_MESSAGE', `${text}, before byte ${position + target.length}`)
@@ -57,8 +61,8 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
 async function isColdSegment(source: Source): Promise<boolean> {
   const { segment } = source
   if (segment.size === 0 || segment.syncedSize < segment.size) return false
-  // The system can only be asked about an open file.
-  await source.run(() => segment.file.readIntoAsync(Buffer.alloc(1), 0, 1, 0))
+  // The system can only be asked about an open file. A read of the last byte starts no read-ahead.
+  await source.run(() => segment.file.readIntoAsync(Buffer.alloc(1), 0, 1, segment.size - 1))
   return source.lookUp(() => segment.file.isCached?.(Math.floor(segment.size / 2), 1) === false)
 }
 

@@ -138,8 +138,10 @@ test('a copy leaves the page cache as it was', { skip: whyNoSlowDisk() ?? false 
     await log.sync()
   }
   await addSegment()
+  // A file that was just appended to counts as cached until it is closed.
+  log.state.segments[0]!.close()
   await disk.evict()
   await addSegment()
-  assert.ok((await copied(16)) >= 1)
-  assert.ok((await copied(0)) < 0.25)
+  const [fresh, cold] = [await copied(16), await copied(0)]
+  assert.ok(fresh >= 1 && cold < 0.25, `${fresh} of the fresh segment and ${cold} of the cold one are cached`)
 })
