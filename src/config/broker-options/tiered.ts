@@ -52,13 +52,13 @@ export const tieredOptions = {
   ),
   'remote.log.index.file.cache.total.size.bytes': long(
     1_073_741_824,
-    'Disk space for indexes fetched from remote storage.',
-    { rule: atLeast(1), importance: 'LOW', mode: 'cluster-wide', acts: false },
+    'Memory for the indexes of remote segments, up to a sixteenth of the memory for requests.',
+    { rule: atLeast(1), importance: 'LOW', mode: 'cluster-wide', acts: true },
   ),
   'remote.log.index.file.cache.ttl.ms': long(
     900_000,
     'How long an index fetched from remote storage stays cached after its last use.',
-    { rule: atLeast(-1), importance: 'LOW', internal: true, acts: false },
+    { rule: atLeast(-1), importance: 'LOW', internal: true, acts: true },
   ),
   'remote.log.manager.thread.pool.size': int(
     2,
@@ -105,16 +105,16 @@ export const tieredOptions = {
     internal: true,
     acts: false,
   }),
-  'remote.log.reader.threads': int(10, 'Threads that read remote segments for fetches.', {
+  'remote.log.reader.threads': int(10, 'Calls of the object store that read at the same time.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: false,
+    acts: true,
   }),
-  'remote.log.reader.max.pending.tasks': int(100, 'Most remote reads in the queue; further ones are refused.', {
+  'remote.log.reader.max.pending.tasks': int(100, 'Most remote reads in the queue; further ones get no records yet.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'log.local.retention.ms': long(-2, 'Age at which copied segments are deleted locally; -2 follows log.retention.ms.', {
     rule: atLeast(-2),
@@ -155,29 +155,29 @@ export const tieredOptions = {
   'remote.log.manager.fetch.max.bytes.per.second': long(
     Number.POSITIVE_INFINITY,
     'Upper bound on the rate of reading from remote storage.',
-    { rule: atLeast(1), importance: 'MEDIUM', mode: 'cluster-wide', acts: false },
+    { rule: atLeast(1), importance: 'MEDIUM', mode: 'cluster-wide', acts: true },
   ),
   'remote.log.manager.fetch.quota.window.num': int(11, 'Samples kept for the remote read rate.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'remote.log.manager.fetch.quota.window.size.seconds': int(1, 'Length of one sample of the remote read rate.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
-  'remote.fetch.max.wait.ms': int(500, 'Longest wait for a remote read inside a fetch.', {
+  'remote.fetch.max.wait.ms': int(500, 'How long a fetch without records waits at least for a remote read.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: false,
+    acts: true,
   }),
   'remote.list.offsets.request.timeout.ms': long(30_000, 'Longest wait for a remote offset lookup.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: false,
+    acts: true,
   }),
   'remote.log.storage.url': string(
     null,

@@ -70,17 +70,21 @@ export class ColdWait {
     this.#loadedBytes = pass.loadedBytes
     this.#remoteBytes = pass.remoteBytes
     this.#emptyUntil = -Infinity
-    const { startedAt } = this.#terms
     for (const load of pass.pending) {
       load.waiters.add(this.#waiter)
-      const until = load.isRemote
-        ? Math.min(startedAt, load.askedAt!) + load.request.partition.remote.fetchWaitMs
-        : startedAt + EMPTY_WAIT_MS
-      this.#emptyUntil = Math.max(this.#emptyUntil, until)
+      this.#emptyUntil = Math.max(this.#emptyUntil, this.#emptyUntilFor(load))
       if (load.isRemote ? load.askedAt! <= this.#movedSince : !this.#lanes.isMoving(load, this.#movedSince)) continue
       this.#moving.add(load)
       if (load.isRemote) this.#movingRemote++
     }
+  }
+
+  #emptyUntilFor(load: Load): Millis {
+    const { startedAt, waitsUntil } = this.#terms
+    if (!load.isRemote) return startedAt + EMPTY_WAIT_MS
+    // A client without a wait of its own would repeat its fetch without a pause.
+    const since = waitsUntil > startedAt ? Math.min(startedAt, load.askedAt!) : startedAt
+    return since + load.request.partition.remote.fetchWaitMs
   }
 
   onLoaded(load: Load): void {

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import {
   EARLIEST,
+  EARLIEST_LOCAL,
   type Fetched,
   fetchFromLeader,
   LATEST,
@@ -13,6 +14,7 @@ import type { Operation } from './operation.js'
 
 const FETCH_BYTES_MAX = 1048576
 const REQUEST_TIMEOUT_MS = 30_000
+const TIMESTAMPS = { start: EARLIEST, 'local start': EARLIEST_LOCAL, end: LATEST } as const
 
 /** Requests to the leader of one partition. Each is one attempt, and may throw NotYet. */
 export class PartitionRequests {
@@ -33,9 +35,9 @@ export class PartitionRequests {
     return this.operation.led(this.topic, this.index)
   }
 
-  /** The log start offset or the high watermark. */
-  async offset(which: 'start' | 'end'): Promise<number> {
-    const result = (await listFromLeader(this.operation, [this.led], which === 'end' ? LATEST : EARLIEST))[0]!
+  /** The log start offset, the first offset that is not only in the object store, or the high watermark. */
+  async offset(which: keyof typeof TIMESTAMPS): Promise<number> {
+    const result = (await listFromLeader(this.operation, [this.led], TIMESTAMPS[which]))[0]!
     this.operation.expect(result, this.name)
     return result.offset
   }

@@ -14,6 +14,13 @@ interface Mark extends Moment {
   readonly endOffset: number
 }
 
+export interface SegmentRange {
+  readonly baseOffset: number
+  /** Exclusive. */
+  readonly endOffset: number
+  readonly largestTimestamp: number
+}
+
 export interface DatedSegment {
   readonly baseOffset: number
   readonly endOffset: number
@@ -44,14 +51,16 @@ export class LogAges {
     return new LogAges(marks)
   }
 
-  /** The closed segments of a log up to its last mark, oldest first. */
-  segmentsOf(log: PartitionLog): DatedSegment[] {
+  /** The closed segments of a log up to its last mark, oldest first. `remote` has those before the local ones. */
+  segmentsOf(log: PartitionLog, remote: readonly SegmentRange[] = []): DatedSegment[] {
     const marks = this.#marks.get(keyOf(log)) ?? []
     const { segments } = log.state
+    const local = segments.slice(0, -1).map(({ baseOffset, largestTimestamp }, index) => {
+      return { baseOffset, endOffset: segments[index + 1]!.baseOffset, largestTimestamp }
+    })
     const dated: DatedSegment[] = []
     let at = 0
-    for (const [index, { baseOffset, largestTimestamp }] of segments.slice(0, -1).entries()) {
-      const endOffset = segments[index + 1]!.baseOffset
+    for (const { baseOffset, endOffset, largestTimestamp } of [...remote, ...local]) {
       while (at < marks.length && marks[at]!.endOffset < endOffset) at++
       const mark = marks[at]
       if (mark === undefined) break

@@ -3,8 +3,9 @@ import { OffsetMap } from '#storage/offset-map.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import type { Partition } from '../../replication/partition.js'
+import type { Tier } from '../../replication/tiered/tier.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { LogAges } from './log-ages.js'
+import type { LogAges, SegmentRange } from './log-ages.js'
 import { nextTurn } from './settle.js'
 
 /** The usable replicas of a node, except those of coordinators. */
@@ -37,13 +38,28 @@ function enforceRetention({ broker, ports }: NodeParts, partition: Partition, ag
   const { log, config, highWatermark } = partition
   const startBefore = log.logStartOffset
   if (config.cleanupPolicy.delete && config.retentionMs >= 0) {
-    for (const segment of ages.segmentsOf(log)) {
+    for (const segment of ages.segmentsOf(log, remoteSegmentsOf(broker!.replicas.tier, partition))) {
       if (wallTime - segment.wallTime < config.retentionMs || segment.endOffset > highWatermark) break
       log.advanceStart(segment.endOffset)
     }
   }
   log.deleteOldSegments(ports.clock.wallTime(), highWatermark)
   if (log.logStartOffset !== startBefore) broker!.replicas.onLogStartMoved(partition)
+}
+
+/** The segments that are only in the object store. Its expiry deletes those behind which the log start has moved. */
+function remoteSegmentsOf(tier: Tier | null, { topic, index, log }: Partition): SegmentRange[] {
+  const { logStartOffset, localStartOffset, logEndOffset } = log
+  if (tier === null || logStartOffset >= localStartOffset) return []
+  const of = { topic: topic.name, topicId: topic.id, partition: index }
+  const lineage = { epochs: log.epochEntries(), logStartOffset, logEndOffset }
+  return [...tier.catalog.segmentsFrom(of, lineage, logStartOffset)]
+    .filter(({ startOffset }) => startOffset < localStartOffset)
+    .map(({ startOffset, endOffset, maxTimestampMs }) => ({
+      baseOffset: startOffset,
+      endOffset: Math.min(endOffset + 1, localStartOffset),
+      largestTimestamp: maxTimestampMs,
+    }))
 }
 
 /** Ignores the dirty ratio, so that the result does not depend on the sizes of records. */

@@ -90,7 +90,11 @@ async function progressOf(partition: PartitionRequests, producerId: number): Pro
     if (state.lastSequence >= end) throw new NotYet(`the records of ${partition.name} are not replicated yet`)
     return state.lastSequence + 1
   }
-  const bytes = (await partition.fetch(end - 1, true))?.records ?? new Uint8Array()
+  const fetched = await partition.fetch(end - 1, true)
+  if (fetched?.records.length === 0 && (await partition.offset('local start')) >= end) {
+    throw new NotYet(`the last record of ${partition.name} has not come from the object store yet`)
+  }
+  const bytes = fetched?.records ?? new Uint8Array()
   const [at] = batchPositions(bytes)
   const last = at === undefined ? null : describeBatch(bytes, at)
   return last?.producerId === producerId ? last.lastSequence + 1 : null

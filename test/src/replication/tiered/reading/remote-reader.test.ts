@@ -86,7 +86,8 @@ test('a waiting fetch is woken by its records, and a read that outlasts the fetc
   send([[0, 0]], { maxWaitMs: 10 })
   await clock.advance(10)
   assert.equal(receiveFetch(client).text, '[]')
-  send([[0, 0]], { maxWaitMs: 5000 })
+  // A client that does not wait at all is not answered at once again and again.
+  send([[0, 0]], { maxWaitMs: 0 })
   await clock.advance(90)
   assert.equal(receiveFetch(client).text, '[0,1,2,3]')
   const first = bucket.calls.filter(({ key }) => key.includes('/00000000000000000000-'))
