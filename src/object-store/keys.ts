@@ -9,6 +9,10 @@ export function expectKey(url: string, key: string): void {
   if (problem !== null) throw new StoreFailure('refused', `${url}: the key ${JSON.stringify(key)} ${problem}`)
 }
 
+export function isKey(key: string): boolean {
+  return keyProblem(key) === null
+}
+
 function keyProblem(key: string): string | null {
   if (/(^|\/)\.{0,2}(\/|$)/.test(key)) return "has a part that is empty, '.' or '..'"
   // The XML of S3 cannot carry these characters.

@@ -23,7 +23,8 @@ export interface UnfinishedUpload {
 }
 
 /**
- * A folder or a bucket, below a prefix. Keys are relative to the prefix and have `/` between their parts.
+ * A folder or a bucket, below a prefix. Keys are relative to the prefix and have `/` between their parts. The key
+ * of an object must not be a folder in another key.
  *
  * Each call has a time limit and repeats what may succeed later. It rejects with a {@link StoreFailure}, with the error
  * of its `Content`, or with the reason of its signal. A call never waits on the event loop, and does not use the
@@ -41,7 +42,10 @@ export interface ObjectStore {
   get(key: string, bytesMax: number, signal?: AbortSignal): Promise<Buffer>
   /** Fills `target` with the bytes from `position` on. Returns their number, which is smaller only at the end. */
   read(key: string, position: number, target: Buffer, signal?: AbortSignal): Promise<number>
-  /** The objects whose keys begin with `prefix`, page by page, in the order of the UTF-8 bytes of their keys. */
+  /**
+   * The objects whose keys begin with `prefix`, page by page. Those of one folder come in the order of the UTF-8 bytes
+   * of their keys. The order of the folders differs between servers.
+   */
   list(prefix: string, signal?: AbortSignal): AsyncIterable<readonly StoredObject[]>
   /** Objects that do not exist are no failure. */
   delete(keys: readonly string[], signal?: AbortSignal): Promise<void>

@@ -8,5 +8,5 @@ import type { ObjectStore } from './object-store.js'
 export async function openStore(url: string | StoreLocation): Promise<ObjectStore> {
   const location = typeof url === 'string' ? parseStoreUrl(url) : url
   if (location.kind === 'folder') return (await import('./folder/folder-store.js')).openFolderStore(location)
-  throw new Error('S3 is not available yet')
+  return (await import('./s3/s3-store.js')).openS3Store(location)
 }

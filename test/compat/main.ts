@@ -20,6 +20,7 @@ import { manualMain } from './manual/main.js'
 import { memoryMain } from './memory/main.js'
 import { mixedMain } from './mixed/main.js'
 import { monitoringMain } from './monitoring/main.js'
+import { objectStoreMain } from './object-store/main.js'
 import { operationsMain } from './operations/main.js'
 import { platformsMain } from './platforms/main.js'
 import { endAllProcesses } from './process.js'
@@ -75,6 +76,7 @@ npm run compat -- registry-nodes  registers schemas on three nodes while they fa
 npm run compat -- console     tests the web console in Chromium
 npm run compat -- telemetry   lets a Java client and librdkafka push their metrics
 npm run compat -- monitoring  tests the dashboard and the alerts with Prometheus
+npm run compat -- object-store  tests the S3 client with SeaweedFS, MinIO and Garage
 npm run compat -- operations  runs docs/operations.md on machines with systemd
 npm run compat -- platforms   runs the packed tarball on Bun, Deno and other runtimes, and with bundlers
 npm run compat -- processors  copies topics with Spark and Flink while they and a node fail
@@ -215,6 +217,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   docker: dockerMain,
   doctor: doctorMain,
   chart: chartMain,
+  'object-store': objectStoreMain,
   kubernetes: kubernetesMain,
   lifecycle: lifecycleMain,
   manual: manualMain,

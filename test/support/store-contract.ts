@@ -95,7 +95,7 @@ export const STORE_CONTRACT: Readonly<Record<string, (subject: StoreUnderTest) =
 
   async 'lists by prefix, with sizes and times'({ store }) {
     assert.deepEqual(await keysIn(store), [])
-    const keys = ['a/1', 'a/2/x', 'a/3', 'ab/1', 'b']
+    const keys = ['a/1', 'a/sub/x', 'a/z', 'ab/1', 'b']
     for (const key of keys.toReversed()) await store.put(key, text(key))
     const listed = await allOf(store.list(''))
     assert.deepEqual(
@@ -104,12 +104,12 @@ export const STORE_CONTRACT: Readonly<Record<string, (subject: StoreUnderTest) =
     )
     assert.deepEqual(await keysIn(store, 'a'), keys.slice(0, 4))
     assert.deepEqual(await keysIn(store, 'a/'), keys.slice(0, 3))
-    assert.deepEqual(await keysIn(store, 'a/2/x'), ['a/2/x'])
+    assert.deepEqual(await keysIn(store, 'a/sub/x'), ['a/sub/x'])
     assert.deepEqual(await keysIn(store, 'c/'), [])
   },
 
-  async 'lists in the order of the bytes of the keys'({ store }) {
-    const keys = ['t-1/a', 't.x', 't/a', 't0', '\uff5e', '\u{1f600}']
+  async 'lists the objects of a folder in the order of the bytes of their keys'({ store }) {
+    const keys = ['T', 't-1', 't.x', 't0', '\uff5e', '\u{1f600}']
     for (const key of keys.toReversed()) await store.put(key, text('x'))
     assert.deepEqual(await keysIn(store), keys)
   },
@@ -147,13 +147,13 @@ export const STORE_CONTRACT: Readonly<Record<string, (subject: StoreUnderTest) =
 
   async 'stays below its prefix'({ store }) {
     const neighbour = store.withPrefix('own-')
-    await neighbour.put('a', text('theirs'))
-    await store.put('a', text('ours'))
-    assert.deepEqual(await keysIn(store), ['a'])
-    assert.deepEqual(await keysIn(neighbour), ['a'])
-    assert.deepEqual(await store.withPrefix('').get('own-a', 9), text('theirs'))
-    await neighbour.delete(['a'])
-    assert.deepEqual(await store.withPrefix('').get('own/a', 9), text('ours'))
+    await neighbour.put('k', text('theirs'))
+    await store.put('k', text('ours'))
+    assert.deepEqual(await keysIn(store), ['k'])
+    assert.deepEqual(await keysIn(neighbour), ['k'])
+    assert.deepEqual(await store.withPrefix('').get('own-k', 9), text('theirs'))
+    await neighbour.delete(['k'])
+    assert.deepEqual(await store.withPrefix('').get('own/k', 9), text('ours'))
   },
 
   async 'lists and aborts unfinished uploads, which are no objects'({ store, interruptUpload }) {

@@ -6,7 +6,7 @@ import { isWindows } from '#storage/node-descriptors.js'
 import { mapConcurrently } from '../../base/concurrency.js'
 import type { FolderLocation } from '../../config/store-url.js'
 import type { Millis } from '../../runtime/ports.js'
-import { expectKey } from '../keys.js'
+import { expectKey, isKey } from '../keys.js'
 import type { Content, ObjectStore, StoredObject, UnfinishedUpload } from '../object-store.js'
 import { StoreCalls } from '../store-calls.js'
 import { StoreFailure } from '../store-failure.js'
@@ -143,7 +143,7 @@ class FolderStore implements ObjectStore {
         return files
       })
       if (page.length === 0) return
-      yield page.map(file => ({ ...file, key: file.key.slice(this.#prefix.length) }))
+      yield page.filter(({ key }) => isKey(key)).map(file => ({ ...file, key: file.key.slice(this.#prefix.length) }))
     }
   }
 

@@ -1,0 +1,95 @@
+import { readFile } from 'node:fs/promises'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { type BucketLocation, expectEndpoint, expectRegion, StoreUrlError } from '../../config/store-url.js'
+import { S3Error } from './s3-error.js'
+
+export type Variables = Readonly<Record<string, string | undefined>>
+export type Profile = ReadonlyMap<string, string>
+
+export interface AwsSettings {
+  readonly region: string
+  /** Undefined for AWS itself. */
+  readonly endpoint: string | undefined
+  /** The trusted certificates, as PEM. */
+  readonly authorities: string | undefined
+}
+
+/** The URL comes first, then the variables, then the profile. */
+export async function readAwsSettings(location: BucketLocation, variables: Variables): Promise<AwsSettings> {
+  const profile = await readProfile(location, variables)
+  const setting = (key: string, names: readonly string[], check: (value: string, name: string) => void) => {
+    const name = names.find(candidate => variables[candidate])
+    const value = name === undefined ? profile.get(key) : variables[name]
+    if (value !== undefined) expectSetting(() => check(value, name ?? `${key} of the profile`))
+    return value
+  }
+  const bundle = variables.AWS_CA_BUNDLE || profile.get('ca_bundle')
+  return {
+    region: location.region ?? setting('region', ['AWS_REGION', 'AWS_DEFAULT_REGION'], expectRegion) ?? 'us-east-1',
+    endpoint: location.endpoint ?? setting('endpoint_url', ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'], expectEndpoint),
+    authorities: bundle === undefined ? undefined : await readText(bundle, 'the CA bundle'),
+  }
+}
+
+export function expectSetting(check: () => void): void {
+  try {
+    check()
+  } catch (error) {
+    throw error instanceof StoreUrlError ? new S3Error('refused', error.message) : error
+  }
+}
+
+export function domainOf(region: string): string {
+  return region.startsWith('cn-') ? 'amazonaws.com.cn' : 'amazonaws.com'
+}
+
+export function readText(path: string, what: string): Promise<string> {
+  return readFile(path, 'utf8').catch(error => {
+    throw new S3Error('refused', `cannot read ${what}: ${error.message}`)
+  })
+}
+
+/** The settings of the chosen profile in AWS's two files. It is empty if none is chosen and there is no default. */
+export async function readProfile(location: BucketLocation, variables: Variables): Promise<Profile> {
+  const chosen = location.profile ?? (variables.AWS_PROFILE || undefined)
+  const name = chosen ?? 'default'
+  const sectionsOf = async (path: string | undefined, file: string) => {
+    try {
+      return parseIni(await readFile(path || join(variables.HOME || homedir(), '.aws', file), 'utf8'))
+    } catch (error) {
+      // A service often has no home folder, or no right to read it.
+      if (!path || (error as NodeJS.ErrnoException).code === 'ENOENT') return null
+      throw new S3Error('refused', `cannot read AWS's ${file} file: ${(error as Error).message}`)
+    }
+  }
+  const config = await sectionsOf(variables.AWS_CONFIG_FILE, 'config')
+  const credentials = await sectionsOf(variables.AWS_SHARED_CREDENTIALS_FILE, 'credentials')
+  const sections = [config?.get(`profile ${name}`) ?? config?.get(name), credentials?.get(name)]
+  if (chosen !== undefined && sections.every(section => section === undefined)) {
+    throw new S3Error('refused', `the profile ${chosen} is in neither of AWS's files config and credentials`)
+  }
+  return new Map(sections.flatMap(section => [...(section ?? [])]))
+}
+
+/** The sections of an AWS file by name. The indented settings below an empty one are for single services. */
+export function parseIni(text: string): Map<string, Map<string, string>> {
+  const sections = new Map<string, Map<string, string>>()
+  let section: Map<string, string> | undefined
+  let isNested = false
+  for (const whole of text.split(/\r?\n/)) {
+    const line = whole.replace(/(^|\s)[#;].*/s, '').trim()
+    const equals = line.indexOf('=')
+    if (line.startsWith('[') && line.endsWith(']')) {
+      const name = line.slice(1, -1).trim().replace(/\s+/g, ' ')
+      section = sections.get(name) ?? new Map()
+      sections.set(name, section)
+      isNested = false
+    } else if (equals > 0 && !(isNested && /^\s/.test(whole))) {
+      const value = line.slice(equals + 1).trim()
+      isNested = value === ''
+      if (!isNested) section?.set(line.slice(0, equals).trim().toLowerCase(), value)
+    }
+  }
+  return sections
+}

@@ -1,0 +1,205 @@
+import { AwsV4Signer } from 'aws4fetch'
+import { Deadline, Retry } from '../../base/retry.js'
+import type { BucketLocation } from '../../config/store-url.js'
+import { dateOf, wallTime } from '../../runtime/node/real-time.js'
+import type { Millis } from '../../runtime/ports.js'
+import { Slots } from '../slots.js'
+import { type AwsSettings, domainOf, readAwsSettings, type Variables } from './aws-settings.js'
+import { contentMd5 } from './content-md5.js'
+import { CredentialCache } from './credential-cache.js'
+import { type Credentials, findCredentials } from './credential-sources.js'
+import { type HttpAnswer, HttpClient, type HttpRequest } from './http-client.js'
+import { asS3Error, errorOfAnswer, S3Error } from './s3-error.js'
+import { parseXml, textAt, type XmlElement } from './xml.js'
+
+export interface S3Limits {
+  /** An attempt fails if no byte moves for this time. */
+  readonly idleMs: Millis
+  /** No attempt at a request begins later than this after the first one. */
+  readonly retryMs: Millis
+  readonly attemptsMax: number
+  /** The mean of the first pause. Each further one is twice as long. */
+  readonly backOffMs: Millis
+}
+
+export interface S3Request<T> extends Pick<HttpRequest, 'method' | 'headers' | 'body' | 'answerBytes' | 'receive'> {
+  /** With the prefix. It is missing in a request about the bucket. */
+  readonly key?: string
+  readonly query?: Readonly<Record<string, string>>
+  readonly attemptsMax?: number
+  /** Makes the result from a successful answer. If it throws, the attempt has failed. */
+  readonly result: (answer: HttpAnswer) => T
+}
+
+interface Connection {
+  readonly settings: AwsSettings
+  readonly http: HttpClient
+  readonly credentials: CredentialCache
+}
+
+/** What a request was signed with. */
+interface Signing {
+  readonly credentials: Credentials
+  readonly region: string
+  readonly clockOffsetMs: Millis
+}
+
+const READS_MAX = 64
+const CHANGES_MAX = 32
+const PAUSE_MS_MAX: Millis = 5000
+/** S3 refuses a request whose time is wrong by 15 minutes, and some other servers by 5. */
+const SKEW_MS: Millis = 240_000
+const KEY_ERRORS = /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)/
+
+/** Signs, sends and repeats the requests to one bucket. */
+export class BucketClient {
+  readonly #location: BucketLocation
+  readonly #variables: Variables
+  readonly #limits: S3Limits
+  /** Reads and changes have their own connections, so that neither waits for the other. */
+  readonly #reads = new Slots(READS_MAX)
+  readonly #changes = new Slots(CHANGES_MAX)
+  readonly #signingKeys = new Map<string, ArrayBuffer>()
+  #connection: Promise<Connection> | null = null
+  /** The region that the server has named. */
+  #region: string | null = null
+  /** The clock of the server minus ours, if the difference matters. */
+  #clockOffsetMs: Millis = 0
+
+  constructor(location: BucketLocation, variables: Variables, limits: S3Limits) {
+    this.#location = location
+    this.#variables = variables
+    this.#limits = limits
+  }
+
+  /** Rejects with S3Error, or with the reason of the signal. */
+  async request<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
+    const checksum = request.body?.length ? { 'content-md5': await contentMd5(request.body, signal) } : {}
+    const checked = { ...request, headers: { ...request.headers, ...checksum } }
+    const { retryMs, attemptsMax, backOffMs } = this.#limits
+    const jitter = 0.5 + Math.random()
+    const retry = new Retry(new Deadline(retryMs), {
+      backOff: { firstMs: backOffMs * jitter, factor: 2, maxMs: PAUSE_MS_MAX * jitter },
+      isTemporary: error => !signal.aborted && (error as S3Error).kind === 'unavailable',
+      attemptsMax: request.attemptsMax ?? attemptsMax,
+      signal,
+    })
+    const slots = request.method === 'GET' ? this.#reads : this.#changes
+    return retry.run(() =>
+      slots
+        .run(signal, () => this.#attempt(checked, signal))
+        .catch(error => {
+          signal.throwIfAborted()
+          throw asS3Error(error)
+        }),
+    )
+  }
+
+  close(): void {
+    this.#connection?.then(({ http }) => http.close()).catch(() => {})
+  }
+
+  /** The settings are read by the first request, and again after they were wrong. */
+  #connect(): Promise<Connection> {
+    this.#connection ??= readAwsSettings(this.#location, this.#variables).then(
+      settings => {
+        const http = new HttpClient(this.#limits.idleMs, settings.authorities)
+        const context = { location: this.#location, variables: this.#variables, region: settings.region, client: http }
+        const serverTime = (): Millis => wallTime() + this.#clockOffsetMs
+        return { settings, http, credentials: new CredentialCache(() => findCredentials(context), serverTime) }
+      },
+      error => {
+        this.#connection = null
+        throw error
+      },
+    )
+    return this.#connection
+  }
+
+  async #attempt<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
+    const connection = await this.#connect()
+    signal.throwIfAborted()
+    const credentials = await connection.credentials.get()
+    const signing = {
+      credentials,
+      region: this.#region ?? connection.settings.region,
+      clockOffsetMs: this.#clockOffsetMs,
+    }
+    const url = urlOf(this.#location, connection.settings.endpoint, signing.region, request)
+    const answer = await connection.http.send(
+      { ...request, url, headers: await this.#sign(request, url, signing) },
+      signal,
+    )
+    // The status 416 answers a range that begins after the end of the object.
+    if ((answer.status >= 200 && answer.status < 300) || answer.status === 416) return request.result(answer)
+    const error = errorOfAnswer(answer, [credentials.secretAccessKey, credentials.sessionToken])
+    const isCorrected =
+      error.kind === 'refused' &&
+      (this.#correct(answer, signing) ||
+        (KEY_ERRORS.test(error.code) && (await connection.credentials.replace(credentials))))
+    throw isCorrected ? new S3Error('unavailable', error.message, error.code) : error
+  }
+
+  async #sign(request: S3Request<unknown>, url: URL, signing: Signing): Promise<Record<string, string>> {
+    const { accessKeyId, secretAccessKey, sessionToken } = signing.credentials
+    // There is a key for each day, region and secret.
+    if (this.#signingKeys.size > 8) this.#signingKeys.clear()
+    const { headers } = await new AwsV4Signer({
+      method: request.method,
+      url: url.href,
+      headers: { ...request.headers },
+      accessKeyId,
+      secretAccessKey,
+      ...(sessionToken === undefined ? {} : { sessionToken }),
+      service: 's3',
+      region: signing.region,
+      datetime: dateOf(wallTime() + signing.clockOffsetMs)
+        .toISOString()
+        .replace(/[:-]|\.\d+/g, ''),
+      cache: this.#signingKeys,
+    }).sign()
+    return Object.fromEntries(headers)
+  }
+
+  /** Takes over the region or the time from a refusal. Returns whether the request had another one. */
+  #correct({ status, headers, body }: HttpAnswer, used: Signing): boolean {
+    if (![301, 307, 400, 403].includes(status)) return false
+    const region = String(headers['x-amz-bucket-region'] ?? textAt(parseXml(body.toString()), 'Region'))
+    const isOtherRegion = region !== used.region && /^[\w-]{1,64}$/.test(region)
+    if (isOtherRegion) this.#region = region
+    const offsetMs = dateOf(headers.date ?? '').getTime() - wallTime()
+    const isOtherTime = Math.abs(offsetMs - used.clockOffsetMs) > SKEW_MS
+    if (isOtherTime) this.#clockOffsetMs = offsetMs
+    return isOtherRegion || isOtherTime
+  }
+}
+
+/** The root of a successful answer, which must have this name. */
+export function documentOf(answer: HttpAnswer, name: string): XmlElement {
+  const root = parseXml(answer.body.toString())
+  if (root?.name === name) return root
+  if (root?.name === 'Error') throw errorOfAnswer(answer, [])
+  throw new S3Error('unavailable', `the answer is not a complete ${name}; is the endpoint an S3 server?`)
+}
+
+export function urlOf(
+  { bucket, isPathStyle }: BucketLocation,
+  endpoint: string | undefined,
+  region: string,
+  { key, query = {} }: Pick<S3Request<unknown>, 'key' | 'query'>,
+): URL {
+  const { protocol, host, pathname } = new URL(endpoint ?? `https://s3.${region}.${domainOf(region)}`)
+  // The certificate of AWS does not cover a name with a dot.
+  const inPath = isPathStyle ?? (endpoint !== undefined || !/^[a-z0-9-]{3,63}$/.test(bucket))
+  const parts = [...(inPath ? [bucket] : []), ...(key?.split('/') ?? [])]
+  const path = `${pathname.replace(/\/$/, '')}/${parts.map(encoded).join('/')}`
+  const search = Object.entries(query).map(([name, value]) => `${name}=${encoded(value)}`)
+  return new URL(
+    `${protocol}//${inPath ? '' : `${bucket}.`}${host}${path}${search.length > 0 ? '?' : ''}${search.join('&')}`,
+  )
+}
+
+/** Encodes as the signature does, so that no server can read the text in another way. */
+function encoded(text: string): string {
+  return encodeURIComponent(text).replace(/[!'()*]/g, found => `%${found.charCodeAt(0).toString(16).toUpperCase()}`)
+}

@@ -1,0 +1,50 @@
+import type { Millis } from '../../runtime/ports.js'
+import type { Credentials } from './credential-sources.js'
+
+/** Credentials are renewed this long before they expire. Those that do not expire are read again after this time. */
+const RENEWAL_MS: Millis = 300_000
+const PAUSE_MS: Millis = 10_000
+
+/** Keeps credentials, and renews them in the background while they are still valid. */
+export class CredentialCache {
+  readonly #find: () => Promise<Credentials>
+  readonly #wallTime: () => Millis
+  #current: Credentials | null = null
+  #renewAt: Millis = 0
+  #renewal: Promise<Credentials> | null = null
+
+  constructor(find: () => Promise<Credentials>, wallTime: () => Millis) {
+    this.#find = find
+    this.#wallTime = wallTime
+  }
+
+  async get(): Promise<Credentials> {
+    const time = this.#wallTime()
+    const current = this.#current
+    if (current === null || time >= (current.expiresMs ?? Infinity)) return this.#renew()
+    if (time >= this.#renewAt) {
+      this.#renewAt = time + PAUSE_MS
+      // A failure is reported when the current credentials have expired.
+      this.#renew().catch(() => {})
+    }
+    return current
+  }
+
+  /** Is called when a server has rejected `used`. Resolves with whether there are other credentials now. */
+  async replace(used: Credentials): Promise<boolean> {
+    const next = this.#current === used || this.#current === null ? await this.#renew() : this.#current
+    return (['accessKeyId', 'secretAccessKey', 'sessionToken'] as const).some(part => next[part] !== used[part])
+  }
+
+  #renew(): Promise<Credentials> {
+    this.#renewal ??= this.#find()
+      .then(found => {
+        const time = this.#wallTime()
+        this.#current = found
+        this.#renewAt = Math.max(time + PAUSE_MS, (found.expiresMs ?? time + 2 * RENEWAL_MS) - RENEWAL_MS)
+        return found
+      })
+      .finally(() => (this.#renewal = null))
+    return this.#renewal
+  }
+}

@@ -1,0 +1,63 @@
+import { dateOf, wallTime } from '../../runtime/node/real-time.js'
+import type { StoredObject, UnfinishedUpload } from '../object-store.js'
+import { type BucketClient, documentOf } from './bucket-client.js'
+import type { HttpAnswer } from './http-client.js'
+import { S3Error } from './s3-error.js'
+import { childrenOf, textAt, type XmlElement } from './xml.js'
+
+type Query = Readonly<Record<string, string>>
+
+export interface Page<T> {
+  /** With whole keys, some of which may lack the prefix. A page may be empty although others follow. */
+  readonly entries: readonly T[]
+  /** The parameters that ask for the following page; null after the last one. */
+  readonly next: Query | null
+}
+
+export type Lister<T> = (client: BucketClient, query: Query, signal: AbortSignal) => Promise<Page<T>>
+
+export const listObjects: Lister<StoredObject> = (client, query, signal) => {
+  const result = (answer: HttpAnswer): Page<StoredObject> => {
+    const root = documentOf(answer, 'ListBucketResult')
+    const entries = childrenOf(root, 'Contents').map(entry => ({
+      key: textAt(entry, 'Key'),
+      size: Number(textAt(entry, 'Size')),
+      modifiedMs: timeAt(entry, 'LastModified'),
+    }))
+    return { entries, next: nextQuery(root, query, { 'continuation-token': 'NextContinuationToken' }) }
+  }
+  return client.request({ method: 'GET', query: { 'list-type': '2', ...query }, result }, signal)
+}
+
+export const listUploads: Lister<UnfinishedUpload> = (client, query, signal) => {
+  const result = (answer: HttpAnswer): Page<UnfinishedUpload> => {
+    const root = documentOf(answer, 'ListMultipartUploadsResult')
+    // MinIO takes a prefix as a whole key, so it is asked again without one.
+    if (answer.headers.server === 'MinIO' && query.prefix !== '') return { entries: [], next: { prefix: '' } }
+    const entries = childrenOf(root, 'Upload').map(entry => ({
+      key: textAt(entry, 'Key'),
+      id: textAt(entry, 'UploadId'),
+      startedMs: timeAt(entry, 'Initiated'),
+    }))
+    const markers = { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' }
+    return { entries, next: nextQuery(root, query, markers) }
+  }
+  return client.request({ method: 'GET', query: { uploads: '', ...query }, result }, signal)
+}
+
+/** An entry without a time counts as new, so that nobody removes it because of its age. */
+function timeAt(entry: XmlElement, name: string): number {
+  const timeMs = dateOf(textAt(entry, name)).getTime()
+  return timeMs > 0 ? timeMs : wallTime()
+}
+
+/** `markers` has the element of the answer for each parameter. */
+function nextQuery(root: XmlElement, query: Query, markers: Query): Query | null {
+  if (textAt(root, 'IsTruncated') !== 'true') return null
+  const found = Object.entries(markers).map(([name, element]) => [name, textAt(root, element)] as const)
+  const given = found.filter(([, value]) => value !== '')
+  if (given.every(([name, value]) => value === query[name])) {
+    throw new S3Error('unavailable', 'the listing is incomplete, and the server does not say how it continues')
+  }
+  return { prefix: query.prefix!, ...Object.fromEntries(given) }
+}

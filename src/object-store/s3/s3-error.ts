@@ -1,0 +1,49 @@
+import { printable } from '../../runtime/printable.js'
+import type { StoreFailureKind } from '../store-failure.js'
+import type { HttpAnswer } from './http-client.js'
+import { parseXml, textAt } from './xml.js'
+
+/** The failure of one attempt. Only the kind 'unavailable' is tried again. */
+export class S3Error extends Error {
+  readonly kind: StoreFailureKind
+  /** The code of S3, such as NoSuchKey; empty if there is none. */
+  readonly code: string
+
+  constructor(kind: StoreFailureKind, message: string, code = '') {
+    super(message)
+    this.kind = kind
+    this.code = code
+  }
+}
+
+/** The codes of errors that may pass, whatever their status is. */
+const PASSING =
+  /^(InternalError|ServiceUnavailable|SlowDown\w*|Throttl\w*|RequestTimeout|OperationAborted|ConditionalRequestConflict|BadDigest|InvalidDigest|IncompleteBody|IDPCommunicationError)$/
+const CERTIFICATE_ERRORS = /CERT|UNABLE_TO_VERIFY|ERR_SSL_WRONG_VERSION_NUMBER|^EPROTO$/
+const MESSAGE_LENGTH_MAX = 300
+
+export function kindOfCode(code: string, status: number): StoreFailureKind {
+  if (code === 'NoSuchKey') return 'missing'
+  // 501 means that the server lacks the feature, and 507 that it is full.
+  const isPassing = status === 408 || status === 429 || (status >= 500 && status !== 501 && status !== 507)
+  return isPassing || PASSING.test(code) ? 'unavailable' : 'refused'
+}
+
+/** The error in an answer of S3 or STS. Servers repeat parts of a request, so `secrets` are removed from it. */
+export function errorOfAnswer({ status, body }: HttpAnswer, secrets: readonly (string | undefined)[]): S3Error {
+  const root = parseXml(body.toString())
+  const [code = '', message = ''] = ['Code', 'Message'].map(name => textAt(root, name) || textAt(root, 'Error', name))
+  const whole = code === '' ? `HTTP status ${status}` : `${code} (${status})${message === '' ? '' : `: ${message}`}`
+  const text = secrets.reduce((rest: string, secret) => (secret ? rest.replaceAll(secret, '[hidden]') : rest), whole)
+  // S3 may send the status 200 before it has done the work, and an error in the body after it.
+  const kind =
+    status === 200 && !/^(InvalidPart|EntityToo|AccessDenied)/.test(code) ? 'unavailable' : kindOfCode(code, status)
+  return new S3Error(kind, printable(text.slice(0, MESSAGE_LENGTH_MAX)), code)
+}
+
+export function asS3Error(error: unknown): S3Error {
+  if (error instanceof S3Error) return error
+  const { code = '', message } = error as NodeJS.ErrnoException
+  const text = message === 'aborted' ? 'the connection was closed during the answer' : message.trim() || code
+  return new S3Error(CERTIFICATE_ERRORS.test(code) ? 'refused' : 'unavailable', text)
+}

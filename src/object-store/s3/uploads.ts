@@ -1,0 +1,147 @@
+import { allFinished } from '../../base/concurrency.js'
+import type { Content } from '../object-store.js'
+import { Slots } from '../slots.js'
+import { type BucketClient, documentOf } from './bucket-client.js'
+import { S3Error } from './s3-error.js'
+import { escapeXml, textAt } from './xml.js'
+
+const PARTS_MAX = 10_000
+const PARTS_OF_UPLOAD = 4
+/** The parts of all uploads that are in memory at the same time. */
+const PARTS_IN_MEMORY = 8
+const HEADERS = { 'content-type': 'application/octet-stream' }
+
+/** The parts grow if the object would otherwise have more than S3 allows. */
+export function partBytesOf(size: number, wanted: number): number {
+  return Math.max(wanted, Math.ceil(size / PARTS_MAX))
+}
+
+/** Writes objects: a small one in one request, and a large one in parts. */
+export class Uploads {
+  readonly #client: BucketClient
+  readonly #partBytes: number
+  readonly #abandon: (key: string, id: string) => Promise<void>
+  readonly #memory = new Slots(PARTS_IN_MEMORY)
+  /** The buffers of parts are used again for as long as any upload runs. */
+  #spare: Buffer[] = []
+  #running = 0
+
+  /** `abandon` aborts a multipart upload that has failed. It must not reject. */
+  constructor(client: BucketClient, partBytes: number, abandon: (key: string, id: string) => Promise<void>) {
+    this.#client = client
+    this.#partBytes = partBytes
+    this.#abandon = abandon
+  }
+
+  async put(key: string, content: Buffer | Content, signal: AbortSignal): Promise<void> {
+    const size = Buffer.isBuffer(content) ? content.length : content.size
+    this.#running++
+    try {
+      if (size > this.#partBytes) await this.#putInParts(key, content, size, signal)
+      else await this.#withPart(content, 0, size, signal, body => this.#send(key, {}, body, signal))
+    } finally {
+      if (--this.#running === 0) this.#spare = []
+    }
+  }
+
+  async #putInParts(key: string, content: Buffer | Content, size: number, signal: AbortSignal): Promise<void> {
+    const uploadId = await this.#begin(key, signal)
+    const partBytes = partBytesOf(size, this.#partBytes)
+    const count = Math.ceil(size / partBytes)
+    const tags: string[] = []
+    let next = 0
+    const sendParts = async (): Promise<void> => {
+      try {
+        for (let index = next++; index < count; index = next++) {
+          const query = { partNumber: String(index + 1), uploadId }
+          const position = index * partBytes
+          const send = (body: Buffer): Promise<string> => this.#send(key, query, body, signal)
+          tags[index] = await this.#withPart(content, position, Math.min(partBytes, size - position), signal, send)
+        }
+      } catch (error) {
+        next = count
+        throw error
+      }
+    }
+    try {
+      // A part that is still being sent could outlive the abort, so a failure waits for the other parts.
+      await allFinished(Array.from({ length: PARTS_OF_UPLOAD }, sendParts))
+      await this.#complete(key, uploadId, tags, signal)
+    } catch (error) {
+      await this.#abandon(key, uploadId)
+      throw error
+    }
+  }
+
+  #begin(key: string, signal: AbortSignal): Promise<string> {
+    return this.#client.request(
+      {
+        method: 'POST',
+        key,
+        query: { uploads: '' },
+        headers: HEADERS,
+        body: Buffer.alloc(0),
+        result: answer => textAt(documentOf(answer, 'InitiateMultipartUploadResult'), 'UploadId') || lacks('UploadId'),
+      },
+      signal,
+    )
+  }
+
+  /** Resolves with the ETag. An answer without one does not come from S3, and has stored nothing. */
+  #send(key: string, query: Record<string, string>, body: Buffer, signal: AbortSignal): Promise<string> {
+    return this.#client.request(
+      { method: 'PUT', key, query, headers: HEADERS, body, result: ({ headers }) => headers.etag ?? lacks('ETag') },
+      signal,
+    )
+  }
+
+  async #complete(key: string, uploadId: string, tags: readonly string[], signal: AbortSignal): Promise<void> {
+    const parts = tags.map((tag, at) => `<Part><PartNumber>${at + 1}</PartNumber><ETag>${escapeXml(tag)}</ETag></Part>`)
+    await this.#client.request(
+      {
+        method: 'POST',
+        key,
+        query: { uploadId },
+        headers: { 'content-type': 'application/xml' },
+        body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
+        // The server may take minutes to join the parts, and sends spaces until then.
+        answerBytes: tags.length * 2 ** 16,
+        result: answer => documentOf(answer, 'CompleteMultipartUploadResult'),
+      },
+      signal,
+    )
+  }
+
+  #withPart<T>(
+    content: Buffer | Content,
+    position: number,
+    length: number,
+    signal: AbortSignal,
+    use: (bytes: Buffer) => Promise<T>,
+  ): Promise<T> {
+    if (Buffer.isBuffer(content)) return use(content.subarray(position, position + length))
+    return this.#memory.run(signal, async () => {
+      const spare = this.#spare.pop()
+      const buffer = spare !== undefined && spare.length >= length ? spare : Buffer.allocUnsafeSlow(length)
+      const bytes = buffer.subarray(0, length)
+      if (length > 0) await untilAborted(content.read(position, bytes), signal)
+      const result = await use(bytes)
+      this.#spare.push(buffer)
+      return result
+    })
+  }
+}
+
+/** A content on a disk that hangs must not keep its place in memory from other uploads after its call has ended. */
+function untilAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason)
+    if (signal.aborted) abort()
+    signal.addEventListener('abort', abort)
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  })
+}
+
+function lacks(field: string): never {
+  throw new S3Error('refused', `the answer has no ${field}; is the endpoint an S3 server?`)
+}

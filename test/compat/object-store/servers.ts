@@ -1,0 +1,154 @@
+/** Three S3 servers from conda-forge, each on loopback with one bucket and dummy credentials. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { AwsClient } from 'aws4fetch'
+import { type BucketLocation, parseStoreUrl } from '#src/config/store-url.js'
+import type { ObjectStore } from '#src/object-store/object-store.js'
+import { openS3Store } from '#src/object-store/s3/s3-store.js'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { freePort } from '../../support/spawned-broker.js'
+import { condaPackages } from '../cache.js'
+import { runOrThrow } from '../process.js'
+import { Program } from '../program.js'
+import { eventually } from '../suite.js'
+
+export const S3_SERVERS = ['seaweedfs', 'minio', 'garage'] as const
+export type S3ServerName = (typeof S3_SERVERS)[number]
+
+const HOST = '127.0.0.1'
+const BUCKET = 'records'
+const REGION = 'us-east-1'
+/** Garage accepts only keys of this form. */
+const KEY = { accessKeyId: `GK${'0'.repeat(24)}`, secretAccessKey: 'd'.repeat(64) }
+
+export interface S3Server {
+  readonly port: number
+  /** The variables for a process that uses the server. They keep it from AWS's files. */
+  readonly env: Readonly<Record<string, string>>
+  /** The URL of a store in the bucket. `port` may be that of a proxy. */
+  url(prefix?: string, port?: number): string
+  /** Opens such a URL with the credentials. */
+  open(url?: string): ObjectStore
+  /** A signed request. The path begins with the key. */
+  request(method: string, path: string, body?: string): Promise<Response>
+  /** Ends the server and deletes its data. */
+  stop(): Promise<void>
+}
+
+interface Recipe {
+  readonly packages: Readonly<Record<string, string>>
+  /** `port` is the first of eight free ones, and the one for S3. */
+  command(programs: string, folder: string, port: number): string[]
+  /** Is repeated until it succeeds. */
+  prepare?(programs: string, folder: string): Promise<void>
+}
+
+const RECIPES: Readonly<Record<S3ServerName, Recipe>> = {
+  seaweedfs: {
+    packages: { seaweedfs: '4.18' },
+    command(programs, folder, port) {
+      const credentials = [{ accessKey: KEY.accessKeyId, secretKey: KEY.secretAccessKey }]
+      const identities = [{ name: 'test', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }]
+      writeFileSync(join(folder, 's3.json'), JSON.stringify({ identities }))
+      const ports = ['s3', 'master', 'volume', 'filer'].flatMap((part, at) => [
+        `-${part}.port=${port + 2 * at}`,
+        `-${part}.port.grpc=${port + 2 * at + 1}`,
+      ])
+      return [
+        ...[join(programs, 'weed'), 'server', `-dir=${folder}`, `-ip=${HOST}`, `-ip.bind=${HOST}`, ...ports],
+        ...['-master.telemetry=false', '-master.raftHashicorp', '-master.volumeSizeLimitMB=1024', '-volume.max=100'],
+        ...['-s3', `-s3.ip.bind=${HOST}`, `-s3.config=${join(folder, 's3.json')}`, '-s3.port.iceberg=0'],
+        ...['s3', 'filer'].map(part => `-${part}.localSocket=${join(folder, `${part}.sock`)}`),
+      ]
+    },
+  },
+  minio: {
+    packages: { 'minio-server': '2025.01.20.14.49.07' },
+    command: (programs, folder, port) => [
+      ...['env', `MINIO_ROOT_USER=${KEY.accessKeyId}`, `MINIO_ROOT_PASSWORD=${KEY.secretAccessKey}`],
+      ...['MINIO_UPDATE=off', 'MINIO_BROWSER=off', 'MINIO_CALLHOME_ENABLE=off', join(programs, 'minio'), 'server'],
+      ...['--quiet', '--address', `${HOST}:${port}`, '--certs-dir', join(folder, 'certs'), join(folder, 'data')],
+    ],
+  },
+  garage: {
+    packages: { garage: '2.2.0' },
+    command(programs, folder, port) {
+      const settings = `metadata_dir = "${folder}/meta"
+data_dir = "${folder}/data"
+replication_factor = 1
+compression_level = "none"
+rpc_bind_addr = "${HOST}:${port + 1}"
+rpc_public_addr = "${HOST}:${port + 1}"
+rpc_secret = "${'0'.repeat(64)}"
+[s3_api]
+s3_region = "${REGION}"
+api_bind_addr = "${HOST}:${port}"
+`
+      writeFileSync(join(folder, 'garage.toml'), settings)
+      return ['env', 'RUST_LOG=warn', join(programs, 'garage'), '--config', join(folder, 'garage.toml'), 'server']
+    },
+    async prepare(programs, folder) {
+      const garage = (...args: string[]) =>
+        runOrThrow(join(programs, 'garage'), ['--config', join(folder, 'garage.toml'), ...args])
+      const [node] = (await garage('node', 'id', '--quiet')).stdout.split('@')
+      await garage('layout', 'assign', '--zone', 'one', '--capacity', '100G', node!)
+      await garage('layout', 'apply', '--version', '1')
+      await garage('key', 'import', '--yes', KEY.accessKeyId, KEY.secretAccessKey)
+      await garage('key', 'allow', '--create-bucket', KEY.accessKeyId)
+    },
+  },
+}
+
+/** Returns the folder with the programs of the server. */
+export function installS3Server(name: S3ServerName): Promise<string> {
+  return condaPackages(name, RECIPES[name].packages)
+}
+
+/** Installs the server if necessary, and resolves when its empty bucket takes objects. */
+export async function startS3Server(name: S3ServerName): Promise<S3Server> {
+  const programs = await installS3Server(name)
+  const folder = makeTemporaryDirectory()
+  const port = await freePort(8)
+  const program = new Program(`s3-${name}`, RECIPES[name].command(programs, folder.path, port))
+  const client = new AwsClient({ ...KEY, service: 's3', region: REGION, retries: 0 })
+  const env = {
+    AWS_ACCESS_KEY_ID: KEY.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: KEY.secretAccessKey,
+    AWS_CONFIG_FILE: join(folder.path, 'no-config'),
+    AWS_SHARED_CREDENTIALS_FILE: join(folder.path, 'no-credentials'),
+  }
+  const server: S3Server = {
+    port,
+    env,
+    url: (prefix = '', at = port) => `s3://${BUCKET}/${prefix}?endpoint=http://${HOST}:${at}&region=${REGION}`,
+    open: (url = server.url()) => openS3Store(parseStoreUrl(url) as BucketLocation, env),
+    request: (method, path, body) =>
+      client.fetch(`http://${HOST}:${port}/${BUCKET}${path === '' ? '' : `/${path}`}`, { method, body: body ?? null }),
+    async stop() {
+      program.kill()
+      await program.ended(10_000)
+      await folder.remove()
+    },
+  }
+  try {
+    await eventually(async () => RECIPES[name].prepare?.(programs, folder.path), 60_000)
+    await eventually(() => makeBucket(server), 60_000)
+    return server
+  } catch (error) {
+    await server.stop()
+    throw new Error(`${name} did not start: see ${program.logFile}`, { cause: error })
+  }
+}
+
+async function makeBucket(server: S3Server): Promise<void> {
+  for (const [method, key] of [
+    ['PUT', ''],
+    ['PUT', 'probe'],
+    ['DELETE', 'probe'],
+  ] as const) {
+    const answer = await server.request(method, key, method === 'PUT' && key !== '' ? 'x' : undefined)
+    const text = await answer.text()
+    // The status 409 means that an earlier attempt has made the bucket.
+    if (!answer.ok && answer.status !== 409) throw new Error(`${method} ${key}: ${answer.status} ${text}`)
+  }
+}

@@ -1,0 +1,58 @@
+import { once } from 'node:events'
+import { Agent, createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { pipeline } from 'node:stream'
+
+/** Stands on loopback between the clients of a store and its server. */
+export interface StoreProxy {
+  readonly port: number
+  /** Is added to each request. */
+  latencyMs: number
+  /** The requests so far, by method. */
+  readonly counts: Record<string, number>
+  /** Breaks all connections. Until `restore`, new requests are reset, or get no answer. */
+  cutOff(how?: 'reset' | 'hang'): void
+  restore(): void
+  close(): void
+}
+
+export async function startStoreProxy(serverPort: number, latencyMs = 0): Promise<StoreProxy> {
+  let outage: 'reset' | 'hang' | null = null
+  const agent = new Agent({ keepAlive: true })
+  const listener = createServer({ keepAliveTimeout: 60_000 }, (asked, answer) => {
+    const { method = '', url: path, headers } = asked
+    proxy.counts[method] = (proxy.counts[method] ?? 0) + 1
+    if (outage === 'reset') asked.socket.destroy()
+    if (outage !== null) return
+    const forward = (): void => {
+      if (answer.destroyed) return
+      const sent = request({ host: '127.0.0.1', port: serverPort, method, path, headers, agent }, received => {
+        answer.writeHead(received.statusCode!, received.headers)
+        pipeline(received, answer, () => {})
+      })
+      sent.on('error', () => answer.destroy())
+      answer.on('close', () => answer.writableFinished || sent.destroy())
+      asked.pipe(sent)
+    }
+    if (proxy.latencyMs > 0) setTimeout(forward, proxy.latencyMs)
+    else forward()
+  })
+  await once(listener.listen(0, '127.0.0.1'), 'listening')
+  const proxy: StoreProxy = {
+    port: (listener.address() as AddressInfo).port,
+    latencyMs,
+    counts: {},
+    cutOff(how = 'reset') {
+      outage = how
+      listener.closeAllConnections()
+    },
+    restore() {
+      outage = null
+    },
+    close() {
+      listener.close().closeAllConnections()
+      agent.destroy()
+    },
+  }
+  return proxy
+}
