@@ -42,6 +42,7 @@ import { ShareState } from './share-state.js'
 import { StreamsTopics } from './streams-topics.js'
 import { directoryIdOf, previousBrokerEpoch, topicLookup } from './support.js'
 import { Telemetry } from './telemetry.js'
+import { TieringSwitch } from './tiering-switch.js'
 import { TopicRequests } from './topic-requests.js'
 import { Transactions } from './transactions.js'
 
@@ -99,6 +100,7 @@ export class BrokerRole {
   readonly #producerIds: ProducerIdBlocks
   readonly #coordinators: CoordinatorLeadership
   readonly #topicMaker: TopicMaker
+  readonly #tiering = new TieringSwitch()
   #cordonedIds: readonly string[] = []
   #onUnfenced: () => void = () => {}
   /** Resolves when the published metadata shows this broker unfenced, so that clients see it in Metadata responses. */
@@ -175,7 +177,7 @@ export class BrokerRole {
       },
     }
     const acting = [loader, this.replicas, this.#coordinators, this.shareState, ...this.transactions.subscribers]
-    return [...new RegisteredGate(config.node.nodeId, incarnationId, acting).subscribers, own]
+    return [...new RegisteredGate(config.node.nodeId, incarnationId, [...acting, this.#tiering]).subscribers, own]
   }
 
   /** The services for request handlers. */
@@ -202,12 +204,29 @@ export class BrokerRole {
     }
   }
 
+  /** Call this before the first metadata. Returns null if the broker has no tiered storage. */
+  openTiering(): Promise<void> | null {
+    const { dynamic, ports, ownProduce, forwarder, pool, budget } = this.#parts
+    return this.#tiering.open({
+      config: () => dynamic.current,
+      image: this.#image,
+      ports,
+      ownRequests: ownProduce,
+      replicas: this.replicas,
+      topicMaker: this.#topicMaker,
+      pool,
+      budget,
+      confirmMetadata: () => forwarder.confirm(forwarder.deadline()),
+    })
+  }
+
   /** Joins the cluster. Resolves when the published metadata shows this broker unfenced. */
   async start(): Promise<void> {
     this.lifecycle.start()
     await this.lifecycle.setReady()
     await this.#isSeenUnfenced
     this.replicas.startHousekeeping()
+    this.#tiering.start()
   }
 
   controllerChanged(): void {
@@ -218,6 +237,7 @@ export class BrokerRole {
   async leave(): Promise<void> {
     await waitForControlledShutdown(this.#parts.leaving, this.lifecycle.stop(CONTROLLED_SHUTDOWN_MS_MAX))
     this.lifecycle.close()
+    this.#tiering.close()
   }
 
   closeCoordinators(): void {
@@ -235,6 +255,7 @@ export class BrokerRole {
 
   abandon(): void {
     this.lifecycle.close()
+    this.#tiering.close()
     this.closeCoordinators()
     this.replicas.halt()
   }

@@ -135,6 +135,8 @@ export class Node {
     const zstd = areCompressionsAtHand() ? null : loadCompression('zstd').catch(error => this.#warnOfZstd(error))
     this.#watches.start()
     await this.#security.open({ image: this.#image, stored: () => this.#quorum })
+    const tiering = this.#broker?.openTiering()
+    if (tiering != null) await tiering
     await this.#overrides.update(this.#config)
     this.#server.updateLimits(closedLimitsOf(this.#config, this.#overrides))
     await listen(this.#server, this.#config, this.#identity, this.#security)

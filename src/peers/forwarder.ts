@@ -85,22 +85,26 @@ export class Forwarder {
 
   /** Waits until this node has the current committed metadata. The request has succeeded even if this fails. */
   async catchUp(deadline: Millis): Promise<void> {
-    const { clock, logger, waitFor } = this.#parts
-    let timer: Timer | null = null
     try {
-      const end = await this.#committedEnd(deadline)
-      const wait = waitFor(end - 1)
-      const expired = new Promise<never>((_, reject) => {
-        timer = clock.at(deadline, () => reject(new ApiError(ErrorCode.REQUEST_TIMED_OUT)))
-      })
-      try {
-        await Promise.race([wait.reached, expired])
-      } finally {
-        wait.cancel()
-      }
+      await this.confirm(deadline)
     } catch (error) {
-      logger.debug({ error: String(error) }, 'the controller made a change that this node has not received in time')
+      const text = 'the controller made a change that this node has not received in time'
+      this.#parts.logger.debug({ error: String(error) }, text)
+    }
+  }
+
+  /** Like `catchUp`, but rejects if this node does not have the current committed metadata by the deadline. */
+  async confirm(deadline: Millis): Promise<void> {
+    const { clock, waitFor } = this.#parts
+    const wait = waitFor((await this.#committedEnd(deadline)) - 1)
+    let timer: Timer | null = null
+    const expired = new Promise<never>((_, reject) => {
+      timer = clock.at(deadline, () => reject(new ApiError(ErrorCode.REQUEST_TIMED_OUT)))
+    })
+    try {
+      await Promise.race([wait.reached, expired])
     } finally {
+      wait.cancel()
       ;(timer as Timer | null)?.cancel()
     }
   }

@@ -15,33 +15,41 @@ interface Line {
 export class Permits {
   /** Tasks that wait or run. */
   demand = 0
-  readonly #limit: number
+  #running = 0
+  readonly #limit: () => number
   readonly #usual: Line = { first: null, last: null }
   readonly #urgent: Line = { first: null, last: null }
   #wasUrgent = false
 
-  constructor(limit: number) {
-    this.#limit = limit
+  /** A limit that changes applies when the next task arrives or ends. */
+  constructor(limit: number | (() => number)) {
+    this.#limit = typeof limit === 'number' ? () => limit : limit
   }
 
   /** Starts the task at once if a permit is free. */
   async run<T>(task: () => Promise<T>, isUrgent = false): Promise<T> {
-    if (this.demand++ >= this.#limit) {
-      await new Promise<void>(start => join(isUrgent ? this.#urgent : this.#usual, { start, next: null }))
-    }
+    this.#startWaiting()
+    this.demand++
+    if (this.#running < this.#limit()) this.#running++
+    else await new Promise<void>(start => join(isUrgent ? this.#urgent : this.#usual, { start, next: null }))
     try {
       return await task()
     } finally {
       this.demand--
-      this.#startNext()
+      this.#running--
+      this.#startWaiting()
     }
+  }
+
+  #startWaiting(): void {
+    while (this.#running < this.demand && this.#running < this.#limit()) this.#startNext()
   }
 
   #startNext(): void {
     this.#wasUrgent = this.#urgent.first !== null && (!this.#wasUrgent || this.#usual.first === null)
     const line = this.#wasUrgent ? this.#urgent : this.#usual
-    const waiter = line.first
-    if (waiter === null) return
+    const waiter = line.first!
+    this.#running++
     line.first = waiter.next
     if (line.first === null) line.last = null
     waiter.start()

@@ -14,6 +14,8 @@ export interface TierCounts {
   copyRequests: number
   copyErrors: number
   copyBytes: number
+  /** Time that uploads have waited for the copy quota. */
+  copyThrottleMs: number
   deleteRequests: number
   deleteErrors: number
   fetchRequests: number

@@ -1,0 +1,289 @@
+import { ApiError, ErrorCode, errorName, isRetriable } from '#protocol/errors.js'
+import { batchPositions } from '#protocol/records/batch.js'
+import { isCompressionLoaded, loadCompression } from '#protocol/records/compression.js'
+import { describeBatch } from '#protocol/records/reader.js'
+import { groupBy } from '../../../base/lists.js'
+import { Deadline, Retry } from '../../../base/retry.js'
+import { REMOTE_METADATA_TOPIC } from '../../../config/tiering-settings.js'
+import type { MetadataImage, TopicImage } from '../../../metadata/image.js'
+import type { BrokerClients } from '../../../peers/broker-clients.js'
+import { PeerError } from '../../../peers/peer.js'
+import { OnceLog } from '../../../runtime/once-log.js'
+import type { Clock, Logger, Millis } from '../../../runtime/ports.js'
+import type { Catalog, Lineage } from '../catalog.js'
+import type { RemoteSegment, TieredPartitionId } from '../remote-segment.js'
+import type { PartitionSegments } from './partition-segments.js'
+import { encodeRecord, placeHashOf, type SegmentRecord } from './records.js'
+import { Shard, type ShardEvents } from './shard.js'
+import { type Fetched, fetchRecords, listOffsets, produceValues } from './topic-requests.js'
+
+const PRODUCE_MS_MAX: Millis = 15_000
+const BACK_OFF = { firstMs: 20, factor: 2, maxMs: 1000 }
+/** Shorter failures are normal while brokers start or leaders change. */
+const QUIET_MS: Millis = 30_000
+
+export interface MetadataTopicParts {
+  readonly image: () => MetadataImage
+  /** Separate connections, so that a write that waits for its replicas delays no read. */
+  readonly reading: Pick<BrokerClients, 'call'>
+  readonly writing: Pick<BrokerClients, 'call'>
+  /** `topic.num.partitions`. */
+  readonly partitionCount: number
+  /** How long a write or `catchUp` is repeated (`consume.wait.ms`). */
+  readonly timeoutMs: Millis
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly signal: AbortSignal
+  /** A record has changed a partition that is ready. */
+  onChange(record: SegmentRecord): void
+  /** More partitions are ready. */
+  onLoaded(): void
+}
+
+/** Reads and writes `__remote_log_metadata`. Every broker reads all of it, and keeps the segments in memory. */
+export class MetadataTopic implements Catalog {
+  readonly #parts: MetadataTopicParts
+  readonly #warnings: OnceLog
+  #topicId: string | null = null
+  #shards: Shard[] = []
+  /**
+   * The partition counts that fit all records so far, the preferred one first. If partitions were added to the topic,
+   * the records stay where the old count has put them.
+   */
+  #counts: number[] = []
+  /** The topic has another partition count than the option, so the count is known only when all of it is read. */
+  #isCountInDoubt = false
+  /** The leaders to which `poll` has a request in progress. */
+  readonly #polled = new Set<number>()
+  readonly #failingSince = new Map<number, Millis>()
+
+  constructor(parts: MetadataTopicParts) {
+    this.#parts = parts
+    this.#warnings = new OnceLog(parts.clock, (fields, message) => parts.logger.warn(fields, message))
+  }
+
+  /** The topic in the current metadata. If it is a new one, all that was read is dropped. */
+  #topic(): TopicImage | undefined {
+    const topic = this.#parts.image().topics.byName(REMOTE_METADATA_TOPIC)
+    if ((topic?.id ?? null) === this.#topicId) return topic
+    if (this.#topicId !== null) {
+      this.#parts.logger.error({}, `${REMOTE_METADATA_TOPIC} was deleted: the records that are only remote are lost`)
+    }
+    const count = topic?.partitions.length ?? 0
+    const configured = this.#parts.partitionCount
+    this.#topicId = topic?.id ?? null
+    this.#shards = Array.from({ length: count }, (_, partition) => new Shard(partition, this.#events))
+    this.#counts = count === 0 ? [] : configured < count ? [configured, count] : [count]
+    this.#isCountInDoubt = configured !== count
+    return topic
+  }
+
+  get exists(): boolean {
+    return this.#topic() !== undefined
+  }
+
+  /** Whether all partitions were read, so that a segment that is not listed does not exist. */
+  get isComplete(): boolean {
+    return this.exists && this.#counts.length > 0 && this.#shards.every(({ isLoaded }) => isLoaded)
+  }
+
+  #shardOf(of: TieredPartitionId): Shard | undefined {
+    if (!this.exists || this.#counts.length === 0 || (this.#isCountInDoubt && !this.isComplete)) return undefined
+    return this.#shards[placeHashOf(of) % this.#counts[0]!]
+  }
+
+  /** The loaded shards whose partitions a broker leads. */
+  shardsLedBy(brokerId: number): Shard[] {
+    const partitions = this.#topic()?.partitions ?? []
+    return this.#shards.filter(({ partition, isLoaded }) => isLoaded && partitions[partition]!.leader === brokerId)
+  }
+
+  /** Undefined if the partition has never had a segment, or is not ready. */
+  segmentsOf(of: TieredPartitionId): PartitionSegments | undefined {
+    const shard = this.#shardOf(of)
+    return shard?.isLoaded === true ? shard.segmentsOf(of) : undefined
+  }
+
+  isReady(of: TieredPartitionId): boolean {
+    return this.#shardOf(of)?.isLoaded === true
+  }
+
+  segmentAt(of: TieredPartitionId, epoch: number, offset: number): RemoteSegment | undefined {
+    return this.segmentsOf(of)?.segmentAt(epoch, offset)
+  }
+
+  *segmentsFrom(of: TieredPartitionId, lineage: Lineage, fromOffset: number): Iterable<RemoteSegment> {
+    for (const { segment, endOffset } of this.segmentsOf(of)?.piecesFrom(lineage, fromOffset) ?? []) {
+      yield endOffset === segment.endOffset ? segment : { ...segment, endOffset }
+    }
+  }
+
+  catchUp(of: TieredPartitionId): Promise<void> {
+    return this.#retry().run(async () => {
+      const shard = this.#requireShard(of)
+      const [failure] = await this.#read(this.#topic()!, [shard])
+      if (failure !== undefined) throw failure
+      if (this.#shardOf(of) !== shard) throw notReady()
+    })
+  }
+
+  /**
+   * Writes records of one partition, and resolves when this broker has read them back. After a rejection they may still
+   * take effect. A repeated write may store them twice, which changes nothing.
+   */
+  async write(records: readonly SegmentRecord[]): Promise<void> {
+    const { writing, clock } = this.#parts
+    const { of } = records[0]!.segment
+    const values = records.map(encodeRecord)
+    await this.#retry().run(() => {
+      const { partition } = this.#requireShard(of)
+      const written = { partition, values, timestamp: clock.wallTime(), timeoutMs: PRODUCE_MS_MAX }
+      return produceValues(writing, this.#topic()!, written)
+    })
+    await this.catchUp(of)
+  }
+
+  /** Reads the new records of all partitions in the background. A leader that hangs delays only its own. */
+  poll(): void {
+    const topic = this.#topic()
+    if (topic === undefined) return
+    for (const [leader, shards] of groupBy(this.#shards, ({ partition }) => topic.partitions[partition]!.leader)) {
+      if (this.#polled.has(leader)) continue
+      this.#polled.add(leader)
+      void this.#read(topic, shards)
+        .catch((error: Error) => [error])
+        .then(([failure]) => this.#onPolled(leader, failure))
+    }
+  }
+
+  #onPolled(leader: number, failure: Error | undefined): void {
+    const { clock, signal } = this.#parts
+    this.#polled.delete(leader)
+    if (failure === undefined || signal.aborted) {
+      this.#failingSince.delete(leader)
+      return
+    }
+    const since = this.#failingSince.get(leader) ?? clock.now()
+    this.#failingSince.set(leader, since)
+    if (isTemporary(failure) && clock.now() - since < QUIET_MS) return
+    this.#warnings.warn({ leader }, `cannot read ${REMOTE_METADATA_TOPIC}: ${reasonOf(failure)}`)
+  }
+
+  /** Reads shards with the same leader up to their present ends. Returns the errors of single shards. */
+  async #read(topic: TopicImage, shards: readonly Shard[]): Promise<Error[]> {
+    const { reading, clock, signal } = this.#parts
+    const failures: Error[] = []
+    const partitions = shards.map(({ partition }) => partition)
+    const ends = await listOffsets(reading, topic, partitions, 'end')
+    let open = shards.flatMap((shard, at) => {
+      const end = ends[at]!
+      if (typeof end === 'number') return [{ shard, end }]
+      failures.push(end)
+      return []
+    })
+    // A shard that is at its end is asked too, because a log of the same length may have other records.
+    while (open.length > 0) {
+      const positions = open.map(({ shard: { partition, offset, lastEpoch } }) => ({ partition, offset, lastEpoch }))
+      const results = await fetchRecords(reading, topic, positions)
+      const behind: typeof open = []
+      for (const [at, { shard, end }] of open.entries()) {
+        try {
+          await this.#accept(topic, shard, positions[at]!.offset, results[at]!)
+          if (shard.offset >= end) this.#markLoaded(shard)
+          else behind.push({ shard, end })
+        } catch (error) {
+          failures.push(error as Error)
+        }
+      }
+      const hasMoved = open.some(({ shard }, at) => shard.offset > positions[at]!.offset)
+      if (behind.length > 0 && !hasMoved) return [...failures, notReady()]
+      open = behind
+      // Requests to this broker complete without a turn of the event loop.
+      if (open.length > 0) await new Promise<void>(resolve => clock.soon(resolve))
+      signal.throwIfAborted()
+    }
+    return failures
+  }
+
+  async #accept(topic: TopicImage, shard: Shard, offset: number, fetched: Fetched): Promise<void> {
+    const { reading, logger } = this.#parts
+    const { partition } = shard
+    if (fetched.errorCode === ErrorCode.NONE && !fetched.hasDiverged) {
+      // The options of the topic may ask for any compression.
+      if (needsZstd(fetched.records)) await loadCompression('zstd')
+      if (this.#shards[partition] !== shard) throw notReady()
+      shard.replay(fetched.records)
+      return
+    }
+    if (!fetched.hasDiverged && fetched.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) {
+      throw new ApiError(fetched.errorCode as ErrorCode)
+    }
+    const [start] = await listOffsets(reading, topic, [partition], 'start')
+    if (typeof start !== 'number') throw start
+    if (this.#shards[partition] !== shard) throw notReady()
+    const text = `records of ${REMOTE_METADATA_TOPIC}-${partition} were`
+    if (start > offset) {
+      if (start <= shard.offset) return
+      logger.warn({ startOffset: start }, `${text} deleted: remote segments may be missing. Set its retention.ms to -1`)
+      shard.offset = start
+      shard.lastEpoch = -1
+      return
+    }
+    logger.error({ offset: shard.offset }, `${text} lost: reading it again. Remote segments may be missing`)
+    this.#shards[partition] = new Shard(partition, this.#events)
+    throw notReady()
+  }
+
+  #markLoaded(shard: Shard): void {
+    if (shard.isLoaded) return
+    shard.isLoaded = true
+    this.#parts.onLoaded()
+  }
+
+  readonly #events: ShardEvents = {
+    onPartition: (of, { partition }) => {
+      if (this.#counts.length === 0) return
+      this.#counts = this.#counts.filter(count => placeHashOf(of) % count === partition)
+      if (this.#counts.length > 0) return
+      const text =
+        `tiered storage has stopped: the records of ${REMOTE_METADATA_TOPIC} do not fit its partition count. Set ` +
+        'rlmm.config.remote.log.metadata.topic.num.partitions to the count with which it was created, and restart'
+      this.#parts.logger.error({}, text)
+    },
+    onChange: (record, { isLoaded }) => {
+      if (isLoaded) this.#parts.onChange(record)
+    },
+    onUnreadable: ({ partition }, offset, error) => {
+      this.#warnings.warn({ partition, offset }, `skipped a record of ${REMOTE_METADATA_TOPIC}: ${error.message}`)
+    },
+  }
+
+  #requireShard(of: TieredPartitionId): Shard {
+    const shard = this.#shardOf(of)
+    if (shard === undefined) throw notReady()
+    return shard
+  }
+
+  #retry(): Retry {
+    const { timeoutMs, clock, signal } = this.#parts
+    const giveUp = (last: Error) => new Error(`${REMOTE_METADATA_TOPIC} is not available: ${reasonOf(last)}`)
+    return new Retry(new Deadline(timeoutMs, clock), { backOff: BACK_OFF, isTemporary, signal, giveUp })
+  }
+}
+
+function needsZstd(records: Uint8Array): boolean {
+  if (isCompressionLoaded('zstd')) return false
+  return [...batchPositions(records)].some(at => describeBatch(records, at).compressionType === 'zstd')
+}
+
+function notReady(): ApiError {
+  return new ApiError(ErrorCode.REPLICA_NOT_AVAILABLE, 'it is not read yet')
+}
+
+function isTemporary(error: unknown): boolean {
+  return error instanceof PeerError || (error instanceof ApiError && isRetriable(error.code))
+}
+
+function reasonOf(error: Error): string {
+  return error instanceof ApiError ? `${errorName(error.code)} (${error.message})` : error.message
+}

@@ -1,0 +1,79 @@
+import type { RemoteSegment } from '../remote-segment.js'
+
+/**
+ * Segments by their start offsets. They may overlap. They come at the end and go at the front, and both take constant
+ * time, however many there are.
+ */
+export class SegmentList {
+  readonly #segments: (RemoteSegment | undefined)[] = []
+  /** No segment up to this index ends later. */
+  readonly #reach: number[] = []
+  /** The slots before it are empty. */
+  #first = 0
+
+  get size(): number {
+    return this.#segments.length - this.#first
+  }
+
+  get first(): RemoteSegment | undefined {
+    return this.#segments[this.#first]
+  }
+
+  add(segment: RemoteSegment): void {
+    const at = this.#indexAfter(segment.startOffset)
+    const reach = this.#reach
+    this.#segments.splice(at, 0, segment)
+    reach.splice(at, 0, Math.max(segment.endOffset, at > this.#first ? reach[at - 1]! : -1))
+    for (let next = at + 1; next < reach.length && reach[next]! < segment.endOffset; next++) {
+      reach[next] = segment.endOffset
+    }
+  }
+
+  remove(segment: RemoteSegment): void {
+    const segments = this.#segments
+    const reach = this.#reach
+    const at = segments.lastIndexOf(segment, this.#indexAfter(segment.startOffset) - 1)
+    if (at - this.#first > segments.length - at) {
+      segments.splice(at, 1)
+      reach.splice(at, 1)
+      return
+    }
+    segments.copyWithin(this.#first + 1, this.#first, at)
+    reach.copyWithin(this.#first + 1, this.#first, at)
+    segments[this.#first++] = undefined
+    if (this.#first < this.size) return
+    segments.splice(0, this.#first)
+    reach.splice(0, this.#first)
+    this.#first = 0
+  }
+
+  /** The segments that hold `offset`, the one that starts last first. */
+  holding(offset: number): RemoteSegment[] {
+    const found: RemoteSegment[] = []
+    for (let at = this.#indexAfter(offset) - 1; at >= this.#first && this.#reach[at]! >= offset; at--) {
+      if (this.#segments[at]!.endOffset >= offset) found.push(this.#segments[at]!)
+    }
+    return found
+  }
+
+  /** The first segment that starts after `offset`. */
+  after(offset: number): RemoteSegment | undefined {
+    return this.#segments[this.#indexAfter(offset)]
+  }
+
+  /** The list must not change meanwhile. */
+  *[Symbol.iterator](): Generator<RemoteSegment, void, void> {
+    for (let at = this.#first; at < this.#segments.length; at++) yield this.#segments[at]!
+  }
+
+  #indexAfter(offset: number): number {
+    let low = this.#first
+    let high = this.#segments.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#segments[middle]!.startOffset <= offset) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}

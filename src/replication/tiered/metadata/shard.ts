@@ -1,0 +1,77 @@
+import { batchPositions } from '#protocol/records/batch.js'
+import { describeBatch, readRecords } from '#protocol/records/reader.js'
+import { entryOf } from '../../../base/lists.js'
+import type { TieredPartitionId } from '../remote-segment.js'
+import { PartitionSegments } from './partition-segments.js'
+import { decodeRecord, type SegmentRecord } from './records.js'
+
+export interface ShardEvents {
+  /** The first record of a partition was read. */
+  onPartition(of: TieredPartitionId, shard: Shard): void
+  onChange(record: SegmentRecord, shard: Shard): void
+  onUnreadable(shard: Shard, offset: number, error: Error): void
+}
+
+/** What was read of one partition of `__remote_log_metadata`. If that partition is truncated, a new shard replaces it. */
+export class Shard {
+  readonly partition: number
+  /** The next offset to read, and the epoch of the record before it. */
+  offset = 0
+  lastEpoch = -1
+  /** Whether it was read up to the end that it had when reading began. */
+  isLoaded = false
+  readonly #segments = new Map<string, PartitionSegments>()
+  readonly #events: ShardEvents
+
+  constructor(partition: number, events: ShardEvents) {
+    this.partition = partition
+    this.#events = events
+  }
+
+  segmentsOf(of: TieredPartitionId): PartitionSegments | undefined {
+    return this.#segments.get(keyOf(of))
+  }
+
+  all(): IterableIterator<PartitionSegments> {
+    return this.#segments.values()
+  }
+
+  /** Frees the memory of a deleted partition of which nothing is left. */
+  forget(of: TieredPartitionId): void {
+    this.#segments.delete(keyOf(of))
+  }
+
+  /** Skips the batches that were replayed already, so reads may overlap. Throws if a batch is damaged. */
+  replay(bytes: Uint8Array): void {
+    for (const position of batchPositions(bytes)) {
+      const { lastOffset, partitionLeaderEpoch, isControl, isValid } = describeBatch(bytes, position)
+      if (lastOffset < this.offset) continue
+      if (!isValid) throw new Error(`the batch at offset ${this.offset} of partition ${this.partition} is damaged`)
+      for (const { offset, value } of isControl ? [] : readRecords(bytes, position)) this.#replayValue(offset, value)
+      this.offset = lastOffset + 1
+      this.lastEpoch = partitionLeaderEpoch
+    }
+  }
+
+  #replayValue(offset: number, value: Uint8Array | null): void {
+    let record: SegmentRecord | null
+    try {
+      record = decodeRecord(value ?? new Uint8Array())
+    } catch (error) {
+      this.#events.onUnreadable(this, offset, error as Error)
+      return
+    }
+    if (record === null) return
+    const { of } = record.segment
+    if (record.type === 'update' && this.segmentsOf(of) === undefined) return
+    const segments = entryOf(this.#segments, keyOf(of), () => {
+      this.#events.onPartition(of, this)
+      return new PartitionSegments(of)
+    })
+    if (segments.replay(record)) this.#events.onChange(record, this)
+  }
+}
+
+function keyOf({ topicId, partition }: TieredPartitionId): string {
+  return topicId + partition
+}

@@ -1,0 +1,25 @@
+import type { ClosedSegment } from '#storage/tiering-types.js'
+import type { Millis } from '../../../runtime/ports.js'
+
+/** The closed segments of a partition that are not copied yet, and since when they have been due. */
+export class CopyBacklog {
+  segments = 0
+  bytes = 0
+  /** Ascending: the segments up to `nextOffset` were due at `since`. */
+  #marks: { readonly nextOffset: number; readonly since: Millis }[] = []
+
+  /** `due` is the beginning of `closed`. */
+  update(closed: readonly ClosedSegment[], due: readonly ClosedSegment[], now: Millis): void {
+    this.segments = closed.length
+    this.bytes = closed.reduce((bytes, { size }) => bytes + size, 0)
+    const last = due.at(-1)
+    this.#marks = last === undefined ? [] : this.#marks.filter(({ nextOffset }) => nextOffset > due[0]!.baseOffset)
+    if (last !== undefined && last.nextOffset > (this.#marks.at(-1)?.nextOffset ?? -1)) {
+      this.#marks.push({ nextOffset: last.nextOffset, since: now })
+    }
+  }
+
+  waitedMs(now: Millis): Millis {
+    return Math.round(now - (this.#marks[0]?.since ?? now))
+  }
+}

@@ -1,0 +1,23 @@
+import type { ClosedSegment, LogTiering } from '#storage/tiering-types.js'
+
+/**
+ * The segments that the copy lag no longer holds back. `closed` are those that are not copied yet, and `activeBytes` is
+ * the size of the active segment. An open transaction may still hold back some of the result.
+ */
+export function dueSegments(
+  closed: readonly ClosedSegment[],
+  activeBytes: number,
+  { copyLagMs, copyLagBytes, isCopyDisabled }: LogTiering,
+  nowMs: number,
+): readonly ClosedSegment[] {
+  if (isCopyDisabled) return []
+  if (copyLagMs === 0 || copyLagBytes === 0) return closed
+  let newerBytes = closed.reduce((bytes, { size }) => bytes + size, activeBytes)
+  const waiting = closed.findIndex(({ size, largestTimestamp }) => {
+    const ageMs = nowMs - largestTimestamp
+    newerBytes -= size
+    const isOld = copyLagMs > 0 && (ageMs < 0 || ageMs >= copyLagMs)
+    return !isOld && !(copyLagBytes > 0 && newerBytes >= copyLagBytes)
+  })
+  return waiting === -1 ? closed : closed.slice(0, waiting)
+}

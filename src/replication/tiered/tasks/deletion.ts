@@ -1,0 +1,49 @@
+import { allFinished } from '../../../base/concurrency.js'
+import type { SegmentRecord } from '../metadata/records.js'
+import { type RemoteSegment, SegmentState } from '../remote-segment.js'
+import { deleteSegment } from '../segment-objects.js'
+import type { TaskContext } from './task-context.js'
+
+/** The segments of one step of a deletion. They share their writes to the metadata topic. */
+export const DELETED_TOGETHER_MAX = 32
+
+export function updateOf({ nodeId, clock }: TaskContext, segment: RemoteSegment, state: SegmentState): SegmentRecord {
+  return { type: 'update', segment: { ...segment, state, brokerId: nodeId, eventMs: clock.wallTime() } }
+}
+
+/**
+ * Deletes segments of one partition. The metadata says so before their objects go, and lists them until those are gone.
+ * So after a crash at any point, the next leader finds what is left.
+ */
+export async function deleteSegments(
+  context: TaskContext,
+  segments: readonly RemoteSegment[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { metadata, store, deleters, count } = context
+  const listed = segments.filter(({ state }) => state !== SegmentState.DELETE_STARTED)
+  signal.throwIfAborted()
+  if (listed.length > 0) await metadata.write(listed.map(one => updateOf(context, one, SegmentState.DELETE_STARTED)))
+  const deleted: RemoteSegment[] = []
+  let hasFailed = false
+  const deleteOne = async (segment: RemoteSegment): Promise<void> => {
+    // A store that hangs would otherwise take its whole timeout for each of the waiting segments.
+    if (hasFailed) return
+    count(segment.of.topic, 'deleteRequests')
+    try {
+      await deleteSegment(store, segment, signal)
+      deleted.push(segment)
+    } catch (error) {
+      if (!signal.aborted) count(segment.of.topic, 'deleteErrors')
+      hasFailed = true
+      throw error
+    }
+  }
+  try {
+    await allFinished(segments.map(segment => deleters.run(() => deleteOne(segment))))
+  } finally {
+    if (deleted.length > 0) {
+      await metadata.write(deleted.map(segment => updateOf(context, segment, SegmentState.DELETE_FINISHED)))
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/** Which remote segments the leader of a partition deletes. */
+import type { Lineage } from '../catalog.js'
+import { lastEpochOf } from '../metadata/lineage.js'
+import type { PartitionSegments } from '../metadata/partition-segments.js'
+import { type RemoteSegment, SegmentState } from '../remote-segment.js'
+
+export interface Retention {
+  /** Both count local and remote records together; -1 for no limit. */
+  readonly retentionMs: number
+  readonly retentionBytes: number
+  /** Bytes of the local segments that are not copied. */
+  readonly onlyLocalBytes: number
+  readonly highWatermark: number
+  readonly nowMs: number
+}
+
+/** The log start offset that retention asks for. It moves only over whole segments of this history. */
+export function retainedStart(segments: PartitionSegments, lineage: Lineage, retention: Retention): number {
+  const { retentionMs, retentionBytes, onlyLocalBytes, highWatermark, nowMs } = retention
+  const pieces = () => segments.piecesFrom(lineage, 0)
+  let excess = retentionBytes < 0 ? -1 : onlyLocalBytes + segments.finishedBytes - retentionBytes
+  // That total includes segments of other histories. The exact one takes longer, and is seldom needed.
+  if (excess >= (pieces().next().value?.segment.size ?? Infinity)) {
+    excess = onlyLocalBytes - retentionBytes
+    for (const { segment } of pieces()) excess += segment.size
+  }
+  let start = lineage.logStartOffset
+  for (const { segment, endOffset } of pieces()) {
+    const isOld = retentionMs >= 0 && segment.maxTimestampMs < nowMs - retentionMs
+    if (endOffset >= highWatermark || !(isOld || (excess > 0 && excess >= segment.size))) break
+    excess -= segment.size
+    start = endOffset + 1
+  }
+  return start
+}
+
+export interface Leadership {
+  readonly leaderEpoch: number
+  /** The uploads of this leader that have failed before it tried to mark them as finished. */
+  readonly failedIds: ReadonlySet<string>
+  /** Segments that are useless but not below the log start are deleted if their last change is older than this. */
+  readonly settledBeforeMs: number
+}
+
+/**
+ * The segments that nobody needs, oldest first.
+ *
+ * The record that finishes a copy may still be on its way, and replicas delete local segments as soon as they have read
+ * it. So an unfinished copy is deleted only if it cannot be finished, or if other segments have its records.
+ */
+export function uselessSegments(segments: PartitionSegments, lineage: Lineage, leader: Leadership): RemoteSegment[] {
+  const { leaderEpoch, failedIds, settledBeforeMs } = leader
+  const useless: RemoteSegment[] = []
+  for (const segment of segments.finished) {
+    if (segment.startOffset >= lineage.logStartOffset) break
+    if (segment.endOffset < lineage.logStartOffset) useless.push(segment)
+  }
+  for (const segment of segments.unsettled.values()) {
+    const { id, state, startOffset, endOffset, eventMs } = segment
+    const isGivenUp = state === SegmentState.DELETE_STARTED || failedIds.has(id) || eventMs < settledBeforeMs
+    if (isGivenUp || segments.coveredEnd(lineage, startOffset, endOffset) >= endOffset) useless.push(segment)
+  }
+  // A segment with a later epoch shows that there is a newer leader, whose history may be another one.
+  return useless.filter(segment => lastEpochOf(segment) <= leaderEpoch)
+}
+
+/**
+ * Finished segments that the history does not use: copies that overlap others completely, and those of a history that
+ * an unclean election has given up. This takes time for each segment of the partition.
+ */
+export function unusedSegments(segments: PartitionSegments, lineage: Lineage, leader: Leadership): RemoteSegment[] {
+  const used = new Set<RemoteSegment>()
+  for (const { segment } of segments.piecesFrom(lineage, 0)) used.add(segment)
+  const isSettled = (segment: RemoteSegment): boolean =>
+    segment.eventMs < leader.settledBeforeMs && lastEpochOf(segment) < leader.leaderEpoch
+  // A replica that has lost its oldest epochs cannot tell the histories apart there.
+  const knownFrom = lineage.epochs[0]?.[1] ?? Infinity
+  if (knownFrom > lineage.logStartOffset) return []
+  return [...segments.finished].filter(segment => !used.has(segment) && isSettled(segment))
+}

@@ -1,0 +1,313 @@
+import type { PartitionLog } from '#storage/log.js'
+import type { ClosedSegment } from '#storage/tiering-types.js'
+import { batches, sum, unique } from '../../../base/lists.js'
+import type { Millis } from '../../../runtime/ports.js'
+import type { Partition } from '../../partition.js'
+import { epochsBetween } from '../metadata/lineage.js'
+import type { PartitionSegments } from '../metadata/partition-segments.js'
+import { type RemoteSegment, SegmentState, type TieredPartitionId } from '../remote-segment.js'
+import { uploadSegment } from '../segment-objects.js'
+import type { TierStatus } from '../tier.js'
+import { CopyBacklog } from './copy-backlog.js'
+import { dueSegments } from './copy-rules.js'
+import { DELETED_TOGETHER_MAX, deleteSegments, updateOf } from './deletion.js'
+import { retainedStart, unusedSegments, uselessSegments } from './expiry-rules.js'
+import { idOf, lineageOf, noteRemoteOffset } from './replica-view.js'
+import type { TaskContext } from './task-context.js'
+
+/** Each failed upload stays listed until it can be deleted. While neither works, only one run in so many tries again. */
+const RUNS_PER_ATTEMPT = 10
+/** A segment that has waited this long for its upload is reported in the log. */
+const LATE_MS: Millis = 600_000
+
+/**
+ * Copies and expires the segments of a partition, for one leader epoch and one log. A run first deletes and then
+ * copies, so that the two never decide about the same segment at once.
+ */
+export class LeaderTask {
+  readonly #context: TaskContext
+  readonly #partition: Partition
+  readonly #of: TieredPartitionId
+  readonly #log: PartitionLog
+  readonly #leaderEpoch: number
+  readonly #stop = new AbortController()
+  readonly #backlog = new CopyBacklog()
+  readonly #failedIds = new Set<string>()
+  readonly #startedAt: Millis
+  #unusedSoughtAt: Millis
+  /** Whether the segments of all earlier leaders were read. */
+  #isCaughtUp = false
+  #isRunning = false
+  #runsWithoutAttempt = 0
+  #deleting: readonly RemoteSegment[] = []
+  #copyFailure: string | null = null
+  #deleteFailure: string | null = null
+
+  constructor(context: TaskContext, partition: Partition) {
+    this.#context = context
+    this.#partition = partition
+    this.#of = idOf(partition)
+    this.#log = partition.log
+    this.#leaderEpoch = partition.leaderEpoch
+    this.#startedAt = context.clock.now()
+    this.#unusedSoughtAt = this.#startedAt
+  }
+
+  get isCurrent(): boolean {
+    const { isLeader, isOffline, leaderEpoch, log } = this.#partition
+    return (
+      isLeader && !isOffline && leaderEpoch === this.#leaderEpoch && log === this.#log && !this.#stop.signal.aborted
+    )
+  }
+
+  get status(): TierStatus {
+    const segments = this.#segments
+    const deleting = this.#deleting.filter(({ id }) => segments?.byId(id) !== undefined)
+    const unlisted = [...(segments?.unsettled.values() ?? [])].filter(one => one.state === SegmentState.DELETE_STARTED)
+    return {
+      remoteBytes: (segments?.finishedBytes ?? 0) + sum(unlisted.map(({ size }) => size)),
+      remoteSegments: segments?.size ?? 0,
+      copyLagBytes: this.#backlog.bytes,
+      copyLagSegments: this.#backlog.segments,
+      copyLagMs: this.#backlog.waitedMs(this.#context.clock.now()),
+      deleteLagBytes: sum(deleting.map(({ size }) => size)),
+      deleteLagSegments: deleting.length,
+      failure: this.#copyFailure ?? this.#deleteFailure,
+    }
+  }
+
+  /** Starts a run. If one is in progress, only measures, so that an upload that hangs is noticed. */
+  kick(): void {
+    if (!this.#isRunning) void this.#run()
+    else this.#log.readWithoutBlocking(() => this.#measure()).catch(() => {})
+  }
+
+  /** Aborts what is in progress. */
+  stop(): void {
+    this.#stop.abort(new Error('this broker no longer leads the partition'))
+  }
+
+  get #segments(): PartitionSegments | undefined {
+    return this.#context.metadata.segmentsOf(this.#of)
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true
+    for (let hasMore = true; hasMore && this.isCurrent; ) {
+      hasMore = false
+      const unready = await this.#attempt('prepare tiered storage', () => this.#prepare())
+      if (unready !== null) this.#copyFailure = unready
+      if (unready !== null || !this.#isCaughtUp) break
+      this.#deleteFailure = await this.#attempt('delete remote segments', () => this.#expire())
+      const isHopeless = this.#deleteFailure !== null && this.#copyFailure !== null
+      if (isHopeless && ++this.#runsWithoutAttempt < RUNS_PER_ATTEMPT) break
+      this.#runsWithoutAttempt = 0
+      this.#copyFailure = await this.#attempt('copy segments', async () => {
+        hasMore = await this.#copyForInterval()
+      })
+    }
+    this.#isRunning = false
+  }
+
+  /** Returns the reason if the work has failed. */
+  async #attempt(what: string, work: () => Promise<void>): Promise<string | null> {
+    try {
+      await work()
+      return null
+    } catch (error) {
+      const { message } = error as Error
+      const { name } = this.#partition
+      // The reason has the key of an object, so it would make each warning a new one.
+      if (this.isCurrent) this.#context.warnings.warn({ reason: message }, `cannot ${what} of ${name}`)
+      return message
+    }
+  }
+
+  /** Runs synchronous code that may need files of the log. Rejects if this task is over. */
+  #withLog<T>(work: () => T): Promise<T> {
+    return this.#log.readWithoutBlocking(() => {
+      if (!this.isCurrent) this.stop()
+      this.#stop.signal.throwIfAborted()
+      return work()
+    })
+  }
+
+  async #prepare(): Promise<void> {
+    const { metadata } = this.#context
+    await this.#withLog(() => this.#measure())
+    if (!metadata.isReady(this.#of)) this.#isCaughtUp = false
+    if (this.#isCaughtUp || !metadata.isReady(this.#of)) return
+    await metadata.catchUp(this.#of)
+    this.#isCaughtUp = true
+  }
+
+  /** Updates the highest remote offset and the backlog, and returns the segments that are due. */
+  #measure(): readonly ClosedSegment[] {
+    const { clock, replicas, warnings } = this.#context
+    const log = this.#log
+    const { tiering = null } = log.config
+    if (!this.isCurrent || tiering === null) return []
+    noteRemoteOffset(this.#context, this.#partition)
+    const closed = log.closedSegments(Math.max(log.highestRemoteOffset + 1, log.logStartOffset))
+    const due = dueSegments(closed, log.state.active.size, tiering, replicas.wallTime())
+    this.#backlog.update(tiering.isCopyDisabled ? [] : closed, due, clock.now())
+    if (this.#backlog.waitedMs(clock.now()) >= LATE_MS) {
+      const { copyLagBytes, copyLagMs, failure } = this.status
+      const text = `the upload of ${this.#partition.name} is behind, so its local segments stay and may fill the disk`
+      warnings.warn({ bytes: copyLagBytes, waitedMs: copyLagMs, failure }, text)
+    }
+    return due
+  }
+
+  /* ---- Copying ---- */
+
+  /** Returns whether segments are left after one interval. Expiry then has its turn before they are copied. */
+  async #copyForInterval(): Promise<boolean> {
+    const { clock, intervalMs } = this.#context
+    const until = clock.now() + intervalMs
+    for (;;) {
+      const next = await this.#withLog(() => {
+        const [first] = this.#measure()
+        return first !== undefined && first.nextOffset <= this.#partition.lastStableOffset ? first : null
+      })
+      if (next === null) return false
+      await this.#copy(next)
+      if (clock.now() >= until) return true
+    }
+  }
+
+  async #copy({ baseOffset, size }: ClosedSegment): Promise<void> {
+    const { quota, copiers, count } = this.#context
+    const { topic } = this.#of
+    count(topic, 'copyThrottleMs', await quota.take(size, this.#stop.signal))
+    try {
+      await copiers.run(() => this.#upload(baseOffset))
+    } catch (error) {
+      if (this.isCurrent) count(topic, 'copyErrors')
+      throw error
+    }
+  }
+
+  async #upload(baseOffset: number): Promise<void> {
+    const context = this.#context
+    const { metadata, store, count, random, clock, nodeId, logger } = context
+    const log = this.#log
+    const isWanted = (): boolean =>
+      log.config.tiering?.isCopyDisabled === false && log.state.segments[0]!.baseOffset <= baseOffset
+    if (!(await this.#withLog(isWanted))) return
+    const copy = await log.copyOf(baseOffset)
+    const epochs = await this.#withLog(() => epochsBetween(log.epochEntries(), baseOffset, copy.nextOffset))
+    const segment: RemoteSegment = {
+      of: this.#of,
+      id: random.uuid(),
+      startOffset: baseOffset,
+      endOffset: copy.nextOffset - 1,
+      maxTimestampMs: copy.largestTimestamp,
+      size: copy.size,
+      // Records in the oldest formats have no epoch.
+      epochs: epochs.length > 0 ? epochs : [[0, baseOffset]],
+      isTransactionIndexEmpty: copy.indexes.transactionIndex === null,
+      customMetadata: null,
+      state: SegmentState.COPY_STARTED,
+      brokerId: nodeId,
+      eventMs: clock.wallTime(),
+    }
+    this.#failedIds.add(segment.id)
+    await metadata.write([{ type: 'segment', segment }])
+    count(segment.of.topic, 'copyRequests')
+    await uploadSegment(store, segment, copy, this.#stop.signal)
+    this.#failedIds.delete(segment.id)
+    await metadata.write([updateOf(context, segment, SegmentState.COPY_FINISHED)])
+    count(segment.of.topic, 'copyBytes', segment.size)
+    logger.debug({ partition: this.#partition.name, baseOffset, bytes: segment.size }, 'copied a segment')
+    await this.#withLog(() => {
+      noteRemoteOffset(context, this.#partition)
+      // Without this check, the same segment would be copied again and again.
+      if (log.isTiered && Math.max(log.highestRemoteOffset, log.logStartOffset - 1) < segment.endOffset) {
+        throw new Error(`the metadata does not list the copy of the segment at offset ${baseOffset}`)
+      }
+    })
+  }
+
+  /* ---- Deleting ---- */
+
+  async #expire(): Promise<void> {
+    const { confirmMetadata, metadata, clock, safeAgeMs } = this.#context
+    for (const id of this.#failedIds) if (this.#segments?.byId(id) === undefined) this.#failedIds.delete(id)
+    const seeksUnused = clock.now() - this.#unusedSoughtAt >= safeAgeMs
+    const hasWork = () => this.#wantedStart() > this.#log.logStartOffset || this.#useless(seeksUnused).length > 0
+    this.#deleting = []
+    if (await this.#withLog(hasWork)) {
+      await confirmMetadata()
+      await metadata.catchUp(this.#of)
+      this.#moveStart(await this.#withLog(() => this.#checkedStart()))
+      this.#deleting = await this.#withLog(() => this.#useless(seeksUnused))
+    }
+    const { isTiered } = this.#log
+    for (const some of batches(this.#deleting, DELETED_TOGETHER_MAX)) {
+      // If tiering is turned on again, the segments that are left may be needed.
+      if (await this.#withLog(() => this.#log.isTiered !== isTiered)) return
+      await deleteSegments(this.#context, some, this.#stop.signal)
+    }
+    if (seeksUnused) this.#unusedSoughtAt = clock.now()
+  }
+
+  /** The first offset that either tier has. An earlier leader may have deleted more than this replica has heard of. */
+  #storedStart(): number {
+    const log = this.#log
+    if (!this.#context.metadata.isComplete) return log.logStartOffset
+    const first = this.#segments?.piecesFrom(lineageOf(log), 0).next().value
+    return Math.min(first?.fromOffset ?? Infinity, log.localStartOffset, this.#partition.highWatermark)
+  }
+
+  #wantedStart(): number {
+    const log = this.#log
+    const segments = this.#segments
+    if (!log.isTiered) return log.logStartOffset
+    const { retentionMs, retentionBytes, cleanupPolicy } = log.config
+    if (segments === undefined || !cleanupPolicy.delete) return this.#storedStart()
+    noteRemoteOffset(this.#context, this.#partition)
+    const onlyLocal = log.state.segments.filter(({ baseOffset }) => baseOffset > log.highestRemoteOffset)
+    const retained = retainedStart(segments, lineageOf(log), {
+      retentionMs,
+      retentionBytes,
+      onlyLocalBytes: sum(onlyLocal.map(({ size }) => size)),
+      highWatermark: this.#partition.highWatermark,
+      nowMs: this.#context.replicas.wallTime(),
+    })
+    return Math.max(retained, this.#storedStart())
+  }
+
+  /** `#wantedStart`, with a warning if records have vanished without a deletion. */
+  #checkedStart(): number {
+    const start = this.#wantedStart()
+    const from = this.#log.logStartOffset
+    const to = this.#log.isTiered ? this.#storedStart() : from
+    if (to > from && this.#segments?.accountsFor(from) !== true) {
+      const fields = { partition: this.#partition.name, from, to }
+      this.#context.logger.warn(fields, 'the log start offset moves over records that neither tier has')
+    }
+    return start
+  }
+
+  #moveStart(offset: number): void {
+    if (!this.isCurrent || offset <= this.#log.logStartOffset) return
+    this.#partition.deleteRecords(offset)
+    this.#context.replicas.onLogStartMoved(this.#partition)
+    this.#context.enforceRetention(this.#partition)
+  }
+
+  #useless(seeksUnused: boolean): RemoteSegment[] {
+    const { clock, safeAgeMs } = this.#context
+    const segments = this.#segments
+    if (segments === undefined) return []
+    if (!this.#log.isTiered) return [...segments.finished, ...segments.unsettled.values()]
+    const lineage = lineageOf(this.#log)
+    // The time as leader counts too: another unclean election may soon bring back the history before.
+    const isSettled = clock.now() - this.#startedAt >= safeAgeMs
+    const settledBeforeMs = isSettled ? clock.wallTime() - safeAgeMs : -Infinity
+    const leadership = { leaderEpoch: this.#leaderEpoch, failedIds: this.#failedIds, settledBeforeMs }
+    const unused = seeksUnused ? unusedSegments(segments, lineage, leadership) : []
+    return unique([...uselessSegments(segments, lineage, leadership), ...unused])
+  }
+}

@@ -1,0 +1,24 @@
+import type { PartitionLog } from '#storage/log.js'
+import type { Partition } from '../../partition.js'
+import type { Lineage } from '../catalog.js'
+import type { TieredPartitionId } from '../remote-segment.js'
+import type { TaskContext } from './task-context.js'
+
+export function idOf({ topic, index }: Partition): TieredPartitionId {
+  return { topic: topic.name, topicId: topic.id, partition: index }
+}
+
+/** May throw ColdRead. */
+export function lineageOf(log: PartitionLog): Lineage {
+  return { epochs: log.epochEntries(), logStartOffset: log.logStartOffset, logEndOffset: log.logEndOffset }
+}
+
+/** Tells the log of a replica how much of it the store has, and lets it delete local segments. May throw ColdRead. */
+export function noteRemoteOffset({ metadata, enforceRetention }: TaskContext, partition: Partition): void {
+  const { log } = partition
+  const of = idOf(partition)
+  if (!log.isTiered || log.isClosed) return
+  const before = log.highestRemoteOffset
+  log.highestRemoteOffset = metadata.segmentsOf(of)?.highestOffset(lineageOf(log), log.localStartOffset) ?? -1
+  if (log.highestRemoteOffset > before) enforceRetention(partition)
+}

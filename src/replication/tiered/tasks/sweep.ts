@@ -1,0 +1,162 @@
+import { batches } from '../../../base/lists.js'
+import type { MetadataImage } from '../../../metadata/image.js'
+import type { UnfinishedUpload } from '../../../object-store/object-store.js'
+import type { Millis } from '../../../runtime/ports.js'
+import type { PartitionSegments } from '../metadata/partition-segments.js'
+import type { Shard } from '../metadata/shard.js'
+import { SegmentState } from '../remote-segment.js'
+import { folderOf, parseKey } from '../segment-objects.js'
+import { DELETED_TOGETHER_MAX, deleteSegments } from './deletion.js'
+import type { TaskContext } from './task-context.js'
+
+export interface SweepParts {
+  readonly image: () => MetadataImage
+  /** `remote.log.sweep.interval.ms`; Infinity if the sweep is off. */
+  readonly intervalMs: Millis
+  readonly signal: AbortSignal
+}
+
+/** What this broker has done about a deleted partition. */
+interface Grave {
+  readonly foundAt: Millis
+  /** An upload that was given up may complete later, so the folder is looked at again, after growing pauses. */
+  dueAt: Millis
+}
+
+/**
+ * Removes the objects of deleted topics, objects that the metadata does not list, and unfinished uploads. Each partition
+ * is swept by the broker that leads its part of the metadata topic, so the work survives any crash.
+ *
+ * A segment is listed before its upload begins. So the metadata names every folder that this cluster has written to,
+ * and the sweep looks into no other: clusters and backups may share a bucket, even a prefix.
+ */
+export class Sweep {
+  readonly #context: TaskContext
+  readonly #parts: SweepParts
+  readonly #graves = new WeakMap<PartitionSegments, Grave>()
+  readonly #running = new Set<'deleted' | 'live'>()
+  #sweptAt: Millis
+
+  constructor(context: TaskContext, parts: SweepParts) {
+    this.#context = context
+    this.#parts = parts
+    this.#sweptAt = context.clock.now()
+  }
+
+  /** Starts what is due and not in progress. */
+  kick(): void {
+    const { clock, metadata } = this.#context
+    void this.#forEach('deleted', (segments, shard) => this.#bury(segments, shard))
+    if (this.#running.has('live') || !metadata.isComplete) return
+    if (clock.now() - this.#sweptAt < this.#parts.intervalMs) return
+    this.#sweptAt = clock.now()
+    void this.#forEach('live', segments => this.#sweepLive(segments))
+  }
+
+  async #forEach(kind: 'deleted' | 'live', work: (segments: PartitionSegments, shard: Shard) => Promise<void>) {
+    const { metadata, nodeId, warnings } = this.#context
+    if (this.#running.has(kind)) return
+    this.#running.add(kind)
+    const chosen = metadata
+      .shardsLedBy(nodeId)
+      .flatMap(shard => [...shard.all()].map(segments => ({ shard, segments })))
+    for (const { shard, segments } of chosen) {
+      if (this.#parts.signal.aborted) break
+      if (this.#isDeleted(segments) !== (kind === 'deleted')) continue
+      try {
+        await work(segments, shard)
+      } catch (error) {
+        const fields = { folder: folderOf(segments.of), reason: (error as Error).message }
+        const what = kind === 'deleted' ? 'delete the remote segments of deleted topics' : 'sweep the store'
+        if (!this.#parts.signal.aborted) warnings.warn(fields, `cannot ${what}`)
+      }
+    }
+    this.#running.delete(kind)
+  }
+
+  #isDeleted({ of }: PartitionSegments): boolean {
+    return this.#parts.image().topics.byId(of.topicId) === undefined
+  }
+
+  /** Nobody can read a deleted topic, and its id is never used again. So its objects need not wait for the safe age. */
+  async #bury(segments: PartitionSegments, shard: Shard): Promise<void> {
+    const { clock, metadata, store, confirmMetadata, safeAgeMs, intervalMs } = this.#context
+    const { signal } = this.#parts
+    const { of } = segments
+    const grave = this.#graves.get(segments) ?? { foundAt: clock.now(), dueAt: 0 }
+    if (segments.size === 0 && clock.now() < grave.dueAt) return
+    // The topic may be so new that this broker has not heard of it.
+    await confirmMetadata()
+    if (!this.#isDeleted(segments)) return
+    this.#graves.set(segments, grave)
+    await metadata.catchUp(of)
+    for (const some of batches([...segments.finished, ...segments.unsettled.values()], DELETED_TOGETHER_MAX)) {
+      await deleteSegments(this.#context, some, signal)
+    }
+    const isOwn = ({ key }: { readonly key: string }): boolean => parseKey(key) !== null
+    for await (const page of store.list(folderOf(of), signal)) await this.#remove(segments, page.filter(isOwn), [])
+    for await (const page of store.listUnfinished(folderOf(of), signal))
+      await this.#remove(segments, [], page.filter(isOwn))
+    const ageMs = clock.now() - grave.foundAt
+    grave.dueAt = clock.now() + Math.max(intervalMs, Math.min(ageMs, this.#parts.intervalMs))
+    if (ageMs >= safeAgeMs && segments.size === 0) shard.forget(of)
+  }
+
+  async #sweepLive(segments: PartitionSegments): Promise<void> {
+    const { store, clock, safeAgeMs, warnings } = this.#context
+    const { signal } = this.#parts
+    const folder = folderOf(segments.of)
+    const oldBeforeMs = clock.wallTime() - safeAgeMs
+    const isOrphan = ({ key }: { readonly key: string }): boolean => {
+      const name = parseKey(key)
+      if (name === null || segments.byId(name.id) !== undefined) return false
+      if (segments.accountsFor(name.startOffset)) return true
+      const text = `kept objects in ${folder} that the metadata does not list: they may be the only copy of records`
+      warnings.warn({ key }, text)
+      return false
+    }
+    for await (const page of store.list(folder, signal)) {
+      const old = page.filter(({ key, modifiedMs }) => modifiedMs < oldBeforeMs && isUnlisted(segments, key))
+      if (old.length > 0 && (await this.#isUpToDate(segments))) await this.#remove(segments, old.filter(isOrphan), [])
+    }
+    const isGivenUp = ({ key }: UnfinishedUpload): boolean => {
+      const name = parseKey(key)
+      return name !== null && segments.byId(name.id)?.state !== SegmentState.COPY_STARTED
+    }
+    for await (const page of store.listUnfinished(folder, signal)) {
+      const old = page.filter(upload => upload.startedMs < oldBeforeMs && isGivenUp(upload))
+      if (old.length > 0 && (await this.#isUpToDate(segments))) await this.#remove(segments, [], old.filter(isGivenUp))
+    }
+  }
+
+  /** After this, the metadata lists every live segment that had an object before the call. */
+  async #isUpToDate(segments: PartitionSegments): Promise<boolean> {
+    const { metadata, confirmMetadata } = this.#context
+    await confirmMetadata()
+    await metadata.catchUp(segments.of)
+    return metadata.isComplete && metadata.segmentsOf(segments.of) === segments
+  }
+
+  async #remove(
+    { of }: PartitionSegments,
+    objects: readonly { readonly key: string }[],
+    uploads: readonly UnfinishedUpload[],
+  ): Promise<void> {
+    const { store, count, logger } = this.#context
+    const { signal } = this.#parts
+    const keys = objects.map(({ key }) => key)
+    if (keys.length + uploads.length === 0) return
+    if (keys.length > 0) await store.delete(keys, signal)
+    for (const upload of uploads) await store.abortUnfinished(upload, signal)
+    count(of.topic, 'sweptObjects', keys.length + uploads.length)
+    logger.info(
+      { folder: folderOf(of), objects: keys.length, uploads: uploads.length },
+      'removed orphans from the store',
+    )
+  }
+}
+
+function isUnlisted(segments: PartitionSegments, key: string): boolean {
+  const name = parseKey(key)
+  return name !== null && segments.byId(name.id) === undefined
+}

@@ -1,0 +1,37 @@
+import type { Permits } from '#storage/queue/permits.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import type { OnceLog } from '../../../runtime/once-log.js'
+import type { Clock, Logger, Millis, Random } from '../../../runtime/ports.js'
+import type { Partition } from '../../partition.js'
+import type { ReplicaManager } from '../../replica-manager.js'
+import type { MetadataTopic } from '../metadata/metadata-topic.js'
+import type { Tier } from '../tier.js'
+import type { CopyQuota } from './copy-quota.js'
+
+/** What the tasks of a broker share. */
+export interface TaskContext {
+  readonly nodeId: number
+  readonly store: ObjectStore
+  readonly metadata: MetadataTopic
+  readonly replicas: Pick<ReplicaManager, 'onLogStartMoved' | 'wallTime'>
+  /** Soon deletes the local segments that may go. */
+  readonly enforceRetention: (partition: Partition) => void
+  readonly count: Tier['count']
+  readonly quota: CopyQuota
+  /** Limit the uploads, and the deletions, that are in progress. */
+  readonly copiers: Permits
+  readonly deleters: Permits
+  /** `remote.log.manager.task.interval.ms`. */
+  readonly intervalMs: Millis
+  /** `remote.log.sweep.min.age.ms`. */
+  readonly safeAgeMs: Millis
+  /**
+   * Resolves when this broker has all metadata that the controller had committed before the call; rejects otherwise. A
+   * broker that is cut off from the cluster may still reach the store, and must not delete by outdated knowledge.
+   */
+  readonly confirmMetadata: () => Promise<void>
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+  readonly warnings: OnceLog
+}

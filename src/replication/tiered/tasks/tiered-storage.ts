@@ -1,0 +1,233 @@
+import { Permits } from '#storage/queue/permits.js'
+import { entryOf } from '../../../base/lists.js'
+import { sharedRuns } from '../../../base/waits.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { REMOTE_METADATA_TOPIC, type TieringSettings } from '../../../config/tiering-settings.js'
+import type { MetadataDelta, MetadataSubscriber } from '../../../metadata/delta.js'
+import { type MetadataImage, ResourceType } from '../../../metadata/image.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import type { BrokerClients } from '../../../peers/broker-clients.js'
+import { OnceLog } from '../../../runtime/once-log.js'
+import type { Clock, Logger, Millis, Random } from '../../../runtime/ports.js'
+import { type Chore, Housekeeping } from '../../housekeeping.js'
+import type { Partition } from '../../partition.js'
+import type { ReplicaManager } from '../../replica-manager.js'
+import { MetadataTopic } from '../metadata/metadata-topic.js'
+import type { SegmentRecord } from '../metadata/records.js'
+import { SegmentState } from '../remote-segment.js'
+import type { TierCounts, TierStatus } from '../tier.js'
+import { CopyQuota } from './copy-quota.js'
+import { LeaderTask } from './leader-task.js'
+import { idOf, noteRemoteOffset } from './replica-view.js'
+import { Sweep } from './sweep.js'
+import type { TaskContext } from './task-context.js'
+
+/** Followers hear of a copy after at most this time. Readers do not depend on it. */
+const POLL_MS_MAX: Millis = 5000
+/** The pause between attempts while the metadata topic is missing or not loaded. */
+const LOAD_MS: Millis = 250
+
+export interface TieredStorageParts {
+  readonly settings: TieringSettings
+  readonly config: () => BrokerConfig
+  readonly image: () => MetadataImage
+  readonly store: ObjectStore
+  readonly replicas: ReplicaManager
+  readonly reading: Pick<BrokerClients, 'call'>
+  readonly writing: Pick<BrokerClients, 'call'>
+  createMetadataTopic(): Promise<void>
+  readonly confirmMetadata: () => Promise<void>
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+/** The background work of tiered storage on a broker: it decides when the tasks of each replica run. */
+export class TieredStorage implements MetadataSubscriber {
+  readonly name = 'tiered storage'
+  readonly catalog: MetadataTopic
+  readonly counts = new Map<string, TierCounts>()
+  readonly totals = noCounts()
+  readonly #parts: TieredStorageParts
+  readonly #context: TaskContext
+  readonly #stop = new AbortController()
+  readonly #chores: Housekeeping
+  readonly #sweep: Sweep
+  readonly #tasks = new Map<Partition, LeaderTask>()
+  readonly #polling: Chore
+  readonly #visiting: Chore
+  #startedAt: Millis | null = null
+
+  constructor(parts: TieredStorageParts) {
+    const { settings, config, clock, logger } = parts
+    const { signal } = this.#stop
+    this.#parts = parts
+    this.catalog = new MetadataTopic({
+      ...parts,
+      partitionCount: settings.metadataTopic.partitions,
+      timeoutMs: settings.consumeWaitMs,
+      signal,
+      onChange: record => this.#onRecord(record),
+      onLoaded: () => this.#chores.hurry(this.#visiting, 0),
+    })
+    this.#context = this.#makeContext()
+    const sweepIntervalMs = settings.sweepIntervalMs < 0 ? Infinity : settings.sweepIntervalMs
+    this.#sweep = new Sweep(this.#context, { image: parts.image, intervalMs: sweepIntervalMs, signal })
+    this.#chores = new Housekeeping(clock, logger)
+    const intervalMs = config().get('remote.log.manager.task.interval.ms')
+    this.#polling = {
+      name: `reading ${REMOTE_METADATA_TOPIC}`,
+      initialDelayMs: 0,
+      intervalMs: () => Math.min(intervalMs, this.catalog.isComplete ? POLL_MS_MAX : LOAD_MS),
+      run: () => this.#poll(),
+    }
+    this.#visiting = { name: this.name, initialDelayMs: 0, intervalMs: () => intervalMs, run: () => this.#visitAll() }
+  }
+
+  #makeContext(): TaskContext {
+    const { settings, config, replicas, clock, logger, confirmMetadata } = this.#parts
+    const windowMs =
+      config().get('remote.log.manager.copy.quota.window.num') *
+      config().get('remote.log.manager.copy.quota.window.size.seconds') *
+      1000
+    return {
+      ...this.#parts,
+      nodeId: replicas.nodeId,
+      metadata: this.catalog,
+      count: this.count,
+      enforceRetention: partition => clock.soon(() => this.#enforceRetention(partition)),
+      quota: new CopyQuota(() => config().get('remote.log.manager.copy.max.bytes.per.second'), windowMs, clock),
+      copiers: new Permits(() => config().get('remote.log.manager.copier.thread.pool.size')),
+      deleters: new Permits(() => config().get('remote.log.manager.expiration.thread.pool.size')),
+      intervalMs: config().get('remote.log.manager.task.interval.ms'),
+      safeAgeMs: settings.sweepMinAgeMs,
+      confirmMetadata: sharedRuns(confirmMetadata),
+      warnings: new OnceLog(clock, (fields, message) => logger.warn(fields, message)),
+    }
+  }
+
+  /** Call this when the broker has joined the cluster. */
+  start(): void {
+    this.#startedAt = this.#parts.clock.now()
+    this.#chores.add(this.#polling)
+    this.#chores.add(this.#visiting)
+  }
+
+  /** Aborts all work, and does not wait for the store. */
+  close(): void {
+    this.#stop.abort(new Error('this broker is stopping'))
+    this.#chores.close()
+    for (const task of this.#tasks.values()) task.stop()
+    this.#tasks.clear()
+  }
+
+  readonly count = (topic: string, name: keyof TierCounts, amount = 1): void => {
+    this.totals[name] += amount
+    if (this.#parts.replicas.topics.byName(topic) !== undefined) entryOf(this.counts, topic, noCounts)[name] += amount
+  }
+
+  statusOf(partition: Partition): TierStatus | null {
+    const task = this.#tasks.get(partition)
+    return task?.isCurrent === true && partition.log.isTiered ? task.status : null
+  }
+
+  onMetadata({ topics, configs }: MetadataDelta): void {
+    if (this.#startedAt === null || topics.size + configs.length === 0) return
+    const names = new Set(configs.flatMap(({ type, name }) => (type === ResourceType.TOPIC ? [name] : [])))
+    this.#dropOldTasks()
+    for (const { name, after } of topics.values()) {
+      names.add(name)
+      if (after !== null) continue
+      this.counts.delete(name)
+      this.#sweep.kick()
+    }
+    if (names.has(REMOTE_METADATA_TOPIC)) this.#chores.hurry(this.#polling, 0)
+    for (const name of names) {
+      for (const partition of this.#parts.replicas.topics.byName(name)?.hosted ?? []) {
+        if (partition !== undefined) this.#visit(partition)
+      }
+    }
+  }
+
+  #onRecord({ segment: { of, state } }: SegmentRecord): void {
+    const partition = this.#parts.replicas.topics.byId(of.topicId)?.hosted[of.partition]
+    if (state === SegmentState.COPY_FINISHED && partition?.isLeader === false) this.#follow(partition)
+  }
+
+  async #poll(): Promise<void> {
+    const { createMetadataTopic, settings, clock } = this.#parts
+    try {
+      if (!this.catalog.exists) await createMetadataTopic()
+      this.catalog.poll()
+    } catch (error) {
+      // The other brokers may not have started yet.
+      if (this.#stop.signal.aborted || clock.now() - this.#startedAt! < settings.initializationTimeoutMs) return
+      const text = `cannot create ${REMOTE_METADATA_TOPIC}, so nothing is copied: ${(error as Error).message}`
+      this.#context.warnings.warn({}, text)
+    }
+  }
+
+  *#visitAll(): Generator<void, void, void> {
+    this.#dropOldTasks()
+    this.#sweep.kick()
+    for (const partition of this.#parts.replicas.onlinePartitions()) {
+      this.#visit(partition)
+      if (partition.log.isTiered) this.#enforceRetention(partition)
+      yield
+    }
+  }
+
+  #dropOldTasks(): void {
+    for (const [partition, task] of this.#tasks) {
+      if (task.isCurrent && this.#needsTask(partition)) continue
+      task.stop()
+      this.#tasks.delete(partition)
+    }
+  }
+
+  /** A partition that is no longer tiered needs a task until its segments are deleted. */
+  #needsTask(partition: Partition): boolean {
+    return partition.log.isTiered || (this.catalog.segmentsOf(idOf(partition))?.size ?? 0) > 0
+  }
+
+  #visit(partition: Partition): void {
+    if (this.#stop.signal.aborted || partition.isOffline) return
+    if (!partition.isLeader) this.#follow(partition)
+    else if (this.#needsTask(partition)) {
+      entryOf(this.#tasks, partition, () => new LeaderTask(this.#context, partition)).kick()
+    }
+  }
+
+  #follow(partition: Partition): void {
+    const { log } = partition
+    if (!log.isTiered) return
+    // A log directory that fails reports that itself.
+    log.readWithoutBlocking(() => noteRemoteOffset(this.#context, partition)).catch(() => {})
+  }
+
+  #enforceRetention(partition: Partition): void {
+    if (this.#stop.signal.aborted || partition.isRemoved || partition.isOffline) return
+    try {
+      if (partition.log.isTiered) this.#parts.replicas.retention.enforce(partition)
+    } catch (error) {
+      this.#context.warnings.warn({ err: error }, `cannot delete local segments of ${partition.name}`)
+    }
+  }
+}
+
+function noCounts(): TierCounts {
+  return {
+    copyRequests: 0,
+    copyErrors: 0,
+    copyBytes: 0,
+    copyThrottleMs: 0,
+    deleteRequests: 0,
+    deleteErrors: 0,
+    fetchRequests: 0,
+    fetchErrors: 0,
+    fetchBytes: 0,
+    restartRequests: 0,
+    restartErrors: 0,
+    sweptObjects: 0,
+  }
+}

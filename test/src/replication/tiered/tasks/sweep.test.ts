@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { CreatePartitions } from '#protocol/messages/create-partitions.js'
+import { folderOf } from '#src/replication/tiered/segment-objects.js'
+import { idOf } from '#src/replication/tiered/tasks/replica-view.js'
+import { eventually, METADATA_PARTITIONS, TieredNode } from './tiered-node.js'
+
+const HOUR_MS = 3_600_000
+const SWEEPING = { 'remote.log.sweep.interval.ms': 5, 'remote.log.sweep.min.age.ms': HOUR_MS }
+const FOREIGN = `other-${'A'.repeat(22)}/0/${'0'.repeat(20)}-${'B'.repeat(22)}.log`
+
+function keyOf(node: TieredNode, offset: number, letter: string): string {
+  return `${folderOf(idOf(node.partition))}${String(offset).padStart(20, '0')}-${letter.repeat(22)}.log`
+}
+
+function plant({ bucket }: TieredNode, key: string, ageMs: number): void {
+  bucket.objects.set(key, { bytes: Buffer.alloc(1), modifiedMs: Date.now() - ageMs })
+  bucket.unfinished.set(key, { key, id: key, startedMs: Date.now() - ageMs })
+}
+
+/** Waits until a sweep has begun and ended. */
+function swept({ bucket }: TieredNode): Promise<void> {
+  const count = () => bucket.calls.filter(({ name }) => name === 'list').length
+  const before = count()
+  return eventually('two sweeps', () => count() >= before + 2)
+}
+
+test('the sweep removes old orphans and uploads, and nothing that is live, young or foreign', async t => {
+  const node = await TieredNode.start(t, SWEEPING)
+  node.bucket.wallTime = () => Date.now() - 2 * HOUR_MS
+  node.bucket.pageSize = 2
+  await node.fill(2)
+  await node.moved()
+  const [young, note] = [keyOf(node, 1, 'Y'), `${folderOf(idOf(node.partition))}notes.txt`]
+  plant(node, young, HOUR_MS / 2)
+  for (const key of [note, FOREIGN]) plant(node, key, 2 * HOUR_MS)
+  const kept = node.bucket.keys()
+  plant(node, keyOf(node, 1, 'O'), 2 * HOUR_MS)
+  await swept(node)
+  assert.deepEqual([node.bucket.keys(), [...node.bucket.unfinished.keys()]], [kept, [young, note, FOREIGN]])
+  assert.equal(node.tier.totals.sweptObjects, 2)
+})
+
+test('objects stay if the records that listed them were lost', async t => {
+  const node = await TieredNode.start(t, SWEEPING)
+  node.bucket.wallTime = () => Date.now() - 2 * HOUR_MS
+  await node.fill(2)
+  await node.moved()
+  await node.deleteTopic('__remote_log_metadata')
+  await node.fill(1)
+  await node.moved()
+  await swept(node)
+  assert.deepEqual(node.storedOffsets, [0, 1, 2])
+  assert.match(node.messages('error'), /__remote_log_metadata was deleted/)
+  assert.match(node.messages('warn'), /they may be the only copy of records/)
+})
+
+test('a deleted topic leaves nothing, although the node crashes and an upload completes late', async t => {
+  const node = await TieredNode.start(t)
+  await node.fill(3)
+  await node.moved()
+  const late = keyOf(node, 3, 'L')
+  plant(node, FOREIGN, 100 * HOUR_MS)
+  node.bucket.before = () => new Promise(() => {})
+  await node.deleteTopic()
+  node.broker.abandon()
+  node.bucket.before = () => {}
+  await node.start()
+  await eventually('the deletion', () => node.bucket.objects.size === 1)
+  plant(node, late, 0)
+  await eventually('the late upload', () => node.bucket.objects.size + node.bucket.unfinished.size === 2)
+  assert.deepEqual([node.bucket.keys(), node.tier.counts.size], [[FOREIGN], 0])
+})
+
+test('segments are still found after partitions were added to the metadata topic', async t => {
+  const node = await TieredNode.start(t, SWEEPING)
+  await node.fill(2)
+  await node.moved()
+  const topics = [{ name: '__remote_log_metadata', count: 23, assignments: null }]
+  await node.broker.callController(CreatePartitions, { topics, timeoutMs: 60_000, validateOnly: false })
+  await node.crashAndStart({ ...SWEEPING, [METADATA_PARTITIONS]: 2 })
+  await node.fill(1)
+  await node.moved()
+  assert.deepEqual([node.tier.statusOf(node.partition)!.remoteSegments, node.partition.log.logStartOffset], [3, 0])
+})

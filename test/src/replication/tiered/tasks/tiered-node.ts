@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
+import { ErrorCode } from '#protocol/errors.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import { Produce } from '#protocol/messages/produce.js'
+import { buildBatch } from '#protocol/records/build.js'
+import { type Broker, createBroker } from '#src/broker/create-broker.js'
+import { embeddedProfile } from '#src/config/profiles.js'
+import { singleNodeOptions } from '#src/config/single-node.js'
+import { brokerConfigFrom } from '#src/config/start.js'
+import { ResourceType } from '#src/metadata/image.js'
+import type { Partition } from '#src/replication/partition.js'
+import type { Tier } from '#src/replication/tiered/tier.js'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { embeddedPorts } from '#src/testing/node-ports.js'
+import { MemoryBucket, MemoryStore } from '../../../../support/memory-store.js'
+import { keepingLogger } from '../../../../support/quiet-logger.js'
+
+type Options = Readonly<Record<string, string | number | boolean>>
+
+export const METADATA_PARTITIONS = 'rlmm.config.remote.log.metadata.topic.num.partitions'
+export const RECORD_BYTES = 1000
+
+export async function eventually(what: string, isTrue: () => boolean): Promise<void> {
+  for (const deadline = Date.now() + 60_000; !isTrue(); await pause(2)) assert.ok(Date.now() < deadline, what)
+}
+
+/** One node with a store in memory and the topic `orders`. Its tasks run every few milliseconds. */
+export class TieredNode {
+  readonly bucket = new MemoryBucket()
+  readonly logger = keepingLogger()
+  broker!: Broker
+  readonly #directory = makeTemporaryDirectory()
+
+  /** Each record of the topic fills a segment, and local segments go as soon as they are copied. */
+  static async start(t: TestContext, options: Options = {}, topicOptions: Options = {}): Promise<TieredNode> {
+    const node = new TieredNode()
+    t.after(() => {
+      node.broker.abandon()
+      return node.#directory.remove()
+    })
+    await node.start(options)
+    const all = { 'remote.storage.enable': true, 'local.retention.bytes': 0, 'retention.ms': -1, ...topicOptions }
+    const configs = Object.entries(all).map(([name, value]) => ({ name, value: String(value) }))
+    const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
+    const response = await node.broker.callController(CreateTopics, { topics })
+    assert.equal(response.topics[0]!.errorCode, ErrorCode.NONE, response.topics[0]!.errorMessage ?? '')
+    await node.broker.catchUp()
+    return node
+  }
+
+  async start(options: Options = {}): Promise<void> {
+    const all = {
+      'remote.log.storage.system.enable': true,
+      'remote.log.storage.url': join(this.#directory.path, 'unused'),
+      'remote.log.manager.task.interval.ms': 5,
+      [METADATA_PARTITIONS]: 2,
+      ...options,
+    }
+    const profile = {
+      ...embeddedProfile,
+      listeners: 'PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
+      'log.dirs': join(this.#directory.path, 'data'),
+    }
+    const given = new Map(Object.entries(all).map(([name, value]) => [name, String(value)]))
+    const loaded = brokerConfigFrom(singleNodeOptions(given, profile))
+    if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
+    const openObjectStore = async () => new MemoryStore(this.bucket)
+    this.broker = createBroker(loaded.config, { ...embeddedPorts(true), logger: this.logger, openObjectStore })
+    await this.broker.start()
+  }
+
+  async crashAndStart(options: Options = {}): Promise<void> {
+    this.broker.abandon()
+    await this.start(options)
+  }
+
+  get tier(): Tier {
+    return this.broker.parts!.broker!.replicas.tier!
+  }
+
+  get partition(): Partition {
+    return this.broker.parts!.broker!.replicas.partitionOf('orders', 0)
+  }
+
+  /** The start offsets of the `.log` objects. */
+  get storedOffsets(): number[] {
+    return this.bucket.keys().flatMap(key => /\/0*(\d+)-[\w-]+\.log$/.exec(key)?.slice(1).map(Number) ?? [])
+  }
+
+  messages(level: string): string {
+    return this.logger.lines.flatMap(line => (line.level === level ? [line.message] : [])).join('\n')
+  }
+
+  /** Appends closed segments of one record each. */
+  async fill(count: number, timestamp = Date.now()): Promise<void> {
+    for (let at = 0; at < count; at++) {
+      const records = buildBatch({ records: [{ timestamp, key: null, value: Buffer.alloc(RECORD_BYTES) }] })
+      const topicData = [{ name: 'orders', topicId: this.partition.topic.id, partitionData: [{ index: 0, records }] }]
+      const response = await this.broker.call(this.broker.nodeId, Produce, { acks: -1, timeoutMs: 60_000, topicData })
+      assert.equal(response.responses[0]!.partitionResponses[0]!.errorCode, ErrorCode.NONE)
+      this.partition.log.roll(Date.now())
+    }
+  }
+
+  /** Waits until all records are only remote. */
+  moved(): Promise<void> {
+    const isMoved = () => this.partition.log.localStartOffset === this.partition.log.logEndOffset
+    return eventually('the records are moved to the store', isMoved)
+  }
+
+  async alter(options: Options): Promise<void> {
+    const configs = Object.entries(options).map(([name, value]) => ({ name, value: String(value), configOperation: 0 }))
+    const resources = [{ resourceType: ResourceType.TOPIC, resourceName: 'orders', configs }]
+    const { responses } = await this.broker.callController(IncrementalAlterConfigs, { resources, validateOnly: false })
+    assert.equal(responses[0]!.errorCode, ErrorCode.NONE, responses[0]!.errorMessage ?? '')
+    await this.broker.catchUp()
+  }
+
+  async deleteTopic(name = 'orders'): Promise<void> {
+    const { responses } = await this.broker.callController(DeleteTopics, { topics: [{ name, topicId: 'A'.repeat(22) }], timeoutMs: 60_000 })
+    assert.equal(responses[0]!.errorCode, ErrorCode.NONE)
+    await this.broker.catchUp()
+  }
+}
