@@ -9,6 +9,7 @@
  *
  * A store lists keys in ascending order, so the newest manifest is on the first page, however many there are.
  */
+import { dateOf } from '../../runtime/node/real-time.js'
 
 export const MANIFESTS = 'manifests/'
 export const INDEX = 'index/'
@@ -37,14 +38,14 @@ export function sequenceOf(id: string): number {
 
 export function manifestKey(id: string, timeMs: number): string {
   const digits = String(SEQUENCE_MAX - sequenceOf(id)).padStart(10, '0')
-  const time = new Date(timeMs).toISOString().replace(/[-:]/g, '')
+  const time = dateOf(timeMs).toISOString().replace(/[-:]/g, '')
   return `${MANIFESTS}${digits.slice(0, 7)}/${digits.slice(7)}-${time}-${id.split('-')[1]}.json.gz`
 }
 
 /** Null for the key of anything else. */
 export function parseManifestKey(key: string): BackupName | null {
   const [, high, low, year, month, dayAndHour, minute, second, random] = MANIFEST_KEY.exec(key) ?? []
-  const timeMs = Date.parse(`${year}-${month}-${dayAndHour}:${minute}:${second}`)
+  const timeMs = dateOf(`${year}-${month}-${dayAndHour}:${minute}:${second}`).getTime()
   if (random === undefined || Number.isNaN(timeMs)) return null
   return { key, id: `${SEQUENCE_MAX - Number(`${high}${low}`)}-${random}`, timeMs }
 }

@@ -8,7 +8,7 @@ import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
 import { type BackupName, MANIFESTS, parseManifestKey } from './keys.js'
 import { count, flag, integer, listOf, mapOf, nullable, number, recordOf, type Shape, text } from './shape.js'
 
-export const FORMAT_VERSION = 1
+const FORMAT_VERSION = 1
 const FORMAT = 'ottla-backup'
 
 export interface Manifest {

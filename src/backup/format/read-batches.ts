@@ -89,7 +89,10 @@ export async function readChunks(store: ObjectStore, object: DataObject, signal?
 }
 
 /** Maps items in their order, and works on the next few while the caller uses a result. */
-export async function* ahead<T, R>(items: AsyncIterable<T>, work: (item: T) => Promise<R>): AsyncGenerator<R> {
+export async function* ahead<T, R>(
+  items: AsyncIterable<T> | Iterable<T>,
+  work: (item: T) => Promise<R>,
+): AsyncGenerator<R> {
   const started: Promise<R>[] = []
   try {
     for await (const item of items) {

@@ -8,6 +8,7 @@ import { printable } from '../../runtime/printable.js'
 import { Profiles } from '../profile-store.js'
 import type { Environment } from '../target.js'
 import * as acls from './acls.js'
+import { addBackup } from './backup/commands.js'
 import * as brokers from './brokers.js'
 import { addCompletion } from './completion.js'
 import * as configs from './configs.js'
@@ -44,12 +45,15 @@ const names = repeated(nonEmpty)
 
 /** `cluster` is the command that starts nodes. It gets subcommands. */
 export function addAdminCommands(program: Command, cluster: Command, host: Host): void {
-  const run: Run = task =>
-    async function () {
-      const options = this.optsWithGlobals<never>()
-      const args = this.processedArgs as never[]
-      host.exitCode = await runSession(host, host.env, options, session => task(session, options, ...args))
-    }
+  const runIn =
+    (env: Environment): Run =>
+    task =>
+      async function () {
+        const options = this.optsWithGlobals<never>()
+        const args = this.processedArgs as never[]
+        host.exitCode = await runSession(host, env, options, session => task(session, options, ...args))
+      }
+  const run = runIn(host.env)
   const bare = (syntax: string, about: string) =>
     program.command(syntax).description(about).helpGroup('Commands for any Kafka cluster:')
   const add: Add = (syntax, about, json) => connecting(bare(syntax, about), host, json)
@@ -73,6 +77,9 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   addAcls(family('acls', 'list, create and delete ACLs', acls.list), run)
   addUsers(family('users', 'list, set and delete SCRAM passwords', users.list), run)
   addFeatures(family('features', 'show, upgrade and downgrade feature levels', features.list), run)
+  const backup = add('backup', 'save a cluster to a folder or bucket', 'print a line of JSON for each backup')
+  // Its subcommands use no cluster, so no profile or variable may apply to them.
+  addBackup(backup, run, runIn({ OTTLA_PROFILE: '' }))
   addProfiles(printing(bare('profiles', 'name the clusters that you work with'), host), host)
   addCluster(syntax => connecting(cluster.command(syntax), host), run)
   cluster.hook('preSubcommand', refuseNodeOptions)

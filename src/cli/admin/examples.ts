@@ -94,6 +94,14 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'features list': [''],
   'features upgrade': ['--dry-run', 'share.version=1'],
   'features downgrade': ['share.version=0'],
+  backup: [
+    '/backups/prod -b localhost:9092',
+    "'s3://backups/prod?region=eu-west-1' --profile prod --follow 5m --keep 30d",
+    "/backups/shop --topics 'shop-*' --exclude shop-logs",
+  ],
+  'backup list': ['/backups/prod'],
+  'backup verify': ['/backups/prod', '/backups/prod --all --json'],
+  'backup prune': ['/backups/prod --keep 30d --dry-run'],
   'profiles list': [''],
   'profiles add': [
     'dev -b localhost:9092 --registry http://localhost:8081 --use',

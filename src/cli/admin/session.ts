@@ -71,6 +71,11 @@ export class Session {
     return this.#confirm((await this.target.registry())!.urls[0]!, action, data, lines)
   }
 
+  /** Like `confirm`, for a change of a folder or bucket. */
+  confirmAt(url: string, action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
+    return this.#confirm(url, action, data, lines)
+  }
+
   async #confirm(address: string, action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
     const { terminal } = this
     const { profile } = this.target

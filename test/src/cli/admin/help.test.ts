@@ -19,7 +19,8 @@ test('each command has examples, and each example parses', () => {
       checked.add(example)
       const { status, output, reached } = parse(example)
       assert.ok(status === 0 && example.startsWith(name), `${example}: ${output}`)
-      if (reached?.commands.length) assert.deepEqual(reached.args, [], `${example}: unknown subcommand`)
+      const required = reached?.registeredArguments.filter(argument => argument.required).length
+      if (reached?.commands.length) assert.deepEqual(reached.args.slice(required), [], `${example}: unknown subcommand`)
     }
   }
 })

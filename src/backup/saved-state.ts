@@ -1,0 +1,63 @@
+/** Turns a snapshot into the topics and groups of a manifest. */
+import { sortedBy } from '../base/lists.js'
+import type { Client } from '../kafka-client/client.js'
+import { Failure } from '../kafka-client/failure.js'
+import { inOrder } from '../kafka-client/partitions.js'
+import type { Manifest, SavedGroup, SavedOffset, SavedTopic } from './format/manifest.js'
+import { LogCopy } from './log-copy.js'
+import { readOptions } from './source/options.js'
+import type { Report } from './source/report.js'
+import type { Snapshot } from './source/snapshot.js'
+
+/** A partition that is not available stays as in the previous backup, unless that could split a transaction. */
+export function savedTopics(
+  { topics, cut, timeMs }: Snapshot,
+  unavailable: ReadonlyMap<LogCopy, string>,
+  previous: Manifest | null,
+  report: Report,
+): SavedTopic[] {
+  const hasCommits =
+    topics.some(({ logs }) => logs.some(log => log.hasCommits)) ||
+    previous?.topics.some(({ partitions }) => partitions.some(({ lateCommits }) => lateCommits.length > 0))
+  return sortedBy(topics, ({ name }) => name).map(({ logs, previous: before, ...topic }) => {
+    const partitions = logs.map(log => {
+      const reason = unavailable.get(log)
+      if (reason === undefined) return log.saved(cut.late, timeMs)
+      if (hasCommits) {
+        const remedy = `To save the other topics, add --exclude ${log.topic}`
+        throw new Failure(`${log.name} cannot be read, and may have parts of transactions (${reason}). ${remedy}`)
+      }
+      const old = before?.partitions[log.partition]
+      report.problem(`${log.name} cannot be read, and is ${old ? 'as in the previous backup' : 'empty'} (${reason}).`)
+      return old ?? new LogCopy(log, null).saved(cut.late, timeMs)
+    })
+    return { ...topic, partitions }
+  })
+}
+
+export async function savedGroups(
+  client: Client,
+  snapshot: Snapshot,
+  topics: readonly SavedTopic[],
+  previous: Manifest | null,
+  report: Report,
+): Promise<SavedGroup[]> {
+  const found = new Set(snapshot.groups.map(({ id }) => id))
+  const continued = new Set(snapshot.topics.flatMap(topic => topic.previous?.name ?? []))
+  const carried = (snapshot.isComplete ? [] : (previous?.groups ?? []))
+    .filter(({ id }) => !found.has(id))
+    .map(group => ({ ...group, offsets: group.offsets.filter(({ topic }) => continued.has(topic)) }))
+  const partitionsOf = new Map(topics.map(({ name, partitions }) => [name, partitions]))
+  const withinSaved = (one: SavedOffset): SavedOffset[] => {
+    const end = partitionsOf.get(one.topic)?.[one.partition]?.endOffset
+    if (end === undefined || one.offset < 0) return []
+    return [one.offset <= end ? one : { ...one, offset: end, leaderEpoch: -1 }]
+  }
+  const groups = [...snapshot.groups, ...carried]
+    .map(group => ({ ...group, offsets: inOrder(group.offsets.flatMap(withinSaved)) }))
+    .filter(({ offsets }) => offsets.length > 0)
+  // No option applies to a classic group.
+  const modern = groups.filter(({ type }) => type !== 'classic').map(({ id }) => id)
+  const options = await readOptions(client, 'group', modern, report)
+  return sortedBy(groups, ({ id }) => id).map(one => ({ ...one, options: options.get(one.id)?.options ?? one.options }))
+}

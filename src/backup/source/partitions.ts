@@ -1,0 +1,224 @@
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import { allFinished } from '../../base/concurrency.js'
+import { batches } from '../../base/lists.js'
+import type { Client, ClusterMetadata } from '../../kafka-client/client.js'
+import { checked, Failure, isTemporary } from '../../kafka-client/failure.js'
+import { listFromLeader } from '../../kafka-client/leader-requests.js'
+import { byLeader } from '../../kafka-client/partitions.js'
+import type { SavedTopic } from '../format/manifest.js'
+import { LogCopy } from '../log-copy.js'
+import { mayBeCompacted, type Options, readOptions } from './options.js'
+import { isForbidden, type Report } from './report.js'
+import { isSelected, OFFSETS_TOPIC, type Selection } from './selection.js'
+
+const PARTITIONS_PER_REQUEST = 2000
+/** A compacted partition is copied anew when it has doubled, and has grown by this much. */
+const GROWTH_BYTES_MIN = 256 * 1024
+
+export interface SourceTopic extends Options {
+  readonly name: string
+  readonly id: string | null
+  readonly replicationFactor: number
+  /** The same topic in the previous backup. */
+  readonly previous: SavedTopic | undefined
+  readonly logs: readonly LogCopy[]
+}
+
+type TopicMetadata = ClusterMetadata['topics'][number]
+
+/** The selected partitions of a cluster and their leaders, during one backup. */
+export class Partitions {
+  /** Partitions that could not be read until the timeout, with the reason. */
+  readonly unavailable = new Map<LogCopy, string>()
+  readonly client: Client
+  readonly signal: AbortSignal
+  readonly #selection: Selection
+  readonly #report: Report
+  readonly #previous: ReadonlyMap<string, SavedTopic>
+  readonly #forbidden = new Set<string>()
+  #topics = new Map<string, SourceTopic>()
+  #metadata = new Map<string, TopicMetadata>()
+
+  constructor(
+    client: Client,
+    selection: Selection,
+    previous: readonly SavedTopic[],
+    report: Report,
+    signal: AbortSignal,
+  ) {
+    this.client = client
+    this.signal = signal
+    this.#selection = selection
+    this.#report = report
+    this.#previous = new Map(previous.map(topic => [topic.name, topic]))
+  }
+
+  /** As of the last `discover`, without those that were deleted or forbidden since. */
+  get topics(): SourceTopic[] {
+    return [...this.#topics.values()].filter(({ name }) => this.#exists(name))
+  }
+
+  get logs(): LogCopy[] {
+    return this.topics.flatMap(({ logs }) => logs).filter(log => !this.unavailable.has(log))
+  }
+
+  get visibleNames(): Set<string> {
+    return new Set(this.#metadata.keys())
+  }
+
+  /** Whether the last `refresh` found topics or partitions that `discover` has not seen. */
+  get hasGrown(): boolean {
+    return this.#selected().some(({ name, partitions }) => {
+      return !this.#exists(name!) || partitions.length > (this.#topics.get(name!)?.logs.length ?? 0)
+    })
+  }
+
+  topicOf(log: LogCopy): SourceTopic | undefined {
+    return this.#topics.get(log.topic)
+  }
+
+  isUsable(log: LogCopy): boolean {
+    return this.#exists(log.topic) && !this.unavailable.has(log)
+  }
+
+  /** New copies of the partitions of `__consumer_offsets`, or null if the user may not read it. */
+  async offsetLogs(): Promise<LogCopy[] | null> {
+    const [topic] = (await this.client.metadata([OFFSETS_TOPIC])).topics
+    if (topic?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return []
+    if (topic?.errorCode !== ErrorCode.NONE || this.#forbidden.has(OFFSETS_TOPIC)) return null
+    this.#metadata.set(OFFSETS_TOPIC, topic)
+    const logs = topic.partitions.map((_, partition) => new LogCopy({ topic: OFFSETS_TOPIC, partition }, null))
+    for (const log of logs) log.isCompacted = true
+    this.#setLeaders(logs)
+    return logs
+  }
+
+  /** Finds the topics and their partitions. Those that are known keep their copies. */
+  async discover(): Promise<void> {
+    await this.refresh([])
+    const selected = this.#selected()
+    const unknown = selected.map(({ name }) => name!).filter(name => !this.#topics.has(name) || !this.#exists(name))
+    const options = await readOptions(this.client, 'topic', unknown, this.#report)
+    this.#topics = new Map(selected.map(one => [one.name!, this.#topicOf(one, options.get(one.name!))]))
+    this.#setLeaders(this.logs)
+  }
+
+  /** Finds out which topics still exist, and the leaders of `logs`. */
+  async refresh(logs: readonly LogCopy[]): Promise<void> {
+    const { topics } = await this.client.metadata(null)
+    this.#metadata = new Map(topics.map(topic => [topic.name ?? '', topic]))
+    this.#setLeaders(logs)
+  }
+
+  /**
+   * Calls `visit` with the partitions of each leader, until it has failed for none. A partition that fails for good, or
+   * until the timeout, becomes unavailable. The timeout starts again whenever `visit` resolves with true.
+   */
+  async atLeaders(
+    logs: readonly LogCopy[],
+    visit: (led: readonly LogCopy[], fail: (log: LogCopy, error: unknown) => void) => Promise<boolean>,
+  ): Promise<void> {
+    let retry = this.client.retry(this.signal)
+    for (let pending = logs; ; ) {
+      this.signal.throwIfAborted()
+      const failures = new Map<LogCopy, Failure>()
+      const fail = (log: LogCopy, error: unknown) => {
+        if (!(error instanceof Failure) || this.signal.aborted) throw error
+        if (isForbidden(error)) this.#forbid(log.topic, error)
+        else if (isTemporary(error)) failures.set(log, error)
+        else this.unavailable.set(log, error.message)
+      }
+      const usable = pending.filter(log => this.isUsable(log))
+      const results = await allFinished(byLeader(usable).map(led => visit(led, fail)))
+      if (failures.size === 0) return
+      if (results.includes(true)) retry = this.client.retry(this.signal)
+      if (retry.deadline.leftMs <= 0) {
+        for (const [log, { message }] of failures) this.unavailable.set(log, message)
+        return
+      }
+      await retry.pause()
+      pending = [...failures.keys()]
+      await this.refresh(pending)
+    }
+  }
+
+  /** ListOffsets. It leaves out the partitions that are no longer usable. */
+  async offsets(logs: readonly LogCopy[], timestamp: number, isCommitted = false): Promise<Map<LogCopy, number>> {
+    const offsets = new Map<LogCopy, number>()
+    await this.atLeaders(logs, async (led, fail) => {
+      const list = async (some: readonly LogCopy[]) => {
+        const listing = listFromLeader(this.client, some, timestamp, isCommitted)
+        const results = await listing.catch(error => void some.map(log => fail(log, error)))
+        for (const [at, result] of results?.entries() ?? []) {
+          try {
+            const errorCode = result.errorCode || (result.offset < 0 ? ErrorCode.OFFSET_NOT_AVAILABLE : 0)
+            offsets.set(some[at]!, checked({ ...result, errorCode }, some[at]!.name).offset)
+          } catch (error) {
+            fail(some[at]!, error)
+          }
+        }
+      }
+      await allFinished([...batches(led, PARTITIONS_PER_REQUEST)].map(list))
+      return false
+    })
+    return offsets
+  }
+
+  #selected(): TopicMetadata[] {
+    return [...this.#metadata.values()].filter(({ name, isInternal, partitions }) => {
+      return !isInternal && partitions.length > 0 && isSelected(this.#selection, name!) && !this.#forbidden.has(name!)
+    })
+  }
+
+  #exists(name: string): boolean {
+    const found = this.#metadata.get(name)
+    if (found === undefined || this.#forbidden.has(name)) return false
+    return name === OFFSETS_TOPIC || idOf(found) === this.#topics.get(name)?.id
+  }
+
+  #forbid(name: string, { code }: Failure): void {
+    this.#forbidden.add(name)
+    if (name !== OFFSETS_TOPIC) this.#report.problem(`Topic '${name}' is left out: ${errorName(code)}.`)
+  }
+
+  #setLeaders(logs: readonly LogCopy[]): void {
+    const byNumber = new Map<string, Map<number, TopicMetadata['partitions'][number]>>()
+    for (const log of logs) {
+      if (!byNumber.has(log.topic)) {
+        const partitions = this.#metadata.get(log.topic)?.partitions ?? []
+        byNumber.set(log.topic, new Map(partitions.map(one => [one.partitionIndex, one])))
+      }
+      const { leaderId = -1, leaderEpoch = -1 } = byNumber.get(log.topic)!.get(log.partition) ?? {}
+      log.needsCheck ||= leaderEpoch !== log.leaderEpoch || leaderEpoch < 0 || this.topicOf(log)?.id === null
+      log.leader = leaderId < 0 ? null : leaderId
+      log.leaderEpoch = leaderEpoch
+    }
+  }
+
+  #topicOf(metadata: TopicMetadata, found: Options | undefined): SourceTopic {
+    const name = metadata.name!
+    const id = idOf(metadata)
+    const known = this.#exists(name) ? this.#topics.get(name) : undefined
+    const before = this.#previous.get(name)
+    const previous = before?.id === id && before.partitions.length <= metadata.partitions.length ? before : undefined
+    if (before !== undefined && previous === undefined) this.#report.note(`Topic '${name}' was created again.`)
+    const { options, inherited } = known ?? found ?? previous ?? { options: {}, inherited: {} }
+    const isCompacted = mayBeCompacted({ options, inherited })
+    const logs = metadata.partitions.map((_, partition) => {
+      const saved = previous?.partitions[partition]
+      const log = known?.logs[partition] ?? new LogCopy({ topic: name, partition }, saved ?? null)
+      log.isCompacted = isCompacted
+      const { bytes = 0, firstBytes = 0 } = log.previous ?? {}
+      if (isCompacted && bytes > 2 * firstBytes + GROWTH_BYTES_MIN) log.restart()
+      return log
+    })
+    // A partition has more replicas while it is moved.
+    const replicationFactor = metadata.partitions.reduce((least, one) => Math.min(least, one.replicaNodes.length), 1e4)
+    return { name, id, replicationFactor, options, inherited, previous, logs }
+  }
+}
+
+function idOf({ topicId }: TopicMetadata): string | null {
+  return topicId === ZERO_UUID ? null : topicId
+}

@@ -1,0 +1,41 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { hasCode } from '../../kafka-client/failure.js'
+
+const SENTENCES_MAX = 100
+
+/** What a backup tells its user, and stores in its manifest. */
+export class Report {
+  readonly #problems = new Set<string>()
+  readonly #notes = new Set<string>()
+
+  get problems(): string[] {
+    return limited(this.#problems)
+  }
+
+  get notes(): string[] {
+    return limited(this.#notes)
+  }
+
+  /** Something is missing from the backup, or is not proven. */
+  problem(sentence: string): void {
+    this.#problems.add(sentence)
+  }
+
+  note(sentence: string): void {
+    this.#notes.add(sentence)
+  }
+}
+
+export function isForbidden(error: unknown): boolean {
+  return hasCode(
+    error,
+    ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+    ErrorCode.GROUP_AUTHORIZATION_FAILED,
+    ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  )
+}
+
+function limited(sentences: ReadonlySet<string>): string[] {
+  const more = sentences.size - SENTENCES_MAX
+  return more > 0 ? [...[...sentences].slice(0, SENTENCES_MAX), `There are ${more} more.`] : [...sentences]
+}

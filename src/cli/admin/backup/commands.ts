@@ -1,0 +1,63 @@
+/** The definitions of `ottla backup` and its subcommands. */
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { duration, listed, nonEmpty, once } from '../../../kafka-client/values.js'
+import { careful, lazy, type Run, registryOption } from '../definition.js'
+
+const PARTS = ['groups', 'acls', 'quotas', 'users']
+const PLACE = 'a folder, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
+const KEEP = 'delete the backups that are older, but never the newest'
+const INTERVAL_MS_MAX = 7 * 86_400_000
+
+/** `runAlone` is for the commands that need no cluster. */
+export function addBackup(backup: Command, run: Run, runAlone: Run): void {
+  backup
+    .usage('[options] <destination> | <command> <destination>')
+    .argument('<destination>', PLACE, nonEmpty)
+    .option('--topics <topics>', 'only these, separated by commas; * stands for any text', listed(nonEmpty))
+    .option('--exclude <topics>', 'not these', listed(nonEmpty))
+    .option('--without <parts>', `leave out some of ${PARTS.join(', ')}`, listed(partOf))
+    .addOption(
+      new Option('--follow [interval]', 'make a backup after each interval').argParser(intervalOf).preset('1m'),
+    )
+    .option('--keep <duration>', KEEP, once(duration))
+    .option('--full', 'copy all records again, instead of continuing the newest backup')
+    .option('--take-over', 'continue the backups of another cluster, which this one replaces')
+    .option('--name <name>', 'of the group ottla-backup.NAME (default: the last part of the destination)', nonEmpty)
+    .addOption(new Option('--no-group', 'do not commit the saved offsets to that group').conflicts('name'))
+    .addOption(registryOption())
+    .action(run(lazy(async () => (await import('./run.js')).run)))
+    .hook('preSubcommand', refuseOptions)
+  const subcommand = (name: 'list' | 'verify' | 'prune', about: string) =>
+    backup
+      .command(name)
+      .description(about)
+      .argument('<destination>', PLACE, nonEmpty)
+      .option('--json', 'print JSON instead of text')
+      .action(runAlone(lazy(async () => (await import('./stored.js'))[name])))
+  subcommand('list', 'list the backups of a destination, the newest first').option('--all', 'not only the newest 20')
+  subcommand('verify', 'read the newest backup, and name each missing or damaged object')
+    .option('--backup <id>', 'this backup instead', once(nonEmpty))
+    .addOption(new Option('--all', 'all backups').conflicts('backup'))
+  // Commander gives the value to the parent, which has the same option.
+  careful(subcommand('prune', 'delete old backups, and what no other backup needs')).option('--keep <duration>', KEEP)
+}
+
+/** Otherwise `ottla backup prune --topics orders` would silently prune all topics. */
+function refuseOptions(backup: Command, subcommand: Command): void {
+  const own = subcommand.options.map(({ long }) => long)
+  const given = backup.options.find(
+    option => !own.includes(option.long) && backup.getOptionValueSource(option.attributeName()) === 'cli',
+  )
+  if (given) subcommand.error(`error: ${given.long} is for making a backup, not for \`${subcommand.name()}\``)
+}
+
+function partOf(text: string): string {
+  if (PARTS.includes(text)) return text
+  throw new InvalidArgumentError(`Allowed are ${PARTS.join(', ')}.`)
+}
+
+function intervalOf(text: string): number {
+  const ms = duration(text)
+  if (ms >= 1 && ms <= INTERVAL_MS_MAX) return ms
+  throw new InvalidArgumentError('Allowed is a duration from 1ms to 7d.')
+}

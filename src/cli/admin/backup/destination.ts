@@ -1,0 +1,54 @@
+import type { Manifest } from '../../../backup/format/manifest.js'
+import type { PrunePlan } from '../../../backup/prune.js'
+import { sum } from '../../../base/lists.js'
+import { StoreUrlError } from '../../../config/store-url.js'
+import { Failure, Status, usage } from '../../../kafka-client/failure.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { openStore } from '../../../object-store/open-store.js'
+import { StoreFailure } from '../../../object-store/store-failure.js'
+import { interruptible } from '../session.js'
+import { counted, instantText, sizeText } from '../table.js'
+
+/** Opens the store for `work`, which Ctrl-C interrupts. */
+export async function withDestination(url: string, work: (store: ObjectStore, signal: AbortSignal) => Promise<void>) {
+  const store = await openStore(url).catch(error => {
+    throw error instanceof StoreUrlError ? usage(error.message) : error
+  })
+  try {
+    await interruptible(signal => work(store, signal))
+  } catch (error) {
+    const isUnreachable = error instanceof StoreFailure && error.kind === 'unavailable'
+    throw isUnreachable ? new Failure(error.message, Status.UNREACHABLE) : error
+  } finally {
+    store.close()
+  }
+}
+
+/** What the commands print about a backup. */
+export function summaryOf(manifest: Manifest) {
+  const { id, clusterId, topics, addedBytes, hasExactOffsets, problems, notes } = manifest
+  const partitions = topics.flatMap(topic => topic.partitions)
+  return {
+    id,
+    time: instantText(manifest.timeMs),
+    completed: instantText(manifest.completedMs),
+    clusterId,
+    topics: topics.length,
+    partitions: partitions.length,
+    offsets: sum(partitions.map(({ startOffset, endOffset }) => endOffset - startOffset)),
+    groups: manifest.groups.length,
+    acls: manifest.acls.length,
+    quotas: manifest.quotas.length,
+    usersWithoutSecrets: [...new Set(manifest.scramUsers.map(({ user }) => user))],
+    addedBytes,
+    hasExactOffsets,
+    problems,
+    notes,
+  }
+}
+
+export function prunedOf({ expired, kept, objects, bytes }: PrunePlan) {
+  const data = { backups: expired.map(({ id }) => id), kept, objects: objects.length, bytes }
+  const text = `${counted(expired.length, 'backup')} and ${counted(objects.length, 'object')} (${sizeText(bytes)})`
+  return { data, text }
+}

@@ -1,0 +1,99 @@
+/** `ottla backup list`, `verify` and `prune`. They use no cluster. */
+import type { BackupName } from '../../../backup/format/keys.js'
+import { listBackups, readManifest } from '../../../backup/format/manifest.js'
+import { ahead } from '../../../backup/format/read-batches.js'
+import { allBackups, prune as carryOut, planPrune } from '../../../backup/prune.js'
+import { Verifier } from '../../../backup/verify.js'
+import { Failure, missing, usage } from '../../../kafka-client/failure.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { StoreFailure } from '../../../object-store/store-failure.js'
+import { wallTime } from '../../../runtime/node/real-time.js'
+import type { Session } from '../session.js'
+import { counted, sizeText, table } from '../table.js'
+import { prunedOf, summaryOf, withDestination } from './destination.js'
+
+const LISTED_MAX = 20
+const DAMAGED_STATUS = 4
+
+export function list(session: Session, options: { readonly all?: boolean }, destination: string): Promise<void> {
+  return withDestination(destination, async (store, signal) => {
+    const names: BackupName[] = []
+    let hasMore = false
+    for await (const name of listBackups(store, signal)) {
+      hasMore = !options.all && names.length === LISTED_MAX
+      if (hasMore) break
+      names.push(name)
+    }
+    const rows: ReturnType<typeof summaryOf>[] = []
+    const unreadable: string[] = []
+    const read = (name: BackupName) =>
+      readManifest(store, name, signal).then(summaryOf, error => {
+        if (!(error instanceof StoreFailure) || (error.kind !== 'damaged' && error.kind !== 'missing')) throw error
+        // A missing one has just been pruned.
+        if (error.kind === 'damaged') unreadable.push(error.message)
+        return null
+      })
+    for await (const row of ahead(names, read)) if (row !== null) rows.push(row)
+    const lines = table(rows, {
+      BACKUP: ({ id }) => id,
+      TIME: ({ time }) => time,
+      CLUSTER: ({ clusterId }) => clusterId,
+      TOPICS: ({ topics }) => topics,
+      OFFSETS: ({ offsets }) => offsets,
+      GROUPS: ({ groups }) => groups,
+      ADDED: ({ addedBytes }) => sizeText(addedBytes),
+      PROBLEMS: ({ problems }) => problems.length,
+    })
+    await session.show(rows, names.length > 0 ? lines : [`There is no backup in ${store.url}.`])
+    if (hasMore) session.terminal.note('There are older backups. To see them, add --all.')
+    if (unreadable.length > 0) throw new Failure(unreadable.join('; '), DAMAGED_STATUS)
+  })
+}
+
+export function verify(
+  session: Session,
+  options: { readonly all?: boolean; readonly backup?: string },
+  destination: string,
+): Promise<void> {
+  return withDestination(destination, async (store, signal) => {
+    const all = await existingBackups(store, signal)
+    const ids = all.map(({ id }) => id)
+    const names = options.all ? all : all.filter(({ id }) => id === (options.backup ?? ids[0]))
+    if (names.length === 0) throw missing('backup', options.backup!, ids)
+    const verifier = new Verifier(store, signal, () => session.terminal.progress(`Read ${sizeText(verifier.bytes)}`))
+    for (const name of names) await verifier.verify(name)
+    const { faults, objects, bytes } = verifier
+    const subject = names.length === 1 ? `Backup ${names[0]!.id} is` : `All ${names.length} backups are`
+    await session.show(
+      { backups: names.map(({ id }) => id), objects, bytes, faults },
+      faults.length === 0
+        ? [`${subject} intact: ${counted(objects, 'data object')}, ${sizeText(bytes)}.`]
+        : faults.map(({ kind, key, backup }) => `${kind}: ${key} (needed by backup ${backup})`),
+    )
+    if (faults.length === 0) return
+    const remedy = 'To make a backup that needs none of them, add --full to `ottla backup`'
+    throw new Failure(`found ${counted(faults.length, 'missing or damaged object')}. ${remedy}`, DAMAGED_STATUS)
+  })
+}
+
+export function prune(session: Session, { keep }: { readonly keep?: number }, destination: string): Promise<void> {
+  if (keep === undefined) throw usage('add --keep DURATION, such as --keep 30d')
+  return withDestination(destination, async (store, signal) => {
+    session.terminal.progress('Reading the manifests')
+    const plan = await planPrune(store, keep, wallTime(), signal)
+    const { data, text } = prunedOf(plan)
+    if (plan.expired.length + plan.objects.length + plan.uploads.length === 0) {
+      return session.show(data, [`There is nothing to delete in ${store.url}.`])
+    }
+    const lines = [`${counted(plan.kept, 'backup')} will remain.`]
+    if (!(await session.confirmAt(store.url, `delete ${text}`, data, lines))) return
+    await carryOut(store, plan, signal)
+    await session.show(data, [`Deleted ${text}.`])
+  })
+}
+
+async function existingBackups(store: ObjectStore, signal: AbortSignal): Promise<BackupName[]> {
+  const all = await allBackups(store, signal)
+  if (all.length === 0) throw new Failure(`there is no backup in ${store.url}`)
+  return all
+}
