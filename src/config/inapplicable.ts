@@ -5,6 +5,13 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^client\.quota\.callback\.class$|\.policy\.class\.name$/, 'Java classes cannot be loaded, and are rejected'],
   [/^group\.(share|streams)\.assignors$|^streams\.assignor\.name$/, 'this type of group has only one assignor'],
   [/^remote\.log\..*\.class\.path$/, 'tiered storage is built in, and loads no Java classes'],
+  [
+    /^remote\.log\.metadata\.manager\.listener\.name$/,
+    'brokers reach the metadata topic on their inter-broker listener',
+  ],
+  [/^remote\.log\.metadata\.custom\.metadata\./, 'custom metadata is read, but never written'],
+  [/^remote\.log\.manager\.(follower\.)?thread\.pool\.size$/, 'followers find their remote offsets in memory'],
+  [/^remote\.log\.manager\.task\.retry\./, 'a task that has failed runs again after its interval, as in Kafka'],
 ]
 
 /** Why an option of Kafka will never have an effect here; null for all other options. */

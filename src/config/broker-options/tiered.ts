@@ -65,17 +65,17 @@ export const tieredOptions = {
     'Threads for remote segments; replaced by the copier, expiration and follower pools.',
     { rule: atLeast(1), importance: 'MEDIUM', acts: false },
   ),
-  'remote.log.manager.copier.thread.pool.size': int(10, 'Threads that copy segments to remote storage.', {
+  'remote.log.manager.copier.thread.pool.size': int(10, 'Segments that are uploaded at the same time.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: false,
+    acts: true,
   }),
-  'remote.log.manager.expiration.thread.pool.size': int(10, 'Threads that delete expired remote segments.', {
+  'remote.log.manager.expiration.thread.pool.size': int(10, 'Remote segments that are deleted at the same time.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: false,
+    acts: true,
   }),
   'remote.log.manager.follower.thread.pool.size': int(2, 'Threads that read remote offsets for follower partitions.', {
     rule: atLeast(1),
@@ -86,7 +86,7 @@ export const tieredOptions = {
   'remote.log.manager.task.interval.ms': long(30_000, "Pause between two runs of a partition's remote storage task.", {
     rule: atLeast(1),
     importance: 'LOW',
-    acts: false,
+    acts: true,
   }),
   'remote.log.manager.task.retry.backoff.ms': long(500, 'First pause before a failed remote storage task is retried.', {
     rule: atLeast(1),
@@ -140,17 +140,17 @@ export const tieredOptions = {
   'remote.log.manager.copy.max.bytes.per.second': long(
     Number.POSITIVE_INFINITY,
     'Upper bound on the rate of copying to remote storage.',
-    { rule: atLeast(1), importance: 'MEDIUM', mode: 'cluster-wide', acts: false },
+    { rule: atLeast(1), importance: 'MEDIUM', mode: 'cluster-wide', acts: true },
   ),
   'remote.log.manager.copy.quota.window.num': int(11, 'Samples kept for the copy rate.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'remote.log.manager.copy.quota.window.size.seconds': int(1, 'Length of one sample of the copy rate.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: false,
+    acts: true,
   }),
   'remote.log.manager.fetch.max.bytes.per.second': long(
     Number.POSITIVE_INFINITY,
