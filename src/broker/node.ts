@@ -44,7 +44,7 @@ import { openQuorum } from './quorum.js'
 import { NodeSecurity } from './security.js'
 import { closedLimitsOf, limitsOf, listen, type NodeServices, openServer } from './serving.js'
 import { advertisedVersions, noController, snapshotOf, upgradeKRaftVersion } from './support.js'
-import { expectNoTieredLogs, TieredTopics } from './tiered-topics.js'
+import { expectNoTieredLogs, tieredTopicChecks } from './tiered-topics.js'
 
 /** The maximum number of waiting requests to the active controller. */
 const CONTROLLER_CALLS_MAX = 10_000
@@ -94,7 +94,7 @@ export class Node {
     this.#identity = identity
     this.#fail = fail
     this.#budget = new MemoryBudget(ports.flightBytesMax)
-    expectNoTieredLogs(config.node, ports.disk)
+    expectNoTieredLogs(config, ports.disk)
     this.#directories = openDirectories(config, ports, this.#pool, (directory, error) =>
       this.#onDirectoryFailure(directory, error),
     )
@@ -419,7 +419,7 @@ export class Node {
     const registrar = this.#controller === null ? [] : [this.#controller.registerBy(channel)]
     const subscribers = [
       features,
-      ...(this.#broker === null ? [] : [new TieredTopics(this.#config.node.nodeId, this.#ports.logger)]),
+      ...tieredTopicChecks(this.#config, this.#ports.logger),
       this.#dynamic,
       this.#quotas,
       this.#rates,

@@ -1,14 +1,15 @@
 /**
- * Ottla has no tiered storage. In a topic that Kafka has tiered, the oldest records exist only in the remote store. As
- * the leader of such a partition, this node would report its first local offset as the start of the log. Consumers
- * would skip the older records, and Kafka would later delete them from the store. So a node that holds a replica of a
- * tiered topic does not start, like a Kafka broker without `remote.log.storage.system.enable`.
+ * In a tiered topic, the oldest records exist only in the object store. As the leader of such a partition, a broker
+ * without a store would report its first local offset as the start of the log. Consumers would skip the older records,
+ * and the next leader would delete them from the store. So such a broker does not start while it holds a replica of a
+ * tiered topic, as in Kafka.
  */
 import { logStartCheckpointName, readOffsetCheckpoint } from '#storage/checkpoint.js'
 import type { Disk } from '#storage/disk.js'
 import { folderName, logSuffix, offsetOfName, parseFolderName } from '#storage/file-names.js'
 import { LogError } from '#storage/log-error.js'
-import type { NodeConfig } from '../config/broker-config.js'
+import type { BrokerConfig } from '../config/broker-config.js'
+import { tieringSettingsOf, whyNoStore } from '../config/tiering-settings.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import { type MetadataImage, ResourceType } from '../metadata/image.js'
 import { METADATA_TOPIC } from '../metadata/metadata-log.js'
@@ -17,15 +18,19 @@ import type { Logger } from '../runtime/ports.js'
 
 /** A message names no more topics than this. */
 const NAMED_MAX = 10
-/** Kafka's index cache and the topic in which it lists remote segments. */
+/** Kafka's index cache, and the topic that lists the remote segments. */
 const TIERING_FOLDER = /^(remote-log-index-cache|__remote_log_metadata-\d+)$/
 const REMEDY =
-  'With Kafka, move these replicas to Kafka brokers, or set remote.storage.enable=false and ' +
-  'remote.log.delete.on.disable=true, which deletes the remote records.'
+  'Start it with remote.log.storage.system.enable=true and the remote.log.storage.url of the store that has the ' +
+  'records, or move these replicas to other brokers.'
 
-/** Throws LogError if the log directories have a tiered topic. It only reads, so call it before they are opened. */
-export function expectNoTieredLogs(node: NodeConfig, disk: Disk): void {
-  if (!node.roles.broker) return
+/**
+ * Throws LogError if a broker without a store has a tiered topic in its log directories. It only reads, so call it
+ * before they are opened.
+ */
+export function expectNoTieredLogs(config: BrokerConfig, disk: Disk): void {
+  const { node } = config
+  if (!lacksStore(config)) return
   // Look for signs of tiering first, because reading the metadata twice would slow down every start.
   const suspects = node.logDirs.filter(path => hasSignsOfTiering(disk, path))
   if (suspects.length === 0) return
@@ -36,13 +41,13 @@ export function expectNoTieredLogs(node: NodeConfig, disk: Disk): void {
       folders.filter(({ state }) => state === null || state === 'future').map(({ topic }) => topic),
     )
     const tiered = [...topics].filter(topic => isTiered(image, topic))
-    if (tiered.length > 0) throw refusal(path, tiered, ' Nothing in the directory was changed.')
+    if (tiered.length > 0) throw refusal(config, path, tiered, ' Nothing in the directory was changed.')
   }
 }
 
 /**
- * Whether Kafka may have tiered a log in this directory. Kafka lists a tiered log in the checkpoint of log start
- * offsets even if the log starts at or before its first segment. It does not do that for any other log.
+ * Whether a log in this directory may be tiered. A tiered log is in the checkpoint of log start offsets even if it
+ * starts at or before its first segment. That is rare for other logs.
  */
 function hasSignsOfTiering(disk: Disk, path: string): boolean {
   try {
@@ -58,6 +63,15 @@ function hasSignsOfTiering(disk: Disk, path: string): boolean {
   }
 }
 
+/** The subscribers that keep tiered topics from a broker without a store; none for other nodes. */
+export function tieredTopicChecks(config: BrokerConfig, logger: Logger): MetadataSubscriber[] {
+  return lacksStore(config) ? [new TieredTopics(config, logger)] : []
+}
+
+function lacksStore(config: BrokerConfig): boolean {
+  return config.node.roles.broker && tieringSettingsOf(config) === null
+}
+
 /**
  * Stops the start if the cluster's metadata gives this broker a replica of a tiered topic. It must come before the
  * subscribers that load logs.
@@ -65,25 +79,25 @@ function hasSignsOfTiering(disk: Disk, path: string): boolean {
  * A running broker only logs an error, so that one topic does not take all others down. That loses nothing: a replica
  * that it already has is complete and stays so, and a new one that needs remote records never joins the ISR.
  */
-export class TieredTopics implements MetadataSubscriber {
+class TieredTopics implements MetadataSubscriber {
   readonly name = 'tiered topics'
-  readonly #nodeId: number
+  readonly #config: BrokerConfig
   readonly #logger: Logger
   /** The tiered topics with a replica on this broker; null before the first metadata. */
   #held: Set<string> | null = null
 
-  constructor(nodeId: number, logger: Logger) {
-    this.#nodeId = nodeId
+  constructor(config: BrokerConfig, logger: Logger) {
+    this.#config = config
     this.#logger = logger
   }
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
+    const { nodeId } = this.#config.node
     const isHeld = (topic: string): boolean =>
-      isTiered(image, topic) &&
-      image.topics.byName(topic)!.partitions.some(({ replicas }) => replicas.includes(this.#nodeId))
+      isTiered(image, topic) && image.topics.byName(topic)!.partitions.some(({ replicas }) => replicas.includes(nodeId))
     if (this.#held === null) {
       const tiered = image.configs.resourceNames(ResourceType.TOPIC).filter(isHeld)
-      if (tiered.length > 0) throw refusal(`broker ${this.#nodeId}`, tiered, '')
+      if (tiered.length > 0) throw refusal(this.#config, `broker ${nodeId}`, tiered, '')
       this.#held = new Set()
       return
     }
@@ -93,8 +107,8 @@ export class TieredTopics implements MetadataSubscriber {
       else if (!this.#held.has(name)) {
         this.#held.add(name)
         const text =
-          `topic ${name} has remote.storage.enable=true, but Ottla has no tiered storage. This broker copies nothing ` +
-          'to the remote store, cannot catch up with records that are only there, and will not start again while it ' +
+          `topic ${name} has remote.storage.enable=true, but ${noStore(this.#config)}. It copies nothing to the ` +
+          'store, cannot catch up with records that are only there, and will not start again like this while it ' +
           `has a replica of the topic. ${REMEDY}`
         this.#logger.error({ topic: name }, text)
       }
@@ -107,11 +121,15 @@ function isTiered({ configs, topics }: MetadataImage, topic: string): boolean {
   return isEnabled && topics.byName(topic) !== undefined
 }
 
-function refusal(holder: string, topics: readonly string[], note: string): LogError {
+function noStore(config: BrokerConfig): string {
+  return `this broker has no object store (${whyNoStore(config) ?? 'remote.log.storage.system.enable is false'})`
+}
+
+function refusal(config: BrokerConfig, holder: string, topics: readonly string[], note: string): LogError {
   const more = topics.length > NAMED_MAX ? ` and ${topics.length - NAMED_MAX} more` : ''
   const text =
     `${holder} has replicas of topics with tiered storage (remote.storage.enable=true): ` +
-    `${topics.toSorted().slice(0, NAMED_MAX).join(', ')}${more}. Ottla has no tiered storage, so it would lose the ` +
-    `records that are only in the remote store. ${REMEDY}${note}`
+    `${topics.toSorted().slice(0, NAMED_MAX).join(', ')}${more}. But ${noStore(config)}, so it would lose the ` +
+    `records that are only in the store. ${REMEDY}${note}`
   return new LogError('KAFKA_STORAGE_ERROR', text)
 }

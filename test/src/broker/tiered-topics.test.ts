@@ -16,7 +16,7 @@ import { nodeDisk } from '#storage/node-disk.js'
 import { startVirtualNode } from '../../support/virtual-node.js'
 import { nodeConfig } from '../controller/support.js'
 
-const REFUSAL = /replicas of topics with tiered storage \(remote.storage.enable=true\): orders\. Ottla has no tiered/
+const REFUSAL = /replicas of topics with tiered storage \(remote.storage.enable=true\): orders\. But this broker has no/
 
 function tieredDirectory(t: TestContext): string {
   const directory = makeTemporaryDirectory()
@@ -45,7 +45,7 @@ const VARIANTS: Readonly<Record<string, (path: string) => void>> = {
 }
 
 for (const [name, change] of Object.entries(VARIANTS)) {
-  test(`a directory with a tiered topic does not start and stays unchanged: ${name}`, async t => {
+  test(`without a store, a directory with a tiered topic does not start and stays unchanged: ${name}`, async t => {
     const dataDirectory = tieredDirectory(t)
     change(dataDirectory)
     const before = contentOf(dataDirectory)
@@ -92,5 +92,13 @@ test('a running broker reports a topic that becomes tiered, and does not abandon
 test('a tiered topic that has no replica in the directory is no reason to refuse it', t => {
   const dataDirectory = tieredDirectory(t)
   rmSync(join(dataDirectory, 'orders-0'), { recursive: true })
-  expectNoTieredLogs(nodeConfig({ 'log.dirs': dataDirectory }).node, nodeDisk())
+  expectNoTieredLogs(nodeConfig({ 'log.dirs': dataDirectory }), nodeDisk())
+})
+
+test('the refusal says why the broker has no store, and a broker with one is not refused', t => {
+  const options = { 'log.dirs': tieredDirectory(t), 'remote.log.storage.system.enable': 'true' }
+  const check = (more: object) => () => expectNoTieredLogs(nodeConfig({ ...options, ...more }), nodeDisk())
+  assert.throws(check({ 'remote.log.storage.system.enable': 'false' }), /\(remote.log.storage.system.enable is false\)/)
+  assert.throws(check({}), /no object store \(remote.log.storage.url /)
+  check({ 'remote.log.storage.url': 's3://bucket/prefix' })()
 })

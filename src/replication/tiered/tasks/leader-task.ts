@@ -12,7 +12,7 @@ import { CopyBacklog } from './copy-backlog.js'
 import { dueSegments } from './copy-rules.js'
 import { DELETED_TOGETHER_MAX, deleteSegments, updateOf } from './deletion.js'
 import { retainedStart, unusedSegments, uselessSegments } from './expiry-rules.js'
-import { idOf, lineageOf, noteRemoteOffset } from './replica-view.js'
+import { idOf, lineageOf, noteRemoteOffset, restoreLostEpochs } from './replica-view.js'
 import type { TaskContext } from './task-context.js'
 
 /** Each failed upload stays listed until it can be deleted. While neither works, only one run in so many tries again. */
@@ -138,6 +138,7 @@ export class LeaderTask {
     if (!metadata.isReady(this.#of)) this.#isCaughtUp = false
     if (this.#isCaughtUp || !metadata.isReady(this.#of)) return
     await metadata.catchUp(this.#of)
+    await this.#withLog(() => restoreLostEpochs(this.#context, this.#partition))
     this.#isCaughtUp = true
   }
 

@@ -1,6 +1,8 @@
+import type { EpochEntry } from '#storage/epoch-history.js'
 import type { PartitionLog } from '#storage/log.js'
 import type { Partition } from '../../partition.js'
 import type { Lineage } from '../catalog.js'
+import { epochsBetween } from '../metadata/lineage.js'
 import type { TieredPartitionId } from '../remote-segment.js'
 import type { TaskContext } from './task-context.js'
 
@@ -21,4 +23,21 @@ export function noteRemoteOffset({ metadata, enforceRetention }: TaskContext, pa
   const before = log.highestRemoteOffset
   log.highestRemoteOffset = metadata.segmentsOf(of)?.highestOffset(lineageOf(log), log.localStartOffset) ?? -1
   if (log.highestRemoteOffset > before) enforceRetention(partition)
+}
+
+/**
+ * A damaged `leader-epoch-checkpoint` is rebuilt from the local batches. This adds the epochs of the remote part, which
+ * new followers ask the leader for. May throw ColdRead.
+ */
+export function restoreLostEpochs({ metadata }: TaskContext, partition: Partition): void {
+  const { log } = partition
+  const lineage = lineageOf(log)
+  const knownFrom = lineage.epochs[0]?.[1] ?? log.logEndOffset
+  if (!log.isTiered || knownFrom <= log.logStartOffset) return
+  const earlier: EpochEntry[] = []
+  for (const { segment, fromOffset, endOffset } of metadata.segmentsOf(idOf(partition))?.piecesFrom(lineage, 0) ?? []) {
+    if (fromOffset >= knownFrom) break
+    earlier.push(...epochsBetween(segment.epochs, fromOffset, endOffset + 1))
+  }
+  log.prependEpochs(earlier)
 }
