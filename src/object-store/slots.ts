@@ -13,6 +13,7 @@ export class Slots {
     if (this.#free > 0) this.#free--
     else await this.#wait(signal)
     try {
+      signal?.throwIfAborted()
       return await work()
     } finally {
       const [next] = this.#waiting

@@ -13,6 +13,19 @@ import { StoreFailure } from '../store-failure.js'
  */
 let threads: { readonly read: Slots; readonly change: Slots } | undefined
 
+const inThreads = new Set<Promise<unknown>>()
+
+/** Resolves when the system calls that have begun so far have ended. Those of a closed store can still take effect. */
+export async function fileCallsEnded(): Promise<void> {
+  await Promise.allSettled(inThreads)
+}
+
+const inThread: typeof offLoop = (name, ...parameters) => {
+  const call = offLoop(name, ...parameters)
+  inThreads.add(call)
+  return call.finally(() => inThreads.delete(call))
+}
+
 function shareOfThreads(): NonNullable<typeof threads> {
   const count = Math.max(1, Math.floor(poolShares().files / 2))
   const change = new Slots(Math.max(1, Math.floor(count / 2)))
@@ -49,14 +62,14 @@ export class FileCalls {
     }
     return this.#timed(() =>
       new Retry(new Deadline(RETRY_MS), policy).run(() =>
-        this.#slots.run(this.signal, () => offLoop(name, ...parameters)),
+        this.#slots.run(this.signal, () => inThread(name, ...parameters)),
       ),
     )
   }
 
   /** For releasing what the call holds. It also runs after an abort. */
   readonly cleanUp: typeof offLoop = (name, ...parameters) =>
-    this.#timed(() => this.#slots.run(undefined, () => offLoop(name, ...parameters)))
+    this.#timed(() => this.#slots.run(undefined, () => inThread(name, ...parameters)))
 
   /** Opens a file for the time of `use`. */
   async withFile<T>(path: string, flags: number, use: (descriptor: number) => Promise<T>): Promise<T> {

@@ -1,5 +1,5 @@
 /** Three S3 servers from conda-forge, each on loopback with one bucket and dummy credentials. */
-import { writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { AwsClient } from 'aws4fetch'
 import { type BucketLocation, parseStoreUrl } from '#src/config/store-url.js'
@@ -39,18 +39,23 @@ interface Recipe {
   readonly packages: Readonly<Record<string, string>>
   /** `port` is the first of eight free ones, and the one for S3. */
   command(programs: string, folder: string, port: number): string[]
+  /** The files that the server leaves outside of its folder. */
+  leftovers?(port: number): string[]
   /** Is repeated until it succeeds. */
   prepare?(programs: string, folder: string): Promise<void>
 }
 
+const SEAWEED_PARTS = ['s3', 'master', 'volume', 'filer']
+
 const RECIPES: Readonly<Record<S3ServerName, Recipe>> = {
   seaweedfs: {
     packages: { seaweedfs: '4.18' },
+    leftovers: port => SEAWEED_PARTS.map((part, at) => `/tmp/seaweedfs-${part}-grpc-${port + 2 * at + 1}.sock`),
     command(programs, folder, port) {
       const credentials = [{ accessKey: KEY.accessKeyId, secretKey: KEY.secretAccessKey }]
       const identities = [{ name: 'test', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }]
       writeFileSync(join(folder, 's3.json'), JSON.stringify({ identities }))
-      const ports = ['s3', 'master', 'volume', 'filer'].flatMap((part, at) => [
+      const ports = SEAWEED_PARTS.flatMap((part, at) => [
         `-${part}.port=${port + 2 * at}`,
         `-${part}.port.grpc=${port + 2 * at + 1}`,
       ])
@@ -128,6 +133,7 @@ export async function startS3Server(name: S3ServerName): Promise<S3Server> {
       program.kill()
       await program.ended(10_000)
       await folder.remove()
+      for (const path of RECIPES[name].leftovers?.(port) ?? []) rmSync(path, { force: true })
     },
   }
   try {
@@ -143,8 +149,8 @@ export async function startS3Server(name: S3ServerName): Promise<S3Server> {
 async function makeBucket(server: S3Server): Promise<void> {
   for (const [method, key] of [
     ['PUT', ''],
-    ['PUT', 'probe'],
-    ['DELETE', 'probe'],
+    ['PUT', 'probe/key'],
+    ['DELETE', 'probe/key'],
   ] as const) {
     const answer = await server.request(method, key, method === 'PUT' && key !== '' ? 'x' : undefined)
     const text = await answer.text()

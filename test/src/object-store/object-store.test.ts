@@ -6,6 +6,7 @@ import { openStore } from '#src/object-store/open-store.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { MemoryBucket, MemoryStore } from '../../support/memory-store.js'
 import { STORE_CONTRACT, type StoreUnderTest } from '../../support/store-contract.js'
+import { mockBucket } from './s3/support.js'
 
 const STORES: Record<string, (context: TestContext) => Promise<StoreUnderTest>> = {
   async 'a folder'(context) {
@@ -19,6 +20,13 @@ const STORES: Record<string, (context: TestContext) => Promise<StoreUnderTest>> 
         writeFileSync(file, 'half')
       },
     }
+  },
+
+  async 'a bucket'(context) {
+    const { mock, open } = await mockBucket(context)
+    mock.objects.clear()
+    mock.pageSize = 1
+    return { store: open(), interruptUpload: async key => void mock.beginUpload(`own/${key}`) }
   },
 
   async 'the store in memory'() {
