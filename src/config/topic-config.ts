@@ -18,7 +18,7 @@ export interface TopicConfig extends LogConfig {
   readonly followerReplicationThrottledReplicas: readonly string[]
   readonly remoteStorageEnable: boolean
   readonly remoteLogDeleteOnDisable: boolean
-  /** Null unless the topic asks for tiered storage, is not compacted, and this node has a store. */
+  /** Null unless the topic asks for tiered storage and this node has a store. */
   readonly tiering: LogTiering | null
   readonly errorsDeadletterqueueGroupEnable: boolean
   /** Null if the topic validates neither keys nor values. */
@@ -116,7 +116,9 @@ export function topicValuesOf(broker: BrokerConfig, overrides: ConfigMap): Topic
 
 function configOf(broker: BrokerConfig, values: TopicValues): TopicConfig {
   const policy = values['cleanup.policy']
-  const isTiered = values['remote.storage.enable'] && !policy.includes('compact') && tieringSettingsOf(broker) !== null
+  const isTiered = values['remote.storage.enable'] && tieringSettingsOf(broker) !== null
+  // A tiered topic can only inherit compaction from a new default of the broker. That must not cost its remote records.
+  const compact = policy.includes('compact') && !isTiered
   return Object.freeze({
     segmentBytes: values['internal.segment.bytes'] ?? values['segment.bytes'],
     segmentMs: values['segment.ms'],
@@ -125,7 +127,7 @@ function configOf(broker: BrokerConfig, values: TopicValues): TopicConfig {
     indexIntervalBytes: values['index.interval.bytes'],
     retentionMs: values['retention.ms'],
     retentionBytes: values['retention.bytes'],
-    cleanupPolicy: Object.freeze({ delete: policy.includes('delete'), compact: policy.includes('compact') }),
+    cleanupPolicy: Object.freeze({ delete: policy.includes('delete'), compact }),
     fileDeleteDelayMs: values['file.delete.delay.ms'],
     flushMessages: values['flush.messages'],
     flushMs: values['flush.ms'],

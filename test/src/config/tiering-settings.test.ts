@@ -196,6 +196,11 @@ test('the options of a tiered log are resolved', () => {
     topicConfigOf(config, tiered({ 'retention.ms': '-1', 'remote.copy.lag.ms': '-1' })).tiering!.copyLagMs,
     -1,
   )
-  assert.equal(topicConfigOf(config, tiered({ 'cleanup.policy': 'compact' })).tiering, null)
   assert.equal(topicConfigOf(config, new Map()).tiering, null)
+})
+
+test('a tiered topic stays tiered and whole if the default of the broker becomes compaction', () => {
+  const { config } = started({ ...FOLDER, 'log.cleanup.policy': 'compact' })
+  const { tiering, cleanupPolicy } = topicConfigOf(config, tiered({}))
+  assert.deepEqual([tiering === null, cleanupPolicy], [false, { delete: false, compact: false }])
 })
