@@ -2,8 +2,6 @@
 import { HttpError } from '../http/route.js'
 import type { Client } from '../kafka-client/client.js'
 import { Failure } from '../kafka-client/failure.js'
-import { hiddenTopics } from '../kafka-client/hidden-topics.js'
-import { Survey } from '../kafka-client/survey.js'
 import { SCHEMAS_TOPIC } from '../kafka-client/topics.js'
 import type { ObjectStore } from '../object-store/object-store.js'
 import { StoreFailure } from '../object-store/store-failure.js'
@@ -13,12 +11,13 @@ import { startOffsetsOf } from './format/read-batches.js'
 import { IndexWriter } from './index-writer.js'
 import { Lease, newestBackup } from './lease.js'
 import { OBJECT_BYTES, ObjectWriter } from './object-writer.js'
-import { savedGroups, savedTopics } from './saved-state.js'
+import { addedTo, savedGroups, savedTopics } from './saved-state.js'
+import { reportAbsentTopics } from './source/absent-topics.js'
 import { Partitions } from './source/partitions.js'
 import { saveRegistry } from './source/registry.js'
 import { Report } from './source/report.js'
 import { readSecurity } from './source/security.js'
-import { isSelected, matches, type Selection } from './source/selection.js'
+import { isSelected, type Selection } from './source/selection.js'
 import { Snapshotter } from './source/snapshot.js'
 
 export interface BackupOptions extends Selection {
@@ -56,10 +55,10 @@ export async function backUp(client: Client, store: ObjectStore, options: Backup
     const saved = savedTopics(snapshot, partitions.unavailable, previous, report)
     const groups = await savedGroups(client, snapshot, saved, previous, report)
     const topics = [...saved, ...(await schemasOf(saved, previous, options, writer, report))]
-    await reportHidden(client, partitions.visibleNames, options, report)
+    await reportAbsentTopics(partitions, options, topics, previous?.topics ?? [], report)
     const security = await readSecurity(client, options.without, report)
     await writer.finish()
-    const index = await new IndexWriter(lease, startOffsetsOf(topics)).write(previous, writer.objects)
+    const index = await new IndexWriter(lease, startOffsetsOf(topics)).write(previous, addedTo(topics, writer.objects))
     // Another cluster may have completed its first backup meanwhile, or have replaced this one at its address.
     if ((await newestBackup(store, signal))?.id !== lease.base?.id) await newestOf(store, clusterId, options, report)
     if (((await client.metadata([])).clusterId ?? '') !== clusterId) throw new Failure('the cluster was replaced')
@@ -122,22 +121,5 @@ async function schemasOf(
     if (!(error instanceof HttpError)) throw error
     report.problem(`The schemas are ${before ? 'those of the previous backup' : 'left out'}: ${error.message}`)
     return before === undefined ? [] : [before]
-  }
-}
-
-/** Metadata responses silently leave out the topics that the user may not describe. */
-async function reportHidden(client: Client, visible: ReadonlySet<string>, selection: Selection, report: Report) {
-  const brokers = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
-  const hidden = await hiddenTopics(new Survey(client), brokers, visible).catch(error => {
-    if (error instanceof Failure) return []
-    throw error
-  })
-  for (const name of hidden) {
-    if (isSelected(selection, name)) report.problem(`Topic '${name}' is left out: TOPIC_AUTHORIZATION_FAILED.`)
-  }
-  const names = [...visible, ...hidden]
-  for (const pattern of selection.topics) {
-    if (names.some(name => matches(pattern, name) && isSelected({ topics: [], exclude: [] }, name))) continue
-    report.problem(`No topic that can be saved matches '${pattern}'.`)
   }
 }

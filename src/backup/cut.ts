@@ -132,14 +132,20 @@ function byEpoch(parts: readonly Part[], lastSlot: number): Boundary[] {
   return unique(later.map(({ epoch }) => epoch)).map(epoch => part => part.epoch < epoch)
 }
 
-/** The markers of one transaction are written at almost the same time, so the longest pause is probably a boundary. */
+/**
+ * The markers of one transaction are written at almost the same time, so the long pauses between markers are probably
+ * boundaries. There are at least as many as one partition has markers, less one. This takes the middle one of those,
+ * because the very longest may be a broker that was slow to write a marker.
+ */
 function byTimestamps(committed: readonly Part[], lastSlot: number): Boundary {
   const early = committed.filter(({ marker }) => marker!.slot < lastSlot)
   const times = ascending(committed.map(({ marker }) => marker!.timestamp))
   const latest = early.reduce((most, { marker }) => Math.max(most, marker!.timestamp), -Infinity)
   const pauses = times.slice(1).map((next, at) => ({ from: times[at]!, length: next - times[at]! }))
-  const longest = sortedBy(pauses, ({ length }) => -length).find(({ from }) => from <= latest)
-  return ({ marker }) => marker!.timestamp <= (longest?.from ?? latest)
+  const candidates = sortedBy(pauses, ({ length }) => -length).filter(({ from }) => from <= latest)
+  const counts = [...groupBy(early, ({ partition }) => partition).values()].map(({ length }) => length)
+  const chosen = candidates[Math.floor((counts.reduce((most, count) => Math.max(most, count), 1) - 1) / 2)]
+  return ({ marker }) => marker!.timestamp <= (chosen?.from ?? latest)
 }
 
 /** Drops the first choice of each producer until it has what others have consumed. Returns false if none has it. */

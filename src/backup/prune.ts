@@ -57,7 +57,12 @@ export async function planPrune(
   const expiredKeys = new Set(expired.map(({ key }) => key))
   const kept = backups.filter(({ key }) => !expiredKeys.has(key))
   const needed = await neededKeys(store, kept, signal)
-  const garbage = [...objects, ...leases].filter(({ key }) => !needed.has(key) && !running.has(writerOf(key)!))
+  // This matters only if a listing has left out a new lease or manifest, which a store must not do.
+  const isRecent = ({ key, modifiedMs }: StoredObject) =>
+    modifiedMs > deadBeforeMs && sequenceOf(writerOf(key)!) > sequenceOf(backups[0]?.id ?? '0')
+  const garbage = [...objects, ...leases].filter(
+    one => !needed.has(one.key) && !running.has(writerOf(one.key)!) && !isRecent(one),
+  )
   return {
     expired,
     kept: kept.length,

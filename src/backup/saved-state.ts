@@ -3,6 +3,7 @@ import { sortedBy } from '../base/lists.js'
 import type { Client } from '../kafka-client/client.js'
 import { Failure } from '../kafka-client/failure.js'
 import { inOrder } from '../kafka-client/partitions.js'
+import type { Chunk, DataObject } from './format/index-pages.js'
 import type { Manifest, SavedGroup, SavedOffset, SavedTopic } from './format/manifest.js'
 import { LogCopy } from './log-copy.js'
 import { readOptions } from './source/options.js'
@@ -33,6 +34,13 @@ export function savedTopics(
     })
     return { ...topic, partitions }
   })
+}
+
+/** Leaves out what was copied of a partition before it became unavailable. */
+export function addedTo(topics: readonly SavedTopic[], objects: readonly DataObject[]): DataObject[] {
+  const ends = new Map(topics.flatMap(({ partitions }) => partitions.map(({ log, endOffset }) => [log, endOffset])))
+  const isSaved = ({ log, endOffset }: Chunk) => endOffset <= (ends.get(log) ?? 0)
+  return objects.map(object => ({ ...object, chunks: object.chunks.filter(isSaved) }))
 }
 
 export async function savedGroups(

@@ -1,4 +1,4 @@
-import { ErrorCode, errorName } from '#protocol/errors.js'
+import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches } from '../../base/lists.js'
@@ -9,7 +9,7 @@ import { byLeader } from '../../kafka-client/partitions.js'
 import type { SavedTopic } from '../format/manifest.js'
 import { LogCopy } from '../log-copy.js'
 import { mayBeCompacted, type Options, readOptions } from './options.js'
-import { isForbidden, type Report } from './report.js'
+import type { Report } from './report.js'
 import { isSelected, OFFSETS_TOPIC, type Selection } from './selection.js'
 
 const PARTITIONS_PER_REQUEST = 2000
@@ -31,12 +31,13 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 export class Partitions {
   /** Partitions that could not be read until the timeout, with the reason. */
   readonly unavailable = new Map<LogCopy, string>()
+  /** Topics that the user may describe, but not read. */
+  readonly forbidden = new Set<string>()
   readonly client: Client
   readonly signal: AbortSignal
   readonly #selection: Selection
   readonly #report: Report
   readonly #previous: ReadonlyMap<string, SavedTopic>
-  readonly #forbidden = new Set<string>()
   #topics = new Map<string, SourceTopic>()
   #metadata = new Map<string, TopicMetadata>()
 
@@ -86,7 +87,7 @@ export class Partitions {
   async offsetLogs(): Promise<LogCopy[] | null> {
     const [topic] = (await this.client.metadata([OFFSETS_TOPIC])).topics
     if (topic?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return []
-    if (topic?.errorCode !== ErrorCode.NONE || this.#forbidden.has(OFFSETS_TOPIC)) return null
+    if (topic?.errorCode !== ErrorCode.NONE || this.forbidden.has(OFFSETS_TOPIC)) return null
     this.#metadata.set(OFFSETS_TOPIC, topic)
     const logs = topic.partitions.map((_, partition) => new LogCopy({ topic: OFFSETS_TOPIC, partition }, null))
     for (const log of logs) log.isCompacted = true
@@ -125,7 +126,7 @@ export class Partitions {
       const failures = new Map<LogCopy, Failure>()
       const fail = (log: LogCopy, error: unknown) => {
         if (!(error instanceof Failure) || this.signal.aborted) throw error
-        if (isForbidden(error)) this.#forbid(log.topic, error)
+        if (error.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.forbidden.add(log.topic)
         else if (isTemporary(error)) failures.set(log, error)
         else this.unavailable.set(log, error.message)
       }
@@ -167,19 +168,14 @@ export class Partitions {
 
   #selected(): TopicMetadata[] {
     return [...this.#metadata.values()].filter(({ name, isInternal, partitions }) => {
-      return !isInternal && partitions.length > 0 && isSelected(this.#selection, name!) && !this.#forbidden.has(name!)
+      return !isInternal && partitions.length > 0 && isSelected(this.#selection, name!) && !this.forbidden.has(name!)
     })
   }
 
   #exists(name: string): boolean {
     const found = this.#metadata.get(name)
-    if (found === undefined || this.#forbidden.has(name)) return false
+    if (found === undefined || this.forbidden.has(name)) return false
     return name === OFFSETS_TOPIC || idOf(found) === this.#topics.get(name)?.id
-  }
-
-  #forbid(name: string, { code }: Failure): void {
-    this.#forbidden.add(name)
-    if (name !== OFFSETS_TOPIC) this.#report.problem(`Topic '${name}' is left out: ${errorName(code)}.`)
   }
 
   #setLeaders(logs: readonly LogCopy[]): void {

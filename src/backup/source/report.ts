@@ -1,6 +1,3 @@
-import { ErrorCode } from '#protocol/errors.js'
-import { hasCode } from '../../kafka-client/failure.js'
-
 const SENTENCES_MAX = 100
 
 /** What a backup tells its user, and stores in its manifest. */
@@ -24,15 +21,6 @@ export class Report {
   note(sentence: string): void {
     this.#notes.add(sentence)
   }
-}
-
-export function isForbidden(error: unknown): boolean {
-  return hasCode(
-    error,
-    ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
-    ErrorCode.GROUP_AUTHORIZATION_FAILED,
-    ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-  )
 }
 
 function limited(sentences: ReadonlySet<string>): string[] {

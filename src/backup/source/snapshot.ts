@@ -5,10 +5,13 @@
  * copies only what is new, so later ones are short.
  */
 import { ListTransactions } from '#protocol/messages/list-transactions.js'
+import { loadCompression } from '#protocol/records/compression.js'
 import { allFinished } from '../../base/concurrency.js'
+import { unique } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { EARLIEST, LATEST } from '../../kafka-client/leader-requests.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/topics.js'
+import { OPEN_STATES } from '../../kafka-client/transaction-states.js'
 import { pause } from '../../runtime/node/pause.js'
 import { type Calm, type Cut, cutOf } from '../cut.js'
 import type { LogCopy } from '../log-copy.js'
@@ -98,19 +101,15 @@ export class Snapshotter {
     const commits = new OffsetCommits()
     const offsetLogs = this.#savesGroups ? await this.#offsetLogs(commits) : null
     const found = this.#savesGroups ? await readGroups(partitions.client, report) : { groups: [], isComplete: true }
-    const logs = [...partitions.logs, ...(offsetLogs ?? [])]
-    const { calms, lastSlot } = await this.#sample(logs, series, doubtful)
+    const logs = [...(offsetLogs ?? []), ...partitions.logs]
+    const open = logs.flatMap(log => log.parts).flatMap(part => (part.marker === null ? part.producerId : []))
+    const { calms, lastSlot } = await this.#sample(logs, series, [...doubtful, ...open])
     // A transaction that the cut keeps may have written to a partition that is newer than `discover`.
     await partitions.refresh([])
     const { hasGrown } = partitions
     await this.#copier.copy(logs)
-    // Fetch requests name topics, so they may have read a new topic of the same name.
-    const names = partitions.topics.map(({ name }) => name)
+    // Fetch requests name topics, so they may have read a new topic of the same name. This drops the deleted one.
     await partitions.refresh([])
-    const topics = partitions.topics
-    const remaining = new Set(topics.map(({ name }) => name))
-    const visible = partitions.visibleNames
-    const isReplaced = partitions.hasGrown && names.some(name => !remaining.has(name) && visible.has(name))
     const hasCommits = offsetLogs?.every(log => partitions.isUsable(log)) === true && commits.isReadable
     const parts = (hasCommits ? logs : partitions.logs)
       .filter(log => partitions.isUsable(log))
@@ -119,13 +118,13 @@ export class Snapshotter {
     const hasTransactions = logs.some(log => log.hasCommits)
     return {
       timeMs,
-      topics,
+      topics: partitions.topics,
       cut,
       groups: hasCommits ? commits.appliedTo(found.groups, cut.late) : found.groups,
       isComplete: found.isComplete,
-      hasExactOffsets: hasCommits && found.isComplete,
-      isValid: !this.#copier.hasRestarted && !isReplaced && !(hasGrown && hasTransactions),
-      hasHoles: partitions.logs.some(log => log.hasHoles),
+      hasExactOffsets: hasCommits && found.isComplete && (offsetLogs.length > 0 || found.groups.length === 0),
+      isValid: !this.#copier.hasRestarted && !(hasGrown && hasTransactions),
+      hasHoles: logs.some(log => partitions.isUsable(log) && log.hasHoles),
     }
   }
 
@@ -133,6 +132,8 @@ export class Snapshotter {
     const { partitions } = this.#parts
     const logs = await partitions.offsetLogs()
     if (logs === null || logs.some(({ leader }) => leader === null)) return null
+    // `offsets.topic.compression.codec` may name it. Without it, the offsets are not exact.
+    await loadCompression('zstd').catch(() => {})
     const stable = await partitions.offsets(logs, LATEST, true)
     let count = 0
     for (const [log, end] of await partitions.offsets(logs, LATEST)) {
@@ -175,14 +176,20 @@ export class Snapshotter {
     return { calms, lastSlot: slot - 1 }
   }
 
-  /** Those of the producers whose coordinator is not writing markers. Coordinators list only what the user may see. */
-  async #calmProducers(producerIdFilters: readonly number[]): Promise<number[]> {
-    if (producerIdFilters.length === 0 || !this.#asksCoordinators) return []
+  /** Producers whose coordinator is not writing markers. It asks only if there is doubt about some `producerIds`. */
+  async #calmProducers(producerIds: readonly number[]): Promise<number[]> {
+    if (producerIds.length === 0 || !this.#asksCoordinators) return []
     const { client } = this.#parts.partitions
     const { brokers } = await client.metadata([])
-    const request = { stateFilters: [], producerIdFilters }
+    // The first finds the producers of hanging transactions, and the second those that have started since.
+    const requests = [
+      { stateFilters: [], producerIdFilters: unique(producerIds) },
+      { stateFilters: OPEN_STATES, producerIdFilters: [] },
+    ]
     try {
-      const responses = await allFinished(brokers.map(one => client.toBroker(one.nodeId, ListTransactions, request)))
+      const responses = await allFinished(
+        brokers.flatMap(({ nodeId }) => requests.map(request => client.toBroker(nodeId, ListTransactions, request))),
+      )
       const states = responses.flatMap(({ transactionStates }) => transactionStates)
       const busy = new Set(states.filter(one => one.transactionState.startsWith('Prepare')).map(one => one.producerId))
       return states.map(({ producerId }) => producerId).filter(id => !busy.has(id))
