@@ -32,6 +32,32 @@ autoBalance:
   # The controller fills new nodes, relieves full disks and replaces lost replicas. Tune it with auto.balance.* options.
   enabled: false
 
+# Topics with remote.storage.enable=true keep their old records here (docs/tiered-storage.md).
+tieredStorage:
+  # s3://BUCKET/PREFIX?region=NAME, or a folder in extraVolumeMounts that all pods share. Empty: no tiered storage.
+  url: ""
+  # A Secret whose keys are variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A web identity needs none.
+  existingSecret: ""
+
+# A CronJob that runs `ottla backup` (docs/backup.md).
+backup:
+  # s3://BUCKET/PREFIX?region=NAME, or a folder in backup.extraVolumeMounts. Empty: no CronJob.
+  url: ""
+  # As for tieredStorage.
+  existingSecret: ""
+  schedule: "*/15 * * * *"
+  # Older backups are deleted, but never the newest. Empty keeps all.
+  keep: 30d
+  # Further arguments, for example [--exclude, "tmp-*"].
+  arguments: []
+  resources:
+    requests: {cpu: 250m, memory: 256Mi}
+    limits: {memory: 1Gi}
+  podAnnotations: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
 auth:
   # A Secret with the keys admin-password, node-password and metrics-token, and optionally node2-password.
   # Empty: the chart generates one.
@@ -157,6 +183,7 @@ rbac:
 serviceAccount:
   # An existing service account. Empty: the chart creates one.
   existing: ""
+  # For example eks.amazonaws.com/role-arn, which gives the nodes and the backups a web identity.
   annotations: {}
 
 # A node uses about one core, and sizes its buffers by the memory limit. The page cache counts toward that limit.
@@ -184,7 +211,7 @@ securityContext:
 
 # Labels of all objects but the volume claims.
 commonLabels: {}
-# These go into the pods of the nodes as they are. The Job gets nodeSelector, tolerations and priorityClassName too.
+# These go into the pods of the nodes as they are. The Jobs get nodeSelector, tolerations and priorityClassName too.
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}

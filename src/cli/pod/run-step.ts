@@ -1,11 +1,12 @@
 import { complain } from '../start.js'
 import { complainOfUsage } from '../usage.js'
+import { backup } from './backup.js'
 import { Pod } from './settings.js'
 import { shrink } from './shrink.js'
 import { place, start } from './start.js'
 import { stop } from './stop.js'
 
-const STEPS = new Map(Object.entries({ place, start, stop, shrink }))
+const STEPS = new Map(Object.entries({ place, start, stop, shrink, backup }))
 
 /** `ottla pod STEP`, which the containers and hooks of the Helm chart run. Resolves with the exit status. */
 export async function runStep(name: string): Promise<number> {

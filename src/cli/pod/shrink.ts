@@ -4,13 +4,11 @@
  * Helm renders the hook of a rollback long before it runs, so the chart cannot know whether pods will leave. The Job
  * runs before every upgrade and asks the cluster. It must not block the upgrade that repairs a broken cluster.
  */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { ascending } from '../../base/lists.js'
 import { registeredBrokers } from '../../kafka-client/registrations.js'
 import { say } from '../say.js'
-import { onSignals } from '../signals.js'
 import { writeCommandConfig } from './node-options.js'
+import { runOwnCommand } from './own-command.js'
 import { isGone, withClient } from './peers.js'
 import { CONTROLLERS, hostOf, type Pod, type PodSettings } from './settings.js'
 
@@ -45,15 +43,9 @@ export async function removeLeavingNodes(settings: PodSettings, steps: ShrinkSte
 export async function shrink(pod: Pod): Promise<number> {
   const settings = pod.settings()
   const config = (): string => writeCommandConfig(pod, 'node')
-  const remove = async (ids: readonly number[]): Promise<number> => {
+  const remove = (ids: readonly number[]): Promise<number> => {
     const command = ['cluster', 'remove', ...ids.map(String), '--yes', '--command-config', config()]
-    const child = spawn(process.execPath, [process.argv[1]!, ...command, ...settings.removeArguments], {
-      stdio: 'inherit',
-    })
-    // Process 1 of a container gets only the signals that it listens for.
-    onSignals(['SIGTERM'], () => child.kill('SIGINT'))
-    const [status] = (await once(child, 'exit')) as [number | null]
-    return status ?? 1
+    return runOwnCommand([...command, ...settings.removeArguments])
   }
   const brokers = async () => withClient(config(), registeredBrokers)
   await removeLeavingNodes(settings, { brokers, isGone, remove, say })

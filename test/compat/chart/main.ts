@@ -18,6 +18,7 @@ import {
   expectVersionsAgree,
   settingsIn,
 } from './rendered.js'
+import { expectBackupStarts, expectNodesHaveStore } from './stores.js'
 import { expectUpgradesKeepSecrets } from './upgrades.js'
 
 type Rendered = Record<keyof typeof RELEASES, Manifest[]>
@@ -78,6 +79,15 @@ async function checkContents(context: SuiteContext, helm: Helm, rendered: Render
     assert.equal(settingsIn(rendered['one node']).options['offsets.topic.replication.factor'], 1)
   })
   await check(context, 'only Secrets contain secrets', async () => expectSecretsOnlyInSecrets(rendered.everything))
+  await check(
+    context,
+    'nodes and backups get their stores and credentials, but only if they are asked for',
+    async () => {
+      expectNodesHaveStore(rendered.everything)
+      await expectBackupStarts(rendered.everything)
+      assert.doesNotMatch(JSON.stringify(rendered.defaults), /CronJob|envFrom|remote\.log/)
+    },
+  )
   await check(context, 'Kubernetes 1.35 needs no ClusterRole for racks', async () => {
     assert.ok(rendered['load balancers'].every(({ kind }) => kind !== 'ClusterRole'))
   })

@@ -11,6 +11,16 @@ const everything = {
   clusterDomain: 'example.internal',
   options: { 'num.partitions': 6, 'log.retention.ms': 604800000000, 'auto.create.topics.enable': false },
   autoBalance: { enabled: true },
+  tieredStorage: { url: 's3://records/shop?endpoint=https://s3.example.com&region=one', existingSecret: 'bucket' },
+  backup: {
+    url: 's3://backups/shop?region=one',
+    existingSecret: 'other-bucket',
+    schedule: '@hourly',
+    keep: '90d',
+    arguments: ['--name', HARD_TEXT],
+    extraEnv: [{ name: 'AWS_PROFILE', value: 'a' }],
+  },
+  serviceAccount: { annotations: { 'eks.amazonaws.com/role-arn': 'arn:aws:iam::000000000000:role/kafka' } },
   auth: { nodeUser: 'node2', superUsers: ['User:alice'] },
   tls: { extraHosts: ['*.example.com', '192.0.2.1'] },
   persistence: { volumes: 3, size: '1.5Ti', storageClass: '-', annotations: { a: 'b' } },
@@ -54,6 +64,11 @@ const texts = {
   image: { tag: '1.10' },
 }
 
+const shared = {
+  extraVolumes: [{ name: 'share', persistentVolumeClaim: { claimName: 'share' } }],
+  extraVolumeMounts: [{ name: 'share', mountPath: '/share/' }],
+}
+
 export const RELEASES = {
   defaults: {},
   'one node': { values: { replicas: 1, external: { type: 'NodePort' } } },
@@ -68,7 +83,13 @@ export const RELEASES = {
   },
   'hard texts': { name: 'true', values: texts },
   'a name that YAML takes for a boolean': { values: { fullnameOverride: 'no', console: { enabled: true } } },
-  'a long name': { name: `1.${'x'.repeat(51)}`, values: { replicas: 11, external: { type: 'NodePort' } } },
+  'shared folders': {
+    values: { ...shared, tieredStorage: { url: '/share/tiered' }, backup: { ...shared, url: '/share', keep: '' } },
+  },
+  'a long name': {
+    name: `1.${'x'.repeat(51)}`,
+    values: { replicas: 11, external: { type: 'NodePort' }, backup: { url: 's3://b' } },
+  },
 } satisfies Record<string, Release>
 
 /** Values, and what the message must name. */
@@ -89,6 +110,13 @@ export const REFUSED: readonly (readonly [object, RegExp])[] = [
   [{ tls: { existingSecret: 'a', existingAuthority: 'b' } }, /existingAuthority/],
   [{ tls: { existingSecret: 'a', extraHosts: ['b'] } }, /extraHosts/],
   [{ seed: { existingSecret: 'a', content: 'topics: [a]' } }, /content/],
+  [{ tieredStorage: { url: 's3://id:secret@records' } }, /tieredStorage.url/],
+  [{ tieredStorage: { url: 's3://records?secret=a' } }, /tieredStorage.url/],
+  [{ tieredStorage: { existingSecret: 'a' } }, /needs a bucket/],
+  [{ ...shared, tieredStorage: { url: '/shared' } }, /must be in one of extraVolumeMounts/],
+  [{ ...shared, backup: { url: '/share' } }, /must be in one of backup.extraVolumeMounts/],
+  [{ backup: { url: 's3://b', arguments: ['--follow'] } }, /arguments/],
+  [{ options: { 'rsm.config.storage.aws.secret.access.key': 'a' } }, /secret\.access/],
   [{ scaleDown: { throttle: '100MB' } }, /throttle/],
   [{ console: { readOnly: true } }, /readOnly/],
   [{ external: { host: 'example.com' } }, /host/],

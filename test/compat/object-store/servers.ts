@@ -147,11 +147,12 @@ export async function startS3Server(name: S3ServerName): Promise<S3Server> {
 }
 
 async function makeBucket(server: S3Server): Promise<void> {
-  for (const [method, key] of [
-    ['PUT', ''],
+  // A new SeaweedFS holds back its second object for about 15 seconds.
+  const probe = [
     ['PUT', 'probe/key'],
     ['DELETE', 'probe/key'],
-  ] as const) {
+  ] as const
+  for (const [method, key] of [['PUT', ''] as const, ...probe, ...probe]) {
     const answer = await server.request(method, key, method === 'PUT' && key !== '' ? 'x' : undefined)
     const text = await answer.text()
     // The status 409 means that an earlier attempt has made the bucket.

@@ -38,7 +38,7 @@ characters. A name that had to be changed ends with a hash, so that it stays uni
 {{ $image.repository }}{{ if $image.digest }}@{{ $image.digest }}{{ else }}:{{ $image.tag | default .Chart.AppVersion }}{{ end }}
 {{- end -}}
 
-{{/* Selects the pods of the nodes, and not that of the Job. */}}
+{{/* Selects the pods of the nodes, and not those of the Jobs. */}}
 {{- define "ottla.selector" -}}
 app.kubernetes.io/name: ottla
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

@@ -1,4 +1,4 @@
-{{/* The fields that the pods of the nodes and the pod of the Job share. */}}
+{{/* The fields that the pods of the nodes and those of the Jobs share. */}}
 {{- define "ottla.podFields" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false

@@ -11,6 +11,22 @@
 {{- if and (eq $external.type "LoadBalancer") $external.host (gt $replicas 1) (not (contains "{id}" $external.host)) -}}
 {{- fail "external.host must contain {id}, because each pod has a load balancer of its own" -}}
 {{- end -}}
+{{- include "ottla.checkStore" (list "tieredStorage" .Values.tieredStorage "extraVolumeMounts" .Values.extraVolumeMounts) -}}
+{{- include "ottla.checkStore" (list "backup" .Values.backup "backup.extraVolumeMounts" .Values.backup.extraVolumeMounts) -}}
+{{- end -}}
+
+{{/* Takes the name and the values of a store, and those of its mounts. Any other folder would end with its pod. */}}
+{{- define "ottla.checkStore" -}}
+{{- $name := index . 0 -}}
+{{- $store := index . 1 -}}
+{{- if and $store.existingSecret (not (hasPrefix "s3://" $store.url)) -}}
+{{- fail (printf "%s.existingSecret needs a bucket in %s.url" $name $name) -}}
+{{- end -}}
+{{- $isKept := not (hasPrefix "/" $store.url) -}}
+{{- range index . 3 -}}
+{{- $isKept = or $isKept (hasPrefix (print (clean .mountPath) "/") (print (clean $store.url) "/")) -}}
+{{- end -}}
+{{- if not $isKept }}{{ fail (printf "the folder in %s.url must be in one of %s" $name (index . 2)) }}{{ end -}}
 {{- end -}}
 
 {{/* The label that pods read from their Kubernetes node through the API; empty if they read none. */}}
@@ -39,6 +55,10 @@
 {{- $_ := set $options (print . ".replication.factor") $factor -}}
 {{- end -}}
 {{- if .Values.autoBalance.enabled }}{{ $_ := set $options "auto.balance.enable" true }}{{ end -}}
+{{- with .Values.tieredStorage.url -}}
+{{- $_ := set $options "remote.log.storage.system.enable" true -}}
+{{- $_ = set $options "remote.log.storage.url" . -}}
+{{- end -}}
 {{- if .Values.registry.enabled }}{{ $_ := set $options "registry.listener" ":8081" }}{{ end -}}
 {{- if .Values.console.enabled }}{{ $_ := set $options "console.listener" ":8080" }}{{ end -}}
 {{- if .Values.console.readOnly }}{{ $_ := set $options "console.read.only" true }}{{ end -}}

@@ -1,0 +1,16 @@
+/** `ottla pod backup`: the pod of the chart's CronJob makes one backup as the user admin. */
+import { readFileSync } from 'node:fs'
+import { writeCommandConfig } from './node-options.js'
+import { runOwnCommand } from './own-command.js'
+import type { Pod } from './settings.js'
+
+/** The arguments are in a file, because Kubernetes would replace each `$(NAME)` in those of a container. */
+export function backupCommandOf(pod: Pod): string[] {
+  const given = JSON.parse(readFileSync(`${pod.mounts}/settings/backup.json`, 'utf8')) as string[]
+  return ['backup', ...given, '--command-config', writeCommandConfig(pod, 'admin')]
+}
+
+/** Resolves with the exit status. */
+export function backup(pod: Pod): Promise<number> {
+  return runOwnCommand(backupCommandOf(pod))
+}

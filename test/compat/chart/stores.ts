@@ -1,0 +1,56 @@
+/** Checks of the values for tiered storage and backups. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { backupCommandOf } from '#src/cli/pod/backup.js'
+import { accessOfFile } from '#src/kafka-client/dial-security.js'
+import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
+import { mount, temporaryPod } from '../../support/pod-files.js'
+import { type Manifest, only } from './helm.js'
+import { HARD_TEXT, RELEASES } from './releases.js'
+import { settingsIn } from './rendered.js'
+
+const { tieredStorage, backup } = RELEASES.everything.values
+
+export function expectNodesHaveStore(manifests: readonly Manifest[]): void {
+  const { options } = settingsIn(manifests)
+  assert.deepEqual(
+    [options['remote.log.storage.system.enable'], options['remote.log.storage.url']],
+    [true, tieredStorage.url],
+  )
+  const [node] = only(manifests, 'StatefulSet').spec.template.spec.containers
+  assert.deepEqual(node.envFrom, [{ secretRef: { name: tieredStorage.existingSecret } }])
+}
+
+/** Gives the pod of the CronJob only the files of its own volumes, and makes its command. */
+export async function expectBackupStarts(manifests: readonly Manifest[]): Promise<void> {
+  const { metadata, spec } = only(manifests, 'CronJob').spec.jobTemplate.spec.template
+  assert.deepEqual(spec.containers[0].envFrom, [{ secretRef: { name: backup.existingSecret } }])
+  assert.equal(spec.serviceAccountName, only(manifests, 'ServiceAccount').metadata.name)
+  const cleanUps: (() => void)[] = []
+  const pod = temporaryPod({ after: cleanUp => void cleanUps.push(cleanUp as () => void) })
+  try {
+    mount(pod, { 'tls/tls.crt': CertificateAuthority.create({ now: Date.now(), days: 1 }).certificate })
+    const logins = only(manifests, 'Secret', '-auth').data!
+    for (const { name, downwardAPI, secret } of spec.volumes) {
+      for (const { path, fieldRef } of downwardAPI?.items ?? []) {
+        mount(pod, { [`${name}/${path}`]: metadata.annotations[/'(.*)'/.exec(fieldRef.fieldPath)![1]!] })
+      }
+      for (const { key, path } of name === 'auth' ? secret.items : [])
+        mount(pod, { [`auth/${path}`]: atob(logins[key]!) })
+    }
+    const command = backupCommandOf(pod)
+    assert.deepEqual(command.slice(0, -1), [
+      'backup',
+      backup.url,
+      '--keep',
+      '90d',
+      '--name',
+      HARD_TEXT,
+      '--command-config',
+    ])
+    assert.ok(readFileSync(command.at(-1)!, 'utf8').includes(atob(logins['admin-password']!)))
+    await accessOfFile(command.at(-1)!)
+  } finally {
+    for (const cleanUp of cleanUps) cleanUp()
+  }
+}
