@@ -177,3 +177,15 @@ test('epochs that were being synced do not replace those of a restart', async ()
   await syncing
   assert.equal(disk.readFile(epochsPath).toString(), '0\n2\n0 0\n1 2\n')
 })
+
+test('epochs that were written without a sync before the log was tiered are synced before its segments go', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const { log, disk } = await filled({})
+    log.truncateTo(6)
+    log.updateConfig(configOf(allLocal))
+    log.highestRemoteOffset = 3
+    log.deleteOldSegments(startMs, 6)
+    disk.syncDirectory(log.directoryPath)
+    assert.equal(epochs(rig(allLocal, disk.crashed(seed)).log), '0@0 1@2 2@4')
+  }
+})

@@ -44,6 +44,7 @@ export class TieredCluster {
       'remote.log.manager.task.interval.ms': 20,
       'rlmm.config.remote.log.metadata.topic.num.partitions': 1,
       'replica.fetch.backoff.ms': 50,
+      'log.dir.io.mode': 'adaptive',
       'auto.leader.rebalance.enable': false,
       ...options,
     }

@@ -115,7 +115,7 @@ for (const isPowerLoss of [false, true]) {
 }
 
 /** t-0 in /one has the offsets 1 to 5 only remote, and 6 to 8 local. Each record has its own producer. */
-async function tieredBroker() {
+async function tieredBroker(recordBytes = 600_000) {
   const config = tiered({ localRetentionBytes: 0 })
   const setting = await queuedBroker(0, config)
   const { broker, clock, partition } = setting
@@ -123,7 +123,10 @@ async function tieredBroker() {
     broker.changePartition('t', 0, { leader: 1 })
     for (let left = count; left > 0; left--) {
       const producer = { producerId: partition.log.logEndOffset, producerEpoch: 0, baseSequence: 0 }
-      partition.appendFromCoordinator(storedBatchOf({ values: ['x'.repeat(600_000)], ...producer }), clock.wallTime())
+      partition.appendFromCoordinator(
+        storedBatchOf({ values: ['x'.repeat(recordBytes)], ...producer }),
+        clock.wallTime(),
+      )
     }
     partition.log.roll(clock.wallTime())
   }
@@ -172,4 +175,34 @@ test('a move that local retention overtakes begins again at the first local segm
   stalling.release()
   await clock.settle()
   assert.deepEqual([partition.log === copy, historyOf(copy), before.bounds], [true, before, [1, 9, 11]])
+})
+
+test('a move of a tiered log ends with the same history after a power failure at any point', async () => {
+  for (let steps = 0, isOver = false; !isOver; steps += 2) {
+    const { broker, clock, disk, stalling, move, partition, config } = await tieredBroker(10)
+    await Promise.all([partition.log.sync(), partition.directory.checkpointLogStartOffsets(), clock.settle()])
+    const before = historyOf(partition.log)
+    stalling.stall()
+    move(0, '/three')
+    for (let step = 0; step < steps; step++) await clock.settle().then(() => stalling.waiting.shift()?.run())
+    await clock.settle()
+    isOver = stalling.waiting.length === 0
+    const id = broker.topicIds.get('t')!
+    const directories = [partition.directory.metaProperties!.directoryId!]
+    const prepare = (it: typeof broker) => it.createTopic('t', 1, { id, directories })
+    const next = await replicaSetting({ logDirs, disk: disk.crashed(steps), topicConfig: () => config, prepare })
+    await next.clock.settle()
+    const { log } = next.broker.replicas.partitionOf('t', 0)
+    // The start may be lower until the new directory has its checkpoint.
+    log.advanceStart(1)
+    assert.deepEqual(historyOf(log), before, `after ${steps} steps`)
+  }
+})
+
+test('the start of a log is on the device soon after its tiering is turned off', async () => {
+  const { broker, clock, disk, partition } = await tieredBroker(10)
+  broker.setConfig('t', {})
+  await clock.settle()
+  assert.equal(partition.log.logStartOffset, 6)
+  assert.match(disk.crashed(1).readFile('/one/log-start-offset-checkpoint').toString(), /^t 0 6$/m)
 })
