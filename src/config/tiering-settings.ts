@@ -5,10 +5,12 @@ import { tieredOptions } from './broker-options/tiered.js'
 import type { ConfigMap } from './layers.js'
 import { PluginOptions, UnusableOption } from './plugin-options.js'
 import { type Problem, problem } from './problem.js'
+import { REMOTE_METADATA_TOPIC } from './remote-metadata-topic.js'
 import { brokerRetentionProblem } from './remote-retention.js'
 import { parseStoreUrl, type StoreLocation, StoreUrlError } from './store-url.js'
 
-export const REMOTE_METADATA_TOPIC = '__remote_log_metadata'
+export { REMOTE_METADATA_TOPIC }
+
 const ENABLE = 'remote.log.storage.system.enable'
 const URL_OPTION = 'remote.log.storage.url'
 

@@ -1,11 +1,11 @@
 /** The check of tiered storage. */
 import type { ConfigMap } from '../config/layers.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../config/remote-metadata-topic.js'
 import type { Client } from '../kafka-client/client.js'
 import { limitOf, topicValues } from '../kafka-client/configs.js'
 import { leaderLogs } from '../kafka-client/leader-logs.js'
 import { EARLIEST, LATEST } from '../kafka-client/offsets.js'
 import { findTopics, nameOf, type Topic } from '../kafka-client/partitions.js'
-import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../kafka-client/remote-metadata-topic.js'
 import { Survey } from '../kafka-client/survey.js'
 import { type Tiering, tieredTopics } from '../kafka-client/tier-options.js'
 import { surveyTiers } from '../kafka-client/tiers.js'

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
 import type { Client } from '../../kafka-client/client.js'
 import {
   type ConfigChange,
@@ -12,7 +13,6 @@ import {
 import { Failure, hasCode, missing, suggestion, usage } from '../../kafka-client/failure.js'
 import { getTopics } from '../../kafka-client/partitions.js'
 import { type QuotaOwner, quotaResource } from '../../kafka-client/quotas.js'
-import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../kafka-client/remote-metadata-topic.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
 

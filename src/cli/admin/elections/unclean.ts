@@ -1,12 +1,12 @@
 /** `ottla cluster elect-leaders --unclean`: states what would be lost, and then elects. */
 import { groupBy, unique } from '../../../base/lists.js'
 import { poll } from '../../../base/retry.js'
+import { REMOTE_METADATA_TOPIC } from '../../../config/remote-metadata-topic.js'
 import { backupNameOf } from '../../../kafka-client/backup-groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure } from '../../../kafka-client/failure.js'
 import { listGroups, offsetsOfGroups } from '../../../kafka-client/group-list.js'
 import { choosePartitions, findTopics, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
-import { REMOTE_METADATA_TOPIC } from '../../../kafka-client/remote-metadata-topic.js'
 import { shellWord } from '../../../kafka-client/shell-word.js'
 import { Survey } from '../../../kafka-client/survey.js'
 import { electSurvivors, examineLeaderless, type Leaderless } from '../../../kafka-client/unclean-election.js'

@@ -1,4 +1,5 @@
 import { sortedBy } from '../../../base/lists.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../../config/remote-metadata-topic.js'
 import type { HttpRequest } from '../../../http/route.js'
 import {
   configResource,
@@ -10,7 +11,6 @@ import {
 import { Failure } from '../../../kafka-client/failure.js'
 import { listGroups } from '../../../kafka-client/group-list.js'
 import { topicNames } from '../../../kafka-client/partitions.js'
-import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../../kafka-client/remote-metadata-topic.js'
 import { Survey } from '../../../kafka-client/survey.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
 import { bodyOf, flag, nonEmpty, nullable, oneOf, optional, queryOf, text } from '../fields.js'
