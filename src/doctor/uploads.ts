@@ -61,8 +61,9 @@ function* backlogFindings(partitions: readonly TieredPartition[]): Generator<Fin
       `Broker ${leader} is behind with the uploads of ${listed(late.map(nameOf))}: ` +
       `${Math.ceil(bytes / MIB)} MiB wait${time}.${free}`,
     fix:
-      "Local segments stay until they are uploaded. Look for errors of the store in the broker's log. If uploads are " +
-      'only slow, raise remote.log.manager.copy.max.bytes.per.second if it is set, or set on the brokers:',
+      "Local segments stay until they are uploaded. Look for errors in the broker's log, and for open transactions, " +
+      'which hold segments back. If uploads are only slow, raise ' +
+      'remote.log.manager.copy.max.bytes.per.second if it is set, or set on the brokers:',
     settings: { 'remote.log.manager.copier.thread.pool.size': '<up to twice as many as now>' },
   }
 }

@@ -1,8 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { TopicRow } from '#src/console/api/topics/types.js'
+import type { ConfigOutcome } from '#src/console/api/configs/types.js'
+import type { Overview } from '#src/console/api/health/types.js'
+import type { TopicDetail, TopicRow } from '#src/console/api/topics/types.js'
 import { startBroker } from '#src/index.js'
+import { eventually } from '../../../../compat/suite.js'
+import {
+  fillUntilRemote,
+  markAt,
+  SEGMENT_BYTES,
+  storeOptions,
+  temporaryStore,
+} from '../../../../support/tiered-topic.js'
 import { webCall } from '../../../../support/web-call.js'
+import { commit } from '../../../metrics/requests.js'
+import { callerOf } from '../callers.js'
 
 test('neither a successor with the same name nor the topic of the registry is deleted', async () => {
   await using kafka = await startBroker({
@@ -58,4 +70,25 @@ test('the overview has the retention, the cleanup policy and the schemas, as far
   await using guarded = await startBroker({ console: true, registry: true, acls, topics: ['closed'] })
   const closed = async (path: string) => (await webCall(`${guarded.consoleUrl}/api/topic/${path}?topic=closed`)).body
   assert.deepEqual([await closed('retention'), await closed('schemas')], [null, { key: 'hidden', value: 'hidden' }])
+})
+
+test('a topic is tiered on request, and the overview has its tiers and the backups apart from the groups', async () => {
+  const topics = { events: { config: { 'segment.bytes': 1048576 } } }
+  await using tiering = await startBroker({ console: true, options: storeOptions(temporaryStore()), topics })
+  const calls = callerOf(tiering.consoleUrl!)
+  const { id } = await calls.ok<TopicDetail>('topic?topic=events')
+  await calls.fails(409, /created again/, 'topic/tiering', { topic: 'events', id: 'old', localRetention: '1h' })
+  await calls.fails(400, /needs a unit/, 'topic/tiering', { topic: 'events', id, localRetention: '60' })
+  await calls.ok('topic/tiering', { topic: 'events', id, localRetention: '1KiB' })
+  await fillUntilRemote(tiering.bootstrapServers, 'events')
+  await commit(tiering.bootstrapServers, 'ottla-backup.nightly', 'events', [0], markAt(1000))
+  await eventually(async () => {
+    const overview = await calls.ok<Overview>('overview')
+    const sizes = { localBytes: SEGMENT_BYTES, remoteBytes: 2 * SEGMENT_BYTES, waitingBytes: 0 }
+    assert.deepEqual(overview.tiers, { ...sizes, waitingMs: 0, failure: null, topics: 1 })
+    assert.deepEqual([overview.topics, overview.slowestGroups, overview.backups[0]?.isOld], [1, [], true])
+  }, 60_000)
+  const change = { type: 'topic', name: '__remote_log_metadata', option: 'retention.ms', value: '7d' }
+  const { isChanged, warning } = await calls.ok<ConfigOutcome>('configs', change)
+  assert.deepEqual([isChanged, /lose their remote records/.test(warning!)], [false, true])
 })
