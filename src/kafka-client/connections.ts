@@ -17,7 +17,7 @@ import type { Address, ClientSettings } from './settings.js'
 const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
   Produce: [3, 11],
   Fetch: [4, 12],
-  ListOffsets: [2, 9],
+  ListOffsets: [2, 11],
   Metadata: [4, 12],
   OffsetCommit: [2, 8],
   OffsetFetch: [2, 9],

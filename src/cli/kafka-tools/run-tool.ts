@@ -11,6 +11,7 @@ import { runSession, type SessionOptions } from '../admin/session.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
 import { ToolArguments } from './arguments.js'
 import { cub, kafkaBrokerApiVersions, kafkaCluster, kafkaMetadataQuorum } from './cluster.js'
+import { kafkaGetOffsets } from './offsets.js'
 import type { Tool, ToolTask } from './tool.js'
 import { kafkaTopics } from './topics.js'
 
@@ -29,7 +30,7 @@ const SCRIPTS = new Map<string, Tool | string>([
   ['kafka-console-producer', 'ottla produce'],
   ['kafka-consumer-groups', 'ottla groups'],
   ['kafka-features', 'ottla features'],
-  ['kafka-get-offsets', 'ottla topics describe'],
+  ['kafka-get-offsets', kafkaGetOffsets],
   ['kafka-leader-election', 'ottla cluster'],
   ['kafka-metadata-quorum', kafkaMetadataQuorum],
   ['kafka-reassign-partitions', 'ottla cluster'],

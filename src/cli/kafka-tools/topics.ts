@@ -53,7 +53,7 @@ export const kafkaTopics: Tool = {
 }
 
 /** As in Kafka, --topic is a regular expression for the whole name, in which a comma separates alternatives. */
-function selectionOf(args: ToolArguments): (client: Client) => Promise<Topic[]> {
+export function selectionOf(args: ToolArguments, excluding = 'exclude-internal'): (client: Client) => Promise<Topic[]> {
   const text = args.one('topic')?.trim() ?? '.*'
   let pattern: RegExp
   try {
@@ -62,8 +62,7 @@ function selectionOf(args: ToolArguments): (client: Client) => Promise<Topic[]> 
   } catch {
     throw usage(`--topic ${text} is not a regular expression`)
   }
-  const isSelected = ({ name, isInternal }: Topic) =>
-    pattern.test(name) && !(isInternal && args.has('exclude-internal'))
+  const isSelected = ({ name, isInternal }: Topic) => pattern.test(name) && !(isInternal && args.has(excluding))
   return async client => (await findTopics(client, null)).filter(isSelected)
 }
 
