@@ -5,7 +5,16 @@ import { Deadline, Retry, type RetryPolicy } from '../../../base/retry.js'
 import { HttpError } from '../../../http/route.js'
 import { checked, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import { fetchedBatches } from '../../../kafka-client/fetched-batches.js'
-import { EARLIEST, fetchFromLeader, LATEST, listFromLeader } from '../../../kafka-client/leader-requests.js'
+import {
+  EARLIEST,
+  EARLIEST_LOCAL,
+  type Fetched,
+  type FetchLimits,
+  type FetchPosition,
+  fetchFromLeader,
+  LATEST,
+  listFromLeader,
+} from '../../../kafka-client/leader-requests.js'
 import { byLeader, findTopics, nameOf, type Topic } from '../../../kafka-client/partitions.js'
 import type { LedPartition, Transport } from '../../../kafka-client/transport.js'
 import { bufferOf } from '../../../serde/plain.js'
@@ -21,6 +30,7 @@ const RETRIES: RetryPolicy = {
 }
 const RETRY_MS_MAX = 3000
 const FETCH_WAIT_MS = 200
+const REMOTE_MS_MAX = 15_000
 
 export interface Bounds {
   readonly partition: number
@@ -98,7 +108,7 @@ export class BrowsedTopic {
     await this.#withLeaders([partition], async ([led]) => {
       // Only read_committed lists the aborted transactions.
       const limits = { isCommitted: offset < stable, waitMs: FETCH_WAIT_MS, partitionBytes: maxBytes }
-      const fetched = (await fetchFromLeader(this.#client, [{ ...led!, topicId: this.#topic.id, offset }], limits))[0]!
+      const fetched = await this.#fetchPatiently({ ...led!, topicId: this.#topic.id, offset }, limits)
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
         result = 'deleted'
         return
@@ -122,6 +132,17 @@ export class BrowsedTopic {
       result = batches
     })
     return result
+  }
+
+  /** While a leader waits for its object store, it responds with neither records nor an error. */
+  async #fetchPatiently(position: FetchPosition, limits: FetchLimits): Promise<Fetched> {
+    const deadline = new Deadline(REMOTE_MS_MAX)
+    for (;;) {
+      const fetched = (await fetchFromLeader(this.#client, [position], limits))[0]!
+      if (fetched.errorCode !== ErrorCode.NONE || fetched.records.length > 0 || deadline.leftMs <= 0) return fetched
+      const [local] = await listFromLeader(this.#client, [position], EARLIEST_LOCAL)
+      if (position.offset >= local!.offset) return fetched
+    }
   }
 
   async #withLeaders(partitions: readonly number[], send: (led: LedPartition[]) => Promise<void>): Promise<void> {
