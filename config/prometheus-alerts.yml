@@ -135,8 +135,89 @@ groups:
             {{ $labels.directory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free space. A full
             directory goes offline.
           description: >-
-            Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics (kafka_log_log_size). Do
-            not delete segment files by hand.
+            Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics (kafka_log_log_size); for
+            tiered topics, the local retention. Do not delete segment files by hand.
+
+      - alert: OttlaUploadBehind
+        expr: ottla_remote_copy_lag_seconds{topic=""} > 900
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            A segment on {{ $labels.instance }} has waited {{ $value | humanizeDuration }} for its upload. All its replicas
+            keep it until then.
+          description: >-
+            `ottla doctor` names the partitions and the last error. An open transaction holds segments back too. If the
+            store is only slow, raise remote.log.manager.copy.max.bytes.per.second or
+            remote.log.manager.copier.thread.pool.size.
+
+      # The backlog is larger than the free space, or grows fast enough to use it up within six hours. The last line
+      # leaves out segments that wait on purpose (remote.copy.lag.ms), and a single upload in progress.
+      - alert: OttlaUploadBacklogFillsDisk
+        expr: >-
+          (ottla_log_directory_upload_backlog_bytes > ottla_log_directory_free_bytes or
+          ottla_log_directory_upload_backlog_bytes > 0 and
+          deriv(ottla_log_directory_upload_backlog_bytes[30m]) * 6 * 3600 > ottla_log_directory_free_bytes)
+          and on (job) max by (job) (ottla_remote_copy_lag_seconds{topic=""}) > 300
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $value | humanize1024 }}B in {{ $labels.directory }} on {{ $labels.instance }} wait for their upload, and
+            will fill the disk.
+          description: >-
+            Repair the store or speed the uploads up; `ottla doctor` has the cause. To gain time, enlarge the volume or
+            slow the producers down with a quota. A shorter local retention frees only what is uploaded already.
+
+      - alert: OttlaStoreFailing
+        expr: ottla_remote_failing_partitions{topic=""} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            Uploads or deletions of {{ $value }} partitions on {{ $labels.instance }} fail.
+          description: >-
+            `ottla doctor` and the node's log have the error. Check that the store is reachable and has room, and that the
+            credentials are valid and may write and delete. The node keeps the segments and tries again by itself.
+
+      - alert: OttlaRemoteReadsFailing
+        expr: >-
+          rate(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic=""}[5m]) /
+          rate(kafka_server_brokertopicmetrics_remotefetchrequests_total{topic=""}[5m]) > 0.01
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $value | humanizePercentage }} of the reads from the object store fail on {{ $labels.instance }}.
+          description: >-
+            The node's log names the object and the error. If objects are missing, check that all nodes have the same
+            bucket or shared folder, and that no lifecycle rule deletes or archives objects.
+
+      # The segments of deleted topics have no lag, so their deletions show only by their errors.
+      - alert: OttlaRemoteDeletionsBehind
+        expr: >-
+          kafka_server_brokertopicmetrics_remotedeletelagsegments{topic=""} > 0 or
+          increase(kafka_server_brokertopicmetrics_remotedeleteerrors_total{topic=""}[15m]) > 0
+        for: 60m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has not got rid of expired or deleted segments in the object store for an hour.
+          description: >-
+            They take up space there, and outlive their retention. Check that the credentials may delete, and that the
+            bucket has no object lock. If deletions are only slow, raise remote.log.manager.expiration.thread.pool.size.
+
+      # The cluster forgets a backup offsets.retention.minutes after its last run, so the rule looks back 14 days.
+      - alert: OttlaBackupOld
+        expr: time() - max by (job, backup) (last_over_time(ottla_backup_overdue_timestamp_seconds[14d])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The backup {{ $labels.backup }} of {{ $labels.job }} has been overdue for {{ $value | humanizeDuration }}.
+          description: >-
+            Find out why the job that runs `ottla backup` has stopped or fails. If the backup is no longer needed, delete
+            its group ottla-backup.NAME, and silence this alert for 14 days.
 
       - alert: OttlaProduceFailures
         expr: >-

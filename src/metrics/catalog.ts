@@ -141,6 +141,17 @@ export const METRICS = {
     'topic',
     'partition',
   ),
+  kafka_server_delayedremotelistoffsetsmetrics_expires_total: metric('Lookups in remote records that timed out.'),
+  ottla_remote_copy_throttle_seconds_total: metric('Time that uploads have waited for the copy quota.'),
+  ottla_remote_read_queue: metric('Remote reads that wait for the store or for memory.'),
+  ottla_remote_read_refusals_total: metric('Remote reads that were put off because too many were waiting.'),
+  ottla_remote_read_throttles_total: metric('Times that the fetch quota held remote records back.'),
+  ottla_remote_downloaded_bytes_total: metric('Bytes of records read from the store, including read-ahead.'),
+  ottla_remote_cache_lookups_total: metric(
+    'Hits and misses in the caches of records and of indexes.',
+    'cache',
+    'result',
+  ),
   ottla_remote_swept_objects_total: metric('Orphaned objects and unfinished uploads that were removed.'),
   ottla_log_directory_upload_backlog_bytes: metric(
     'Closed segments of leaders and followers that wait for their upload.',

@@ -72,11 +72,26 @@ export function* reportTier(replicas: ReplicaManager, tier: Tier, report: Report
   }
   total.report(report)
   for (const [metric, key] of COUNTS) report(metric, tier.totals[key])
+  reportReader(tier.reader, report)
+  report('ottla_remote_copy_throttle_seconds_total', tier.totals.copyThrottleMs / 1000)
   report('ottla_remote_swept_objects_total', tier.totals.sweptObjects)
   for (const [directory, bytes] of waiting) {
     if (directory.offline === null)
       report('ottla_log_directory_upload_backlog_bytes', bytes, labelOf(directory.absolutePath))
   }
+}
+
+function reportReader({ counts, queueSize, cacheBytes }: Tier['reader'], report: Report): void {
+  report('kafka_server_delayedremotelistoffsetsmetrics_expires_total', counts.expiredLookups)
+  report('ottla_remote_read_queue', queueSize)
+  report('ottla_remote_read_refusals_total', counts.refusals)
+  report('ottla_remote_read_throttles_total', counts.throttles)
+  report('ottla_remote_downloaded_bytes_total', counts.storeBytes)
+  report('ottla_remote_cache_lookups_total', counts.chunkHits, 'records', 'hit')
+  report('ottla_remote_cache_lookups_total', counts.chunkMisses, 'records', 'miss')
+  report('ottla_remote_cache_lookups_total', counts.indexHits, 'indexes', 'hit')
+  report('ottla_remote_cache_lookups_total', counts.indexMisses, 'indexes', 'miss')
+  report('ottla_memory_bytes', cacheBytes, 'remote-cache')
 }
 
 function reportRetention({ topic, index, log }: Partition, status: TierStatus, report: Report): void {

@@ -6,19 +6,23 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
+import { Fetch } from '#protocol/messages/fetch.js'
 import { batchOf, commit, produce } from '../../src/metrics/requests.js'
 import { scrape } from '../../src/metrics/scrape.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { breakStore, fillSegment, fillUntilRemote, markAt, TIERED } from '../../support/tiered-topic.js'
 import { runOrThrow } from '../process.js'
 import { check, eventually, type SuiteContext } from '../suite.js'
 import { type Nodes, startAll } from './nodes.js'
 import type { Prometheus } from './prometheus.js'
 
-interface Setup {
+export interface Setup {
   readonly prometheus: Prometheus
   readonly nodes: Nodes
   /** The file system of the nodes. */
   readonly disk: string
+  /** The folder of their object store. */
+  readonly store: string
 }
 
 export async function alertChecks(context: SuiteContext, setup: Setup): Promise<void> {
@@ -29,6 +33,8 @@ export async function alertChecks(context: SuiteContext, setup: Setup): Promise<
     expect('a producer sends batches that are too large', largeBatches),
     expect('a client does not close its connections', leakedConnections),
     expect('unused groups fill the memory', manyGroups),
+    expect('the object store cannot be used', brokenStore),
+    expect('a backup stops running', oldBackup),
   ])
   await Promise.all([expect('a disk is too small', fullDisk), expect('a node gets little CPU time', starvedNode)])
   await expect('a disk does not answer', stalledDirectory)
@@ -69,6 +75,37 @@ async function largeBatches({ prometheus, nodes: [one] }: Setup): Promise<void> 
     await pause(100)
   }
   await prometheus.expectAlerts(['OttlaProduceFailures'], ...repeated(send))
+}
+
+async function brokenStore({ prometheus, nodes: [one], store }: Setup): Promise<void> {
+  await one.createTopic('cold', [[1]], TIERED)
+  const { address } = one
+  await fillUntilRemote(address, 'cold')
+  const topics = [{ topic: 'cold', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }]
+  const [read, stopReading] = repeated(async () => {
+    await askAddress(address, Fetch, { maxWaitMs: 0, minBytes: 0, topics }, 12)
+    await pause(100)
+  })
+  let repair = () => {}
+  const cause = async () => {
+    repair = breakStore(store)
+    await fillSegment(address, 'cold')
+    read()
+  }
+  await prometheus.expectAlerts(['OttlaStoreFailing', 'OttlaRemoteReadsFailing'], cause, () => {
+    repair()
+    return stopReading()
+  })
+}
+
+async function oldBackup({ prometheus, nodes: [one] }: Setup): Promise<void> {
+  await one.createTopic('saved', [[1]])
+  const complete = (time: number) => commit(one.address, 'ottla-backup.daily', 'saved', [0], markAt(time))
+  await prometheus.expectAlerts(
+    ['OttlaBackupOld'],
+    () => complete(Date.now() - 27 * 3_600_000),
+    () => complete(Date.now()),
+  )
 }
 
 function fullDisk({ prometheus, disk }: Setup): Promise<void> {

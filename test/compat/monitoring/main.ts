@@ -6,16 +6,18 @@ import { parseArgs } from 'node:util'
 import { SmallDisk } from '../../chaos/small-disk.js'
 import { batchOf, commit, produce } from '../../src/metrics/requests.js'
 import { freePort } from '../../support/spawned-broker.js'
+import { markAt, TIERED } from '../../support/tiered-topic.js'
 import { logDirectory, succeeds, systemPackages } from '../cache.js'
 import { PrintedResults } from '../printed-results.js'
 import { runOrThrow } from '../process.js'
 import { check, type SuiteContext } from '../suite.js'
-import { alertChecks } from './alerts.js'
+import { alertChecks, type Setup } from './alerts.js'
 import { checkDashboard } from './dashboard.js'
 import { manualChecks } from './manual.js'
 import { checkMovingPartitions } from './moving-partitions.js'
-import { LOG, type Nodes, planNodes, startAll } from './nodes.js'
+import { LOG, planNodes, startAll } from './nodes.js'
 import { Prometheus, RULES } from './prometheus.js'
+import { replayRules } from './replayed-rules.js'
 
 const usage = `npm run compat -- monitoring [options]
 
@@ -51,11 +53,11 @@ export async function monitoringMain(args: readonly string[]): Promise<number> {
   const context = { bootstrap: '', prefix: '', match: values.match, report: results.report }
   const folder = mkdtempSync(join(tmpdir(), 'ottla-monitoring-'))
   const disk = SmallDisk.mount(join(folder, 'disk'))
-  const nodes = await planNodes(join(folder, 'disk'))
+  const nodes = await planNodes(join(folder, 'disk'), join(folder, 'store'))
   const prometheus = new Prometheus(folder, await freePort(), nodes)
   try {
     assert.ok(disk !== null, 'cannot mount a tmpfs: this suite needs root')
-    await runChecks(context, nodes, prometheus, disk.path)
+    await runChecks(context, { nodes, prometheus, disk: disk.path, store: join(folder, 'store') })
   } finally {
     await Promise.all([prometheus.child, ...nodes].map(one => one.stop('SIGKILL')))
     disk?.unmount()
@@ -64,7 +66,8 @@ export async function monitoringMain(args: readonly string[]): Promise<number> {
   return results.end(LOG)
 }
 
-async function runChecks(context: SuiteContext, nodes: Nodes, prometheus: Prometheus, disk: string): Promise<void> {
+async function runChecks(context: SuiteContext, setup: Setup): Promise<void> {
+  const { nodes, prometheus } = setup
   const [one, two] = nodes
   await check(context, 'a node that waits for its quorum is alive, and says why it is not ready', async () => {
     one.start()
@@ -80,12 +83,19 @@ async function runChecks(context: SuiteContext, nodes: Nodes, prometheus: Promet
     await prometheus.query('sum(ottla_ready) == 3')
     const [lag] = await prometheus.query('kafka_consumergroup_lag_sum == 7')
     assert.match(lag!.metric.consumergroup!, /^jobs"\}\\n\\ü~\w+$/)
+    await one.createTopic('archive', [[1]], TIERED)
+    await commit(one.address, 'ottla-backup.nightly', 'orders', [3], markAt(Date.now()))
     await checkDashboard(prometheus)
   })
-  await alertChecks(context, { prometheus, nodes, disk })
+  let replayed: readonly string[] = []
+  await check(context, 'alerts that take hours fire in time, and only then', async () => {
+    replayed = await replayRules()
+  })
+  await alertChecks(context, setup)
   await check(context, 'the rules are valid, and each has fired and resolved', async () => {
     await runOrThrow('promtool', ['check', 'rules', RULES])
-    assert.deepEqual(prometheus.proven, new Set(readFileSync(RULES, 'utf8').match(/(?<=alert: )\w+/g)))
+    const proven = new Set([...prometheus.proven, ...replayed])
+    assert.deepEqual(proven, new Set(readFileSync(RULES, 'utf8').match(/(?<=alert: )\w+/g)))
   })
   await prometheus.child.stop('SIGKILL')
   await check(context, 'nodes serve metrics and requests while 10,000 partitions move', async () => {

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { freePort } from '../../support/spawned-broker.js'
+import { storeOptions } from '../../support/tiered-topic.js'
 import { logDirectory } from '../cache.js'
 import { eventually } from '../suite.js'
 
@@ -45,7 +46,7 @@ export class MonitoredNode {
   readonly #file: string
   child: Child | null = null
 
-  constructor(folder: string, id: number, ports: readonly number[]) {
+  constructor(folder: string, store: string, id: number, ports: readonly number[]) {
     const [address, controller, http] = ports.slice(3 * id - 3).map(port => `127.0.0.1:${port}`)
     this.address = address!
     this.instance = http!
@@ -62,6 +63,7 @@ export class MonitoredNode {
       `http.listener=${http}`,
       'offsets.topic.num.partitions=1',
       'offset.metadata.max.bytes=30000',
+      ...Object.entries(storeOptions(store, 1000)).map(pair => pair.join('=')),
     ]
     writeFileSync(this.#file, lines.join('\n'))
   }
@@ -99,10 +101,10 @@ export class MonitoredNode {
 
 export type Nodes = readonly [MonitoredNode, MonitoredNode, MonitoredNode]
 
-export async function planNodes(folder: string): Promise<Nodes> {
+export async function planNodes(folder: string, store: string): Promise<Nodes> {
   const ports = new Set<number>()
   while (ports.size < 9) ports.add(await freePort())
-  const nodeOf = (id: number) => new MonitoredNode(folder, id, [...ports])
+  const nodeOf = (id: number) => new MonitoredNode(folder, store, id, [...ports])
   return [nodeOf(1), nodeOf(2), nodeOf(3)]
 }
 

@@ -230,6 +230,8 @@ export class RemoteReader {
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE) return apiError('REPLICA_NOT_AVAILABLE', (error as Error).message)
     const isRemoteFailure = error instanceof ApiError && code === ErrorCode.KAFKA_STORAGE_ERROR && !partition.isOffline
     if (isExpectedError(error) && !isRemoteFailure) return error
+    // As in Kafka, the requests include those that fail.
+    this.#parts.count(partition.topic.name, 'fetchRequests')
     this.#parts.count(partition.topic.name, 'fetchErrors')
     const fields = { topic: partition.topic.name, partition: partition.index }
     const message = `cannot read remote records: ${(error as Error).message}`

@@ -1,0 +1,105 @@
+/** Gives promtool the series of problems that take hours or days, and checks when their alerts fire. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { runOrThrow } from '../process.js'
+import { RULES } from './prometheus.js'
+
+interface Story {
+  readonly name: string
+  readonly alert: string
+  /** The time between two values, and between two evaluations. */
+  readonly interval: string
+  /** In promtool's notation: `1+2x10` is 1 and ten steps of 2, and `_` is a missing value. */
+  readonly series: Readonly<Record<string, string>>
+  /** Whether the alert fires at these times. */
+  readonly fires: Readonly<Record<string, boolean>>
+}
+
+const LAG = 'ottla_remote_copy_lag_seconds{job="ottla",instance="leader"}'
+const BACKLOG = 'ottla_log_directory_upload_backlog_bytes{job="ottla",instance="follower",directory="/data"}'
+const FREE = 'ottla_log_directory_free_bytes{job="ottla",instance="follower",directory="/data"}'
+const DELETIONS = 'kafka_server_brokertopicmetrics_remotedeletelagsegments{job="ottla",instance="leader"}'
+const DELETION_ERRORS = DELETIONS.replace('lagsegments', 'errors_total')
+const overdueOn = (node: string) => `ottla_backup_overdue_timestamp_seconds{job="ottla",instance="${node}",backup="b"}`
+const FILLS = 'OttlaUploadBacklogFillsDisk'
+
+const STORIES: readonly Story[] = [
+  {
+    name: 'uploads stop for half an hour',
+    alert: 'OttlaUploadBehind',
+    interval: '1m',
+    series: { [LAG]: '0+60x30 0x10' },
+    fires: { '15m': false, '25m': true, '35m': false },
+  },
+  {
+    name: 'the backlog of a follower grows, and three quarters of its disk are still free',
+    alert: FILLS,
+    interval: '1m',
+    series: { [LAG]: '0x30 0+60x40 0x10', [BACKLOG]: '0x30 0+5x40 0x10', [FREE]: '1000x30 1000-5x40 1000x10' },
+    fires: { '35m': false, '60m': true, '78m': false },
+  },
+  {
+    name: 'the backlog grows, but the disk lasts for days',
+    alert: FILLS,
+    interval: '1m',
+    series: { [LAG]: '0+60x60', [BACKLOG]: '0+5x60', [FREE]: '100000-5x60' },
+    fires: { '60m': false },
+  },
+  {
+    name: 'a steady backlog is larger than the free space, at first on purpose',
+    alert: FILLS,
+    interval: '1m',
+    series: { [LAG]: '0x30 600x30', [BACKLOG]: '600x60', [FREE]: '400x60' },
+    fires: { '30m': false, '40m': true },
+  },
+  {
+    name: 'deletions wait briefly, and then for more than an hour',
+    alert: 'OttlaRemoteDeletionsBehind',
+    interval: '1m',
+    series: { [DELETIONS]: '3x20 0x10 3x70 0x10' },
+    fires: { '20m': false, '80m': false, '100m': true, '110m': false },
+  },
+  {
+    name: 'one deletion fails, and later all those of a deleted topic',
+    alert: 'OttlaRemoteDeletionsBehind',
+    interval: '1m',
+    series: { [DELETIONS]: '0x150', [DELETION_ERRORS]: '0x5 1x70 1+2x75' },
+    fires: { '70m': false, '145m': true },
+  },
+  {
+    name: 'the cluster forgets a backup after seven days, and another coordinator sees the next one',
+    alert: 'OttlaBackupOld',
+    interval: '1h',
+    series: { [overdueOn('one')]: '93600x168', [overdueOn('two')]: '_x240 957600x10' },
+    fires: { '25h': false, '29h': true, '239h': true, '242h': false },
+  },
+]
+
+/** Resolves with the names of the alerts that have fired. */
+export async function replayRules(): Promise<string[]> {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-rules-'))
+  try {
+    for (const { name, alert, interval, series, fires } of STORIES) {
+      const test = {
+        name,
+        interval,
+        input_series: Object.entries(series).map(([series, values]) => ({ series, values })),
+        promql_expr_test: Object.entries(fires).map(([time, isFiring]) => ({
+          expr: `count(ALERTS{alertname="${alert}",alertstate="firing"}) or vector(0)`,
+          eval_time: time,
+          exp_samples: [{ labels: '{}', value: Number(isFiring) }],
+        })),
+      }
+      const file = join(folder, 'test.yml')
+      writeFileSync(
+        file,
+        JSON.stringify({ rule_files: [resolve(RULES)], evaluation_interval: interval, tests: [test] }),
+      )
+      await runOrThrow('promtool', ['test', 'rules', file])
+    }
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+  return STORIES.filter(({ fires }) => Object.values(fires).includes(true)).map(({ alert }) => alert)
+}
