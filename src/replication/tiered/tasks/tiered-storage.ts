@@ -133,19 +133,24 @@ export class TieredStorage implements MetadataSubscriber {
 
   onMetadata({ topics, configs }: MetadataDelta): void {
     if (this.#startedAt === null || topics.size + configs.length === 0) return
-    const names = new Set(configs.flatMap(({ type, name }) => (type === ResourceType.TOPIC ? [name] : [])))
+    const configured = new Set(configs.flatMap(({ type, name }) => (type === ResourceType.TOPIC ? [name] : [])))
     this.#dropOldTasks()
-    for (const { name, after } of topics.values()) {
-      names.add(name)
+    for (const name of configured) this.#visitSome(name, null)
+    for (const { name, after, partitions } of topics.values()) {
+      // A large topic has many changes while it moves, so each of them visits only its own partitions.
+      if (!configured.has(name)) this.#visitSome(name, partitions)
       if (after !== null) continue
       this.counts.delete(name)
       this.#sweep.kick()
     }
-    if (names.has(REMOTE_METADATA_TOPIC)) this.#chores.hurry(this.#polling, 0)
-    for (const name of names) {
-      for (const partition of this.#parts.replicas.topics.byName(name)?.hosted ?? []) {
-        if (partition !== undefined) this.#visit(partition)
-      }
+  }
+
+  /** `indexes`: null for all partitions. */
+  #visitSome(topic: string, indexes: readonly number[] | null): void {
+    if (topic === REMOTE_METADATA_TOPIC) this.#chores.hurry(this.#polling, 0)
+    const hosted = this.#parts.replicas.topics.byName(topic)?.hosted ?? []
+    for (const partition of indexes?.map(index => hosted[index]) ?? hosted) {
+      if (partition !== undefined) this.#visit(partition)
     }
   }
 
