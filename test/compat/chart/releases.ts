@@ -43,6 +43,9 @@ const everything = {
 }
 
 const existing = {
+  // With --reuse-values, a release of an earlier chart lacks these two.
+  tieredStorage: null,
+  backup: null,
   auth: { existingSecret: 'logins' },
   tls: { existingSecret: 'certificate' },
   optionsSecret: 'options',

@@ -35,7 +35,7 @@ missing is generated. The first call stores the result in the values, so that al
 {{- define "ottla.checksum" -}}
 {{- $root := . -}}
 {{- $parts := list (include "ottla.generated" . | fromJson).auth .Values.seed.content -}}
-{{- range compact (list .Values.auth.existingSecret .Values.optionsSecret .Values.seed.existingSecret .Values.tieredStorage.existingSecret) -}}
+{{- range compact (list .Values.auth.existingSecret .Values.optionsSecret .Values.seed.existingSecret (.Values.tieredStorage).existingSecret) -}}
 {{- $parts = append $parts (include "ottla.storedData" (list $root .)) -}}
 {{- end -}}
 {{- toJson $parts | sha256sum -}}

@@ -12,13 +12,13 @@
 {{- fail "external.host must contain {id}, because each pod has a load balancer of its own" -}}
 {{- end -}}
 {{- include "ottla.checkStore" (list "tieredStorage" .Values.tieredStorage "extraVolumeMounts" .Values.extraVolumeMounts) -}}
-{{- include "ottla.checkStore" (list "backup" .Values.backup "backup.extraVolumeMounts" .Values.backup.extraVolumeMounts) -}}
+{{- include "ottla.checkStore" (list "backup" .Values.backup "backup.extraVolumeMounts" (.Values.backup).extraVolumeMounts) -}}
 {{- end -}}
 
 {{/* Takes the name and the values of a store, and those of its mounts. Any other folder would end with its pod. */}}
 {{- define "ottla.checkStore" -}}
 {{- $name := index . 0 -}}
-{{- $store := index . 1 -}}
+{{- $store := index . 1 | default (dict "url" "") -}}
 {{- if and $store.existingSecret (not (hasPrefix "s3://" $store.url)) -}}
 {{- fail (printf "%s.existingSecret needs a bucket in %s.url" $name $name) -}}
 {{- end -}}
@@ -55,7 +55,7 @@
 {{- $_ := set $options (print . ".replication.factor") $factor -}}
 {{- end -}}
 {{- if .Values.autoBalance.enabled }}{{ $_ := set $options "auto.balance.enable" true }}{{ end -}}
-{{- with .Values.tieredStorage.url -}}
+{{- with (.Values.tieredStorage).url -}}
 {{- $_ := set $options "remote.log.storage.system.enable" true -}}
 {{- $_ = set $options "remote.log.storage.url" . -}}
 {{- end -}}

@@ -1,4 +1,4 @@
-{{- if .Values.backup.url -}}
+{{- if (.Values.backup).url -}}
 {{- $backup := .Values.backup -}}
 {{- $arguments := concat (list $backup.url) (empty $backup.keep | ternary list (list "--keep" $backup.keep)) $backup.arguments -}}
 {{- /* The name of a CronJob has at most 52 characters. A name that had to be cut ends with a hash. */}}

@@ -69,7 +69,7 @@ spec:
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- with .Values.tieredStorage.existingSecret }}
+          {{- with (.Values.tieredStorage).existingSecret }}
           envFrom: [{secretRef: {name: {{ quote . }}}}]
           {{- end }}
           ports:
