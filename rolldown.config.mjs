@@ -42,10 +42,10 @@ const brokerModules =
 const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|say|signals)\.js/
 
 /** Small modules that each start needs, but that other scripts use too. */
-const startModules = /dist\/src\/(kafka-client\/exposure|node-servers)\.js/
+const startModules = /dist\/src\/(cli\/first-format|kafka-client\/exposure|node-servers)\.js/
 /** The same for each embedded broker. */
 const dataModules =
-  /dist\/src\/(kafka-client\/(fetched-batches|leader-requests|partitioner)|test-controls\/data\/(encoding-input|json-input|operation|record-input|topic-input))\.js/
+  /dist\/src\/(kafka-client\/(fetched-batches|leader-requests|partitioner)|test-controls\/data\/(encoding-input|json-input|operation|record-input|topic-input)|testing\/warnings)\.js/
 
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {

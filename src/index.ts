@@ -41,6 +41,7 @@ export type {
   TracedRequest,
   TraceOptions,
 } from './test-controls/trace/trace-types.js'
+export type { RestoreArgument } from './testing/control-options.js'
 export type { ConsoleLogger } from './testing/logger-of.js'
 export type { BrokerOptions, OptionValue } from './testing/option-texts.js'
 export type {

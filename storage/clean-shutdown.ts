@@ -2,7 +2,7 @@ import type { Disk } from './disk.js'
 import { isDiskError } from './disk-error.js'
 
 /** The marker of a clean shutdown. The next process, Kafka or Ottla, then skips recovery. */
-const cleanShutdownName = '.kafka_cleanshutdown'
+export const cleanShutdownName = '.kafka_cleanshutdown'
 
 export interface CleanShutdown {
   /** The epoch of the broker that stopped; -1 if unknown. */

@@ -2,6 +2,8 @@ import type { Disk } from './disk.js'
 import { LogError } from './log-error.js'
 
 export const metaPropertiesName = 'meta.properties'
+/** The version while a restore writes the directory. No release of Kafka or Ottla starts with it. */
+const restoringVersion = 'unfinished-restore'
 
 /** The content of `meta.properties`, which names the owner of a log directory. */
 export interface MetaProperties {
@@ -20,6 +22,10 @@ export function readMetaProperties(disk: Disk, directoryPath: string): MetaPrope
   if (!disk.exists(path)) return null
   const values = parseProperties(path, contentOf(disk, path))
   const version = values.get('version') ?? '0'
+  if (version === restoringVersion) {
+    const text = `${directoryPath} holds a restore that has not finished. Wait for \`ottla restore\`, or run it again.`
+    throw new LogError('KAFKA_STORAGE_ERROR', text)
+  }
   if (version !== '0' && version !== '1') {
     throw malformed(path, `unknown version '${version}' (known: 0, 1)`)
   }
@@ -49,6 +55,19 @@ export function writeMetaProperties(disk: Disk, directoryPath: string, propertie
   if (properties.nodeId !== null) lines.push(`node.id=${properties.nodeId}`)
   lines.push('version=1', '')
   disk.replaceFile(`${directoryPath}/${metaPropertiesName}`, Buffer.from(lines.join('\n'), 'latin1'))
+}
+
+/** Makes `readMetaProperties` refuse the directory until the file is written again. Syncs the file. */
+export function markRestoring(disk: Disk, directoryPath: string, clusterId: string): void {
+  const text = `cluster.id=${clusterId}\nversion=${restoringVersion}\n`
+  disk.replaceFile(`${directoryPath}/${metaPropertiesName}`, Buffer.from(text, 'latin1'))
+}
+
+/** The cluster id of an unfinished restore; null if the directory holds none. */
+export function restoringClusterId(disk: Disk, directoryPath: string): string | null {
+  const path = `${directoryPath}/${metaPropertiesName}`
+  const values = disk.exists(path) ? parseProperties(path, contentOf(disk, path)) : null
+  return values?.get('version') === restoringVersion ? (values.get('cluster.id') ?? null) : null
 }
 
 /**

@@ -23,7 +23,7 @@ export interface NodesFile extends Shape {
   readonly nodes: number
 }
 
-const NAME = 'nodes.json'
+export const NODES_FILE = 'nodes.json'
 
 export function folderOf(directory: string, shape: Shape, index: number): string {
   return join(directory, `node-${nodeIdOf(shape, index)}`)
@@ -31,7 +31,9 @@ export function folderOf(directory: string, shape: Shape, index: number): string
 
 /** Null for a new directory. */
 export function readNodesFile(disk: Disk, directory: string): NodesFile | null {
-  const path = join(directory, NAME)
+  const path = join(directory, NODES_FILE)
+  // This throws while a restore is unfinished.
+  readMetaProperties(disk, directory)
   if (!disk.exists(path)) {
     const folders = disk
       .list(directory)
@@ -65,7 +67,7 @@ export function parseNodesFile(text: string): NodesFile | null {
 }
 
 export function writeNodesFile(disk: Disk, directory: string, file: NodesFile): void {
-  disk.replaceFile(join(directory, NAME), Buffer.from(`${JSON.stringify(file, null, 2)}\n`))
+  disk.replaceFile(join(directory, NODES_FILE), Buffer.from(`${JSON.stringify(file, null, 2)}\n`))
 }
 
 /**

@@ -14,6 +14,7 @@ export interface NodesFlags extends ServiceFlags {
   readonly host?: string
   readonly machines?: string
   readonly http?: string
+  readonly clusterId?: string
   readonly override: Readonly<Record<string, string>>
 }
 
@@ -65,6 +66,9 @@ const RESERVED = new Map([
 export function layoutOf(flags: NodesFlags): Layout {
   for (const [name, flag] of RESERVED) {
     if (name in flags.override) throw usage(`--override ${name}: use ${flag}, or properties files without --nodes`)
+  }
+  if (flags.clusterId !== undefined && !/^[\w.-]+$/.test(flags.clusterId)) {
+    throw usage(`--cluster-id '${flags.clusterId}': allowed are letters, digits, dots, dashes and underscores`)
   }
   const nodes = numberOf('--nodes', flags.nodes ?? '', NODES_MAX)
   const port = numberOf('--port', flags.port ?? '9092', PORT_MAX - BLOCK - VOTERS + 1)

@@ -41,18 +41,13 @@ const HEADER = ' `ottla cluster --nodes` replaces this file at every start. Chan
 export function prepareNodes(flags: NodesFlags): PreparedNodes {
   const layout = layoutOf(flags)
   const env = memoryVariables(layout.nodes, availableMemory(), process.env.NODE_OPTIONS)
-  if (flags.data === '' || resolve(flags.data ?? '').includes(',')) {
-    throw usage('--data: allowed is one directory, without a comma in its path')
-  }
-  // With the default directory, a start from another working directory would bring an empty voter into the cluster.
-  if (flags.machines !== undefined && flags.data === undefined) throw usage('--machines needs --data')
-  const directory = resolve(flags.data ?? 'ottla-cluster')
+  const directory = clusterDirectoryOf(flags)
   const disk = nodeDisk()
   if (!disk.exists(directory)) makeDurableDirectory(disk, directory)
   const lock = disk.lock(join(directory, '.lock'))
   if (lock === null) throw new Error(`another process is using ${directory}. Stop it, or change --data`)
   try {
-    const written = writeNodes(disk, directory, layout, flags.override)
+    const written = writeNodes(disk, directory, layout, flags)
     const { http } = layout
     const nodes = written.map(({ folder }, index) => ({
       name: basename(folder),
@@ -75,6 +70,15 @@ export function prepareNodes(flags: NodesFlags): PreparedNodes {
   }
 }
 
+export function clusterDirectoryOf({ data, machines }: NodesFlags): string {
+  if (data === '' || resolve(data ?? '').includes(',')) {
+    throw usage('--data: allowed is one directory, without a comma in its path')
+  }
+  // With the default directory, a start from another working directory would bring an empty voter into the cluster.
+  if (machines !== undefined && data === undefined) throw usage('--machines needs --data')
+  return resolve(data ?? 'ottla-cluster')
+}
+
 /** Without these variables, each process would size its heap and its buffers for the whole machine. */
 export function memoryVariables(nodes: number, memoryBytes: number, nodeOptions = ''): Record<string, string> {
   const totalMib = Math.floor(memoryBytes / MIB)
@@ -89,17 +93,26 @@ export function memoryVariables(nodes: number, memoryBytes: number, nodeOptions 
   return { OTTLA_MEMORY_MIB: String(shareMib), NODE_OPTIONS: `--max-old-space-size=${heapMib} ${nodeOptions}`.trim() }
 }
 
-function writeNodes(disk: Disk, directory: string, layout: Layout, override: NodesFlags['override']) {
-  const found = readNodesFile(disk, directory) ?? { clusterId: newClusterId(layout.shape), nodes: 0, ...layout.shape }
-  const kept = checkedStart(disk, directory, found, layout)
-  const nodes = Array.from({ length: layout.nodes }, (_, index) => {
-    const folder = folderOf(directory, kept, index)
-    const options = { ...nodeOptionsOf({ ...layout, shape: kept }, index), 'log.dirs': folder, ...override }
+/** The folder and the options of each node on this machine. */
+export function configuredNodes(directory: string, layout: Layout, override: NodesFlags['override']) {
+  return Array.from({ length: layout.nodes }, (_, index) => {
+    const folder = folderOf(directory, layout.shape, index)
+    const options = { ...nodeOptionsOf(layout, index), 'log.dirs': folder, ...override }
     const properties = new Map(Object.entries(options))
     const loaded = configOf([{ properties, originOf: name => (name in override ? '--override' : '--nodes') }], {})
     if (!loaded.ok) throw new Error(loaded.lines.join('; '))
     return { folder, properties, config: loaded.config }
   })
+}
+
+function writeNodes(disk: Disk, directory: string, layout: Layout, { override, clusterId }: NodesFlags) {
+  const fresh = { clusterId: clusterId ?? newClusterId(layout.shape), nodes: 0, ...layout.shape }
+  const found = readNodesFile(disk, directory) ?? fresh
+  if (clusterId !== undefined && clusterId !== found.clusterId) {
+    throw new Error(`--cluster-id ${clusterId}: ${directory} belongs to the cluster ${found.clusterId}`)
+  }
+  const kept = checkedStart(disk, directory, found, layout)
+  const nodes = configuredNodes(directory, { ...layout, shape: kept }, override)
   // Store the cluster id before the first folder has it, and count nodes only when they are formatted. Then the next
   // start continues after a crash at any point.
   if (kept.nodes === 0) writeNodesFile(disk, directory, kept)

@@ -29,7 +29,7 @@ interface Supervision extends Pick<ClusterOptions, 'override' | 'logLevel'> {
 const STOP_TIMEOUT_MS = 30_000
 /** The same with --nodes, where many nodes sync many partitions to one disk. */
 const NODES_STOP_TIMEOUT_MS = 600_000
-const NODES_FLAGS = ['data', 'port', 'host', 'machines', 'http'] as const
+const NODES_FLAGS = ['data', 'port', 'host', 'machines', 'http', 'clusterId'] as const
 /** After this time the command prints which nodes it waits for, ms. */
 const STOP_LATE_MS = 5000
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -59,7 +59,7 @@ export async function cluster(given: readonly string[], options: ClusterOptions,
       : runNodes(options)
   }
   const stray = NODES_FLAGS.filter(flag => options[flag] !== undefined)
-  if (stray.length > 0) return complainOfUsage(stray.map(flag => `--${flag} needs --nodes`))
+  if (stray.length > 0) return complainOfUsage(stray.map(flag => `--${flag.replace('Id', '-id')} needs --nodes`))
   const files = given.length > 0 ? given : defaultFiles(configFolder)
   const missing = files.filter(file => !existsSync(file))
   if (missing.length > 0) return complain(missing.map(file => `${file} does not exist; allowed are properties files`))

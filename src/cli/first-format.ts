@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Disk } from '#storage/disk.js'
 import { readMetaProperties } from '#storage/meta-properties.js'
 import { nodeDisk } from '#storage/node-disk.js'
+import { uuidOfHash } from '../base/hashed-uuid.js'
 import type { BrokerConfig, QuorumVoter } from '../config/broker-config.js'
 import { format } from '../metadata/bootstrap.js'
 import { FormatError } from '../metadata/format-error.js'
@@ -46,10 +47,5 @@ export function formatNewNode(config: BrokerConfig, clusterId: string, disk: Dis
  */
 export function clusterIdOfVoters(voters: readonly QuorumVoter[]): string {
   const names = voters.map(({ nodeId, host, port }) => `${nodeId}@${host}:${port}`).sort()
-  const bytes = createHash('sha256').update(names.join(',')).digest().subarray(0, 16)
-  // The id is a UUID of version 4 and variant 1. It never starts with '-', which commands would read as an option.
-  bytes[0] = bytes[0]! & 0x7f
-  bytes[6] = (bytes[6]! & 0x0f) | 0x40
-  bytes[8] = (bytes[8]! & 0x3f) | 0x80
-  return bytes.toString('base64url')
+  return uuidOfHash(createHash('sha256').update(names.join(',')).digest())
 }

@@ -10,15 +10,18 @@ import { advertisedHostName } from './host-name.js'
 import { loadConfig } from './load-config.js'
 import { say } from './say.js'
 
-export interface FormatOptions {
+export interface QuorumFlags {
+  readonly standalone?: boolean
+  /** The value of --initial-controllers; false for --no-initial-controllers. */
+  readonly initialControllers?: string | false
+}
+
+export interface FormatOptions extends QuorumFlags {
   readonly override: Readonly<Record<string, string>>
   readonly clusterId?: string
   readonly ignoreFormatted?: boolean
   readonly releaseVersion?: string
   readonly feature: Readonly<Record<string, string>>
-  readonly standalone?: boolean
-  /** The value of --initial-controllers; false for --no-initial-controllers. */
-  readonly initialControllers?: string | false
   readonly addScram?: readonly string[]
 }
 
@@ -67,7 +70,8 @@ function clusterIdThere({ node }: BrokerConfig): string | null {
   return null
 }
 
-async function quorumOf({ node }: BrokerConfig, options: FormatOptions): Promise<InitialQuorum> {
+/** The first voters according to the flags. Throws FormatError if they do not fit the options of the node. */
+export async function quorumOf({ node }: BrokerConfig, options: QuorumFlags): Promise<InitialQuorum> {
   const { standalone = false, initialControllers } = options
   const hasVoters = node.quorumVoters.length > 0
   if (standalone && initialControllers !== undefined) {

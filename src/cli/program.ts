@@ -7,6 +7,7 @@ import type { ConsoleFlags } from './console.js'
 import type { DoctorOptions } from './doctor/doctor.js'
 import type { FormatOptions } from './format.js'
 import type { RecoverOptions } from './recovery/recover-quorum.js'
+import type { RestoreFlags } from './restore/restore.js'
 import { say } from './say.js'
 import type { StartOptions } from './start.js'
 import { complainOfUsage, USAGE_STATUS } from './usage.js'
@@ -96,6 +97,7 @@ export function createProgram(around: Surroundings): { program: Command; cluster
   addConsole(program)
   addTools(program)
   addRecovery(program)
+  addRestore(program)
   return { program, cluster }
 }
 
@@ -170,6 +172,10 @@ function addCluster(program: Command, around: Surroundings): Command {
     .addOption(service('registry', "the first node's schema registry; each further node adds 10 to the port", 8081))
     .addOption(service('console', "the first node's web console; each further node adds 10 to the port", 8080))
     .option('--machines <hosts>', 'with --nodes: the --host of each machine of the cluster, separated by commas')
+    .option(
+      '--cluster-id <id>',
+      'with --nodes: id for a new data directory, for a machine that joins a restored cluster',
+    )
     .addOption(logLevel())
     .action(async (files: string[], options: ClusterOptions) => {
       const { cluster } = await import('./cluster.js')
@@ -295,5 +301,38 @@ function addRecovery(program: Command): void {
     .action(async (properties: string, options: RecoverOptions) => {
       const { recoverQuorum } = await import('./recovery/recover-quorum.js')
       process.exitCode = await recoverQuorum(properties, options, process)
+    })
+}
+
+function addRestore(program: Command): void {
+  const all = (text: string, previous: readonly string[] = []) => [...previous, text]
+  const ofNode = (syntax: string, about: string) => new Option(syntax, about).conflicts('nodes')
+  program
+    .command('restore')
+    .description('build the data directories of a new node or cluster from a backup (docs/backup.md)')
+    .argument('<source>', 'the folder or URL to which `ottla backup` has written')
+    .option('--data <directory>', 'an empty directory, for `ottla start --data` or `ottla cluster --data`')
+    .option('--nodes <number>', 'for `ottla cluster --nodes`: the number of nodes')
+    .option('--override <key=value>', 'an option with which the nodes will start (repeatable)', override, {})
+    .option('--backup <id>', 'one of `ottla backup list`; default: the newest')
+    .option('--at <time>', 'go back to a time such as 2025-01-31T12:00Z, or 2h (ago)')
+    .option('--topics <names>', 'only these, separated by commas; * stands for any text (repeatable)', all)
+    .option('--replication-factor <number>', 'of all topics; default: as before, but at most the number of brokers')
+    .option('--keep-old-records', 'turn retention off, so that it does not delete old records after the start')
+    .option('--add-scram <credential>', 'SCRAM-SHA-512=[name=alice,password=secret] (repeatable)', all)
+    .option('--dry-run', 'show what would be restored, but write nothing')
+    .optionsGroup('For a cluster on several machines, where each restores its own nodes:')
+    .addOption(ofNode('--config <file>', "the node's server.properties"))
+    .addOption(ofNode('--container', 'the node has its options in KAFKA_* variables').conflicts(['config', 'data']))
+    .option('--brokers <ids>', 'all brokers of the new cluster, such as 1,2,3, or with racks 1@a,2@b,3@c')
+    .option('--label <text>', 'the same on all machines, and a new one for each restore')
+    .option('--machines <hosts>', 'with --nodes: as for `ottla cluster`')
+    .option('--host <address>', 'with --machines: this machine')
+    .addOption(ofNode('--standalone', 'as for `ottla format`: this node is the first voter of a dynamic quorum'))
+    .addOption(ofNode('--initial-controllers <list>', 'as for `ottla format`: id@host:port:directory-id,...'))
+    .addOption(ofNode('--no-initial-controllers', 'as for `ottla format`: this node joins a dynamic quorum'))
+    .action(async (source: string, flags: RestoreFlags) => {
+      const { restore } = await import('./restore/restore.js')
+      process.exitCode = await restore(source, flags, process)
     })
 }

@@ -10,7 +10,7 @@ import { scramRecord } from './add-scram.js'
 import { bootstrapFeatureRecords } from './bootstrap-records.js'
 import { parseDynamicVoter } from './dynamic-voter.js'
 import { FormatError, unusableDirectory } from './format-error.js'
-import { METADATA_TOPIC } from './metadata-log.js'
+import { METADATA_TOPIC, type SnapshotId } from './metadata-log.js'
 import {
   METADATA_VERSION,
   METADATA_VERSION_MAX,
@@ -54,6 +54,8 @@ export interface FormatOptions {
   readonly addScram: readonly string[]
   /** Skip formatted directories instead of throwing an error. */
   readonly ignoreFormatted: boolean
+  /** The metadata of a cluster that begins with data. It follows the features in the snapshot `id`, instead of 0-0. */
+  readonly restored?: { readonly id: SnapshotId; readonly records: readonly MetadataRecord[] }
 }
 
 /** The ports that formatting needs. */
@@ -77,7 +79,13 @@ interface Plan {
   readonly metadataVersion: number
   readonly kraftVersion: number
   readonly voters: VoterSet | null
+  readonly snapshotId: SnapshotId
   readonly records: readonly MetadataRecord[]
+}
+
+/** Throws FormatError if `format` would refuse the options. */
+export function checkFormat(options: FormatOptions, ports: FormatPorts): void {
+  planFormat(options, ports)
 }
 
 /**
@@ -150,7 +158,8 @@ function planFormat(options: FormatOptions, ports: FormatPorts): Plan {
     metadataVersion,
     kraftVersion: levels.get(KRAFT_VERSION) ?? 0,
     voters: initialVoters(options, ports),
-    records,
+    snapshotId: options.restored?.id ?? { endOffset: 0, epoch: 0 },
+    records: records.concat(options.restored?.records ?? []),
   }
 }
 
@@ -304,7 +313,7 @@ function writeBootstrapSnapshot(disk: Disk, directory: string, plan: Plan, wallT
   disk.makeDirectory(path)
   disk.syncDirectory(directory)
   const content = {
-    id: { endOffset: 0, epoch: 0 },
+    id: plan.snapshotId,
     lastContainedLogTimestamp: wallTime(),
     kraftVersion: plan.kraftVersion,
     voters: plan.voters,

@@ -170,13 +170,22 @@ export class Cluster {
     }
     const voters = this.nodes.map(node => `${node.nodeId}@${node.bootstrapControllers}:${node.directoryId}`).join(',')
     const quorum: InitialQuorum = this.#hasStaticVoters ? STATIC : { kind: 'initialControllers', voters }
-    for (const node of this.nodes) this.#prepare(node, quorum, this.#options.options ?? {})
+    const { restore, options = {}, logger } = this.#options
+    const nodes = this.nodes.map(node => ({ config: this.#prepare(node, options), quorum }))
+    const restoring = restore === undefined ? null : await import('./embedded-restore.js')
+    const disk = this.#temporary === null ? this.#ports.disk : unsyncedDisk(this.#ports.disk)
+    await restoring?.restoreEmbedded(restore!, { nodes, disk, logger: loggerOf(logger), clusterId: this.clusterId })
+    for (const [at, node] of this.nodes.entries()) this.#format(node, nodes[at]!.config, quorum, node.directoryId)
     this.#keep()
     await Promise.all(this.nodes.map(node => node.start()))
+    await restoring?.untilInSync(this.#nodeSet.running)
   }
 
   async #goOn({ nodes, hasStaticVoters, replicasMax }: ClusterFile): Promise<void> {
-    const { brokers } = this.#options
+    const { brokers, restore } = this.#options
+    if (restore !== undefined) {
+      throw new Error(`dataDirectory: ${this.#directory} contains a cluster, and a restore never overwrites data`)
+    }
     if (brokers !== undefined && brokers !== nodes.length) {
       throw new Error(`dataDirectory: ${this.#directory} contains ${nodes.length} nodes, but brokers is ${brokers}`)
     }
@@ -188,7 +197,7 @@ export class Cluster {
       if (controllerPort !== 0) await this.#holdAgain(nodeId, controllerPort)
       this.nodes.push(new EmbeddedNode(nodeId, roles, controllerPort, this.#ports.random.uuid()))
     }
-    for (const node of this.nodes) this.#prepare(node, this.#quorumOfJoining(node), this.#options.options ?? {})
+    for (const node of this.nodes) this.#prepareToJoin(node, this.#options.options ?? {})
     await Promise.all(this.nodes.map(node => node.start()))
   }
 
@@ -217,7 +226,7 @@ export class Cluster {
     const node = new EmbeddedNode(nodeId, roles, controllerPort, this.#ports.random.uuid())
     this.nodes.push(node)
     try {
-      this.#prepare(node, this.#quorumOfJoining(node), { ...this.#options.options, ...options })
+      this.#prepareToJoin(node, { ...this.#options.options, ...options })
       this.#keep()
       await node.start()
       return node
@@ -302,8 +311,24 @@ export class Cluster {
     for (const outcome of [...left, ...stopped]) if (outcome.status === 'rejected') throw outcome.reason
   }
 
-  /** Formats a new node, and prepares it for `start`. */
-  #prepare(node: EmbeddedNode, quorum: InitialQuorum, options: BrokerOptions): void {
+  #prepareToJoin(node: EmbeddedNode, options: BrokerOptions): void {
+    this.#format(node, this.#prepare(node, options), this.#quorumOfJoining(node), node.directoryId)
+  }
+
+  /** Formats the directories of a node that are new. */
+  #format(node: EmbeddedNode, config: BrokerConfig, quorum: InitialQuorum, directoryId: string): void {
+    formatNode(config, this.clusterId, directoryId, quorum, this.#portsOf(node, config))
+  }
+
+  #portsOf(node: EmbeddedNode, config: BrokerConfig): BrokerPorts {
+    const isTemporary =
+      this.#temporary !== null && directoriesOf(config).every(path => path === this.#directoryOf(node))
+    const disk = isTemporary ? unsyncedDisk(this.#ports.disk) : this.#ports.disk
+    return { ...this.#ports, disk, logger: loggerOf(this.#options.logger).child({ node: node.nodeId }) }
+  }
+
+  /** Prepares a node for `start`, and returns its options. */
+  #prepare(node: EmbeddedNode, options: BrokerOptions): BrokerConfig {
     const directory = this.#directoryOf(node)
     const controllers = this.nodes.filter(other => other.bootstrapControllers !== '')
     const quorumOption = this.#hasStaticVoters
@@ -341,18 +366,14 @@ export class Cluster {
     if (node.nodeId === 1) expectRegistry(this.#seed, config)
     const controls = this.#controls
     controls.lifecycle.protectKeptData(directoriesOf(config))
-    const isTemporary = this.#temporary !== null && directoriesOf(config).every(path => path === directory)
-    const disk = isTemporary ? unsyncedDisk(this.#ports.disk) : this.#ports.disk
-    const ports = { ...this.#ports, disk, logger: loggerOf(this.#options.logger).child({ node: node.nodeId }) }
-    const formatAs = (kind: InitialQuorum, directoryId: string): void =>
-      formatNode(config, this.clusterId, directoryId, kind, ports)
+    const ports = this.#portsOf(node, config)
     const replaceDisk = (): void => {
       this.#expectMember(node)
       rmSync(directory, { recursive: true, force: true })
-      formatAs(this.#quorumOfJoining(node), this.#ports.random.uuid())
+      this.#format(node, config, this.#quorumOfJoining(node), this.#ports.random.uuid())
     }
-    formatAs(quorum, node.directoryId)
     node.prepare(directory, { configOf, ports, controls, seeded: this.#seeded, fail: this.#fail, replaceDisk })
+    return config
   }
 }
 

@@ -12,6 +12,19 @@ export interface ControlOptions extends SeedOptions, ClockOptions {
   readonly registry?: boolean | number
   /** Serves the web console. The values are those of `http`. */
   readonly console?: boolean | number
+  /** Starts with the topics, groups and schemas of a backup. A text is its folder or URL. See docs/backup.md. */
+  readonly restore?: string | RestoreArgument
+}
+
+export interface RestoreArgument {
+  /** The folder or URL to which `ottla backup` has written. */
+  readonly source: string
+  /** The id of a backup; by default the newest. */
+  readonly backup?: string
+  /** As `--at` of `ottla restore`: a Date, or ms since 1970. */
+  readonly at?: { valueOf(): number }
+  /** Only these topics. `*` stands for any text. */
+  readonly topics?: readonly string[]
 }
 
 /** Each URL is 'http://127.0.0.1:port' if the argument for its server is set, and null otherwise. */
@@ -31,6 +44,7 @@ export const CONTROL_ARGUMENTS: Readonly<Record<keyof ControlOptions, true>> = {
   http: true,
   registry: true,
   console: true,
+  restore: true,
 }
 
 const PORT_MAX = 65535

@@ -13,6 +13,7 @@ import { makeTemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import { whileAlive } from '../runtime/node/while-alive.js'
 import type { TestControls } from '../test-controls/control-types.js'
 import type { NodeSwitch } from '../test-controls/lifecycle/lifecycle-types.js'
+import { unsyncedDisk } from '../test-controls/lifecycle/unsynced-disk.js'
 import type { ContentWith, SchemaDefinitions } from '../test-controls/schemas/schema-types.js'
 import { applySeed, expectRegistry } from '../test-controls/seed/apply-seed.js'
 import { seedOfArguments } from '../test-controls/seed/seed.js'
@@ -109,6 +110,11 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     const schemas = { registry: servers.registry, usesSubjects: seed.schemas !== null }
     const own = new SingleNode(config, ports, { clock: options.clock, temporary: temporary?.path, keepsAlive, schemas })
     node = own
+    if (options.restore !== undefined) {
+      const { restoreEmbedded } = await import('./embedded-restore.js')
+      const disk = temporary === null ? ports.disk : unsyncedDisk(ports.disk)
+      await restoreEmbedded(options.restore, { nodes: [{ config, quorum: { kind: 'static' } }], disk, logger })
+    }
     await servers.start({ config, logger, broker: () => own.broker }, own.controls.forHttp(own.controls.forTests))
     await own.start()
     await security.store([own.broker])

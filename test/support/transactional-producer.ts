@@ -221,7 +221,7 @@ export class TransactionalProducer {
 }
 
 /**
- * Reads a partition from its start, like a consumer with `isolation.level=read_committed`: from its leader, or from the
+ * Reads a partition from an offset on, like a consumer with `isolation.level=read_committed`: from its leader, or from the
  * replica of the broker `replica`.
  */
 export async function readCommitted(
@@ -229,9 +229,10 @@ export async function readCommitted(
   topic: string,
   partition: number,
   replica?: string,
+  fromOffset = 0,
 ): Promise<string[]> {
   const values: string[] = []
-  let fetchOffset = 0
+  let fetchOffset = fromOffset
   for (;;) {
     const partitions = [{ partition, fetchOffset, partitionMaxBytes: 1_000_000 }]
     const fetched = await retrying(`Fetch ${topic}-${partition}`, async () => {

@@ -31,6 +31,11 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   format: ['server.properties --standalone'],
   certificates: ['--node node-1=localhost,127.0.0.1 --client alice'],
   'recover-quorum': ['server.properties', 'server.properties --lost 2,3 --dry-run'],
+  restore: [
+    '/backups/prod --data ottla-data',
+    's3://backups/prod --data ottla-cluster --nodes 3 --at 2025-01-31T12:00Z --dry-run',
+    's3://backups/prod --config server.properties --brokers 1,2,3 --label january',
+  ],
   'random-uuid': [''],
   'topics list': ['', '--internal --profile prod'],
   'topics describe': ['orders', '--unhealthy'],

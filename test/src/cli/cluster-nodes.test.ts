@@ -51,6 +51,14 @@ test('the first start decides the voters and the replication factor', context =>
   }
 })
 
+test('a new directory takes the given cluster id, and keeps it', context => {
+  const { data, prepare } = directory(context)
+  assert.throws(() => prepare(1, { clusterId: 'a b' }), /--cluster-id 'a b'/)
+  prepare(1, { clusterId: 'restored' })
+  assert.match(readFileSync(join(data, 'node-1', 'meta.properties'), 'utf8'), /cluster\.id=restored/)
+  assert.throws(() => prepare(1, { clusterId: 'other' }), /belongs to the cluster restored/)
+})
+
 test('only nodes without replicas and votes may be left out', context => {
   const { data, prepare } = directory(context)
   prepare(5)

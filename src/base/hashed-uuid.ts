@@ -1,0 +1,8 @@
+/** A UUID of version 4 in the text form of Kafka. It never starts with a dash, which commands read as an option. */
+export function uuidOfHash(hash: Uint8Array): string {
+  const bytes = Buffer.from(hash.subarray(0, 16))
+  bytes[0] = bytes[0]! & 0x7f
+  bytes[6] = (bytes[6]! & 0x0f) | 0x40
+  bytes[8] = (bytes[8]! & 0x3f) | 0x80
+  return bytes.toString('base64url')
+}

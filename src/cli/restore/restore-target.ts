@@ -1,0 +1,121 @@
+/** The nodes that the flags of `ottla restore` describe. All functions throw messages for the user. */
+import type { PlannedBroker } from '../../backup/restore/plan-types.js'
+import type { RestoreOptions } from '../../backup/restore/restore.js'
+import { unique } from '../../base/lists.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { Failure, usage } from '../../kafka-client/failure.js'
+import { shellWord } from '../../kafka-client/shell-word.js'
+import { createNodeRandom } from '../../runtime/node/random.js'
+import { NODES_FILE, writeNodesFile } from '../cluster-directory.js'
+import { layoutOf, type NodesFlags, nodeIdOf } from '../cluster-layout.js'
+import { clusterDirectoryOf, configuredNodes } from '../cluster-nodes.js'
+import { type QuorumFlags, quorumOf } from '../format.js'
+import { loadImageConfig } from '../image-config.js'
+import { type LoadedConfig, loadConfig } from '../load-config.js'
+
+export interface TargetFlags
+  extends QuorumFlags,
+    Pick<NodesFlags, 'data' | 'nodes' | 'machines' | 'host' | 'override'> {
+  readonly config?: string
+  readonly container?: boolean
+  readonly brokers?: string
+  readonly label?: string
+}
+
+export interface RestoreTarget extends Pick<RestoreOptions, 'nodes' | 'brokers' | 'folder' | 'label'> {
+  /** The command that starts the nodes. */
+  readonly startCommand: string
+}
+
+export async function targetOf(flags: TargetFlags): Promise<RestoreTarget> {
+  if (flags.data === '') throw usage('--data: allowed is the path of a directory')
+  const target = flags.nodes === undefined ? await oneNode(flags) : severalNodes(flags)
+  const local = target.nodes.map(({ config }) => config.node.nodeId)
+  for (const { node } of target.nodes.map(({ config }) => config)) {
+    if (node.roles.broker === target.brokers.some(({ id }) => id === node.nodeId)) continue
+    throw usage(`--brokers: node ${node.nodeId} ${node.roles.broker ? 'is a broker, but is missing' : 'is no broker'}`)
+  }
+  const isPartial =
+    target.brokers.some(({ id }) => !local.includes(id)) || (flags.nodes === undefined && !target.isAlone)
+  if (isPartial && !flags.label) {
+    throw usage(
+      'other nodes are restored separately, so add --label: the same text on all, and a new one for each restore',
+    )
+  }
+  return { ...target, label: flags.label || createNodeRandom().uuid() }
+}
+
+async function oneNode(flags: TargetFlags) {
+  const stray = (['machines', 'host'] as const).find(flag => flags[flag] !== undefined)
+  if (stray !== undefined) throw usage(`--${stray} needs --nodes`)
+  const config = configOfNode(flags)
+  const quorum = await quorumOf(config, flags)
+  const { nodeId, roles, quorumVoters } = config.node
+  const isOnlyVoter = quorum.kind === 'standalone' || (quorumVoters.length === 1 && quorumVoters[0]!.nodeId === nodeId)
+  const isAlone = roles.broker && isOnlyVoter
+  if (!isAlone && flags.brokers === undefined) {
+    throw usage(`node ${nodeId} is not the whole cluster, so add --brokers with the ids of all brokers, such as 1,2,3`)
+  }
+  const brokers = flags.brokers === undefined ? [{ id: nodeId, rack: null }] : brokersOf(flags.brokers)
+  const words = [...(flags.config === undefined ? [] : [flags.config]), ...wordsOf(flags, 'data')]
+  const startCommand = flags.container ? 'ottla docker-start' : commandOf('start', words, flags)
+  return { nodes: [{ config, quorum }], brokers, isAlone, startCommand }
+}
+
+function configOfNode(flags: TargetFlags): BrokerConfig {
+  if (flags.container) {
+    if (Object.keys(flags.override).length > 0) throw usage('with --container, options are KAFKA_* variables')
+    const read = loadImageConfig(process.env, [])
+    return checked(read.ok ? read.config.loaded : read)
+  }
+  if (flags.config === undefined && flags.data === undefined) throw usage('add --data, --config or --container')
+  return checked(loadConfig(flags.config, { override: flags.override, ...(flags.data && { data: flags.data }) }))
+}
+
+function checked(loaded: LoadedConfig): BrokerConfig {
+  if (loaded.ok) return loaded.config
+  throw new Failure(loaded.lines.join('; '))
+}
+
+/** The nodes of `ottla cluster --nodes`. Unless --brokers says otherwise, all machines have the same number. */
+function severalNodes(flags: TargetFlags) {
+  if (flags.data === undefined) throw usage('--nodes needs --data')
+  const layout = layoutOf(flags)
+  const path = clusterDirectoryOf(flags)
+  const nodes = configuredNodes(path, layout, flags.override).map(({ config }) => ({
+    config,
+    quorum: { kind: 'static' } as const,
+  }))
+  const machines = flags.machines?.split(',').map((rack, at) => ({ rack: rack.trim(), machine: at + 1 }))
+  const all = (machines ?? [{ rack: null, machine: 0 }]).flatMap(({ rack, machine }) =>
+    nodes.map((_, index) => ({ id: nodeIdOf({ ...layout.shape, machine }, index), rack })),
+  )
+  const folder: RestoreOptions['folder'] = {
+    path,
+    fileName: NODES_FILE,
+    writeFile: (disk, clusterId) => writeNodesFile(disk, path, { clusterId, nodes: layout.nodes, ...layout.shape }),
+  }
+  const startCommand = commandOf('cluster', wordsOf(flags, 'nodes', 'data', 'machines', 'host'), flags)
+  const brokers = flags.brokers === undefined ? all : brokersOf(flags.brokers)
+  return { nodes, brokers, folder, isAlone: false, startCommand }
+}
+
+function brokersOf(text: string): PlannedBroker[] {
+  const brokers = text.split(',').map(part => {
+    const [, id, rack = null] = /^(\d{1,9})(?:@(.+))?$/.exec(part.trim()) ?? []
+    if (id === undefined) throw usage(`--brokers '${part}': allowed is an id, or an id with its rack such as 1@east`)
+    return { id: Number(id), rack }
+  })
+  if (unique(brokers.map(({ id }) => id)).length < brokers.length) throw usage('--brokers names a broker twice')
+  return brokers
+}
+
+function wordsOf(flags: TargetFlags, ...names: readonly ('nodes' | 'data' | 'machines' | 'host')[]): string[] {
+  return names.flatMap(name => (flags[name] === undefined ? [] : [`--${name}`, flags[name]]))
+}
+
+/** The values of --override are left out, because they may be secrets. */
+function commandOf(name: string, words: readonly string[], { override }: TargetFlags): string {
+  const overrides = Object.keys(override).map(option => ` --override ${option}=...`)
+  return `ottla ${name} ${words.map(shellWord).join(' ')}${overrides.join('')}`
+}

@@ -1,0 +1,118 @@
+/** `ottla restore`. docs/backup.md describes it. */
+import { nodeDisk } from '#storage/node-disk.js'
+import { Restore } from '../../backup/restore/restore.js'
+import { textOfTime } from '../../backup/restore/source.js'
+import { sum } from '../../base/lists.js'
+import { Status, usage } from '../../kafka-client/failure.js'
+import { integer, listed, nonEmpty, position } from '../../kafka-client/values.js'
+import { withDestination } from '../admin/backup/destination.js'
+import { reportFailure } from '../admin/session.js'
+import { counted, sizeText } from '../admin/table.js'
+import { type Stdio, Terminal } from '../admin/terminal.js'
+import { type RestoreTarget, type TargetFlags, targetOf } from './restore-target.js'
+
+export interface RestoreFlags extends TargetFlags {
+  readonly backup?: string
+  readonly at?: string
+  readonly topics?: readonly string[]
+  readonly replicationFactor?: string
+  readonly keepOldRecords?: boolean
+  readonly addScram?: readonly string[]
+  readonly dryRun?: boolean
+}
+
+/** Resolves with the exit status. */
+export async function restore(source: string, flags: RestoreFlags, stdio: Stdio): Promise<number> {
+  const terminal = new Terminal(stdio)
+  try {
+    const choices = choicesOf(flags)
+    const target = await targetOf(flags)
+    await withDestination(source, async (store, signal) => {
+      const restore = await Restore.prepare({ ...choices, ...target, store, disk: nodeDisk(), signal })
+      await carryOut(restore, target, flags, terminal)
+    })
+    return Status.OK
+  } catch (error) {
+    return reportFailure(terminal, error)
+  } finally {
+    terminal.endProgress()
+  }
+}
+
+function choicesOf({ backup, at, topics, replicationFactor, keepOldRecords = false, addScram }: RestoreFlags) {
+  const parsed = <T>(flag: string, text: string | undefined, parse: (text: string) => T): T | undefined => {
+    try {
+      return text === undefined ? undefined : parse(text)
+    } catch (error) {
+      throw usage(`${flag} '${text}' is invalid. ${(error as Error).message}`)
+    }
+  }
+  return {
+    backup: parsed('--backup', backup, nonEmpty),
+    atMs: parsed('--at', at, instant),
+    topics: parsed('--topics', topics?.join(','), listed(nonEmpty)),
+    replicationFactor: parsed('--replication-factor', replicationFactor, integer(1)),
+    keepsOldRecords: keepOldRecords,
+    addScram,
+  }
+}
+
+function instant(text: string): number {
+  const refusal = new Error('Allowed is a time such as 2025-01-31T12:00Z, or 2h (ago).')
+  try {
+    const at = position(text)
+    if ('timeMs' in at) return Math.floor(at.timeMs)
+  } catch {
+    throw refusal
+  }
+  throw refusal
+}
+
+async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreFlags, terminal: Terminal) {
+  await terminal.print([
+    ...summaryOf(restore, target),
+    ...restore.notes.map(note => `Note: ${note.replace(/\.?$/, '.')}`),
+  ])
+  const known = restore.expiringTopics(Date.now())
+  warnOfRetention(known, terminal)
+  if (flags.dryRun) return terminal.print(['Dry run: nothing was written.'])
+  const nodeIds = target.nodes.map(({ config }) => config.node.nodeId)
+  const total = sizeText(restore.bytesOf(nodeIds, 'partitions'))
+  let done = 0
+  try {
+    await restore.run(bytes => terminal.progress(`${sizeText((done += bytes))} of ${total}`))
+  } catch (error) {
+    terminal.note('The restore has not finished, so no node starts with these directories. It can be run again.')
+    throw error
+  }
+  const further = restore.expiringTopics(Date.now()).filter(name => !known.includes(name))
+  warnOfRetention(further, terminal)
+  await terminal.print([`Restored. To start: ${target.startCommand}`])
+}
+
+function summaryOf(restore: Restore, { nodes, brokers }: RestoreTarget): string[] {
+  const { id, timeMs, clusterId, topics, groups, acls, quotas } = restore.manifest
+  const contents = [
+    counted(topics.length, 'topic'),
+    counted(sum(topics.map(({ partitions }) => partitions.length)), 'partition'),
+    counted(groups.filter(({ offsets }) => offsets.length > 0).length, 'group'),
+    counted(acls.length, 'ACL'),
+    counted(quotas.length, 'quota'),
+  ]
+  return [
+    `Backup ${id} of cluster ${clusterId} from ${textOfTime(timeMs)}: ${contents.join(', ')}.`,
+    `New cluster ${restore.plan.clusterId} with ${counted(brokers.length, 'broker')}.`,
+    ...nodes.map(({ config: { node } }) => {
+      const directories = node.roles.broker ? node.logDirs.join(', ') : node.metadataLogDir
+      return `Node ${node.nodeId}: ${sizeText(restore.bytesOf([node.nodeId], 'replicas'))} in ${directories}.`
+    }),
+  ]
+}
+
+function warnOfRetention(topics: readonly string[], terminal: Terminal): void {
+  if (topics.length === 0) return
+  terminal.note(
+    `Warning: soon after the start, retention will delete old records of ${topics.join(', ')}. ` +
+      'To keep them, restore with --keep-old-records.',
+  )
+}

@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict'
+import { Restore, type RestoreOptions } from '#src/backup/restore/restore.js'
+import type { LocalNode } from '#src/backup/restore/write-nodes.js'
+import { loadConfig } from '#src/cli/load-config.js'
+import type { ObjectStore } from '#src/object-store/object-store.js'
+import { SimDisk } from '../../../support/sim-disk.js'
+
+export function nodeWith(override: Readonly<Record<string, string>> = {}): LocalNode {
+  const loaded = loadConfig(undefined, { override: { 'log.dirs': '/data', ...override } })
+  assert.ok(loaded.ok, JSON.stringify(loaded))
+  return { config: loaded.config, quorum: { kind: 'static' } }
+}
+
+/** By default for a single node in /data of a simulated disk. */
+export function prepared(store: ObjectStore, options: Partial<RestoreOptions> = {}): Promise<Restore> {
+  const defaults = { nodes: [nodeWith()], brokers: [{ id: 1, rack: null }], label: 'test', keepsOldRecords: false }
+  return Restore.prepare({ store, disk: new SimDisk(), ...defaults, ...options })
+}
