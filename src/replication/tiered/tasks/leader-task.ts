@@ -245,6 +245,8 @@ export class LeaderTask {
       this.#deleting = await this.#withLog(() => this.#useless(seeksUnused))
     }
     const { isTiered } = this.#log
+    // After a crash, the log must not start in records that were deleted.
+    if (this.#deleting.length > 0) await this.#partition.directory.checkpointLogStartOffsets()
     for (const some of batches(this.#deleting, DELETED_TOGETHER_MAX)) {
       // If tiering is turned on again, the segments that are left may be needed.
       if (await this.#withLog(() => this.#log.isTiered !== isTiered)) return

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { StoreFailure } from '#src/object-store/store-failure.js'
 import { eventually, RECORD_BYTES, TieredNode } from './tiered-node.js'
@@ -115,4 +116,17 @@ test('turning tiering off deletes the remote part, and turning it on copies the 
   await node.alter({ 'remote.storage.enable': true, 'local.retention.bytes': 0 })
   await node.moved()
   assert.deepEqual([node.storedOffsets, node.partition.log.logStartOffset], [[2, 3], 2])
+})
+
+test('the log start offset is in its checkpoint before a remote segment is deleted', async t => {
+  const node = await TieredNode.start(t)
+  await node.fill(3)
+  await node.moved()
+  const checkpoints: string[] = []
+  const path = `${node.partition.directory.path}/log-start-offset-checkpoint`
+  node.bucket.before = ({ name }) => name === 'delete' && checkpoints.push(readFileSync(path, 'utf8'))
+  node.partition.directory.checkpoint()
+  node.partition.deleteRecords(2)
+  await eventually('the deletion', () => checkpoints.length > 0)
+  assert.match(checkpoints[0]!, /^orders 0 2$/m)
 })
