@@ -1,5 +1,6 @@
 import { GROUP_KINDS } from './group-plan.js'
 import { IO_FAULTS } from './io-plan.js'
+import { TIERED_FAULTS } from './tiered-plan.js'
 
 /** Faults and rare paths that must occur when many seeds are run. */
 const WANTED: readonly string[] = [
@@ -112,6 +113,20 @@ const WANTED: readonly string[] = [
   'balancing: reassignment by hand',
   'balancing: claim of a command',
   'balancing: switched off',
+  ...TIERED_FAULTS.map(fault => `fault: ${fault}`),
+  'store: call failed',
+  'store: change after its timeout',
+  'store: change after the death of its node',
+  'sweep: orphan removed',
+  'sweep: unfinished upload removed',
+  'tiered: segment copied',
+  'tiered: local segments deleted',
+  'tiered: records expired',
+  'tiered: remote read',
+  'tiered: remote read with read_committed',
+  'tiered: topic deleted',
+  ...['on', 'copies disabled', 'off'].map(mode => `tiered: switched to ${mode}`),
+  'tiered storage checked',
   'admin: CreateTopics',
   'admin: DeleteTopics',
   'admin: CreatePartitions',

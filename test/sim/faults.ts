@@ -7,6 +7,8 @@ import { IoFaults } from './io-faults.js'
 import { IO_FAULTS } from './io-plan.js'
 import { CLUSTER_ID, type SimNode } from './node.js'
 import { WALL_ZERO } from './process.js'
+import { TieredFaults } from './tiered-faults.js'
+import { TIERED_FAULTS } from './tiered-plan.js'
 import type { World } from './world.js'
 
 /** Injects the faults of the plan. */
@@ -15,6 +17,7 @@ export class FaultInjector {
   readonly #random: SeededRandom
   readonly #clientHosts: readonly string[]
   readonly #io: IoFaults
+  readonly #tiered: TieredFaults
   #isOver = false
   #hasReplacedDisk = false
   #isPowerFailurePlanned = false
@@ -24,6 +27,7 @@ export class FaultInjector {
     this.#clientHosts = clientHosts
     this.#random = world.randomOf('faults')
     this.#io = new IoFaults(world, this.#random)
+    this.#tiered = new TieredFaults(world, this.#random)
   }
 
   start(): void {
@@ -53,6 +57,7 @@ export class FaultInjector {
     this.#isOver = true
     const { network, nodes, scheduler } = this.#world
     this.#io.heal()
+    this.#tiered.heal()
     network.openAll()
     network.healWays()
     for (const node of nodes) {
@@ -150,6 +155,7 @@ export class FaultInjector {
       }
       default:
         if (IO_FAULTS.includes(fault)) return this.#io.inject(fault, node)
+        if (TIERED_FAULTS.includes(fault)) return this.#tiered.inject(fault, node)
         coverage.count(`unknown fault: ${fault}`)
         return false
     }
@@ -157,11 +163,13 @@ export class FaultInjector {
 
   /**
    * Brokers reject timestamps that are an hour off, so limit the change. Transactions time out by the clocks of their
-   * coordinators, as in Kafka. After a large change they could stay open too long.
+   * coordinators, as in Kafka. After a large change they could stay open too long. The same holds for the ages of
+   * remote segments and of orphans.
    */
   #jump(node: SimNode): boolean {
     const random = this.#random
-    const most = this.#world.plan.transactions === null ? 1_500_000 : 1000
+    const { transactions, tiered } = this.#world.plan
+    const most = transactions === null && tiered === null ? 1_500_000 : 1000
     const jumped = node.clock.wallZero + random.pick([-1, 1]) * random.pick([10, 1000, most]) * random.next()
     if (Math.abs(jumped - WALL_ZERO) > most) return false
     node.clock.wallZero = jumped

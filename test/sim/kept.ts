@@ -13,6 +13,7 @@ export interface KeptRun {
   readonly io: IoChoice
   readonly drill: boolean | null
   readonly balance: boolean | null
+  readonly tiered: boolean | null
 }
 
 /** The runs in seeds.txt. */
@@ -22,7 +23,7 @@ export function keptRuns(): KeptRun[] {
     .map(line => line.replace(/#.*/, '').trim())
     .filter(line => line !== '')
     .map(line => {
-      const [seed, nodes, faults, directories, transactions, groups, io, drill, balance] = line
+      const [seed, nodes, faults, directories, transactions, groups, io, drill, balance, tiered] = line
         .split(';')
         .map(part => part.trim())
       return {
@@ -36,6 +37,7 @@ export function keptRuns(): KeptRun[] {
         io: ioChoiceOf(io || 'no'),
         drill: drill === 'drill',
         balance: balance === 'balance',
+        tiered: tiered === 'tiered',
       }
     })
 }

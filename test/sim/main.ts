@@ -1,7 +1,7 @@
 /**
  * npm run sim -- [--seed S] [--runs N] [--nodes N] [--faults A,B] [--fault-ms N] [--dirs N] [--transactions yes|no]
- *   [--groups KIND,KIND|no] [--io MODE|no] [--drill yes|no] [--balance yes|no] [--first] [--twice] [--trace]
- *   [--debug] [--until TEXT] [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
+ *   [--groups KIND,KIND|no] [--io MODE|no] [--drill yes|no] [--balance yes|no] [--tiered yes|no] [--first] [--twice]
+ *   [--trace] [--debug] [--until TEXT] [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
  * Runs clusters with simulated clocks, networks and disks. Each seed is one deterministic run. See docs/simulator.md.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -34,6 +34,7 @@ const { values: options } = parseArgs({
     io: { type: 'string', default: 'mixed' },
     drill: { type: 'string' },
     balance: { type: 'string' },
+    tiered: { type: 'string' },
     'fault-ms': { type: 'string' },
     mutants: { type: 'boolean', default: false },
     only: { type: 'string' },
@@ -66,6 +67,7 @@ function narrowed(run: KeptRun): string {
   if (run.io !== 'mixed') parts.push(` --io ${run.io}`)
   if (run.drill !== null) parts.push(` --drill ${run.drill ? 'yes' : 'no'}`)
   if (run.balance !== null) parts.push(` --balance ${run.balance ? 'yes' : 'no'}`)
+  if (run.tiered !== null) parts.push(` --tiered ${run.tiered ? 'yes' : 'no'}`)
   if (options['fault-ms'] !== undefined) parts.push(` --fault-ms ${options['fault-ms']}`)
   return parts.join('')
 }
@@ -93,6 +95,7 @@ const drawn = Array.from({ length: Number(options.runs ?? 1) }, (_, i) => ({
   io: ioChoiceOf(options.io),
   drill: options.drill === undefined ? null : options.drill === 'yes',
   balance: options.balance === undefined ? null : options.balance === 'yes',
+  tiered: options.tiered === undefined ? null : options.tiered === 'yes',
 }))
 const runs: readonly KeptRun[] = options.kept ? keptRuns() : drawn
 /** With this many runs, report expected events that never occurred. */

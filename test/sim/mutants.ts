@@ -11,6 +11,7 @@ import { BALANCE_MUTANTS } from './balance-mutants.js'
 import { GROUP_MUTANTS } from './group-mutants.js'
 import { IO_MUTANTS } from './io-mutants.js'
 import type { IoChoice } from './io-plan.js'
+import { TIERED_MUTANTS } from './tiered-mutants.js'
 
 export interface Mutant {
   readonly name: string
@@ -30,6 +31,8 @@ export interface Mutant {
   readonly io?: IoChoice
   /** Whether the runs have automatic balancing. By default none has. */
   readonly balance?: boolean
+  /** Whether the runs have tiered storage. By default none has. */
+  readonly tiered?: boolean
   /** Simulator options that make the bug visible sooner. */
   readonly focus?: readonly string[]
 }
@@ -291,6 +294,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...GROUP_MUTANTS,
   ...IO_MUTANTS,
   ...BALANCE_MUTANTS,
+  ...TIERED_MUTANTS,
 ]
 
 const RUNS = '60'
@@ -333,7 +337,8 @@ function tryOne(folder: string, mutant: Mutant, seed: string, runs: string): str
     text.replace(find, () => put),
   )
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
-  const cluster = [...many, '--groups', groups, '--io', io, '--balance', mutant.balance ? 'yes' : 'no', ...focus]
+  const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
+  const cluster = [...many, '--groups', groups, '--io', io, ...features, ...focus]
   const options = ['--seed', seed, '--runs', runs, '--brief', '--until', breaks, ...cluster]
   const run = spawnSync(process.execPath, ['dist/test/sim/main.js', ...options], { cwd: folder, encoding: 'utf8' })
   writeFileSync(path, text)

@@ -8,14 +8,18 @@ import { formatOptionsOf } from '#src/metadata/node-format.js'
 import type { Logger, LogLevel, Millis } from '#src/runtime/ports.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
+import type { PartitionLog } from '#storage/log.js'
 import type { SeededRandom } from '../support/random.js'
 import { type DiskChange, SimDisk } from '../support/sim-disk.js'
+import { CALM_STORE, type StoreMood } from './bucket.js'
 import { directoryIn, IoChecker } from './checkers/io.js'
 import { Device } from './device.js'
 import { MachineDisk } from './machine-disk.js'
 import { withLookups } from './names.js'
+import { SimStore } from './object-store.js'
 import { SimPageCache } from './page-cache.js'
 import { type MachineClock, machineClock, ProcessGone, SimClock, SimProcess, simRandom } from './process.js'
+import { PREFIX } from './tiered-plan.js'
 import type { World } from './world.js'
 
 /** The current condition of a disk. */
@@ -44,6 +48,7 @@ export class SimNode {
   readonly hostName: string
   readonly clock: MachineClock
   readonly mood: DiskMood = { ...MOOD }
+  readonly storeMood: StoreMood = { ...CALM_STORE }
   readonly config: BrokerConfig
   readonly ioMode: IoMode
   /** By the path of their directory. */
@@ -110,6 +115,11 @@ export class SimNode {
 
   get isRunning(): boolean {
     return this.process !== null
+  }
+
+  /** The log of a replica, as the running process sees it. */
+  logOf(topic: string, partition: number): PartitionLog | undefined {
+    return this.broker?.parts?.broker?.replicas.topics.byName(topic)?.hosted[partition]?.log
   }
 
   /** Like `ottla format`, on an empty disk. */
@@ -365,6 +375,8 @@ export class SimNode {
       random: simRandom(this.#random.below(2 ** 31)),
       network: world.plan.io === null ? network : withLookups(world, process, clock, network),
       disk: this.#diskOf(process),
+      openObjectStore: async () =>
+        new SimStore({ bucket: world.bucket!, process, mood: this.storeMood, closing: new AbortController() }, PREFIX),
       logger: simLogger(world, process),
       loggers: { levels: () => new Map([['root', 'INFO']]), setLevel: () => {} },
       hostname: this.hostName,

@@ -6,6 +6,7 @@ import type { ProcessorOptions } from './client/processor.js'
 import type { ProducerOptions } from './client/producer.js'
 import { drawGroups, type GroupKind, type GroupPlan, QUEUE_TOPIC, SIDE_TOPIC } from './group-plan.js'
 import { drawIo, type IoChoice, type IoPlan } from './io-plan.js'
+import { drawTiered, type TieredPlan } from './tiered-plan.js'
 
 /** Topics of the clients that process records exactly once. */
 export const INPUT_TOPIC = 'input'
@@ -61,6 +62,8 @@ export interface Plan {
   readonly io: IoPlan | null
   /** Null in seeds without automatic balancing. Its nodes come in addition to `nodes`. */
   readonly balance: BalancePlan | null
+  /** Null in seeds without tiered storage. */
+  readonly tiered: TieredPlan | null
   /** An administrator changes topics, configurations and replicas. */
   readonly hasAdmin: boolean
   /** How long faults are injected, ms. */
@@ -103,12 +106,13 @@ export interface Wanted {
   readonly io: IoChoice
   readonly drill: boolean | null
   readonly balance: boolean | null
+  readonly tiered: boolean | null
 }
 
 export function drawPlan(seed: number, wanted: Wanted): Plan {
   // Choices by hand that balancing does not go with keep their meaning.
   const isFree = (wanted.nodes ?? 3) === 3 && wanted.transactions !== true && !wanted.groups?.length && !wanted.drill
-  const balance = (wanted.balance ?? (isFree && seed % 8 === 7)) ? drawBalance(seed) : null
+  const balance = (wanted.balance ?? (isFree && !wanted.tiered && seed % 8 === 7)) ? drawBalance(seed) : null
   const cluster = drawCluster(seed, balance === null ? wanted : { ...wanted, nodes: 3, transactions: false })
   const io = drawIo(seed, balance?.lastNode ?? cluster.nodes, wanted.io, balance === null ? wanted.drill : false)
   const faults = io === null || wanted.faults !== null ? cluster.faults : new Map([...cluster.faults, ...io.faults])
@@ -117,7 +121,36 @@ export function drawPlan(seed: number, wanted: Wanted): Plan {
   const plan = { ...cluster, io, faults, options }
   if (balance !== null) return withBalance(plan, balance)
   const groups = drawGroups(seed, plan.nodes, wanted.groups)
-  return groups === null ? plan : withGroups(plan, groups)
+  const whole = groups === null ? plan : withGroups(plan, groups)
+  if (!(wanted.tiered ?? (seed % 8 === 3 || seed % 8 === 6))) return whole
+  return withTiering(seed, whole, wanted)
+}
+
+/** Fewer and slower clients and a shorter time of faults make up for the work of tiered storage. */
+function withTiering(seed: number, plan: Plan, wanted: Wanted): Plan {
+  const fewer = plan.topics
+    .filter(({ name }) => name !== 'topic1')
+    .map(topic => (topic.name === 'topic0' ? { ...topic, partitions: Math.min(topic.partitions, 2) } : topic))
+  const isKept = ({ topic, partition }: ProducerOptions): boolean =>
+    fewer.some(({ name, partitions }) => name === topic && partition < partitions)
+  const tiered = drawTiered(seed, plan.nodes, fewer)
+  return {
+    ...plan,
+    tiered,
+    io: plan.io && { ...plan.io, hasDrill: wanted.drill === true },
+    safetyMs: 6000 + Math.floor(plan.safetyMs / 2.5),
+    options: new Map([...plan.options, ...tiered.options]),
+    faults: wanted.faults === null ? new Map([...plan.faults, ...tiered.faults]) : plan.faults,
+    topics: tiered.topicPlans,
+    producers: plan.producers.filter(isKept).map(one => ({
+      ...one,
+      recordsMax: Math.min(one.recordsMax, 5),
+      valueBytes: Math.min(one.valueBytes, 500),
+      pauseMs: Math.max(one.pauseMs, 150),
+    })),
+    groups: [],
+    hasAdmin: true,
+  }
 }
 
 /** One topic with enough partitions to even out and slow clients. The usual administrator would never let it move. */
@@ -277,6 +310,7 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
     assignedGroups: null,
     io: null,
     balance: null,
+    tiered: null,
     transactions,
     hasAdmin: initialVoters !== null || random.below(3) > 0,
     safetyMs: 5000 + random.below(25_000),

@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { loadBalancer } from '#src/broker/balancer-switch.js'
+import { loadTiering } from '#src/broker/tiering-switch.js'
 import { PeerError } from '#src/peers/peer.js'
 import { BalanceRun } from './balance.js'
 import { findMisplaced } from './checkers/directories.js'
@@ -23,6 +24,7 @@ import type { IoChoice } from './io-plan.js'
 import { CLUSTER_ID, SimNode } from './node.js'
 import { drawPlan, type TopicPlan } from './plan.js'
 import { StallDrill } from './stall-drill.js'
+import { TieredRun } from './tiered.js'
 import { TransactionRun } from './transactions.js'
 import { World } from './world.js'
 
@@ -47,6 +49,8 @@ export interface RunOptions {
   readonly drill?: boolean | null
   /** Whether nodes come, go and fill under automatic balancing. By default, every eighth seed has that. */
   readonly balance?: boolean | null
+  /** Whether the topics are tiered. By default, a quarter of the seeds have that. */
+  readonly tiered?: boolean | null
   /** Duration of the fault phase instead of the seed's, ms. */
   readonly safetyMs?: number
 }
@@ -79,12 +83,13 @@ process.on('unhandledRejection', error => {
 /** Runs one seed. Never rejects: the result contains the failure. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
-  const { io = 'mixed', drill = null, balance = null } = options
-  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill, balance })
+  const { io = 'mixed', drill = null, balance = null, tiered = null } = options
+  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill, balance, tiered })
   const plan = options.safetyMs === undefined ? drawn : { ...drawn, safetyMs: options.safetyMs }
   // Nodes load it at first use, which would take real time.
   if (plan.assignedGroups !== null) await import('re2js')
   if (plan.balance !== null) await loadBalancer()
+  if (plan.tiered !== null) await loadTiering()
   const world = new World(seed, plan, options.debug === true)
   if (options.echo !== undefined) world.scheduler.echo = options.echo
   worldNow = world
@@ -146,6 +151,7 @@ class Phases {
   readonly #transactions: TransactionRun | null
   readonly #groups: GroupRun | null
   readonly #balance: BalanceRun | null
+  #tiered: TieredRun | null = null
   #director!: ClusterClient
   #admin: SimAdmin | null = null
   #areClientsOver = false
@@ -171,6 +177,7 @@ class Phases {
         await this.#createTopic({ ...plan.topics[0]!, name: DEAD_LETTER_TOPIC, partitions: 1, configs })
       }
       await this.#groups?.configure(director)
+      if (plan.tiered !== null) this.#tiered = new TieredRun(world, plan.tiered, world.bucket!)
       const hosts = this.#startClients()
       const faults = new FaultInjector(world, hosts)
       world.note('sim', `faults for ${plan.safetyMs} ms`)
@@ -281,6 +288,7 @@ class Phases {
       }
     }
     this.#transactions?.start(add, isOver)
+    this.#tiered?.start(add, isOver)
     if (plan.hasAdmin) {
       add('admin', client => {
         const admin = new SimAdmin(world, client)
@@ -361,6 +369,7 @@ class Phases {
       await this.#expectEqualReplicas()
     }
     await this.#transactions?.check(this.#director, LIVENESS_MS)
+    await this.#tiered?.check(this.#director)
   }
 
   async #drill(): Promise<void> {

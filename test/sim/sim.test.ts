@@ -17,7 +17,7 @@ test('one broker keeps all invariants under faults, and the run is deterministic
 })
 
 test('three brokers keep all invariants under faults, and the run is deterministic', async () => {
-  const options = { nodes: 3, safetyMs: 3000, faults: ['kill', 'power', 'isolate', 'pause'] }
+  const options = { nodes: 3, safetyMs: 3000, faults: ['kill', 'power', 'isolate', 'pause'], tiered: false }
   const first = await runSeed(3, options)
   assert.equal(first.failure, null, `npm run sim -- --seed 3 --nodes 3: ${first.failure?.message}`)
   assert.ok(first.acknowledged > 0)
@@ -35,8 +35,16 @@ test('groups of all kinds keep their invariants under faults, and the run is det
   assert.equal((await runSeed(1, options)).hash, first.hash)
 })
 
+test('tiered topics keep their invariants under faults, and the run is deterministic', async () => {
+  const options = { nodes: 1, safetyMs: 4000, faults: ['crash during an upload', 'late store'], tiered: true }
+  const first = await runSeed(3, options)
+  assert.equal(first.failure, null)
+  for (const what of ['tiered: remote read', 'tiered storage checked']) assert.ok(first.coverage.counts.has(what), what)
+  assert.equal((await runSeed(3, options)).hash, first.hash)
+})
+
 test('different seeds give different runs', async () => {
-  const options = { nodes: 1, safetyMs: 500 }
+  const options = { nodes: 1, safetyMs: 500, tiered: false }
   const one = await runSeed(11, options)
   const other = await runSeed(12, options)
   assert.notEqual(one.hash, other.hash)

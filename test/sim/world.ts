@@ -2,11 +2,13 @@ import type { MetadataDelta } from '#src/metadata/delta.js'
 import type { Millis } from '#src/runtime/ports.js'
 import { SeededRandom } from '../support/random.js'
 import type { DiskChange } from '../support/sim-disk.js'
+import { SimBucket } from './bucket.js'
 import { FencingChecker } from './checkers/fencing.js'
 import { History, type PartitionHistory, Violation } from './checkers/history.js'
 import { LogWatcher } from './checkers/logs.js'
 import { METADATA_PARTITION, MetadataTruth } from './checkers/metadata.js'
 import { PromiseChecker } from './checkers/promises.js'
+import { SegmentTruth } from './checkers/remote-segments.js'
 import { ReplicaChecker } from './checkers/replicas.js'
 import { TransactionHistory } from './checkers/transactions.js'
 import { type Address, ClusterClient } from './client/cluster-client.js'
@@ -17,9 +19,15 @@ import { describe, type SimNode } from './node.js'
 import { INPUT_TOPIC, OUTPUT_TOPIC, type Plan } from './plan.js'
 import { machineClock, ProcessGone, SimClock, SimProcess } from './process.js'
 import { type Owner, Scheduler } from './scheduler.js'
+import { SEGMENTS_TOPIC } from './tiered-plan.js'
 
 /** Exactly-once processing needs the records of these topics. */
 const TRANSACTION_TOPICS = ['__consumer_offsets', '__transaction_state', INPUT_TOPIC, OUTPUT_TOPIC]
+
+function splitPartition(name: string): [topic: string, index: number] {
+  const at = name.lastIndexOf('-')
+  return [name.slice(0, at), Number(name.slice(at + 1))]
+}
 
 /** The state of one run. */
 export class World {
@@ -34,6 +42,9 @@ export class World {
   readonly logs = new LogWatcher()
   readonly truth: MetadataTruth
   readonly replicas = new ReplicaChecker(this)
+  /** Null in runs without tiered storage. */
+  readonly bucket: SimBucket | null
+  readonly segments = new SegmentTruth(this)
   readonly nodes: SimNode[] = []
   /** The host names for which the name server is slow. */
   readonly slowNames = new Map<string, SlowName>()
@@ -55,6 +66,14 @@ export class World {
     this.plan = plan
     this.logsDebug = logsDebug
     this.network = new SimNetwork(this.scheduler, this.randomOf('network'), this.coverage)
+    this.bucket = plan.tiered && new SimBucket(this.scheduler, this.randomOf('store'), plan.tiered.pageSize)
+    for (const { name, partitions } of plan.tiered?.topicPlans ?? []) {
+      for (let index = 0; index < partitions; index++) this.logs.addTiered(`${name}-${index}`)
+    }
+    this.logs.epochOf = (nodeId, partition, offset) => {
+      const log = this.nodes[nodeId - 1]!.logOf(...splitPartition(partition))
+      return log?.areEpochsLoaded ? log.epochOf(offset) : undefined
+    }
     const promises = new PromiseChecker(this)
     if (plan.io !== null) this.network.onSent = (connection, bytes) => promises.sending(connection, bytes)
     this.scheduler.onThrow = (owner, error) => this.onUncaught(owner, error)
@@ -67,6 +86,8 @@ export class World {
     this.logs.events = {
       written: (nodeId, partition, found, bytes, position) => {
         if (partition === METADATA_PARTITION) this.truth.written(nodeId, found, bytes, position)
+        else if (partition.startsWith(SEGMENTS_TOPIC))
+          this.segments.written(splitPartition(partition)[1], found, bytes, position)
         else if (plan.transactions !== null) this.fencing.written(partition, found, bytes, position)
       },
       served: () => this.coverage.count('batch sent before it was written'),
@@ -84,8 +105,7 @@ export class World {
   /** The directory that the controller knows for a replica. */
   #directoryOf(nodeId: number, partition: string): string {
     const node = this.nodes[nodeId - 1]
-    const at = partition.lastIndexOf('-')
-    const image = this.truth.image.topics.partition(partition.slice(0, at), Number(partition.slice(at + 1)))
+    const image = this.truth.image.topics.partition(...splitPartition(partition))
     if (node === undefined || image === undefined) return ''
     return node.pathOf(image.directories[image.replicas.indexOf(nodeId)] ?? '')
   }
@@ -231,14 +251,22 @@ export class World {
   weaken(partition: string, offset: number, leaderEpoch: number): void {
     this.coverage.count('disaster: unsynced records may be lost')
     this.note('sim', `records of ${partition} from offset ${offset} on may be lost`)
-    const topic = partition.slice(0, partition.lastIndexOf('-'))
+    const [topic] = splitPartition(partition)
     this.onDisaster(partition)
     if (TRANSACTION_TOPICS.includes(topic)) this.transactions.weaken()
+    if (topic === SEGMENTS_TOPIC) this.#loseSegments()
     if (topic === '__consumer_offsets') {
       for (const group of this.history.groups.values()) group.weaken()
       return
     }
     this.history.partitions.get(partition)?.weaken(offset, leaderEpoch)
+  }
+
+  /** Without their records in `__remote_log_metadata`, remote segments cannot be found. */
+  #loseSegments(): void {
+    this.segments.isVoid = true
+    this.transactions.weaken()
+    for (const history of this.history.partitions.values()) history.willDelete(Infinity)
   }
 
   describeError(error: unknown): string {

@@ -301,8 +301,8 @@ export class SimDisk implements Disk {
   }
 
   remove(path: string): void {
+    if (!this.exists(path)) return
     const [folder, name] = this.#locate(path)
-    if (!folder.entries.has(name)) return
     this.#io(`remove ${path}`)
     this.#change(folder, entries => entries.delete(name))
     this.machine?.changed({ kind: 'remove', path })

@@ -9,7 +9,8 @@ import { LogWatcher, NodeLog } from './logs.js'
 const PARTITION = 'output-0'
 
 function found(baseOffset: number, leaderEpoch = 1): LoggedBatch {
-  return { baseOffset, lastOffset: baseOffset, leaderEpoch, crc: 0, endsTransactionOf: -1, end: 0 }
+  const rest = { crc: 0, size: 0, maxTimestamp: 0, producerId: -1, endsTransactionOf: -1, end: 0 }
+  return { baseOffset, lastOffset: baseOffset, leaderEpoch, ...rest }
 }
 
 function data(producerId: number, producerEpoch: number): Buffer {

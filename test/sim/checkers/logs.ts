@@ -1,5 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import type { DiskChange, SimDisk } from '../../support/sim-disk.js'
+import { RECREATED_TOPIC } from '../tiered-plan.js'
+import { Ancestry } from './ancestry.js'
 import { Violation } from './history.js'
 
 /** A batch in the log of a node. */
@@ -8,6 +10,9 @@ export interface LoggedBatch {
   readonly lastOffset: number
   readonly leaderEpoch: number
   readonly crc: number
+  readonly size: number
+  readonly maxTimestamp: number
+  readonly producerId: number
   /** The producer whose transaction ends with this batch; -1 if it is not a transaction marker. */
   readonly endsTransactionOf: number
   /** Where the batch ends in its file. */
@@ -29,6 +34,8 @@ export class NodeLog {
   readonly files = new Map<number, LogFile>()
   /** A moved log counts as synced only up to where the old log was, until its new name is synced. */
   syncedEndMax = Infinity
+  /** The batches before the first local one, if the partition is tiered. */
+  remote: () => LoggedBatch[] = () => []
 
   inOrder(): LogFile[] {
     return [...this.files.values()].sort((left, right) => left.baseOffset - right.baseOffset)
@@ -40,7 +47,7 @@ export class NodeLog {
     for (const file of this.files.values()) {
       if (file.baseOffset <= baseOffset && (holder === undefined || file.baseOffset > holder.baseOffset)) holder = file
     }
-    return holder?.batches.findLast(found => found.baseOffset === baseOffset)
+    return (holder?.batches ?? this.remote()).findLast(found => found.baseOffset === baseOffset)
   }
 
   /** The last batch that is synced together with everything before it. */
@@ -58,8 +65,8 @@ export class NodeLog {
 
   /** The marker that ends the transaction with this record. */
   markerAfter(offset: number, producerId: number): LoggedBatch | undefined {
-    for (const found of this.batchesFrom(offset)) if (found.endsTransactionOf === producerId) return found
-    return undefined
+    const isMarker = (found: LoggedBatch) => found.endsTransactionOf === producerId && found.baseOffset >= offset
+    return this.history().find(isMarker)
   }
 
   /** Batches from this offset on. */
@@ -74,22 +81,27 @@ export class NodeLog {
 
   /** The first offset at which the other log has a different epoch; Infinity if there is none. */
   partsFrom(other: NodeLog): number {
-    const epochs = new Map(other.batches().map(({ baseOffset, leaderEpoch }) => [baseOffset, leaderEpoch]))
+    const epochs = new Map(other.history().map(({ baseOffset, leaderEpoch }) => [baseOffset, leaderEpoch]))
     const { start, end } = other
-    const parted = this.batches().find(
+    const parted = this.history().find(
       each => each.baseOffset >= start && each.baseOffset < end && epochs.get(each.baseOffset) !== each.leaderEpoch,
     )
     return parted?.baseOffset ?? Infinity
   }
 
-  /** All batches in order. */
+  /** All local batches in order. */
   batches(): LoggedBatch[] {
     return this.inOrder().flatMap(file => file.batches)
   }
 
+  /** The remote and the local batches in order. */
+  history(): LoggedBatch[] {
+    return [...this.remote(), ...this.batches()]
+  }
+
   /** The first offset; the end offset if the log is empty. */
   get start(): number {
-    return this.batches()[0]?.baseOffset ?? this.end
+    return this.history()[0]?.baseOffset ?? this.end
   }
 
   /** The offset after the last batch. */
@@ -169,6 +181,10 @@ export class LogWatcher {
   events: LogEvents = { written: () => {}, served: () => {}, cutOff: () => {}, synced: () => {}, promoted: () => {} }
   /** The directory that the controller knows for a replica. */
   directoryOf: (nodeId: number, partition: string) => string = () => ''
+  /** The epoch that a running node has for an offset. It decides only if several histories have a batch that ends there. */
+  epochOf: (nodeId: number, partition: string, offset: number) => number | undefined = () => undefined
+  /** By the name of each tiered partition. */
+  readonly #ancestries = new Map<string, Ancestry>()
   readonly #nodes = new Map<number, NodeLogs>()
   readonly #rescans = new Map<number, number>()
   /** Batches read from files of compacted partitions. Compaction may have removed some of their records. */
@@ -177,6 +193,11 @@ export class LogWatcher {
   readonly #seen = new Map<string, Map<number, LoggedBatch[]>>()
   /** The node that wrote the first batch, by partition and epoch. */
   readonly #leaders = new Map<string, number>()
+
+  /** Call before the first write to a partition whose logs may begin in the object store. */
+  addTiered(partition: string): void {
+    this.#ancestries.set(partition, new Ancestry())
+  }
 
   /**
    * The log of a partition on a node. If a move left two logs, it is the one in the directory that the controller
@@ -305,9 +326,28 @@ export class LogWatcher {
 
   #log(nodeId: number, place: FolderPlace): NodeLog {
     const held = this.#held(nodeId, place)
-    let log = held.get(place.directory)
-    if (log === undefined) held.set(place.directory, (log = new NodeLog()))
+    const known = held.get(place.directory)
+    if (known !== undefined) return known
+    const log = new NodeLog()
+    held.set(place.directory, log)
+    const ancestry = this.#ancestries.get(place.partition)
+    if (ancestry === undefined) return log
+    log.remote = () => {
+      const first = log.inOrder().find(({ batches }) => batches.length > 0)?.batches[0]
+      return ancestry.upTo(first ? ancestry.previous(first) : this.#before(nodeId, place, log.end))
+    }
     return log
+  }
+
+  /** The batch of a tiered log after which `offset` comes next, even if it is no longer local. */
+  #before(nodeId: number, place: FolderPlace, offset: number): LoggedBatch | undefined {
+    const candidates = this.#ancestries.get(place.partition)!.endingAt(offset)
+    if (candidates.length < 2) return candidates[0]
+    const local = this.#log(nodeId, place).batches()
+    const epoch =
+      local.find(({ lastOffset }) => lastOffset === offset - 1)?.leaderEpoch ??
+      this.epochOf(nodeId, place.partition, offset - 1)
+    return candidates.find(({ leaderEpoch }) => leaderEpoch === epoch) ?? candidates.at(-1)
   }
 
   #fileIfAny(nodeId: number, place: FilePlace): LogFile | undefined {
@@ -339,6 +379,7 @@ export class LogWatcher {
       if (batch.storedCrc(all, at) !== batch.computedCrc(all, at)) break
       const found = batchAt(all, at, start + at + size)
       file.batches.push(found)
+      this.#ancestries.get(partition)?.add(found, () => this.#before(nodeId, place, found.baseOffset))
       const { endByEpoch } = this.#reached(nodeId, partition)
       endByEpoch.set(found.leaderEpoch, Math.max(endByEpoch.get(found.leaderEpoch) ?? 0, found.lastOffset + 1))
       if (matches) this.#match(nodeId, partition, found)
@@ -350,6 +391,8 @@ export class LogWatcher {
   }
 
   #match(nodeId: number, partition: string, found: LoggedBatch): void {
+    // The files of this topic do not tell which of the topics with its name they belong to.
+    if (partition === `${RECREATED_TOPIC}-0`) return
     let offsets = this.#seen.get(partition)
     if (offsets === undefined) this.#seen.set(partition, (offsets = new Map()))
     const known = offsets.get(found.baseOffset)
@@ -418,12 +461,16 @@ export class LogWatcher {
   }
 }
 
-function batchAt(bytes: Buffer, at: number, end: number): LoggedBatch {
+/** `end` is where the batch ends in its file. */
+export function batchAt(bytes: Buffer, at: number, end: number): LoggedBatch {
   return {
     baseOffset: batch.baseOffset(bytes, at),
     lastOffset: batch.lastOffset(bytes, at),
     leaderEpoch: batch.partitionLeaderEpoch(bytes, at),
     crc: batch.storedCrc(bytes, at),
+    size: batch.sizeInBytes(bytes, at),
+    maxTimestamp: batch.maxTimestamp(bytes, at),
+    producerId: batch.producerId(bytes, at),
     endsTransactionOf: batch.isControl(bytes, at) ? batch.producerId(bytes, at) : -1,
     end,
   }

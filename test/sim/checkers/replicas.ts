@@ -1,9 +1,14 @@
+import { isActiveBroker } from '#src/controller/cluster-view.js'
 import { type MetadataDelta, partitionChange } from '#src/metadata/delta.js'
 import { DirectoryId, isOnlineDirectory } from '#src/metadata/directory-id.js'
 import type { PartitionImage } from '#src/metadata/image.js'
+import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import type { World } from '../world.js'
 import { type PartitionHistory, Violation } from './history.js'
 import { isCompacted } from './logs.js'
+
+/** The logs of these topics lose their first segments, and no history of clients tells how many. */
+const PRUNED_TOPICS = ['__share_group_state', RECREATED_TOPIC]
 
 /** Why a node may have lost records. */
 interface Doubt {
@@ -42,7 +47,8 @@ export class ReplicaChecker {
   powerLost(nodeId: number, isDiskGone: boolean): void {
     const { logs, coverage, plan } = this.#world
     for (const [partition, log] of logs.partitionsOf(nodeId)) {
-      if (!isDiskGone && (log.syncedEnd === log.end || plan.isFlushed)) continue
+      const isFlushed = plan.isFlushed || partition.startsWith(SEGMENTS_TOPIC)
+      if (!isDiskGone && (log.syncedEnd === log.end || isFlushed)) continue
       coverage.count('power failure with unsynced records')
       const doubtful = this.#doubtfulOf(partition)
       const from = Math.min(doubtful.get(nodeId)?.from ?? Infinity, isDiskGone ? 0 : log.syncedEnd)
@@ -107,6 +113,8 @@ export class ReplicaChecker {
       if (after.directories[index] !== DirectoryId.LOST || directory === DirectoryId.LOST) continue
       this.#world.coverage.count('replica handed over')
       if (before.leader !== nodeId || before.isr.includes(after.leader)) continue
+      // An earlier record of the same batch has fenced the broker or begun its shutdown, and so ended its leadership.
+      if (!isActiveBroker(this.#world.truth.image.cluster, nodeId)) continue
       const change = JSON.stringify([before, after])
       throw new Violation(`the last in-sync replica is not given up: node ${nodeId} hands over ${name}: ${change}`)
     }
@@ -211,8 +219,7 @@ export class ReplicaChecker {
   #readableFrom(topic: string, partition: number): number {
     const replicas = this.#world.truth.image.topics.partition(topic, partition)!.replicas
     const startOn = (nodeId: number): number =>
-      this.#world.nodes[nodeId - 1]!.broker?.parts?.broker?.replicas.topics.byName(topic)?.hosted[partition]?.log
-        .logStartOffset ?? 0
+      this.#world.nodes[nodeId - 1]!.logOf(topic, partition)?.logStartOffset ?? 0
     return Math.min(...replicas.map(startOn))
   }
 
@@ -228,12 +235,12 @@ export class ReplicaChecker {
         if (ends.size > 1) return `the replicas of ${name} end at different offsets: ${[...ends]}`
         if (isCompacted(name)) continue
         // Deletion removes whole segments, which differ between replicas.
-        const isWhole = topic.name !== '__share_group_state' && (history.partitions.get(name)?.deletedEnd ?? 0) === 0
+        const isWhole = !PRUNED_TOPICS.includes(topic.name) && (history.partitions.get(name)?.deletedEnd ?? 0) === 0
         const from = isWhole
           ? 0
           : Math.max(...found.map(log => log?.start ?? 0), this.#readableFrom(topic.name, number))
         const texts = found.map(log => {
-          const batches = (log?.batches() ?? []).filter(({ baseOffset }) => baseOffset >= from)
+          const batches = (log?.history() ?? []).filter(({ baseOffset }) => baseOffset >= from)
           return batches.map(each => `${each.baseOffset}/${each.leaderEpoch}/${each.crc}`).join(' ')
         })
         if (new Set(texts).size > 1)

@@ -25,7 +25,7 @@ export class SimMover {
     while (!isOver()) {
       await this.#client.pause(pauseMs)
       try {
-        if (random.below(8) === 0) await this.#deleteRecords()
+        if (random.below(8) === 0) await deleteRecords(this.#world, this.#client)
         else await this.#move()
       } catch (error) {
         if (!(error instanceof PeerError)) throw error
@@ -57,27 +57,27 @@ export class SimMover {
       }
     }
   }
+}
 
-  /** Deletes records that consumers have already read. */
-  async #deleteRecords(): Promise<void> {
-    const { random } = this.#client
-    const { plan, history, coverage } = this.#world
-    const topic = random.pick(plan.topics)
-    if (topic.deletes === 'never') return
-    const partitionIndex = random.below(topic.partitions)
-    const partition = history.partition(topic.name, partitionIndex)
-    const leader = await this.#client.leaderOf(topic.name, partitionIndex, () => this.#world.isHealed)
-    if (leader === null) return
-    const offset = random.below(partition.visibleEnd + 1)
-    partition.willDelete(offset)
-    const topics = [{ name: topic.name, partitions: [{ partitionIndex, offset }] }]
-    const answer = await this.#client.ask(leader, DeleteRecords, 2, { topics, timeoutMs: 2000 })
-    const { errorCode } = answer.topics[0]!.partitions[0]!
-    if (errorCode === ErrorCode.NONE) coverage.count('records deleted')
-    // A new or uncleanly elected leader may not have these records yet.
-    else if (!isPassing(errorCode) && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) {
-      throw unexpected(`DeleteRecords of ${partition.name}`, errorCode)
-    }
-    if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) await this.#client.refreshQuietly([topic.name])
+/** Deletes records that consumers have already read. */
+export async function deleteRecords(world: World, client: ClusterClient): Promise<void> {
+  const { random } = client
+  const { plan, history, coverage } = world
+  const topic = random.pick(plan.topics)
+  if (topic.deletes === 'never') return
+  const partitionIndex = random.below(topic.partitions)
+  const partition = history.partition(topic.name, partitionIndex)
+  const leader = await client.leaderOf(topic.name, partitionIndex, () => world.isHealed)
+  if (leader === null) return
+  const offset = random.below(partition.visibleEnd + 1)
+  partition.willDelete(offset)
+  const topics = [{ name: topic.name, partitions: [{ partitionIndex, offset }] }]
+  const answer = await client.ask(leader, DeleteRecords, 2, { topics, timeoutMs: 2000 })
+  const { errorCode } = answer.topics[0]!.partitions[0]!
+  if (errorCode === ErrorCode.NONE) coverage.count('records deleted')
+  // A new or uncleanly elected leader may not have these records yet.
+  else if (!isPassing(errorCode) && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) {
+    throw unexpected(`DeleteRecords of ${partition.name}`, errorCode)
   }
+  if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) await client.refreshQuietly([topic.name])
 }

@@ -14,6 +14,7 @@ import { readControlMarker } from '#protocol/records/control.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { PeerError } from '#src/peers/peer.js'
 import { type PartitionHistory, Violation } from '../checkers/history.js'
+import { expectOfHistory } from '../checkers/remote-reads.js'
 import type { World } from '../world.js'
 import type { ClusterClient } from './cluster-client.js'
 import { isPassing, unexpected } from './errors.js'
@@ -100,6 +101,7 @@ export class SimReader {
   /** The latest offset returned by ListOffsets. */
   #listed = 0
   #disasters = 0
+  #bytesMax = BYTES_MAX
 
   constructor(
     world: World,
@@ -136,6 +138,20 @@ export class SimReader {
         await client.pause(100)
         await client.refreshQuietly([this.#topic])
       }
+    }
+  }
+
+  /** Reads old records again and again, from the start or from any offset, with small and large limits. */
+  async reread(isOver: () => boolean): Promise<void> {
+    const { random } = this.#client
+    while (!isOver()) {
+      await this.#client.pause(1500)
+      const end = this.#history.visibleEnd
+      this.position = random.below(2) === 0 ? 0 : random.below(end + 1)
+      this.#bytesMax = random.pick([1, 3000, BYTES_MAX])
+      const until = this.#client.clock.now() + random.pick([50, 1000])
+      let requests = 0
+      await this.run(() => isOver() || this.position >= end || this.#client.clock.now() > until || requests++ > 30)
     }
   }
 
@@ -181,7 +197,7 @@ export class SimReader {
               partition: this.partition,
               currentLeaderEpoch: epoch,
               fetchOffset: position,
-              partitionMaxBytes: BYTES_MAX,
+              partitionMaxBytes: this.#bytesMax,
             },
           ],
         },
@@ -229,6 +245,7 @@ export class SimReader {
     if (source === leader && isCommitted && !isUnknown) {
       this.#stable = notDecreased('last stable offset', name, this.#stable, epoch, data.lastStableOffset)
     }
+    if (rescans === this.#world.logs.rescansOf(source)) this.#mindRemote(source, epoch, position, data.records)
     const aborted = isCommitted ? data.abortedTransactions : null
     const { records, next } = recordsIn(data.records ?? Buffer.alloc(0), position, name, aborted)
     if (isCommitted && next > position) {
@@ -253,6 +270,19 @@ export class SimReader {
     }
     this.position = next
     return true
+  }
+
+  /** The log of a leader only grows during its epoch, so it still has the history of the response. */
+  #mindRemote(source: number, epoch: number, offset: number, records: Uint8Array | null): void {
+    const { plan, truth, logs, coverage } = this.#world
+    if (plan.tiered === null || records === null || records.length === 0) return
+    const { name } = this.#history
+    const { leader, leaderEpoch } = truth.image.topics.partition(this.#topic, this.partition)!
+    const log = logs.log(source, name)
+    if (source !== leader || epoch !== leaderEpoch || log === undefined) return
+    if (offset >= (log.inOrder()[0]?.baseOffset ?? 0)) return
+    coverage.count(`tiered: remote read${this.#isolationLevel === READ_COMMITTED ? ' with read_committed' : ''}`)
+    expectOfHistory(name, log.history(), offset, Buffer.from(records))
   }
 
   /** Records read with read_committed. */

@@ -9,6 +9,9 @@ import { folderOf, parseKey } from '../segment-objects.js'
 import { DELETED_TOGETHER_MAX, deleteSegments } from './deletion.js'
 import type { TaskContext } from './task-context.js'
 
+/** A leader that has not heard of the deletion may still upload, so a short safe age must not end the watch. */
+const GRAVE_MS_MIN: Millis = 600_000
+
 export interface SweepParts {
   readonly image: () => MetadataImage
   /** `remote.log.sweep.interval.ms`; Infinity if the sweep is off. */
@@ -99,7 +102,7 @@ export class Sweep {
       await this.#remove(segments, [], page.filter(isOwn))
     const ageMs = clock.now() - grave.foundAt
     grave.dueAt = clock.now() + Math.max(intervalMs, Math.min(ageMs, this.#parts.intervalMs))
-    if (ageMs >= safeAgeMs && segments.size === 0) shard.forget(of)
+    if (ageMs >= Math.max(safeAgeMs, GRAVE_MS_MIN) && segments.size === 0) shard.forget(of)
   }
 
   async #sweepLive(segments: PartitionSegments): Promise<void> {
