@@ -1,7 +1,7 @@
 /** Which remote segments the leader of a partition deletes. */
 import type { Lineage } from '../catalog.js'
 import { lastEpochOf } from '../metadata/lineage.js'
-import type { PartitionSegments } from '../metadata/partition-segments.js'
+import type { PartitionSegments, Piece } from '../metadata/partition-segments.js'
 import { type RemoteSegment, SegmentState } from '../remote-segment.js'
 
 export interface Retention {
@@ -20,22 +20,35 @@ export function retainedStart(segments: PartitionSegments, lineage: Lineage, ret
   const pieces = () => segments.piecesFrom(lineage, 0)
   let excess = retentionBytes < 0 ? -1 : onlyLocalBytes + segments.finishedBytes - retentionBytes
   // That total includes segments of other histories. The exact one takes longer, and is seldom needed.
-  if (excess >= (pieces().next().value?.segment.size ?? Infinity)) {
+  const first = pieces().next().value
+  if (first !== undefined && excess >= certainBytesOf(first)) {
     excess = onlyLocalBytes - retentionBytes
-    for (const { segment } of pieces()) excess += segment.size
+    for (const piece of pieces()) excess += certainBytesOf(piece)
   }
   let start = lineage.logStartOffset
-  for (const { segment, endOffset } of pieces()) {
+  for (const piece of pieces()) {
+    const { segment, endOffset } = piece
+    const bytes = certainBytesOf(piece)
     const isOld = retentionMs >= 0 && segment.maxTimestampMs < nowMs - retentionMs
-    if (endOffset >= highWatermark || !(isOld || (excess > 0 && excess >= segment.size))) break
-    excess -= segment.size
+    if (endOffset >= highWatermark || !(isOld || excess >= bytes)) break
+    excess -= bytes
     start = endOffset + 1
   }
   return start
 }
 
+/**
+ * Nothing tells the size of a part of a segment, so a part counts as empty. Kafka counts the whole segment, and so deletes
+ * records within `retention.bytes` if the segments of two leaders overlap.
+ */
+function certainBytesOf({ segment, fromOffset, endOffset }: Piece): number {
+  return fromOffset === segment.startOffset && endOffset === segment.endOffset ? segment.size : 0
+}
+
 export interface Leadership {
   readonly leaderEpoch: number
+  /** A replica that is not in sync may have another history, and an unclean election may bring that back. */
+  readonly areAllInSync: boolean
   /** The uploads of this leader that have failed before it tried to mark them as finished. */
   readonly failedIds: ReadonlySet<string>
   /** Segments that are useless but not below the log start are deleted if their last change is older than this. */
@@ -69,6 +82,7 @@ export function uselessSegments(segments: PartitionSegments, lineage: Lineage, l
  * an unclean election has given up. This takes time for each segment of the partition.
  */
 export function unusedSegments(segments: PartitionSegments, lineage: Lineage, leader: Leadership): RemoteSegment[] {
+  if (!leader.areAllInSync) return []
   const used = new Set<RemoteSegment>()
   for (const { segment } of segments.piecesFrom(lineage, 0)) used.add(segment)
   const isSettled = (segment: RemoteSegment): boolean =>

@@ -309,7 +309,8 @@ export class LeaderTask {
     // The time as leader counts too: another unclean election may soon bring back the history before.
     const isSettled = clock.now() - this.#startedAt >= safeAgeMs
     const settledBeforeMs = isSettled ? clock.wallTime() - safeAgeMs : -Infinity
-    const leadership = { leaderEpoch: this.#leaderEpoch, failedIds: this.#failedIds, settledBeforeMs }
+    const areAllInSync = this.#partition.isr.length === this.#partition.replicas.length
+    const leadership = { leaderEpoch: this.#leaderEpoch, areAllInSync, failedIds: this.#failedIds, settledBeforeMs }
     const unused = seeksUnused ? unusedSegments(segments, lineage, leadership) : []
     return unique([...uselessSegments(segments, lineage, leadership), ...unused])
   }

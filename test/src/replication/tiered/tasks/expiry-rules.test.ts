@@ -5,7 +5,7 @@ import { retainedStart, unusedSegments, uselessSegments } from '#src/replication
 import { finished, lineageOf, replay, segmentOf } from '../segments.js'
 
 const KEEP = { retentionMs: -1, retentionBytes: -1, onlyLocalBytes: 5, highWatermark: 35, nowMs: 100 }
-const LEADER = { leaderEpoch: 1, failedIds: new Set<string>(), settledBeforeMs: -Infinity }
+const LEADER = { leaderEpoch: 1, areAllInSync: true, failedIds: new Set<string>(), settledBeforeMs: -Infinity }
 const three = () => [segmentOf('a', 0, 9), segmentOf('b', 10, 19), segmentOf('c', 20, 29)]
 const idsOf = (segments: readonly RemoteSegment[]) => segments.map(({ id }) => id).join(' ')
 
@@ -28,6 +28,12 @@ test('a young segment keeps the older ones behind it', () => {
 test('second copies and other histories do not count against retention.bytes', () => {
   const segments = finished(...three(), segmentOf('again', 10, 19), segmentOf('other', 30, 99, '7@30'))
   assert.equal(retainedStart(segments, lineageOf('0@0', 35), { ...KEEP, retentionBytes: 35 }), 0)
+})
+
+test('records that overlapping segments share do not count twice against retention.bytes', () => {
+  const segments = finished(segmentOf('a', 0, 9), segmentOf('b', 10, 19), segmentOf('overlap', 11, 29))
+  const start = (retentionBytes: number) => retainedStart(segments, lineageOf('0@0', 35), { ...KEEP, retentionBytes })
+  assert.deepEqual([start(26), start(15)], [0, 10])
 })
 
 test('segments below the log start go, unless a newer leader has copied them', () => {
@@ -53,4 +59,6 @@ test('a history that was given up goes after the safe age, except for the part t
   assert.equal(idsOf(unusedSegments(segments, lineageOf('0@0 1@15', 35), LEADER)), '')
   assert.equal(idsOf(unusedSegments(segments, lineageOf('0@0 1@15', 35), settled)), 'c')
   assert.equal(idsOf(unusedSegments(segments, lineageOf('1@15', 35), settled)), '', 'the oldest epochs are lost')
+  const oneAway = { ...settled, areAllInSync: false }
+  assert.equal(idsOf(unusedSegments(segments, lineageOf('0@0 1@15', 35), oneAway)), '', 'a replica may still have it')
 })

@@ -122,7 +122,10 @@ export class TieredNode {
   }
 
   async deleteTopic(name = 'orders'): Promise<void> {
-    const { responses } = await this.broker.callController(DeleteTopics, { topics: [{ name, topicId: 'A'.repeat(22) }], timeoutMs: 60_000 })
+    const { responses } = await this.broker.callController(DeleteTopics, {
+      topics: [{ name, topicId: 'A'.repeat(22) }],
+      timeoutMs: 60_000,
+    })
     assert.equal(responses[0]!.errorCode, ErrorCode.NONE)
     await this.broker.catchUp()
   }
