@@ -68,7 +68,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'lets consumers of a follower read uncommitted records',
     file: 'src/replication/partition.js',
-    find: 'Math.min(Math.max(highWatermark, log.logStartOffset), log.logEndOffset)',
+    find: 'Math.min(Math.max(highWatermark, log.localStartOffset), log.logEndOffset)',
     put: 'log.logEndOffset',
     nodes: 3,
   },

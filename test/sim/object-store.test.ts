@@ -23,7 +23,7 @@ async function simulate(check: (store: SimStore, client: StoreClient) => Promise
   await Promise.all([checked, scheduler.run(() => isOver)])
 }
 
-function sleep({ scheduler }: SimBucket, ms: number): Promise<void> {
+function letTimePass({ scheduler }: SimBucket, ms: number): Promise<void> {
   return new Promise(resolve => scheduler.after(ms, null, 'sleep', resolve))
 }
 
@@ -37,7 +37,7 @@ test('a late put takes effect after it has failed', () =>
     mood.lateOneIn = 1
     await failsAs(store.put('a', Buffer.from('x')), 'unavailable')
     assert.equal(bucket.objects.size, 0)
-    await sleep(bucket, 10_000)
+    await letTimePass(bucket, 10_000)
     assert.deepEqual(await keysIn(store), ['a'])
   }))
 
@@ -46,7 +46,7 @@ test('the requests of a process that dies take effect, and its uploads stay unfi
     void store.put('small', Buffer.from('x'))
     void store.put('large', contentOf(Buffer.from('x')))
     process.isDead = true
-    await sleep(bucket, 1000)
+    await letTimePass(bucket, 1000)
     assert.deepEqual([...bucket.objects.keys()], ['own/small'])
     assert.deepEqual(
       [...bucket.uploads.values()].map(({ key }) => key),

@@ -7,7 +7,7 @@ export const SEGMENTS_TOPIC = '__remote_log_metadata'
 export const RECREATED_TOPIC = 'recreated'
 /** The prefix of the cluster in the bucket. */
 export const PREFIX = 'cluster/'
-export const SWEEP_INTERVAL_MS: Millis = 2000
+const SWEEP_INTERVAL_MS: Millis = 2000
 
 export const TIERED_FAULTS = [
   'slow store',

@@ -38,8 +38,8 @@ export function retainedStart(segments: PartitionSegments, lineage: Lineage, ret
 }
 
 /**
- * Nothing tells the size of a part of a segment, so a part counts as empty. Kafka counts the whole segment, and so deletes
- * records within `retention.bytes` if the segments of two leaders overlap.
+ * Nothing tells the size of a part of a segment, so a part counts as empty. Kafka counts the whole segment, and so
+ * deletes records within `retention.bytes` if the segments of two leaders overlap.
  */
 function certainBytesOf({ segment, fromOffset, endOffset }: Piece): number {
   return fromOffset === segment.startOffset && endOffset === segment.endOffset ? segment.size : 0
