@@ -78,3 +78,14 @@ test('a broker without the store of the others', async context => {
     assert.match(findings.find(({ id }) => id === 'store-missing')!.problem, /remote records: 2\.$/)
   })
 })
+
+test('remote reads that bring no records in time', async context => {
+  const options = { ...storeOptions(temporaryStore()), 'remote.log.manager.fetch.max.bytes.per.second': 1 }
+  const { bootstrapServers: address } = await broker(context, { options, topics: { events: { config: TIERED } } })
+  await fillUntilRemote(address, 'events')
+  // The first examination uses the quota up.
+  await eventually(async () => {
+    const report = await diagnose(address, {}, { timeoutMs: 18_000 })
+    assert.match(expectFindings(report, 'warning remote-unreadable').problem, /within 3000 ms: events-0 on broker 1/)
+  }, 60_000)
+})
