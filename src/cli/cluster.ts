@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { basename, relative } from 'node:path'
 import { Transform } from 'node:stream'
 import { fileURLToPath } from 'node:url'
+import { storeOptionsOf } from '../config/tiering-settings.js'
 import { Failure } from '../kafka-client/failure.js'
 import { printable } from '../runtime/printable.js'
 import type { NodesFlags } from './cluster-layout.js'
@@ -17,6 +18,7 @@ import { complainOfUsage } from './usage.js'
 
 export interface ClusterOptions extends NodesFlags {
   readonly logLevel: LogLevelName
+  readonly tieredStorage?: string
 }
 
 interface Supervision extends Pick<ClusterOptions, 'override' | 'logLevel'> {
@@ -52,7 +54,9 @@ function defaultFiles(folder: URL): readonly string[] {
  *
  * configFolder: the folder of the default files
  */
-export async function cluster(given: readonly string[], options: ClusterOptions, configFolder: URL): Promise<number> {
+export async function cluster(given: readonly string[], flags: ClusterOptions, configFolder: URL): Promise<number> {
+  const store = flags.tieredStorage === undefined ? {} : storeOptionsOf(flags.tieredStorage)
+  const options = { ...flags, override: { ...store, ...flags.override } }
   if (options.nodes !== undefined) {
     return given.length > 0
       ? complainOfUsage(['allowed are properties files or --nodes, but not both'])

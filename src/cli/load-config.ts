@@ -6,6 +6,7 @@ import { singleNodeOptions } from '../config/single-node.js'
 import { type ConfigSource, fileSource, mergeSources } from '../config/sources.js'
 import { brokerConfigFrom, type StartInput } from '../config/start.js'
 import { decodeText } from '../config/text-file.js'
+import { storeOptionsOf } from '../config/tiering-settings.js'
 import { isLocal } from '../kafka-client/exposure.js'
 import { nodeProviderSources } from '../runtime/node/provider-sources.js'
 
@@ -29,6 +30,7 @@ export interface ConfigChoices {
   readonly registry?: string
   readonly console?: string
   readonly controls?: boolean
+  readonly tieredStorage?: string
 }
 
 export type LoadedConfig =
@@ -70,6 +72,9 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
     if (address !== undefined) sources.push(optionSource(new Map([[`${flag}.listener`, address]]), `--${flag}`))
   }
   if (choices.controls === true) sources.push(optionSource(new Map([['http.controls.enable', 'true']]), '--controls'))
+  if (choices.tieredStorage !== undefined) {
+    sources.push(optionSource(new Map(Object.entries(storeOptionsOf(choices.tieredStorage))), '--tiered-storage'))
+  }
   const dev = choices.dev === true ? devProfile : {}
   if (file === undefined) {
     const { properties, origins } = mergeSources([...sources, overrides])

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { Command, Option } from 'commander'
 import { parseAddress } from '../http/address.js'
+import { hasFolderCalls } from '../runtime/node/folder-calls.js'
 import type { CertificatesOptions } from './certificates.js'
 import type { ClusterOptions } from './cluster.js'
 import type { ConsoleFlags } from './console.js'
@@ -38,6 +39,10 @@ function pairs(option: string, example: string): (text: string, previous: Pairs)
     return { ...previous, [text.slice(0, at).trim()]: text.slice(at + 1).trim() }
   }
 }
+
+/** How long a command that has ended waits for its last calls to the folder of an object store. */
+const HUNG_FOLDER_MS = 3000
+const TIERED_STORAGE = 'folder or s3:// URL for the old records of tiered topics (docs/tiered-storage.md)'
 
 const override = pairs('--override', 'num.partitions=3')
 const featurePairs = pairs('--feature', 'metadata.version=30')
@@ -114,6 +119,14 @@ export async function run(args: readonly string[], around: Surroundings): Promis
   // `schemas get orders-value --version 2` must not print the version of Ottla and succeed.
   if (args[0] === 'schemas') program.enablePositionalOptions()
   await program.parseAsync(args, { from: 'user' })
+  if (hasFolderCalls()) setTimeout(endDespiteHungFolder, HUNG_FOLDER_MS).unref()
+}
+
+/** Node.js does not exit while one of its threads waits for a mount, not even with `process.exit`. */
+function endDespiteHungFolder(): void {
+  if (!hasFolderCalls()) return
+  process.stderr.write('ottla: the folder of the object store does not answer, so the process kills itself\n')
+  process.kill(process.pid, 'SIGKILL')
 }
 
 function addStart(program: Command, around: Surroundings): void {
@@ -131,6 +144,7 @@ function addStart(program: Command, around: Surroundings): void {
       ),
     )
     .option('--cluster-id <id>', 'cluster id for a new data directory (22 characters of base64)')
+    .option('--tiered-storage <url>', TIERED_STORAGE)
     .option('--stop-with-parent', 'stop when the parent process ends, or closes the pipe of standard input')
     .option('--dev', 'for development: consumers do not wait for rebalances and expired sessions')
     .option('--seed <file>', 'create the topics, users, ACLs and records of a YAML or JSON file (docs/seed.md)')
@@ -164,6 +178,7 @@ function addCluster(program: Command, around: Surroundings): Command {
     .description('start several nodes on this machine and print their logs side by side; Ctrl-C stops them')
     .argument('[properties...]', 'one file for each node; default: config/broker-{1,2,3}.properties')
     .option('--override <key=value>', 'override an option of all nodes (repeatable)', override, {})
+    .option('--tiered-storage <url>', TIERED_STORAGE)
     .option('--nodes <number>', 'start this many nodes without files, up to one for each core (docs/scaling.md)')
     .option('--data <directory>', 'with --nodes: data directory of all nodes; default: ottla-cluster')
     .option('--host <address>', 'with --nodes: address to listen on and to advertise; default: localhost')

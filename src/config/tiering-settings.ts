@@ -48,6 +48,11 @@ export function tieringSettingsOf(config: BrokerConfig): TieringSettings | null 
   return readingOf(config).settings
 }
 
+/** The options that turn tiered storage on with this store. */
+export function storeOptionsOf(url: string): Readonly<Record<string, string>> {
+  return { [ENABLE]: 'true', [URL_OPTION]: url }
+}
+
 /** Why a node has no tiered storage although it is enabled; otherwise null. */
 export function whyNoStore(config: BrokerConfig): string | null {
   const { unusable } = readingOf(config)

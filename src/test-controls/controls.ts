@@ -20,6 +20,8 @@ export interface ControlsOptions {
   /** Whether running nodes keep the process alive. */
   readonly keepsAlive: boolean
   readonly schemas: SchemaSupport
+  /** The folder of tiered storage, if it ends with the nodes. */
+  readonly temporaryStore?: string | undefined
 }
 
 /** Connects the test controls to a set of nodes. */
@@ -38,7 +40,7 @@ export class Controls {
 
   /** Throws TypeError for an unknown kind of clock. */
   constructor(nodes: NodeSet, ports: Pick<BrokerPorts, 'clock' | 'disk'>, options: ControlsOptions) {
-    const { clock: kind = 'real' } = options
+    const { clock: kind = 'real', temporaryStore } = options
     if (kind !== 'real' && kind !== 'virtual') throw new TypeError("clock: allowed are 'real' and 'virtual'")
     this.#nodes = nodes
     this.#options = options
@@ -47,7 +49,14 @@ export class Controls {
     const onRestore = (): void => this.#interrupt('the broker was reset or restored during this call')
     // The trace is emptied after a restore, because removing the saved members of groups has left rebalances in it.
     const onRestored = (): void => traffic.reset()
-    this.lifecycle = new Lifecycle({ ...ports, nodes, isVirtual: kind === 'virtual', onRestore, onRestored })
+    this.lifecycle = new Lifecycle({
+      ...ports,
+      nodes,
+      isVirtual: kind === 'virtual',
+      temporaryStore,
+      onRestore,
+      onRestored,
+    })
     const { clock, reset, snapshot, restore } = this.lifecycle
     this.forTests = {
       createTopics: (...args) => this.#withData('createTopics', data => data.createTopics(...args)),

@@ -22,6 +22,7 @@ import { type ClusterFile, REPLICAS_MAX, readClusterFile, writeClusterFile } fro
 import { httpProfile } from './control-options.js'
 import { EmbeddedNode, HOST } from './embedded-node.js'
 import { EmbeddedSecurity } from './embedded-security.js'
+import { EmbeddedStore } from './embedded-store.js'
 import { HeldListeners } from './held-listeners.js'
 import { loggerOf } from './logger-of.js'
 import { embeddedPorts } from './node-ports.js'
@@ -41,6 +42,7 @@ export class Cluster {
   readonly #options: StartClusterOptions
   readonly #security: EmbeddedSecurity
   readonly #temporary: TemporaryDirectory | null
+  readonly #store: EmbeddedStore
   readonly #directory: string
   /** The cluster whose data was in the directory; null for a new one. */
   readonly #kept: ClusterFile | null
@@ -65,7 +67,9 @@ export class Cluster {
     const ports = embeddedPorts(keepsAlive)
     this.#seed = seed
     const schemas = { registry: this.#registry, usesSubjects: seed.schemas !== null }
-    this.#controls = new Controls(this.#nodeSet, ports, { clock: options.clock, keepsAlive, schemas })
+    this.#store = new EmbeddedStore(options)
+    const temporaryStore = this.#store.temporaryPath
+    this.#controls = new Controls(this.#nodeSet, ports, { clock: options.clock, keepsAlive, schemas, temporaryStore })
     const { disk, random } = ports
     const { dataDirectory } = options
     if (dataDirectory === '') throw new Error('dataDirectory: allowed is the path of a directory')
@@ -308,6 +312,7 @@ export class Cluster {
     await Promise.all(this.nodes.map(node => node.closeServers()))
     await this.#network.release()
     await this.#temporary?.remove()
+    await this.#store.close()
     for (const outcome of [...left, ...stopped]) if (outcome.status === 'rejected') throw outcome.reason
   }
 
@@ -343,6 +348,7 @@ export class Cluster {
       const profile = {
         ...httpProfile(this.#options, node.nodeId),
         ...clusterProfile(this.#replicasMax),
+        ...this.#store.profile,
         ...placeOf(node, this.#security.brokerListeners(HOST, brokerPort)),
         [quorumOption[0]]: quorumOption[1],
         'log.dirs': directory,

@@ -1,7 +1,7 @@
 import type { SeedOptions } from '../test-controls/data/data-types.js'
 import type { ClockOptions } from '../test-controls/lifecycle/lifecycle-types.js'
 
-/** The arguments of the test controls and the HTTP servers. */
+/** The arguments of the test controls, the HTTP servers and tiered storage. */
 export interface ControlOptions extends SeedOptions, ClockOptions {
   /**
    * Serves health, metrics and the test controls over HTTP on 127.0.0.1: true for any free port, or a port. In a
@@ -14,6 +14,11 @@ export interface ControlOptions extends SeedOptions, ClockOptions {
   readonly console?: boolean | number
   /** Starts with the topics, groups and schemas of a backup. A text is its folder or URL. See docs/backup.md. */
   readonly restore?: string | RestoreArgument
+  /**
+   * Turns tiered storage on for the topics that have `remote.storage.enable`: true for a temporary folder, which `close`
+   * deletes, or the path of a folder or the URL of a bucket. Segments are copied and deleted every 100 ms.
+   */
+  readonly tieredStorage?: boolean | string
 }
 
 export interface RestoreArgument {
@@ -45,6 +50,7 @@ export const CONTROL_ARGUMENTS: Readonly<Record<keyof ControlOptions, true>> = {
   registry: true,
   console: true,
   restore: true,
+  tieredStorage: true,
 }
 
 const PORT_MAX = 65535

@@ -20,6 +20,7 @@ import { seedOfArguments } from '../test-controls/seed/seed.js'
 import { SingleNode } from '../test-controls/single-node.js'
 import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile, type ServerUrls } from './control-options.js'
 import { EmbeddedSecurity } from './embedded-security.js'
+import { EmbeddedStore } from './embedded-store.js'
 import { type ConsoleLogger, loggerOf } from './logger-of.js'
 import { embeddedPorts } from './node-ports.js'
 import type { BrokerOptions } from './option-texts.js'
@@ -93,6 +94,7 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
   const seed = await seedOfArguments(options)
   const security = new EmbeddedSecurity(options)
   await security.prepare()
+  const store = new EmbeddedStore(options)
   const temporary = options.dataDirectory === undefined ? makeTemporaryDirectory() : null
   let node: SingleNode | null = null
   const servers = new NodeServers()
@@ -100,15 +102,17 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     await node?.close()
     await servers.close()
     await temporary?.remove()
+    await store.close()
   }
   try {
     const logger = loggerOf(options.logger)
-    const config = configOf(options, options.dataDirectory ?? temporary!.path, security)
+    const config = configOf(options, options.dataDirectory ?? temporary!.path, security, store)
     expectRegistry(seed, config)
     const keepsAlive = options.keepAlive ?? !isInTestRunner()
     const ports = { ...embeddedPorts(keepsAlive), logger, onRun: servers.onRun }
     const schemas = { registry: servers.registry, usesSubjects: seed.schemas !== null }
-    const own = new SingleNode(config, ports, { clock: options.clock, temporary: temporary?.path, keepsAlive, schemas })
+    const folders = { temporary: temporary?.path, temporaryStore: store.temporaryPath }
+    const own = new SingleNode(config, ports, { clock: options.clock, ...folders, keepsAlive, schemas })
     node = own
     if (options.restore !== undefined) {
       const { restoreEmbedded } = await import('./embedded-restore.js')
@@ -133,10 +137,12 @@ function configOf(
   { port = 0, options, ...servers }: StartBrokerOptions,
   directory: string,
   security: EmbeddedSecurity,
+  store: EmbeddedStore,
 ): BrokerConfig {
   const profile = {
     ...embeddedProfile,
     ...httpProfile(servers),
+    ...store.profile,
     listeners: `${security.brokerListeners('127.0.0.1', port)},CONTROLLER://127.0.0.1:0`,
     'log.dirs': directory,
   }

@@ -2,6 +2,7 @@ import { offLoop } from '#storage/node-calls.js'
 import { isWindows } from '#storage/node-descriptors.js'
 import { poolShares } from '#storage/node-pool-shares.js'
 import { Deadline, Retry, type RetryPolicy } from '../../base/retry.js'
+import { trackFolderCall } from '../../runtime/node/folder-calls.js'
 import { startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { Slots } from '../slots.js'
@@ -12,19 +13,6 @@ import { StoreFailure } from '../store-failure.js'
  * get only half of the threads for files. If that is more than one, reads and changes each get their own part.
  */
 let threads: { readonly read: Slots; readonly change: Slots } | undefined
-
-const inThreads = new Set<Promise<unknown>>()
-
-/** Resolves when the system calls that have begun so far have ended. Those of a closed store can still take effect. */
-export async function fileCallsEnded(): Promise<void> {
-  await Promise.allSettled(inThreads)
-}
-
-const inThread: typeof offLoop = (name, ...parameters) => {
-  const call = offLoop(name, ...parameters)
-  inThreads.add(call)
-  return call.finally(() => inThreads.delete(call))
-}
 
 function shareOfThreads(): NonNullable<typeof threads> {
   const count = Math.max(1, Math.floor(poolShares().files / 2))
@@ -62,14 +50,14 @@ export class FileCalls {
     }
     return this.#timed(() =>
       new Retry(new Deadline(RETRY_MS), policy).run(() =>
-        this.#slots.run(this.signal, () => inThread(name, ...parameters)),
+        this.#slots.run(this.signal, () => trackFolderCall(offLoop(name, ...parameters))),
       ),
     )
   }
 
   /** For releasing what the call holds. It also runs after an abort. */
   readonly cleanUp: typeof offLoop = (name, ...parameters) =>
-    this.#timed(() => this.#slots.run(undefined, () => inThread(name, ...parameters)))
+    this.#timed(() => this.#slots.run(undefined, () => trackFolderCall(offLoop(name, ...parameters))))
 
   /** Opens a file for the time of `use`. */
   async withFile<T>(path: string, flags: number, use: (descriptor: number) => Promise<T>): Promise<T> {

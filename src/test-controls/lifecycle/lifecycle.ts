@@ -4,6 +4,7 @@ import type { Broker } from '../../broker/create-broker.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import { tieringSettingsOf } from '../../config/tiering-settings.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { parseDuration } from '../../runtime/duration.js'
 import { whileAlive } from '../../runtime/node/while-alive.js'
@@ -14,6 +15,7 @@ import type { NodeSet } from './node-set.js'
 import { RestartGate } from './restart-gate.js'
 import { restoreLogger } from './restore-logger.js'
 import { restoreFiles, type SavedFiles, saveFiles, withQueuedWrites } from './saved-files.js'
+import { restoreObjects, type SavedObjects, saveObjects } from './saved-objects.js'
 import { newestImage, nextTurn, settle, settleReplication } from './settle.js'
 import { VirtualTime } from './virtual-time.js'
 
@@ -22,6 +24,7 @@ const STEP_MS_MAX = 60_000
 
 interface SavedState {
   readonly files: SavedFiles
+  readonly objects: SavedObjects
   readonly partitions: SavedPartitions
   readonly restoreTime: () => void
   readonly startNodes: () => Promise<void>
@@ -30,6 +33,8 @@ interface SavedState {
 export interface LifecycleOptions extends Pick<BrokerPorts, 'clock' | 'disk'> {
   readonly nodes: NodeSet
   readonly isVirtual: boolean
+  /** The folder of tiered storage, if it ends with the nodes. Snapshots include no other store. */
+  readonly temporaryStore?: string | undefined
   /** Called before the nodes end for a restore. */
   readonly onRestore: () => void
   /** Called before clients reach the new nodes. */
@@ -52,6 +57,7 @@ export class Lifecycle implements LifecycleControls {
   /** The state after the start, or why it was not saved. */
   #initial: SavedState | Error = new RefusedError('the broker has not started yet')
   #keptDirectory: string | null = null
+  #hasKeptStore = false
   #last: Promise<void> | null = null
   #isRestoring = false
   #isClosed = false
@@ -71,7 +77,11 @@ export class Lifecycle implements LifecycleControls {
     this.#keptDirectory ??= directories.find(path => this.#options.disk.exists(`${path}/${metaPropertiesName}`)) ?? null
   }
 
-  portsOf({ node }: BrokerConfig, ports: BrokerPorts): BrokerPorts {
+  portsOf(config: BrokerConfig, ports: BrokerPorts): BrokerPorts {
+    const { node } = config
+    const store = tieringSettingsOf(config)?.location
+    if (store !== undefined)
+      this.#hasKeptStore ||= store.kind !== 'folder' || store.path !== this.#options.temporaryStore
     const isPlaintext = node.listeners.every(({ securityProtocol }) => securityProtocol === 'PLAINTEXT')
     return {
       ...ports,
@@ -135,7 +145,8 @@ export class Lifecycle implements LifecycleControls {
     this.#inOrder('snapshot', async () => {
       await settleReplication(this.#options.clock, this.#serving, 'leaders')
       const state = this.#save()
-      const snapshot = Object.freeze({ bytes: state.files.bytes })
+      const bytes = [...state.objects.values()].reduce((sum, { length }) => sum + length, state.files.bytes)
+      const snapshot = Object.freeze({ bytes })
       this.#snapshots.set(snapshot, state)
       return snapshot
     })
@@ -199,6 +210,10 @@ export class Lifecycle implements LifecycleControls {
 
   #expectReplaceable(): void {
     this.#expectWholeCluster()
+    if (this.#hasKeptStore) {
+      const remedy = 'a snapshot includes only the temporary store of `tieredStorage: true`'
+      throw new RefusedError(`the objects of tiered storage are kept, and could not be put back; ${remedy}`)
+    }
     if (this.#keptDirectory === null) return
     const remedy = 'use a new directory, or a temporary one (no dataDirectory, --ephemeral, or a new container)'
     throw new RefusedError(`${printable(this.#keptDirectory)} has data of an earlier run, which is kept; ${remedy}`)
@@ -206,7 +221,7 @@ export class Lifecycle implements LifecycleControls {
 
   #save(): SavedState {
     this.#expectReplaceable()
-    const { disk, nodes } = this.#options
+    const { disk, nodes, temporaryStore } = this.#options
     const image = newestImage(this.#serving)
     if (image === undefined) throw new RefusedError('no node is running')
     for (const directory of this.#serving.flatMap(({ directories }) => directories.data)) {
@@ -214,8 +229,10 @@ export class Lifecycle implements LifecycleControls {
       if ([...directory.logs()].some(log => log.state.hasOwnStart)) directory.checkpoint()
     }
     const open = this.#serving.flatMap(({ directories }) => directories.all)
+    const files = saveFiles(withQueuedWrites(disk, open), nodes.directories())
     return {
-      files: saveFiles(withQueuedWrites(disk, open), nodes.directories()),
+      files,
+      objects: temporaryStore === undefined ? new Map() : saveObjects(disk, temporaryStore, files.bytes),
       partitions: savePartitions(image),
       restoreTime: this.#time.save(),
       startNodes: nodes.save(),
@@ -224,7 +241,7 @@ export class Lifecycle implements LifecycleControls {
 
   async #restore(state: SavedState): Promise<void> {
     this.#expectReplaceable()
-    const { clock, disk, nodes, onRestore, onRestored } = this.#options
+    const { clock, disk, nodes, temporaryStore, onRestore, onRestored } = this.#options
     this.#gate.shut()
     try {
       onRestore()
@@ -234,6 +251,7 @@ export class Lifecycle implements LifecycleControls {
       for (const image of this.#images.values()) this.#continuity.remember(image())
       this.#images.clear()
       restoreFiles(disk, nodes.directories(), state.files)
+      if (temporaryStore !== undefined) await restoreObjects(disk, temporaryStore, state.objects)
       state.restoreTime()
       this.#isRestoring = true
       await state.startNodes()

@@ -59,10 +59,14 @@ export function saveFiles(disk: Reads, directories: readonly string[], bytesMax 
   const { folders, paths } = listOwn(disk, directories, { withDeleted: false })
   const saved = paths.filter(path => !NOT_SAVED.test(path))
   const bytes = saved.reduce((sum, path) => sum + disk.fileSize(path), 0)
+  expectSnapshotSize(bytes, bytesMax)
+  return { folders: new Set(folders), files: new Map(saved.map(path => [path, disk.readFile(path)])), bytes }
+}
+
+export function expectSnapshotSize(bytes: number, bytesMax = SNAPSHOT_BYTES_MAX): void {
   if (bytes > bytesMax) {
     throw new RefusedError(`the data has ${Math.ceil(bytes / MIB)} MiB; a snapshot holds at most ${bytesMax / MIB} MiB`)
   }
-  return { folders: new Set(folders), files: new Map(saved.map(path => [path, disk.readFile(path)])), bytes }
 }
 
 /** Replaces the files of stopped nodes. `directories`: all that may have data now. */

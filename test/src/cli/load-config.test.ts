@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { type ConfigChoices, loadConfig } from '#src/cli/load-config.js'
 import type { NodeConfig } from '#src/config/broker-config.js'
+import { tieringSettingsOf } from '#src/config/tiering-settings.js'
 
 /** Who and where `ottla start` is with these arguments, in one line; or the lines that it prints instead. */
 function started(override: Record<string, string>, choices: Partial<ConfigChoices> = {}, file?: string): string {
@@ -111,4 +112,10 @@ test('--host does not open a listener that is bound to this machine only', () =>
     started({ listeners }, { host: '192.0.2.1' }),
     /on SSL:\/\/192.0.2.1:9092,PLAINTEXT:\/\/127.0.0.1:9094,CONTROLLER:\/\/::1:9093;/,
   )
+})
+
+test('--tiered-storage turns tiered storage on, and is named in the error for its URL', () => {
+  const loaded = loadConfig(undefined, { override: {}, tieredStorage: 's3://records' })
+  assert.equal(loaded.ok && tieringSettingsOf(loaded.config)?.location.kind, 'bucket')
+  assert.match(started({}, { tieredStorage: 's3:records' }), /^--tiered-storage: remote.log.storage.url: It is invalid/)
 })

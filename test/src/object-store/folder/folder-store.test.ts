@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import fs, { mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { fileCallsEnded } from '#src/object-store/folder/file-calls.js'
 import { openFolderStore } from '#src/object-store/folder/folder-store.js'
+import { folderCallsEnded } from '#src/runtime/node/folder-calls.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { offLoop } from '#storage/node-calls.js'
@@ -95,7 +95,7 @@ test('a mount that hangs times out, leaves threads for logs, and never writes to
   await Promise.all(reads.map(read => failsAs(read, 'unavailable', /has not answered for 200 ms/)))
   await offLoop('stat', dirname(path))
   for (const release of held) release()
-  await fileCallsEnded()
+  await folderCallsEnded()
   assert.deepEqual(target, Buffer.alloc(4))
 })
 

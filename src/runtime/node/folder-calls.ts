@@ -1,0 +1,16 @@
+/** The system calls of folder stores that are in a thread. They cannot be cancelled, so they may outlive their store. */
+const running = new Set<Promise<unknown>>()
+
+export function trackFolderCall<T>(call: Promise<T>): Promise<T> {
+  running.add(call)
+  return call.finally(() => running.delete(call))
+}
+
+export function hasFolderCalls(): boolean {
+  return running.size > 0
+}
+
+/** Resolves when the calls that have begun so far have ended. */
+export async function folderCallsEnded(): Promise<void> {
+  await Promise.allSettled(running)
+}
