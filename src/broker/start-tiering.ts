@@ -25,7 +25,7 @@ export interface Tiering extends Pick<MetadataSubscriber, 'onMetadata'> {
   close(): void
 }
 
-/** Gives the replicas their tier. It sends no request to the store, so a store that is down does not delay the start. */
+/** Gives the replicas their tier. It sends no request to the store, so one that is down does not delay the start. */
 export async function openTiering(parts: TieringParts): Promise<Tiering> {
   const { config, ports, replicas, topicMaker, settings } = parts
   if (ports.openObjectStore === undefined) throw new Error('this node was created without a port for object stores')

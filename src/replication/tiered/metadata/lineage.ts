@@ -11,7 +11,7 @@ import type { Lineage } from '../catalog.js'
 import type { RemoteSegment } from '../remote-segment.js'
 
 /** The index of the epoch of `offset`; -1 before the first. Of epochs that start together, the last has the records. */
-export function epochIndexAt(epochs: readonly EpochEntry[], offset: number): number {
+function epochIndexAt(epochs: readonly EpochEntry[], offset: number): number {
   let low = 0
   let high = epochs.length
   while (low < high) {

@@ -12,7 +12,7 @@ export interface ShardEvents {
   onUnreadable(shard: Shard, offset: number, error: Error): void
 }
 
-/** What was read of one partition of `__remote_log_metadata`. If that partition is truncated, a new shard replaces it. */
+/** What was read of one partition of `__remote_log_metadata`. If that is truncated, a new shard replaces it. */
 export class Shard {
   readonly partition: number
   /** The next offset to read, and the epoch of the record before it. */

@@ -15,7 +15,7 @@ import { retainedStart, unusedSegments, uselessSegments } from './expiry-rules.j
 import { idOf, lineageOf, noteRemoteOffset, restoreLostEpochs } from './replica-view.js'
 import type { TaskContext } from './task-context.js'
 
-/** Each failed upload stays listed until it can be deleted. While neither works, only one run in so many tries again. */
+/** Each failed upload stays listed until it can be deleted. While neither works, one run in so many tries again. */
 const RUNS_PER_ATTEMPT = 10
 /** A segment that has waited this long for its upload is reported in the log. */
 const LATE_MS: Millis = 600_000

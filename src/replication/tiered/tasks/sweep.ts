@@ -27,8 +27,8 @@ interface Grave {
 }
 
 /**
- * Removes the objects of deleted topics, objects that the metadata does not list, and unfinished uploads. Each partition
- * is swept by the broker that leads its part of the metadata topic, so the work survives any crash.
+ * Removes the objects of deleted topics, objects that the metadata does not list, and unfinished uploads. Each
+ * partition is swept by the broker that leads its part of the metadata topic, so the work survives any crash.
  *
  * A segment is listed before its upload begins. So the metadata names every folder that this cluster has written to,
  * and the sweep looks into no other: clusters and backups may share a bucket, even a prefix.

@@ -55,6 +55,24 @@ test('objects stay if the records that listed them were lost', async t => {
   assert.match(node.messages('warn'), /they may be the only copy of records/)
 })
 
+test('objects stay if their records were deleted from the metadata topic before a restart', async t => {
+  const node = await TieredNode.start(t, SWEEPING)
+  node.bucket.wallTime = () => Date.now() - 2 * HOUR_MS
+  await node.fill(2)
+  await node.moved()
+  for (const partition of node.broker.parts!.broker!.replicas.topics.byName('__remote_log_metadata')!.hosted) {
+    partition!.deleteRecords(-1)
+  }
+  await node.fill(1)
+  await node.moved()
+  await node.broker.stop()
+  await node.start(SWEEPING)
+  await eventually('the start moves to the listed segment', () => node.partition.log.logStartOffset === 2)
+  await swept(node)
+  assert.deepEqual(node.storedOffsets, [0, 1, 2])
+  assert.match(node.messages('warn'), /were deleted: remote segments may be missing.*records that neither tier has/s)
+})
+
 test('a deleted topic leaves nothing, although the node crashes and an upload completes late', async t => {
   const node = await TieredNode.start(t)
   await node.fill(3)
