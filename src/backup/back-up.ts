@@ -52,7 +52,7 @@ export async function backUp(client: Client, store: ObjectStore, options: Backup
     const partitions = new Partitions(client, options, previous?.topics ?? [], report, signal)
     const parts = { partitions, writer, report, wallTime, onProgress: () => options.onProgress(writer.bytes) }
     const snapshot = await new Snapshotter(parts, !options.without.includes('groups')).take()
-    const saved = savedTopics(snapshot, partitions.unavailable, previous, report)
+    const saved = savedTopics(snapshot, partitions, previous, report)
     const groups = await savedGroups(client, snapshot, saved, previous, report)
     const topics = [...saved, ...(await schemasOf(saved, previous, options, writer, report))]
     await reportAbsentTopics(partitions, options, topics, previous?.topics ?? [], report)

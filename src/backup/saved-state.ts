@@ -7,13 +7,14 @@ import type { Chunk, DataObject } from './format/index-pages.js'
 import type { Manifest, SavedGroup, SavedOffset, SavedTopic } from './format/manifest.js'
 import { LogCopy } from './log-copy.js'
 import { readOptions } from './source/options.js'
+import type { Partitions } from './source/partitions.js'
 import type { Report } from './source/report.js'
 import type { Snapshot } from './source/snapshot.js'
 
 /** A partition that is not available stays as in the previous backup, unless that could split a transaction. */
 export function savedTopics(
   { topics, cut, timeMs }: Snapshot,
-  unavailable: ReadonlyMap<LogCopy, string>,
+  { unavailable, refusedOptions }: Partitions,
   previous: Manifest | null,
   report: Report,
 ): SavedTopic[] {
@@ -21,6 +22,7 @@ export function savedTopics(
     topics.some(({ logs }) => logs.some(log => log.hasCommits)) ||
     previous?.topics.some(({ partitions }) => partitions.some(({ lateCommits }) => lateCommits.length > 0))
   return sortedBy(topics, ({ name }) => name).map(({ logs, previous: before, ...topic }) => {
+    if (refusedOptions.has(topic.name)) report.problem(refusedOptions.get(topic.name)!)
     const partitions = logs.map(log => {
       const reason = unavailable.get(log)
       if (reason === undefined) return log.saved(cut.late, timeMs)
@@ -66,6 +68,7 @@ export async function savedGroups(
     .filter(({ offsets }) => offsets.length > 0)
   // No option applies to a classic group.
   const modern = groups.filter(({ type }) => type !== 'classic').map(({ id }) => id)
-  const options = await readOptions(client, 'group', modern, report)
+  const { found: options, refusals } = await readOptions(client, 'group', modern)
+  for (const sentence of refusals.values()) report.problem(sentence)
   return sortedBy(groups, ({ id }) => id).map(one => ({ ...one, options: options.get(one.id)?.options ?? one.options }))
 }

@@ -5,7 +5,6 @@ import { batches } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { checked, isTemporary, refusal } from '../../kafka-client/failure.js'
 import type { SavedTopic } from '../format/manifest.js'
-import type { Report } from './report.js'
 
 const RESOURCES_PER_REQUEST = 500
 const DAY_MS = 86_400_000
@@ -26,10 +25,11 @@ const INHERITED = [
 
 export type Options = Pick<SavedTopic, 'options' | 'inherited'>
 
-/** Leaves out those that cannot be read, and reports them. */
-export async function readOptions(client: Client, kind: keyof typeof KINDS, names: readonly string[], report: Report) {
+/** `refusals` has a sentence for each name whose options cannot be read. */
+export async function readOptions(client: Client, kind: keyof typeof KINDS, names: readonly string[]) {
   const { resourceType, ownSource } = KINDS[kind]
   const found = new Map<string, Options>()
+  const refusals = new Map<string, string>()
   for (const some of batches(names, RESOURCES_PER_REQUEST)) {
     const resources = some.map(resourceName => ({ resourceType, resourceName, configurationKeys: null }))
     const results = await client.retrying(async () => {
@@ -42,7 +42,7 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
       // Brokers before Kafka 4.0 do not know the options of groups.
       if (GONE.includes(errorCode) || errorCode === ErrorCode.INVALID_REQUEST) continue
       if (errorCode !== ErrorCode.NONE) {
-        report.problem(`The options of ${kind} '${resourceName}' cannot be read: ${errorName(errorCode)}.`)
+        refusals.set(resourceName, `The options of ${kind} '${resourceName}' cannot be read: ${errorName(errorCode)}.`)
         continue
       }
       const valuesOf = (isWanted: (config: (typeof configs)[number]) => boolean) =>
@@ -55,7 +55,7 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
       })
     }
   }
-  return found
+  return { found, refusals }
 }
 
 function optionOf({ options, inherited }: Options, name: string): string | undefined {

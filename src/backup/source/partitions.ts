@@ -33,6 +33,8 @@ export class Partitions {
   readonly unavailable = new Map<LogCopy, string>()
   /** Topics that the user may describe, but not read. */
   readonly forbidden = new Set<string>()
+  /** A sentence for each topic whose options the user may not read. */
+  readonly refusedOptions = new Map<string, string>()
   readonly client: Client
   readonly signal: AbortSignal
   readonly #selection: Selection
@@ -100,8 +102,9 @@ export class Partitions {
     await this.refresh([])
     const selected = this.#selected()
     const unknown = selected.map(({ name }) => name!).filter(name => !this.#topics.has(name) || !this.#exists(name))
-    const options = await readOptions(this.client, 'topic', unknown, this.#report)
-    this.#topics = new Map(selected.map(one => [one.name!, this.#topicOf(one, options.get(one.name!))]))
+    const { found, refusals } = await readOptions(this.client, 'topic', unknown)
+    for (const [name, sentence] of refusals) this.refusedOptions.set(name, sentence)
+    this.#topics = new Map(selected.map(one => [one.name!, this.#topicOf(one, found.get(one.name!))]))
     this.#setLeaders(this.logs)
   }
 
