@@ -22,7 +22,7 @@ export interface S3Limits {
   readonly backOffMs: Millis
 }
 
-export interface S3Request<T> extends Pick<HttpRequest, 'method' | 'headers' | 'body' | 'answerBytes' | 'receive'> {
+export interface S3Request<T> extends Omit<HttpRequest, 'url'> {
   /** With the prefix. It is missing in a request about the bucket. */
   readonly key?: string
   readonly query?: Readonly<Record<string, string>>

@@ -1,5 +1,5 @@
 import type { BucketClient } from './bucket-client.js'
-import type { HttpHead, Receiver } from './http-client.js'
+import type { HttpAnswer, HttpHead, Receiver } from './http-client.js'
 import { S3Error } from './s3-error.js'
 
 export function getObject(client: BucketClient, key: string, bytesMax: number, signal: AbortSignal): Promise<Buffer> {
@@ -49,13 +49,15 @@ export async function readRange(
       return range !== null || count < target.length
     }
   }
-  const result = ({ status }: HttpHead): number => {
+  const result = ({ status, rangeBytes }: HttpAnswer): number => {
+    if (rangeBytes !== undefined) return rangeBytes
     if (status === 416) return 0
     if (expected !== null && count !== expected) throw new S3Error('unavailable', 'the answer has too few bytes')
     return count
   }
   const headers = { range: `bytes=${position}-${position + Math.max(1, target.length) - 1}` }
-  return client.request({ method: 'GET', key, headers, answerBytes: target.length, receive, result }, signal)
+  const range = { position, target }
+  return client.request({ method: 'GET', key, headers, answerBytes: target.length, range, receive, result }, signal)
 }
 
 /** Without one of these headers, a connection that breaks would look like the end of the object. */

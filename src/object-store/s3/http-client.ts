@@ -1,8 +1,9 @@
 import * as http from 'node:http'
 import * as https from 'node:https'
 import { connectionLookup } from '../../runtime/node/name-lookups.js'
-import { now, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
+import { ProgressWatch } from './progress-watch.js'
+import { RangeDownloads, type RangeTarget } from './range-downloads.js'
 
 export interface HttpRequest {
   readonly method: string
@@ -13,6 +14,8 @@ export interface HttpRequest {
   readonly answerBytes?: number | undefined
   /** Takes the body of an answer with the status 200 or 206. Without it, the body is collected. */
   readonly receive?: ((head: HttpHead) => Receiver) | undefined
+  /** The range that a GET asks for, and its place. The usual answer may be written there instead of to `receive`. */
+  readonly range?: RangeTarget | undefined
 }
 
 /** Gets the pieces of a body, and returns false if it needs no more. It may throw. */
@@ -25,14 +28,14 @@ export interface HttpHead {
 
 export interface HttpAnswer extends HttpHead {
   readonly body: Buffer
+  /** How many bytes were written to the target of `range`, if `receive` was not used. */
+  readonly rangeBytes?: number
 }
 
 /** A page of 1,000 keys has less, even if each of their characters is escaped. */
 const COLLECTED_BYTES_MAX = 8 * 2 ** 20
 /** A body is written in pieces, so that progress can be seen and TLS encrypts little at a time. */
 const WRITE_BYTES = 256 * 1024
-/** A request may take three times the idle limit, and the time for its bytes at this rate. */
-const BYTES_PER_MS_MIN = 32
 /** S3 closes a connection that has been unused for about 20 seconds. */
 const UNUSED_MS: Millis = 15_000
 
@@ -40,17 +43,26 @@ const UNUSED_MS: Millis = 15_000
 export class HttpClient {
   readonly #plain = new http.Agent({ keepAlive: true, timeout: UNUSED_MS })
   readonly #secure: https.Agent
+  readonly #ranges: RangeDownloads
   readonly #idleMs: Millis
 
   /** `authorities` replace the certificates that Node.js trusts. */
   constructor(idleMs: Millis, authorities: string | undefined) {
     const trust = authorities === undefined ? {} : { ca: authorities }
     this.#secure = new https.Agent({ keepAlive: true, timeout: UNUSED_MS, rejectUnauthorized: true, ...trust })
+    this.#ranges = new RangeDownloads({ idleMs, unusedMs: UNUSED_MS, secure: { rejectUnauthorized: true, ...trust } })
     this.#idleMs = idleMs
   }
 
   /** One attempt. It follows no redirect, and resolves with any status. */
-  send(request: HttpRequest, signal?: AbortSignal): Promise<HttpAnswer> {
+  async send(request: HttpRequest, signal?: AbortSignal): Promise<HttpAnswer> {
+    const { url, headers = {}, range } = request
+    const rangeBytes = range === undefined ? null : await this.#ranges.get(url, headers, range, signal)
+    if (rangeBytes === null) return this.#sendWithNode(request, signal)
+    return { status: 206, headers: {}, body: Buffer.alloc(0), rangeBytes }
+  }
+
+  #sendWithNode(request: HttpRequest, signal?: AbortSignal): Promise<HttpAnswer> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       const { url, method, body } = request
@@ -110,6 +122,7 @@ export class HttpClient {
   close(): void {
     this.#plain.destroy()
     this.#secure.destroy()
+    this.#ranges.close()
   }
 }
 
@@ -130,30 +143,5 @@ function writeBody(sent: http.ClientRequest, rest: Buffer | undefined, watch: Pr
     sent.write(rest.subarray(0, WRITE_BYTES), error => {
       if (!error && !sent.destroyed) writeBody(sent, rest.subarray(WRITE_BYTES), watch)
     })
-  }
-}
-
-/** Fails a request that makes no progress, or so little that it would never end. */
-class ProgressWatch {
-  #movedAt = now()
-  #cancel: () => void
-
-  constructor(idleMs: Millis, bytes: number, fail: (error: Error) => void) {
-    const totalMs = 3 * idleMs + Math.ceil(bytes / BYTES_PER_MS_MIN)
-    const endAt = now() + totalMs
-    const check = (): void => {
-      const leftMs = Math.min(this.#movedAt + idleMs, endAt) - now()
-      if (leftMs > 0) this.#cancel = startTimer(leftMs, check)
-      else fail(new Error(now() < endAt ? `no progress for ${idleMs} ms` : `no complete answer within ${totalMs} ms`))
-    }
-    this.#cancel = startTimer(idleMs, check)
-  }
-
-  moved(): void {
-    this.#movedAt = now()
-  }
-
-  stop(): void {
-    this.#cancel()
   }
 }
