@@ -4,6 +4,9 @@ import { abortedBetween } from '../objects/indexes.js'
 import type { ReadTools } from './read-tools.js'
 import type { SegmentSpans } from './segment-spans.js'
 
+/** More transactions than this are not collected for later reads. */
+const AHEAD_MAX = 1000
+
 /** All aborted transactions with records in `[from, to)`, in the order of their markers. */
 export interface AbortedRange {
   readonly from: number
@@ -13,17 +16,20 @@ export interface AbortedRange {
 
 /**
  * A transaction is listed in the segment of its marker, which may be many segments later, and local. The search ends
- * at a marker after which no transaction from before `to` was open. `to` must not exceed the last stable offset.
+ * at a marker after which no transaction from before `to` was open.
+ *
+ * The range ends at `toMax`, which must not exceed the last stable offset, or at `toMin` if it has many transactions.
  */
 export async function collectAborted(
   { files, pace }: ReadTools,
   spans: SegmentSpans,
   from: number,
-  to: number,
+  toMin: number,
+  toMax: number,
 ): Promise<AbortedRange> {
   const { partition } = spans
   const transactions: AbortedTransaction[] = []
-  const range = { from, to, transactions }
+  let to = toMax
   for (let next = from, steps = 1; ; steps++) {
     if (next >= partition.log.localStartOffset) {
       const markersFrom = next
@@ -38,7 +44,8 @@ export async function collectAborted(
       const index = await files.index(await files.open(segment), 'transactionIndex')
       for (const transaction of abortedBetween(index, next, endOffset)) {
         if (transaction.firstOffset < to) transactions.push(transaction)
-        if (transaction.lastStableOffset >= to) return range
+        if (transactions.length > AHEAD_MAX) to = toMin
+        if (transaction.lastStableOffset >= to) return { from, to, transactions }
       }
     }
     next = endOffset

@@ -171,15 +171,16 @@ export class ChunkCache {
     this.#bytes += chunk.cost
     this.#parts.budget.take(chunk.cost)
     this.trim(-Infinity)
+    // The pool keeps few large buffers, so the one that was just evicted is taken at once.
+    chunk.buffer = this.#parts.pool.take(chunk.end - chunk.start)
     this.#parts.slots.add(chunk, isNeeded)
   }
 
   readonly #read = async (chunk: Chunk): Promise<unknown> => {
-    const { pool, signal, counts } = this.#parts
+    const { signal, counts } = this.#parts
     const length = chunk.end - chunk.start
     try {
-      chunk.buffer = pool.take(length)
-      await chunk.of.log.read(chunk.start, chunk.buffer.subarray(0, length), signal)
+      await chunk.of.log.read(chunk.start, chunk.buffer!.subarray(0, length), signal)
       signal.throwIfAborted()
     } catch (error) {
       this.#remove(chunk)

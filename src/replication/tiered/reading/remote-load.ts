@@ -103,7 +103,7 @@ export class RemoteLoad implements Portion {
     if (!isReadCommitted || !this.#isTransactional) return
     const known = this.heritage.aborted
     if (known?.leaderEpoch === leaderEpoch && known.from <= fetchOffset && known.to >= this.nextOffset) return
-    const aborted = await collectAborted(tools, spans, fetchOffset, Math.max(endOffset, this.nextOffset))
+    const aborted = await collectAborted(tools, spans, fetchOffset, this.nextOffset, endOffset)
     this.heritage = { ...this.heritage, aborted: { ...aborted, leaderEpoch } }
   }
 

@@ -217,6 +217,25 @@ test('aborted transactions are found in later remote segments and in the local l
   assert.equal(indexReads.length, 1)
 })
 
+test('a segment with very many aborted transactions gives each response its own', async t => {
+  const { fetch, append, fill, offload } = await tieredSetting(t, { segmentBytes: 400_000 })
+  for (let sequence = 0; sequence < 1500; sequence++) {
+    append(transactionalBatch(1, sequence, 10))
+    append(markerOf('ABORT', 1))
+  }
+  fill(1, 300_000)
+  await offload()
+  for (let offset = 0; offset < 3000; ) {
+    const { offsets, abortedTransactions } = (await fetch([[0, offset, 50_000]], COMMITTED)).parts[0]!
+    const firstOffsets = abortedTransactions!.map(({ firstOffset }) => firstOffset).filter(first => first >= offset)
+    assert.deepEqual(
+      firstOffsets,
+      offsets.filter(each => each % 2 === 0),
+    )
+    offset = offsets.at(-1)! + 1
+  }
+})
+
 test('the fetch quota holds remote records back without an error, and local ones are served', async t => {
   const options = { 'remote.log.manager.fetch.max.bytes.per.second': '300' }
   const { fetch, fill, clock, reader } = await offloaded(t, { options })
