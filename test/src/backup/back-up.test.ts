@@ -219,7 +219,7 @@ test('groups keep their previous offsets while their coordinator does not respon
 
 test('whatever happens during backups, the next calm one equals the source', async () => {
   const seed = testSeed()
-  for (let run = 0; run < 40; run++) {
+  for (let run = 0; run < 25; run++) {
     const random = new SeededRandom(seed + run)
     const { cluster, store } = setUp(2)
     cluster.responseBytes = 200

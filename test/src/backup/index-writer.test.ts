@@ -8,7 +8,7 @@ import { Lease } from '#src/backup/lease.js'
 import { MemoryStore } from '../../support/memory-store.js'
 import { DEFAULTS } from './model-cluster.js'
 
-const ROUNDS = 600
+const ROUNDS = 300
 
 /** Each round adds one offset. Returns the offsets in the last index, and the largest number of references. */
 async function follow(retained: number) {

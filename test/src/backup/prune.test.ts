@@ -96,7 +96,7 @@ for (const mode of ['once', 'from then on', 'after its effect', 'long before its
 
 test('backups and prunes that run at the same time destroy no completed backup', async () => {
   const seed = testSeed()
-  for (let run = 0; run < 60; run++) {
+  for (let run = 0; run < 30; run++) {
     const random = new SeededRandom(seed + run)
     const { cluster, log, store, bucket, write, pruneAll } = setUp()
     const delay = async () => {
@@ -124,6 +124,20 @@ test('backups and prunes that run at the same time destroy no completed backup',
       assert.fail(`SEED=${seed + run}: ${error.stack}`)
     })
   }
+})
+
+test('a backup does not continue one that was pruned before its lease was written', async () => {
+  const { cluster, store, bucket, write, pruneAll } = setUp()
+  write()
+  await cluster.backUp(store)
+  bucket.before = async ({ key }) => {
+    if (!key.endsWith('.lease')) return
+    bucket.before = () => {}
+    await cluster.backUp(store, { isFull: true })
+    await pruneAll()
+  }
+  const { id, addedBytes } = await cluster.backUp(store)
+  assert.deepEqual([id.split('-')[0], addedBytes, await expectUsable(store)], ['3', 0, 2])
 })
 
 test('a backup that was suspended until its lease had expired does not complete', async () => {

@@ -1,4 +1,4 @@
-/** cut.test.ts has the rare orders of events. This checks that real brokers behave as its model does. */
+/** snapshot.test.ts has the rare orders of events. This checks that real brokers behave as its model does. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { backUp } from '#src/backup/back-up.js'

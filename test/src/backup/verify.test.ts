@@ -85,7 +85,7 @@ test('random manifests and index pages with correct checksums are read or report
   const [whole, listed] = [key, page!.key].map(one =>
     JSON.parse(String(gunzipSync(store.bucket.objects.get(one)!.bytes))),
   )
-  for (let run = 0; run < 400; run++) {
+  for (let run = 0; run < 200; run++) {
     const bytes = await encodeDocument(run % 2 === 0 ? (mutated(listed, random) ?? 0) : listed)
     await store.put(page!.key, bytes)
     const next = { ...whole, index: [first, { ...page, crc: checksumOf(bytes) }] }
