@@ -60,7 +60,7 @@ export function whyNoStore(config: BrokerConfig): string | null {
 }
 
 function readingOf(config: BrokerConfig): Reading {
-  if (!config.get(ENABLE)) return OFF
+  if (!config.get(ENABLE) && config.get(URL_OPTION) === null) return OFF
   const reading = readings.get(config.staticConfig) ?? read(config)
   readings.set(config.staticConfig, reading)
   return reading
@@ -69,6 +69,11 @@ function readingOf(config: BrokerConfig): Reading {
 function read(config: BrokerConfig): Reading {
   const [storage, metadata] = prefixesOf(config).map(prefix => new PluginOptions(config.staticConfig, prefix))
   try {
+    if (!config.get(ENABLE)) {
+      // DescribeConfigs shows the URL even if it has no effect, so it must have no secrets.
+      locationOfUrl(config.get(URL_OPTION)!)
+      return OFF
+    }
     const settings: TieringSettings = {
       location: locationOf(config, storage!),
       ...metadataSettingsOf(config, metadata!),
@@ -101,6 +106,10 @@ function locationOf(config: BrokerConfig, options: PluginOptions): StoreLocation
   if (url === null && hasBackend) return aivenLocationOf(options)
   if (url === null) throw new UnusableOption(URL_OPTION, 'must name a folder or a bucket')
   if (hasBackend) options.refuse(BACKEND_OPTION, `must not be set together with ${URL_OPTION}`)
+  return locationOfUrl(url)
+}
+
+function locationOfUrl(url: string): StoreLocation {
   try {
     return parseStoreUrl(url)
   } catch (error) {

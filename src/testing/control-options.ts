@@ -15,8 +15,8 @@ export interface ControlOptions extends SeedOptions, ClockOptions {
   /** Starts with the topics, groups and schemas of a backup. A text is its folder or URL. See docs/backup.md. */
   readonly restore?: string | RestoreArgument
   /**
-   * Turns tiered storage on for the topics that have `remote.storage.enable`: true for a temporary folder, which `close`
-   * deletes, or the path of a folder or the URL of a bucket. Segments are copied and deleted every 100 ms.
+   * Turns tiered storage on for the topics that have `remote.storage.enable`: true for a temporary folder, which
+   * `close` deletes, or the path of a folder or the URL of a bucket. Segments are copied and deleted every 100 ms.
    */
   readonly tieredStorage?: boolean | string
 }

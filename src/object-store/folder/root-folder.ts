@@ -33,6 +33,8 @@ export class RootFolder {
     if (found === null || (isOther && (await calls.run('readdir', this.path)).length === 0)) {
       throw new StoreFailure('unavailable', `${this.path}: the folder has vanished; is its file system mounted?`)
     }
+    if ((found.mode & constants.S_IFMT) !== constants.S_IFDIR)
+      throw new StoreFailure('refused', `${this.path} is not a folder`)
     this.#device = found.dev
     return true
   }

@@ -130,8 +130,7 @@ export class BucketClient {
       { ...request, url, headers: await this.#sign(request, url, signing) },
       signal,
     )
-    // The status 416 answers a range that begins after the end of the object.
-    if ((answer.status >= 200 && answer.status < 300) || answer.status === 416) return request.result(answer)
+    if (isSuccess(request, answer)) return request.result(answer)
     const error = errorOfAnswer(answer, [credentials.secretAccessKey, credentials.sessionToken])
     const isCorrected =
       error.kind === 'refused' &&
@@ -172,6 +171,12 @@ export class BucketClient {
     if (isOtherTime) this.#clockOffsetMs = offsetMs
     return isOtherRegion || isOtherTime
   }
+}
+
+/** The status 416 answers a range that begins after the end of the object. */
+function isSuccess({ method, headers }: S3Request<unknown>, { status }: HttpAnswer): boolean {
+  const others = headers?.range !== undefined ? [206, 416] : method === 'DELETE' ? [204] : []
+  return status === 200 || others.includes(status)
 }
 
 /** The root of a successful answer, which must have this name. */

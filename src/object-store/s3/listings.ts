@@ -7,6 +7,10 @@ import { childrenOf, textAt, type XmlElement } from './xml.js'
 
 type Query = Readonly<Record<string, string>>
 
+const SEEN_MAX = 10_000
+/** By the id of the upload, the one that was listed last at the end. */
+const firstSeen = new Map<string, number>()
+
 export interface Page<T> {
   /** With whole keys, some of which may lack the prefix. A page may be empty although others follow. */
   readonly entries: readonly T[]
@@ -22,7 +26,7 @@ export const listObjects: Lister<StoredObject> = (client, query, signal) => {
     const entries = childrenOf(root, 'Contents').map(entry => ({
       key: textAt(entry, 'Key'),
       size: Number(textAt(entry, 'Size')),
-      modifiedMs: timeAt(entry, 'LastModified'),
+      modifiedMs: timeAt(entry, 'LastModified') ?? wallTime(),
     }))
     return { entries, next: nextQuery(root, query, { 'continuation-token': 'NextContinuationToken' }) }
   }
@@ -37,7 +41,7 @@ export const listUploads: Lister<UnfinishedUpload> = (client, query, signal) => 
     const entries = childrenOf(root, 'Upload').map(entry => ({
       key: textAt(entry, 'Key'),
       id: textAt(entry, 'UploadId'),
-      startedMs: timeAt(entry, 'Initiated'),
+      startedMs: timeAt(entry, 'Initiated') ?? firstSeenMs(textAt(entry, 'UploadId')),
     }))
     const markers = { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' }
     return { entries, next: nextQuery(root, query, markers) }
@@ -45,10 +49,19 @@ export const listUploads: Lister<UnfinishedUpload> = (client, query, signal) => 
   return client.request({ method: 'GET', query: { uploads: '', ...query }, result }, signal)
 }
 
-/** An entry without a time counts as new, so that nobody removes it because of its age. */
-function timeAt(entry: XmlElement, name: string): number {
+function timeAt(entry: XmlElement, name: string): number | null {
   const timeMs = dateOf(textAt(entry, name)).getTime()
-  return timeMs > 0 ? timeMs : wallTime()
+  return timeMs > 0 ? timeMs : null
+}
+
+/** SeaweedFS does not tell when an upload began. It is then at least as old as its first listing in this process. */
+function firstSeenMs(id: string): number {
+  const timeMs = firstSeen.get(id) ?? wallTime()
+  firstSeen.delete(id)
+  firstSeen.set(id, timeMs)
+  // An upload that is forgotten counts as new again, so nothing removes it too early.
+  if (firstSeen.size > SEEN_MAX) firstSeen.delete(firstSeen.keys().next().value!)
+  return timeMs
 }
 
 /** `markers` has the element of the answer for each parameter. */

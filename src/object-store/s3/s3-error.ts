@@ -17,8 +17,10 @@ export class S3Error extends Error {
 }
 
 /** The codes of errors that may pass, whatever their status is. */
-const PASSING =
-  /^(InternalError|ServiceUnavailable|SlowDown\w*|Throttl\w*|RequestTimeout|OperationAborted|ConditionalRequestConflict|BadDigest|InvalidDigest|IncompleteBody|IDPCommunicationError)$/
+const PASSING = [
+  /^(InternalError|ServiceUnavailable|SlowDown|Throttl|RequestTimeout|IDPCommunicationError)/,
+  /^(OperationAborted|ConditionalRequestConflict|BadDigest|InvalidDigest|IncompleteBody)$/,
+]
 const CERTIFICATE_ERRORS = /CERT|UNABLE_TO_VERIFY|ERR_SSL_WRONG_VERSION_NUMBER|^EPROTO$/
 const MESSAGE_LENGTH_MAX = 300
 
@@ -26,7 +28,7 @@ export function kindOfCode(code: string, status: number): StoreFailureKind {
   if (code === 'NoSuchKey') return 'missing'
   // 501 means that the server lacks the feature, and 507 that it is full.
   const isPassing = status === 408 || status === 429 || (status >= 500 && status !== 501 && status !== 507)
-  return isPassing || PASSING.test(code) ? 'unavailable' : 'refused'
+  return isPassing || PASSING.some(pattern => pattern.test(code)) ? 'unavailable' : 'refused'
 }
 
 /** The error in an answer of S3 or STS. Servers repeat parts of a request, so `secrets` are removed from it. */

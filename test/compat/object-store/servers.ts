@@ -104,14 +104,9 @@ api_bind_addr = "${HOST}:${port}"
   },
 }
 
-/** Returns the folder with the programs of the server. */
-export function installS3Server(name: S3ServerName): Promise<string> {
-  return condaPackages(name, RECIPES[name].packages)
-}
-
 /** Installs the server if necessary, and resolves when its empty bucket takes objects. */
 export async function startS3Server(name: S3ServerName): Promise<S3Server> {
-  const programs = await installS3Server(name)
+  const programs = await condaPackages(name, RECIPES[name].packages)
   const folder = makeTemporaryDirectory()
   const port = await freePort(8)
   const program = new Program(`s3-${name}`, RECIPES[name].command(programs, folder.path, port))

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { loadImageConfig, loadRunningConfig } from '#src/cli/image-config.js'
+import { tieringSettingsOf } from '#src/config/tiering-settings.js'
 
 function load(environment: Readonly<Record<string, string>>) {
   const read = loadImageConfig(environment, [])
@@ -83,4 +84,22 @@ test('the variables for tests and monitoring keep the default node', () => {
   assert.equal(loaded.config.get('http.controls.enable'), true)
   assert.equal(loaded.config.get('consumer.fetch.max.wait.ms'), 100)
   assert.equal(load({ OTTLA_CONTROLS: 'false' }).loaded.config.get('http.controls.enable'), false)
+})
+
+test("the variables of Aiven's plugin name the store of tiered storage", () => {
+  const { loaded } = load({
+    KAFKA_NODE_ID: '1',
+    KAFKA_PROCESS_ROLES: 'broker,controller',
+    KAFKA_LISTENERS: 'PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093',
+    KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+    KAFKA_CONTROLLER_QUORUM_VOTERS: '1@localhost:9093',
+    KAFKA_REMOTE_LOG_STORAGE_SYSTEM_ENABLE: 'true',
+    KAFKA_RSM_CONFIG_STORAGE_BACKEND_CLASS: 'io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage',
+    KAFKA_RSM_CONFIG_STORAGE_ROOT: '/store',
+    KAFKA_RSM_CONFIG_CHUNK_SIZE: '4194304',
+    KAFKA_RLMM_CONFIG_REMOTE_LOG_METADATA_TOPIC_REPLICATION_FACTOR: '1',
+  })
+  const { location, metadataTopic } = tieringSettingsOf(loaded.config)!
+  assert.deepEqual([location, metadataTopic.minInsyncReplicas], [{ kind: 'folder', path: '/store', prefix: '' }, 1])
+  assert.deepEqual(loaded.warnings, [])
 })

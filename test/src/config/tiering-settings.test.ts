@@ -137,6 +137,7 @@ test('a node without a usable store starts with a warning, and refuses tiered to
 test('a node with a URL does not start with options that contradict it, and does not print the URL', () => {
   const cases: readonly (readonly [Options, RegExp])[] = [
     [{ 'remote.log.storage.url': 's3://id:hunter2@records' }, /^remote.log.storage.url: It is invalid: s3:/],
+    [{ 'remote.log.storage.url': 's3://b?secret=hunter2', 'remote.log.storage.system.enable': 'false' }, /secrets/],
     [{ 'remote.log.storage.url': '/data/store' }, /outside of the log directory \/data/],
     [AIVEN, /must not be set together with remote.log.storage.url/],
     [{ 'rsm.config.encryption.enabled': 'true' }, /encrypted/],

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import fs, { mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
+import fs, { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { openFolderStore } from '#src/object-store/folder/folder-store.js'
@@ -59,6 +59,13 @@ test('a deletion removes empty folders, and a put that races with it succeeds', 
   }
   await Promise.all(['a/b/1', 'a/b/2', 'a/c/3', 'a/b/d/4'].map(churn))
   assert.deepEqual(readdirSync(path), [])
+  let removals = 0
+  wrap(context, 'open', (_, done, real) => {
+    if (existsSync(join(path, 'a')) && removals++ < 3) rmdirSync(join(path, 'a'))
+    real(done)
+  })
+  await store.put('a/b', ONE)
+  assert.deepEqual(await keysIn(store), ['a/b'])
 })
 
 test('a full disk refuses a put, which leaves nothing', async context => {
@@ -94,8 +101,10 @@ test('a mount that hangs times out, leaves threads for logs, and never writes to
   const reads = Array.from({ length: 8 }, () => store.read('a', 0, target))
   await Promise.all(reads.map(read => failsAs(read, 'unavailable', /has not answered for 200 ms/)))
   await offLoop('stat', dirname(path))
+  context.mock.restoreAll()
   for (const release of held) release()
   await folderCallsEnded()
+  await failsAs(store.get('b', 1), 'missing')
   assert.deepEqual(target, Buffer.alloc(4))
 })
 
@@ -108,4 +117,10 @@ test('a listing has all keys in order, on several pages, and does not follow lin
   }
   symlinkSync(dirname(path), join(path, 'link'), 'junction')
   assert.deepEqual(await keysIn(store), keys)
+})
+
+test('a file in the place of the folder is no empty store', async context => {
+  const { store, path } = newStore(context)
+  writeFileSync(path, '')
+  for (const call of [() => keysIn(store), () => store.get('a', 1)]) await failsAs(call(), 'refused', /is not a folder/)
 })

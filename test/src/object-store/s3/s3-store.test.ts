@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { test } from 'node:test'
+import { poll } from '#src/base/retry.js'
 import { urlOf } from '#src/object-store/s3/bucket-client.js'
 import { partBytesOf } from '#src/object-store/s3/uploads.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
@@ -44,6 +45,7 @@ test('a refusal is not repeated, and only NoSuchKey means that an object is miss
       error(403, 'AccessDenied', '<Message>No\nhunter2</Message>'),
       /^s3:\/\/records\/own\/: k: AccessDenied \(403\): No\\n\[hidden\]$/,
     ],
+    [(answer: ServerResponse) => answer.writeHead(206).end('a part'), /HTTP status 206/],
     [error(404, 'NoSuchBucket'), /NoSuchBucket/],
     [error(507, 'XMinioStorageFull'), /StorageFull/],
     [(answer: ServerResponse) => answer.writeHead(404).end('<html>'), /HTTP status 404/],
@@ -191,12 +193,17 @@ test('a listing continues after an empty page, leaves out markers of folders, an
   await failsAs(keysIn(store), 'unavailable', /not a complete ListBucketResult/)
 })
 
-test('an upload without a time counts as new', async context => {
+test('an upload without a time is as old as its first listing', async context => {
   const { mock, open } = await mockBucket(context)
-  const upload = '<Upload><Key>own/a</Key><UploadId>1</UploadId><Initiated>0001-01-01T00:00:00Z</Initiated></Upload>'
-  answerWith(mock, [answer => answer.end(`<ListMultipartUploadsResult>${upload}</ListMultipartUploadsResult>`)])
+  const upload = '<Upload><Key>own/a</Key><UploadId>1</UploadId></Upload>'
+  mock.intercept = (_, answer) =>
+    Boolean(answer.end(`<ListMultipartUploadsResult>${upload}</ListMultipartUploadsResult>`))
+  const startedMs = async (): Promise<number> => (await allOf(open().listUnfinished('')))[0]!.startedMs
   const before = Date.now()
-  assert.ok((await allOf(open().listUnfinished('')))[0]!.startedMs >= before - 1000)
+  const first = await startedMs()
+  assert.ok(first >= before)
+  await poll(1000, 1, () => Date.now() > first)
+  assert.equal(await startedMs(), first)
 })
 
 test('deletions go in batches of 1,000, and each key may fail by itself', async context => {
