@@ -8,7 +8,7 @@
 import * as net from 'node:net'
 import * as tls from 'node:tls'
 import { connectionLookup } from '../../runtime/node/name-lookups.js'
-import { now } from '../../runtime/node/real-time.js'
+import { now, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { ProgressWatch } from './progress-watch.js'
 
@@ -79,6 +79,7 @@ class RangeConnection {
   readonly #socket: net.Socket
   readonly #scratch = Buffer.allocUnsafeSlow(HEAD_BYTES_MAX)
   #download: Download | null = null
+  #cancelExpiry = (): void => {}
 
   constructor(url: URL, options: RangeDownloadsOptions, onClose: () => void) {
     this.#origin = url.origin
@@ -99,10 +100,10 @@ class RangeConnection {
     this.#socket = isSecure ? tls.connect({ ...options.secure, ...target, ...name }) : net.connect(target)
     this.#socket.setNoDelay(true)
     this.#socket.on('error', error => this.fail(error))
-    this.#socket.on('timeout', () => this.#socket.destroy())
     this.#socket.on('end', () => this.fail(hangUp()))
     this.#socket.on('close', () => {
       this.fail(hangUp())
+      this.#cancelExpiry()
       onClose()
     })
   }
@@ -124,7 +125,8 @@ class RangeConnection {
       }
       signal?.addEventListener('abort', abort)
       this.#download = { ...range, head: '', length: -1, count: 0, isLast: false, watch, settle }
-      this.#socket.ref().setTimeout(0).write(request, 'latin1')
+      this.#cancelExpiry()
+      this.#socket.ref().write(request, 'latin1')
     })
   }
 
@@ -159,7 +161,8 @@ class RangeConnection {
     download.count += length - bodyAt
     if (download.count < download.length) return true
     if (download.isLast) this.#socket.destroy()
-    else this.#socket.unref().setTimeout(this.#options.unusedMs)
+    else this.#cancelExpiry = startTimer(this.#options.unusedMs, () => this.#socket.destroy())
+    this.#socket.unref()
     download.settle({ count: download.count })
     return true
   }
