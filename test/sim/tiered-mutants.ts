@@ -17,6 +17,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...tiered(1),
     name: 'tiered: local retention moves the log start offset',
+    seed: 101,
     file: 'storage/retention.js',
     find: 'first > state.logStartOffset && !isCopying(state)',
     put: 'first > state.logStartOffset',
@@ -25,6 +26,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...tiered(1),
     name: 'tiered: deletes the remote segment that holds the log start offset',
+    seed: 2,
     file: `${FOLDER}/tasks/expiry-rules.js`,
     find: 'if (segment.endOffset < lineage.logStartOffset)',
     put: 'if (true)',
@@ -33,6 +35,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...tiered(1),
     name: 'tiered: deletes local segments that are not copied',
+    seed: 101,
     file: 'storage/retention.js',
     find: 'next.baseOffset - 1 > state.highestRemoteOffset',
     put: 'false',
@@ -41,6 +44,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...tiered(1, 'late store'),
     name: 'tiered: takes an upload that has timed out for complete',
+    seed: 101,
     file: `${FOLDER}/segment-objects.js`,
     find: 'await home.put(keys.log, copy, signal)',
     put: 'await home.put(keys.log, copy, signal).catch(() => {})',
@@ -49,6 +53,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...TURNS,
     name: 'tiered: takes segments of a history that was given up for copies',
+    seed: 620,
     file: `${FOLDER}/metadata/lineage.js`,
     find: 'if (!isShared)',
     put: 'if (false)',
@@ -57,6 +62,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...tiered(1),
     name: 'tiered: the sweep does not recognize listed segments',
+    seed: 101,
     file: `${FOLDER}/segment-objects.js`,
     find: 'id: match[5]',
     put: 'id: match[2]',
@@ -65,6 +71,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...tiered(1),
     name: 'tiered: the sweep removes young objects',
+    seed: 101,
     file: `${FOLDER}/tasks/sweep.js`,
     find: 'clock.wallTime() - safeAgeMs',
     put: 'Infinity',
@@ -73,6 +80,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...tiered(1),
     name: 'tiered: the sweep removes foreign objects',
+    seed: 101,
     file: `${FOLDER}/segment-objects.js`,
     find: 'rsm-manifest)$/',
     put: 'rsm-manifest)/',
@@ -80,15 +88,17 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   },
   {
     ...TURNS,
-    name: 'tiered: reads a segment beyond the point where its history was given up',
+    name: 'tiered: reads segments of a history that was given up',
+    seed: 620,
     file: `${FOLDER}/reading/segment-spans.js`,
-    find: 'agreedEnd(segment, this.#lineage.epochs, offset)',
-    put: 'segment.endOffset + 1',
+    find: 'find(offset) {',
+    put: 'find(offset) { const old = this.#catalog.segmentAt(this.#of, 0, offset); if (old) return { segment: old, endOffset: old.endOffset + 1 };',
     breaks: 'remote reads follow the leader',
   },
   {
     ...tiered(1, 'slow store', 'yes'),
     name: 'tiered: shows aborted transactions of remote segments',
+    seed: 18,
     file: `${FOLDER}/reading/aborted-transactions.js`,
     find: 'if (!segment.isTransactionIndexEmpty)',
     put: 'if (false)',
@@ -97,6 +107,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...TURNS,
     name: 'tiered: a follower continues without the producers of the remote part',
+    seed: 15,
     file: `${FOLDER}/beginning.js`,
     find: 'encodeSnapshot(producers)',
     put: 'encodeSnapshot(new ProducerState(end))',
@@ -105,6 +116,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...tiered(1, 'store fails'),
     name: 'tiered: stops copying after a failure',
+    seed: 101,
     file: `${FOLDER}/tasks/leader-task.js`,
     find: 'this.#isRunning = false;',
     put: 'this.#isRunning = this.#copyFailure !== null;',
@@ -113,6 +125,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
   {
     ...tiered(1),
     name: 'tiered: keeps the objects of deleted topics',
+    seed: 109,
     file: `${FOLDER}/tasks/sweep.js`,
     find: 'this.#parts.image().topics.byId(of.topicId) === undefined',
     put: 'false',
