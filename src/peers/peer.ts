@@ -2,6 +2,7 @@ import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame
 import { ProtocolError } from '#protocol/protocol-error.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import type { Clock, Connection, ConnectionHandler, Millis, Network, Timer } from '../runtime/ports.js'
+import { frameBuffer } from './spare-frames.js'
 
 /** A response that announces more bytes is invalid. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024
@@ -147,7 +148,7 @@ export class Peer {
         this.#fail(new PeerError(`${this.address} announced a response of ${size} bytes`))
         return
       }
-      this.#partial = Buffer.allocUnsafe(FRAME_SIZE_BYTES + size)
+      this.#partial = frameBuffer(FRAME_SIZE_BYTES + size)
       partial.copy(this.#partial)
       return
     }

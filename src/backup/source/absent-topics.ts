@@ -35,7 +35,7 @@ export async function reportAbsentTopics(
   }
 }
 
-/** A list of all topics silently leaves out those that the user may not describe. Their names may be known otherwise. */
+/** A list of all topics silently leaves out those that the user may not describe, so this looks for them. */
 async function hiddenOf(client: Client, visible: ReadonlySet<string>, expected: readonly string[]): Promise<string[]> {
   const { brokers, topics } = await client.metadata(expected)
   const ids = brokers.map(({ nodeId }) => nodeId)

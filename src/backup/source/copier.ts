@@ -3,6 +3,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { Failure, refusal } from '../../kafka-client/failure.js'
 import { EARLIEST, type Fetched, fetchFromLeader } from '../../kafka-client/leader-requests.js'
+import { recycleFrame } from '../../peers/spare-frames.js'
 import type { LogCopy, Taken } from '../log-copy.js'
 import type { ObjectWriter } from '../object-writer.js'
 import { lifetimeOf, tombstoneMsOf } from './options.js'
@@ -96,6 +97,7 @@ export class Copier {
         const topic = partitions.topicOf(log)
         if (topic !== undefined) await writer.add(lifetimeOf(topic), one)
       }
+      if (taken.length > 0) recycleFrame(taken[0]![1].bytes)
       hasProgress ||= taken.length > 0
       onProgress()
     }

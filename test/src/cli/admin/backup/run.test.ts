@@ -88,6 +88,16 @@ test('the records of a tiered topic are saved from both tiers', async () => {
   assert.ok(Object.keys(records).every(name => !name.startsWith('__')))
 })
 
+test('records stay intact although the buffers of responses and objects are used again', async () => {
+  const folder = join(path, 'large')
+  await using source = await startBroker({ topics: { large: 2 } })
+  const values = Array.from({ length: 50 }, (_, number) => `${number} `.padEnd(800_000, String(number)))
+  for (const value of values) await source.produce('large', [value])
+  await commandsFor(source).ok(`backup ${folder} --no-group`)
+  const found = new Set(Object.values((await saved(folder)).records).flatMap(all => all.map(one => one.split(':')[1])))
+  assert.ok(found.size === values.length && values.every(value => found.has(value)))
+})
+
 test('list, verify and prune need no cluster', async () => {
   const folder = join(path, 'kept')
   assert.match(await alone.ok(`backup list ${folder}`), /^There is no backup/)
@@ -196,10 +206,10 @@ test('what the user may not read is named, and schemas then come from their regi
   await schemas.ok(`schemas level b-value --set FULL ${registry}`)
   const line = `backup ${folder} --topics open --without acls,quotas,users --no-group ${registry}`
   await alice.ok(line)
-  const records = (await saved(folder)).records['_schemas-0']!.join('\n')
-  assert.match(records, /"subject":"a-value","version":1,"id":1,.*"deleted":true/)
-  assert.match(records, /"subject":"b-value","version":1,"id":2,.*"deleted":false/)
-  assert.match(records, /"subject":":.other:c-value","version":1,"id":1,/)
-  assert.match(records, /"subject":"b-value","compatibilityLevel":"FULL"/)
+  await using restored = await startBroker({ restore: folder, registry: true })
+  for (const words of ['list', 'list --deleted', 'get --id 1', 'get --id 2', 'get :.other:c-value', 'level b-value']) {
+    const [got, expected] = [restored, kafka].map(one => schemas.json(`schemas ${words} --registry ${one.registryUrl}`))
+    assert.deepEqual(await got, await expected)
+  }
   assert.equal((await alice.json(line)).addedBytes, 0)
 })
