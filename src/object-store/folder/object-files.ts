@@ -11,7 +11,8 @@ const PIECE_BYTES = 2 ** 20
 /** A large file is synced in steps, so that no sync holds a thread or the device for long. */
 const SYNC_BYTES = 32 * 2 ** 20
 const CREATE_ATTEMPTS_MAX = 100
-const SPARE_PIECES_MAX = 8
+/** Enough for the default numbers of remote reads and uploads. New buffers cause full garbage collections. */
+const SPARE_PIECES_MAX = 20
 const sparePieces: Buffer[] = []
 
 export function uploadPathOf(path: string, id: string): string {

@@ -5,6 +5,7 @@ import { LogRange } from '#storage/log-range.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { FileRange } from '../../runtime/ports.js'
 import type { LeaderHint } from '../leader-hint.js'
+import type { Loan } from '../tiered/reading/chunk-cache.js'
 import type { FetchPartition } from './fetch-partition.js'
 
 const LOG_START_FROM = 5
@@ -30,6 +31,8 @@ const DIVERGING_EPOCH_TAG = 0
 const CURRENT_LEADER_TAG = 1
 const DIVERGING_EPOCH_BYTES = 13
 const CURRENT_LEADER_BYTES = 9
+
+type Loans = Map<FetchPartition, Loan>
 
 export interface FetchResponseHead {
   readonly version: number
@@ -58,7 +61,7 @@ export interface RecordPiece {
  * The constructor writes everything but the records, and `pieces` lists the records to read and their place. So the
  * operating system copies a record only once, from the page cache. The records of a partition get no space if they have
  * at least `rangeBytesMin` bytes and are still in their file: `parts` has the range of the file in their place.
- * Neither do large records of a load, whose buffer is sent as it is.
+ * Neither do large records of a load or of the remote cache, whose buffers are sent as they are.
  */
 export class FetchResponse {
   readonly chunks: Buffer[] = []
@@ -72,6 +75,7 @@ export class FetchResponse {
   #leftBytes: number
   readonly #ends: number[] = []
   readonly #rangeBytesMin: number
+  #loans: Loans | null
   /** The records that have no space in the chunks, and where they belong. */
   readonly #inserts: { readonly records: Buffer | FileRange; readonly chunk: Buffer; readonly at: number }[] = []
 
@@ -83,7 +87,8 @@ export class FetchResponse {
   ) {
     this.#pool = pool
     this.#rangeBytesMin = rangeBytesMin
-    this.#leftBytes = bytesMax(partitions, head, rangeBytesMin)
+    this.#loans = borrow(partitions)
+    this.#leftBytes = bytesMax(partitions, head, rangeBytesMin, this.#loans)
     this.#chunk = this.#take(0)
     this.#write(head, partitions)
   }
@@ -102,7 +107,8 @@ export class FetchResponse {
       let from = 0
       for (; this.#inserts[next]?.chunk === chunk; next++) {
         const { records, at } = this.#inserts[next]!
-        parts.push(chunk.subarray(from, at), records)
+        if (at > from) parts.push(chunk.subarray(from, at))
+        parts.push(records)
         from = at
       }
       if (from < this.#ends[index]!) parts.push(chunk.subarray(from, this.#ends[index]))
@@ -114,6 +120,8 @@ export class FetchResponse {
   release(): void {
     for (const chunk of this.chunks) this.#pool.give(chunk)
     this.chunks.length = 0
+    if (this.#loans !== null) for (const loan of this.#loans.values()) loan.release()
+    this.#loans = null
   }
 
   #take(atLeast: number): Buffer {
@@ -251,7 +259,12 @@ export class FetchResponse {
 
   /** Reserves space for the records, in as many buffers as they need. */
   #reserveRecords(partition: FetchPartition): void {
-    if (isInserted(partition, this.#rangeBytesMin)) {
+    const loan = this.#loans?.get(partition)
+    if (loan !== undefined) {
+      for (const records of loan.slices) this.#inserts.push({ records, chunk: this.#chunk, at: this.#at })
+      return
+    }
+    if (isInserted(partition, this.#rangeBytesMin, null)) {
       const { load, log, location, bytes } = partition
       const records = load === null ? new LogRange(log!, location!) : load.buffer!.subarray(0, bytes)
       this.#inserts.push({ records, chunk: this.#chunk, at: this.#at })
@@ -332,13 +345,33 @@ function countTopics(partitions: readonly FetchPartition[]): number {
   return count
 }
 
-/** Remote records are copied, so that a client that reads slowly cannot hold on to the memory of the cache. */
-function isInserted({ bytes, load, remote }: FetchPartition, rangeBytesMin: number): boolean {
-  return remote === null && bytes >= (load === null ? rangeBytesMin : LOADED_BYTES_MIN)
+/** The large remote records that the cache lends. Null if there are none. */
+function borrow(partitions: readonly FetchPartition[]): Loans | null {
+  let loans: Loans | null = null
+  for (const partition of partitions) {
+    const { remote, bytes } = partition
+    if (remote === null || bytes < LOADED_BYTES_MIN) continue
+    const loan = remote.request.partition.remote.lend(remote, bytes)
+    if (loan === null) continue
+    loans ??= new Map()
+    loans.set(partition, loan)
+  }
+  return loans
+}
+
+function isInserted(partition: FetchPartition, rangeBytesMin: number, loans: Loans | null): boolean {
+  const { bytes, load, remote } = partition
+  if (remote !== null) return loans?.has(partition) === true
+  return bytes >= (load === null ? rangeBytesMin : LOADED_BYTES_MIN)
 }
 
 /** Upper limit for the size of the buffers. */
-function bytesMax(partitions: readonly FetchPartition[], head: FetchResponseHead, rangeBytesMin: number): number {
+function bytesMax(
+  partitions: readonly FetchPartition[],
+  head: FetchResponseHead,
+  rangeBytesMin: number,
+  loans: Loans | null,
+): number {
   let bytes = FRAME_BYTES + MAX_VARINT_BYTES
   for (let i = 0; i < partitions.length; i++) {
     const partition = partitions[i]!
@@ -346,7 +379,7 @@ function bytesMax(partitions: readonly FetchPartition[], head: FetchResponseHead
       bytes += TOPIC_BYTES + 3 * partition.topicName.length
     }
     bytes += PARTITION_BYTES + (partition.abortedTransactions?.length ?? 0) * ABORTED_BYTES
-    if (!isInserted(partition, rangeBytesMin)) bytes += partition.bytes
+    if (!isInserted(partition, rangeBytesMin, loans)) bytes += partition.bytes
   }
   if (head.version >= LEADER_FROM) {
     const leaders = leadersOf(partitions)

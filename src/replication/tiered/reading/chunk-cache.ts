@@ -1,3 +1,4 @@
+import { sum } from '../../../base/lists.js'
 import { type BufferPool, pooledBytes } from '../../../runtime/buffer-pool.js'
 import type { Clock, Millis } from '../../../runtime/ports.js'
 import type { LogObject } from '../objects/log-object.js'
@@ -40,6 +41,17 @@ export class Chunk implements SlotTask {
   }
 }
 
+/** Parts of chunks that a response sends without copying them. */
+export interface Loan {
+  readonly slices: readonly Buffer[]
+  release(): void
+}
+
+/** Clients may read their responses slowly, so only this share of the cache is lent to them. */
+const LENT_SHARE = 1 / 8
+/** Beyond this share, idle chunks give their buffers to new ones, because allocating causes full collections. */
+const IDLE_SHARE = 1 / 4
+
 /** A reader that waits for memory. */
 export interface ChunkWaiter {
   /** Pins its chunks and returns true if there is room for them. */
@@ -74,6 +86,7 @@ export class ChunkCache {
   readonly #idle = new Set<Chunk>()
   #bytes = 0
   #idleBytes = 0
+  #lentBytes = 0
   #isAdmitting = false
 
   constructor(parts: ChunkCacheParts) {
@@ -117,6 +130,29 @@ export class ChunkCache {
     let bytes = 0
     for (const chunk of chunks) if (chunk.state === 'planned' || this.#idle.has(chunk)) bytes += chunk.cost
     return bytes
+  }
+
+  /** Whether a reader may pin so much more. One that is alone may exceed the limit. */
+  hasRoomFor(cost: number): boolean {
+    return this.pinnedBytes <= this.#lentBytes || this.pinnedBytes + cost <= this.bytesMax
+  }
+
+  /** Keeps `[start, end)` in memory for a response. The caller has pinned it. Null if too much is lent. */
+  lend(segment: RemoteSegment, start: number, end: number): Loan | null {
+    const known = this.#chunks.get(segment.id)!
+    const chunks = known.slice(firstEndingAfter(known, start), firstEndingAfter(known, end - 1) + 1)
+    const cost = sum(chunks.map(chunk => chunk.cost))
+    if (this.#lentBytes + cost > this.bytesMax * LENT_SHARE) return null
+    this.#lentBytes += cost
+    this.pin(chunks, false)
+    const slices = chunks.map(chunk =>
+      chunk.buffer!.subarray(Math.max(0, start - chunk.start), Math.min(end, chunk.end) - chunk.start),
+    )
+    const release = (): void => {
+      this.#lentBytes -= cost
+      this.unpin(chunks)
+    }
+    return { slices, release }
   }
 
   /** Pins chunks that were planned in this turn, and reads the missing ones. */
@@ -168,12 +204,21 @@ export class ChunkCache {
     this.#chunks.set(id, known)
     known.splice(firstEndingAfter(known, chunk.start), 0, chunk)
     chunk.state = 'reading'
+    if (this.#idleBytes >= this.bytesMax * IDLE_SHARE) this.#evictLike(chunk)
     this.#bytes += chunk.cost
     this.#parts.budget.take(chunk.cost)
     this.trim(-Infinity)
     // The pool keeps few large buffers, so the one that was just evicted is taken at once.
     chunk.buffer = this.#parts.pool.take(chunk.end - chunk.start)
     this.#parts.slots.add(chunk, isNeeded)
+  }
+
+  #evictLike({ cost }: Chunk): void {
+    for (const chunk of this.#idle) {
+      if (chunk.cost !== cost) continue
+      this.#remove(chunk)
+      return
+    }
   }
 
   readonly #read = async (chunk: Chunk): Promise<unknown> => {

@@ -60,8 +60,7 @@ export class ChunkLease {
       const tryAgain = (isFirst = true): boolean => {
         const chunks = cache.plan(of, start, end, readBytesMin)
         const cost = cache.costOf(chunks)
-        const hasRoom = cache.pinnedBytes === 0 || cache.pinnedBytes + cost <= cache.bytesMax
-        if (cost > 0 && !(isFirst && hasRoom)) return false
+        if (cost > 0 && !(isFirst && cache.hasRoomFor(cost))) return false
         this.#waiter = null
         this.#pin(chunks, true)
         this.#whenReady(chunks).then(resolve, reject)

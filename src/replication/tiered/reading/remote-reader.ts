@@ -14,7 +14,7 @@ import type { Millis, Timer } from '../../../runtime/ports.js'
 import type { Partition } from '../../partition.js'
 import { apiError, errorCodeOf, isExpectedError } from '../../replication-error.js'
 import { ReplicationQuota } from '../../replication-quota.js'
-import { ChunkCache } from './chunk-cache.js'
+import { ChunkCache, type Loan } from './chunk-cache.js'
 import { ChunkLease } from './chunk-lease.js'
 import { IndexCache } from './index-cache.js'
 import { ReadSlots } from './read-slots.js'
@@ -136,7 +136,12 @@ export class RemoteReader {
     throw load.error
   }
 
-  /** A response has copied `bytes` of a load, and its reader will go on at `nextOffset`. */
+  /** The first bytes of a finished load, valid until they are released. Null if they must be copied. */
+  lend({ segment, position }: RemoteLoad, bytes: number): Loan | null {
+    return segment === null ? null : this.#chunks.lend(segment, position, position + bytes)
+  }
+
+  /** A response has taken `bytes` of a load, and its reader will go on at `nextOffset`. */
   take(load: RemoteLoad, bytes: number, nextOffset: number): void {
     const { count, clock } = this.#parts
     const topic = load.request.partition.topic.name
