@@ -478,6 +478,7 @@ export class LogDirectory {
   #make(path: string, options: CreateLogOptions): PartitionLog {
     this.#disk.makeDirectory(path)
     const place = { path }
+    const { startOffset = 0 } = options
     const state = new LogState({
       environment: this.#environment,
       place,
@@ -485,10 +486,10 @@ export class LogDirectory {
       partition: options.partition,
       topicId: options.topicId,
       config: options.config,
-      segments: [newSegment(this.#environment, place, 0, options.nowMs)],
-      logStartOffset: 0,
-      logEndOffset: 0,
-      recoveryPoint: 0,
+      segments: [newSegment(this.#environment, place, startOffset, options.nowMs)],
+      logStartOffset: startOffset,
+      logEndOffset: startOffset,
+      recoveryPoint: startOffset,
       snapshots: [],
       isClean: false,
     })

@@ -146,4 +146,6 @@ export interface CreateLogOptions {
   readonly nowMs: number
   /** A future replica, which will replace the log of another directory (AlterReplicaLogDirs). */
   readonly isFuture?: boolean
+  /** The first offset of a new log; 0 by default. */
+  readonly startOffset?: number
 }

@@ -2,6 +2,7 @@ import { parseArgs } from 'node:util'
 import { installMain } from '../install/main.js'
 import { askMain } from './ask/main.js'
 import { assignorsMain } from './assignors/main.js'
+import { backupMain } from './backup/main.js'
 import { attachToBroker, type StartedBroker, startKafka, startOttla } from './broker.js'
 import { cacheDirectory } from './cache.js'
 import { chartMain } from './chart/main.js'
@@ -68,6 +69,7 @@ npm run compat -- groups      tests all group types: tools, migration, directori
 npm run compat -- install     installs the package into projects with test runners and TypeScript, on each Node.js
 npm run compat -- kubernetes  tests the Helm chart on a real API server and kubelets
 npm run compat -- lifecycle   upgrades, grows, repairs and shrinks a cluster under load; also one of Apache Kafka
+npm run compat -- backup      backs up a cluster under load, loses it and restores it; also one of Apache Kafka
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
@@ -220,6 +222,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   'object-store': objectStoreMain,
   kubernetes: kubernetesMain,
   lifecycle: lifecycleMain,
+  backup: backupMain,
   manual: manualMain,
   memory: memoryMain,
   groups: groupsMain,

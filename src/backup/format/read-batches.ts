@@ -9,12 +9,15 @@ import type { Manifest, SavedPartition, SavedTopic } from './manifest.js'
 
 /** With objects of 16 MiB, a reader holds 80 MiB. */
 const OBJECTS_AHEAD = 4
+/** Buffers of this size fit all usual objects. The system provides memory only for the part that is used. */
+const BUFFER_BYTES = 16 * 1024 * 1024
+const SMALL_BYTES = 64 * 1024
 
 export interface SavedBatches {
   readonly topic: SavedTopic
   readonly partition: number
   readonly chunk: Chunk
-  /** Whole batches of any magic. They belong to the caller. */
+  /** Whole batches of any magic. They are valid until the caller asks for the next ones. */
   readonly bytes: Buffer
 }
 
@@ -33,13 +36,17 @@ export async function* readBatches(
     ),
   )
   const objects = neededObjects(store, manifest, signal)
-  for await (const { object, chunks } of ahead(objects, async object => {
-    return { object, chunks: await readChunks(store, object, signal) }
+  // Buffers are used again, because filling new memory takes longer than all the rest.
+  const spare: Buffer[] = []
+  for await (const { object, chunks, buffer } of ahead(objects, async object => {
+    const buffer = object.size < SMALL_BYTES ? undefined : (spare.pop() ?? Buffer.allocUnsafeSlow(BUFFER_BYTES))
+    return { object, buffer, chunks: await readChunks(store, object, signal, buffer) }
   })) {
     for (const [at, chunk] of object.chunks.entries()) {
       const { topic, partition, saved } = logs.get(chunk.log)!
       yield { topic, partition, chunk, bytes: withLateCommitsAborted(chunks[at]!, chunk, saved) }
     }
+    if (buffer !== undefined) spare.push(buffer)
   }
 }
 
@@ -75,11 +82,18 @@ export async function* neededObjects(
   }
 }
 
-/** The bytes of each of `object.chunks`, after checking them. */
-export async function readChunks(store: ObjectStore, object: DataObject, signal?: AbortSignal): Promise<Buffer[]> {
+/** The bytes of each of `object.chunks`, after checking them. They are in `buffer` if they fit. */
+export async function readChunks(
+  store: ObjectStore,
+  object: DataObject,
+  signal?: AbortSignal,
+  buffer?: Buffer,
+): Promise<Buffer[]> {
   const { key, chunks } = object
   const start = chunks[0]!.position
-  const bytes = Buffer.allocUnsafeSlow(chunks.at(-1)!.position + chunks.at(-1)!.size - start)
+  const length = chunks.at(-1)!.position + chunks.at(-1)!.size - start
+  const bytes =
+    buffer !== undefined && length <= buffer.length ? buffer.subarray(0, length) : Buffer.allocUnsafeSlow(length)
   if ((await store.read(key, start, bytes, signal)) < bytes.length) throw damaged(store, key, 'it is too short')
   return chunks.map(({ position, size, crc }) => {
     const chunk = bytes.subarray(position - start, position - start + size)

@@ -27,21 +27,21 @@ export function configForRestoring(config: LogConfig): LogConfig {
     ...config,
     segmentMs: expires ? Math.max(segmentMs, retentionMs / SEGMENTS_PER_RETENTION) : Infinity,
     maxCompactionLagMs: Infinity,
-    tiering: null,
   }
 }
 
 /** Writes the same batches into the new logs of all local replicas of one partition, as their followers would. */
 export class LogWriter {
-  readonly #logs: readonly PartitionLog[]
+  readonly #create: (startOffset: number) => readonly PartitionLog[]
   readonly #planned: PlannedPartition
   readonly #timeMs: number
-  #isEmpty = true
+  /** Empty until their first offset is known. */
+  #logs: readonly PartitionLog[] = []
   #unsyncedBytes = 0
 
   /** `timeMs` is the time of the batches that the writer adds. */
-  constructor(logs: readonly PartitionLog[], planned: PlannedPartition, timeMs: number) {
-    this.#logs = logs
+  constructor(create: (startOffset: number) => readonly PartitionLog[], planned: PlannedPartition, timeMs: number) {
+    this.#create = create
     this.#planned = planned
     this.#timeMs = timeMs
   }
@@ -49,6 +49,7 @@ export class LogWriter {
   /** Appends whole batches, and leaves out those from the planned end offset on. */
   write(batches: Buffer): void {
     for (let at = 0; at < batches.length && lastOffsetAt(batches, at) < this.#planned.endOffset; ) {
+      this.#begin(baseOffsetAt(batches, at))
       const end = this.#endOfAppend(batches, at)
       this.#append(batches, at, end)
       at = end
@@ -62,7 +63,7 @@ export class LogWriter {
   /** Completes, syncs and closes the logs. */
   async finish(): Promise<void> {
     const { startOffset, endOffset } = this.#planned
-    if (this.#isEmpty) this.#begin(startOffset)
+    this.#begin(startOffset)
     if (this.#first.logEndOffset < endOffset) this.#fillUpTo(endOffset)
     this.#abortOpenTransactions()
     for (const log of this.#logs) log.advanceStart(startOffset)
@@ -77,9 +78,7 @@ export class LogWriter {
 
   /** The first batch may begin before the start offset, or after it in a compacted topic. */
   #begin(firstOffset: number): void {
-    const offset = Math.min(firstOffset, this.#planned.startOffset)
-    if (offset > 0) for (const log of this.#logs) log.truncateFullyAndStartAt(offset)
-    this.#isEmpty = false
+    if (this.#logs.length === 0) this.#logs = this.#create(Math.min(firstOffset, this.#planned.startOffset))
   }
 
   /** Where the batches from `start` on must be split, so that the log can begin a new segment. */
@@ -105,7 +104,6 @@ export class LogWriter {
   }
 
   #append(batches: Buffer, start: number, end: number): void {
-    if (this.#isEmpty) this.#begin(baseOffsetAt(batches, start))
     const options = { origin: 'replication', leaderEpoch: this.#planned.leaderEpoch, nowMs: this.#timeMs } as const
     for (const log of this.#logs) log.append(batches, start, end, options)
   }

@@ -41,7 +41,7 @@ export async function readSource(
   const whole = await readManifest(store, chosen, signal)
   if (!isCoherent(whole.topics)) throw damaged(store, chosen.key, 'its topics contradict each other')
   const notes = whole.problems.map(problem => `the backup reports: ${problem}`)
-  if (!whole.hasExactOffsets) {
+  if (!whole.hasExactOffsets && whole.groups.length > 0) {
     notes.push('groups that commit in transactions may be behind their output, and process some records again')
   }
   let topics = selected(whole.topics, choices.topics ?? [], schemaTopic)

@@ -55,7 +55,7 @@ export async function writeNodes(
   try {
     destination.begin(plan.clusterId)
     const dataDirectories = new Map(nodes.map(node => [node.config.node.nodeId, openNode(plan, node, disk, opened)]))
-    await writeLogs(createLogs(plan, nodes[0]!.config, dataDirectories), read)
+    await writeLogs(writersOf(plan, nodes[0]!.config, dataDirectories), read)
     // All replicas are equal, so all of their records are committed.
     await allFinished(opened.map(directory => directory.close(RESTORED_BROKER_EPOCH, log => log.logEndOffset)))
     // A directory that has failed closes without an error.
@@ -103,8 +103,8 @@ function openNode(plan: RestorePlan, node: LocalNode, disk: Disk, opened: LogDir
   return data
 }
 
-/** Creates the logs of the local replicas. Each gets the directory of its node that has the fewest bytes so far. */
-function createLogs(plan: RestorePlan, broker: BrokerConfig, ofNodes: ReadonlyMap<number, readonly LogDirectory[]>) {
+/** A writer for each local partition. A replica gets the directory of its node with the fewest bytes so far. */
+function writersOf(plan: RestorePlan, broker: BrokerConfig, ofNodes: ReadonlyMap<number, readonly LogDirectory[]>) {
   const partitions = plan.topics.flatMap(topic => {
     const config = configForRestoring(topicConfigOf(broker, topic.options))
     return topic.partitions.map((planned, partition) => ({ topic, partition, config, planned }))
@@ -112,15 +112,15 @@ function createLogs(plan: RestorePlan, broker: BrokerConfig, ofNodes: ReadonlyMa
   const used = new Map<LogDirectory, number>()
   const writers = new Map<string, LogWriter>()
   for (const { topic, partition, config, planned } of sortedBy(partitions, ({ planned }) => -planned.bytes)) {
-    const logs = topic.replicas[partition]!.flatMap(nodeId => {
-      const [directory] = sortedBy(ofNodes.get(nodeId) ?? [], one => used.get(one) ?? 0)
-      if (directory === undefined) return []
-      // The added byte spreads empty partitions.
-      used.set(directory, (used.get(directory) ?? 0) + planned.bytes + 1)
-      return directory.create({ topic: topic.name, partition, topicId: topic.id, config, nowMs: plan.timeMs })
-    })
-    if (logs.length === 0) continue
-    const writer = new LogWriter(logs, planned, plan.timeMs)
+    const directories = topic.replicas[partition]!.flatMap(
+      nodeId => sortedBy(ofNodes.get(nodeId) ?? [], one => used.get(one) ?? 0)[0] ?? [],
+    )
+    if (directories.length === 0) continue
+    // The added byte spreads empty partitions.
+    for (const directory of directories) used.set(directory, (used.get(directory) ?? 0) + planned.bytes + 1)
+    const options = { topic: topic.name, partition, topicId: topic.id, config, nowMs: plan.timeMs }
+    const create = (startOffset: number) => directories.map(directory => directory.create({ ...options, startOffset }))
+    const writer = new LogWriter(create, planned, plan.timeMs)
     for (const batch of planned.batches ?? []) writer.write(batch)
     writers.set(folderName(topic.name, partition), writer)
   }

@@ -11,6 +11,9 @@ import { counted, sizeText } from '../admin/table.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
 import { type RestoreTarget, type TargetFlags, targetOf } from './restore-target.js'
 
+/** A shell often has a lower limit than the service of a node. */
+const OPEN_FILES_MAX = 512
+
 export interface RestoreFlags extends TargetFlags {
   readonly backup?: string
   readonly at?: string
@@ -28,7 +31,13 @@ export async function restore(source: string, flags: RestoreFlags, stdio: Stdio)
     const choices = choicesOf(flags)
     const target = await targetOf(flags)
     await withDestination(source, async (store, signal) => {
-      const restore = await Restore.prepare({ ...choices, ...target, store, disk: nodeDisk(), signal })
+      const restore = await Restore.prepare({
+        ...choices,
+        ...target,
+        store,
+        disk: nodeDisk({ openFilesMax: OPEN_FILES_MAX }),
+        signal,
+      })
       await carryOut(restore, target, flags, terminal)
     })
     return Status.OK

@@ -15,7 +15,7 @@ export async function newestManifest(store: ObjectStore): Promise<Manifest> {
 export async function savedBytes(store: ObjectStore, manifest: Manifest): Promise<Record<string, Buffer>> {
   const chunks = new Map<string, Buffer[]>()
   for await (const { topic, partition, bytes } of readBatches(store, manifest)) {
-    entryOf(chunks, `${topic.name}-${partition}`, () => []).push(bytes)
+    entryOf(chunks, `${topic.name}-${partition}`, () => []).push(Buffer.from(bytes))
   }
   return Object.fromEntries([...chunks].map(([name, some]) => [name, Buffer.concat(some)]))
 }

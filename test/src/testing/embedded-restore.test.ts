@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { openStore } from '#src/object-store/open-store.js'
-import { until } from '../../support/cluster-client.js'
+import { eventually } from '../../compat/suite.js'
+import { askAddress, until } from '../../support/cluster-client.js'
 import { heartbeatMember } from '../../support/heartbeat-member.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
 import { committedOffset, TransactionalProducer } from '../../support/transactional-producer.js'
@@ -77,5 +80,28 @@ test('the argument is checked, and kept data is never replaced', async () => {
     const options = { restore: source, dataDirectory: join(folder.path, start.name) }
     await (await start(options)).close()
     await assert.rejects(start(options), /never overwrites data/)
+  }
+})
+
+test('a tiered topic keeps its start offset, and is uploaded beside the objects of an earlier cluster', async () => {
+  const [tiered, bucket] = [join(folder.path, 'tiered'), join(folder.path, 'bucket')]
+  const large = Array.from({ length: 30 }, (_, at) => data(100 + at, [`${at}`.padEnd(50_000)]))
+  const topic = { 'remote.storage.enable': 'true', 'segment.bytes': '1048576', 'local.retention.ms': '1' }
+  await saveBackup(await openStore(tiered), { t: { options: topic, partitions: [{ batches: large }] } })
+  const options = {
+    'remote.log.storage.system.enable': true,
+    'remote.log.storage.url': bucket,
+    'remote.log.manager.task.interval.ms': 10,
+    'remote.log.sweep.interval.ms': 10,
+  }
+  const segments = () =>
+    readdirSync(bucket, { recursive: true, encoding: 'utf8' }).filter(name => name.endsWith('.log'))
+  for (const run of [1, 2]) {
+    await using kafka = await startBroker({ restore: tiered, options })
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, timestamp: -2 }] }]
+    const first = await askAddress(kafka.bootstrapServers, ListOffsets, { replicaId: -1, topics })
+    assert.equal(first.topics[0]!.partitions[0]!.offset, 100)
+    await eventually(async () => assert.equal(segments().filter(name => /0100-/.test(name)).length, run), 60_000)
+    assert.equal((await kafka.records('t')).length, large.length)
   }
 })

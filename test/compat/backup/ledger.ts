@@ -1,0 +1,159 @@
+/**
+ * A pipeline whose correct result is known without a history:
+ *
+ *   writer      appends 0, 1, 2 … to each partition of `payments`, so each value is its own offset
+ *   processor   one for each of these partitions. In one transaction it copies some values to all partitions of
+ *               `ledger` and commits its offset. It aborts every fifth transaction.
+ *
+ * So at any moment, each partition of `ledger` has exactly the values before the committed offsets.
+ */
+import assert from 'node:assert/strict'
+import { setTimeout } from 'node:timers/promises'
+import { Fetch } from '#protocol/messages/fetch.js'
+import { Produce } from '#protocol/messages/produce.js'
+import { batchPositions, lastOffset, sizeInBytes } from '#protocol/records/batch.js'
+import { buildBatch, type NewRecord } from '#protocol/records/build.js'
+import { readRecords } from '#protocol/records/reader.js'
+import { ClusterClient, RefusedError } from '../../chaos/cluster-client.js'
+import { committedOffset, readCommitted, TransactionalProducer } from '../../support/transactional-producer.js'
+import { eventually } from '../suite.js'
+
+export const [INPUT, OUTPUT, GROUP] = ['payments', 'ledger', 'booking']
+export const INPUT_PARTITIONS = [0, 1]
+export const OUTPUT_PARTITIONS = [0, 1, 2]
+export const SETTLE_MS = 120_000
+const INTERVAL_MS = 20
+const ABORT_ONE_IN = 5
+
+export class Ledger {
+  /** By partition of the input. */
+  readonly written = [0, 0]
+  readonly committed = [0, 0]
+  aborts = 0
+  readonly #addresses: readonly string[]
+  readonly #client: ClusterClient
+  #running: Promise<unknown> = Promise.resolve()
+  #failure: unknown = null
+  #isOver = false
+
+  constructor(addresses: readonly string[]) {
+    this.#addresses = addresses
+    this.#client = new ClusterClient({ name: 'ledger', addresses, requestTimeoutMs: 30_000 })
+  }
+
+  /** Continues where the cluster is. */
+  async start(): Promise<void> {
+    for (const partition of INPUT_PARTITIONS) this.written[partition] = (await this.values(INPUT, partition)).length
+    const all = INPUT_PARTITIONS.flatMap(partition => [this.#write(partition), this.#process(partition)])
+    this.#running = Promise.all(all.map(one => one.catch(error => (this.#failure ??= error))))
+  }
+
+  /** Resolves when both processors have committed what was written before the call, and one has aborted since. */
+  async untilProgress(): Promise<void> {
+    const [written, aborts] = [[...this.written], this.aborts]
+    const isDone = () => this.aborts > aborts && written.every((count, at) => this.committed[at]! > count)
+    await eventually(async () => assert.ok(isDone() || this.#failure, 'no progress'), SETTLE_MS, INTERVAL_MS)
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true
+    await this.#running
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  close(): void {
+    this.#isOver = true
+    this.#client.close()
+  }
+
+  /** Throws unless the output matches the offsets of the group, which it returns. `replica` is a broker to read from. */
+  async expectExact(replica?: string): Promise<number[]> {
+    const offsets = await Promise.all(INPUT_PARTITIONS.map(partition => this.#offsetOf(partition)))
+    for (const output of OUTPUT_PARTITIONS) {
+      const values = await this.values(OUTPUT, output, replica)
+      for (const [input, offset] of offsets.entries()) {
+        const found = values.filter(value => value.startsWith(`${input}:`))
+        const expected = Array.from({ length: offset }, (_, number) => `${input}:${number}`)
+        assert.deepEqual(found, expected, `${OUTPUT}-${output} beside the offset ${offset} of ${INPUT}-${input}`)
+      }
+    }
+    return offsets
+  }
+
+  values(topic: string, partition: number, replica?: string): Promise<string[]> {
+    return readCommitted(() => this.#addresses, topic, partition, replica)
+  }
+
+  /** All batches of a partition, by their last offsets. */
+  async batches(topic: string, partition: number): Promise<Map<number, Buffer>> {
+    const found = new Map<number, Buffer>()
+    for (let next = 0, before = -1; next > before; ) {
+      before = next
+      const bytes = await this.#fetch(topic, partition, next, 0)
+      for (const at of batchPositions(bytes)) {
+        found.set(lastOffset(bytes, at), bytes.subarray(at, at + sizeInBytes(bytes, at)))
+        next = lastOffset(bytes, at) + 1
+      }
+    }
+    return found
+  }
+
+  /** Resolves with the offset of the first record. */
+  produce(topic: string, index: number, records: readonly Omit<NewRecord, 'timestamp'>[]): Promise<number> {
+    const stamped = records.map(record => ({ ...record, timestamp: Date.now() }))
+    const partitionData = [{ index, records: buildBatch({ records: stamped, compression: index ? 'gzip' : 'none' }) }]
+    const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData: [{ name: topic, partitionData }] }
+    return this.#client.until(`a write to ${topic}`, SETTLE_MS, async () => {
+      const { responses } = await (await this.#client.leader(topic, index)).send(Produce, 9, request)
+      return this.#checked('Produce', responses[0]!.partitionResponses[0]!).baseOffset
+    })
+  }
+
+  async #offsetOf(partition: number): Promise<number> {
+    return Math.max(0, await committedOffset(() => this.#addresses, GROUP, INPUT, partition))
+  }
+
+  #fetch(topic: string, partition: number, fetchOffset: number, maxWaitMs: number): Promise<Buffer> {
+    const topics = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1_000_000 }] }]
+    return this.#client.until(`a fetch from ${topic}`, SETTLE_MS, async () => {
+      const leader = await this.#client.leader(topic, partition)
+      const { responses } = await leader.send(Fetch, 12, { maxWaitMs, minBytes: 1, topics })
+      return Buffer.from(this.#checked('Fetch', responses[0]!.partitions[0]!).records ?? [])
+    })
+  }
+
+  #checked<T extends { readonly errorCode: number }>(api: string, result: T): T {
+    if (result.errorCode === 0) return result
+    this.#client.forget()
+    throw new RefusedError(api, result.errorCode)
+  }
+
+  async #write(partition: number): Promise<void> {
+    for (; !this.#isOver; await setTimeout(INTERVAL_MS)) {
+      const next = this.written[partition]!
+      const records = [0, 1, 2].map(at => ({ key: null, value: Buffer.from(`${partition}:${next + at}`) }))
+      assert.equal(await this.produce(INPUT, partition, records), next)
+      this.written[partition] = next + records.length
+    }
+  }
+
+  /** The two processors use both versions of the protocol. */
+  async #process(partition: number): Promise<void> {
+    const producer = new TransactionalProducer(() => this.#addresses, `processor-${partition}`, partition ? 0 : 2)
+    await producer.init()
+    let offset = await this.#offsetOf(partition)
+    for (let count = 1; !this.#isOver; await setTimeout(INTERVAL_MS)) {
+      const bytes = await this.#fetch(INPUT, partition, offset, 0)
+      const records = [...batchPositions(bytes)].flatMap(at => [...readRecords(bytes, at)])
+      const values = records.filter(one => one.offset >= offset).map(({ value }) => Buffer.from(value!).toString())
+      if (values.length === 0) continue
+      for (const output of OUTPUT_PARTITIONS) await producer.send(OUTPUT, output, values)
+      await producer.sendOffset(GROUP, INPUT, partition, offset + values.length)
+      const commits = count++ % ABORT_ONE_IN !== 0
+      await producer.end(commits)
+      if (commits) this.committed[partition] = offset += values.length
+      else this.aborts++
+    }
+  }
+}
