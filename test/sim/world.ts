@@ -67,9 +67,7 @@ export class World {
     this.logsDebug = logsDebug
     this.network = new SimNetwork(this.scheduler, this.randomOf('network'), this.coverage)
     this.bucket = plan.tiered && new SimBucket(this.scheduler, this.randomOf('store'), plan.tiered.pageSize)
-    for (const { name, partitions } of plan.tiered?.topicPlans ?? []) {
-      for (let index = 0; index < partitions; index++) this.logs.addTiered(`${name}-${index}`)
-    }
+    for (const { name } of plan.tiered?.topics ?? []) this.logs.addTiered(name)
     this.logs.epochOf = (nodeId, partition, offset) => {
       const log = this.nodes[nodeId - 1]!.logOf(...splitPartition(partition))
       return log?.areEpochsLoaded ? log.epochOf(offset) : undefined

@@ -10,7 +10,7 @@ const pathOf = (offset: number) => `/data/topic-0/${String(offset).padStart(20, 
 /** Nodes 1 and 2 part at offset 1, and then delete their segments. Each batch has a segment of its own. */
 function partedLogs(): LogWatcher {
   const watcher = new LogWatcher()
-  watcher.addTiered('topic-0')
+  watcher.addTiered('topic')
   for (const [nodeId, epochs] of [[1, [0, 0, 0]] as const, [2, [0, 1, 1]] as const]) {
     for (const [offset, epoch] of epochs.entries()) write(watcher, nodeId, offset, epoch)
     for (const offset of [0, 1]) watcher.changed(nodeId, disk, { kind: 'remove', path: pathOf(offset) })

@@ -1,4 +1,5 @@
 import * as batch from '#protocol/records/batch.js'
+import { entryOf } from '#src/base/lists.js'
 import type { DiskChange, SimDisk } from '../../support/sim-disk.js'
 import { RECREATED_TOPIC } from '../tiered-plan.js'
 import { Ancestry } from './ancestry.js'
@@ -183,6 +184,7 @@ export class LogWatcher {
   directoryOf: (nodeId: number, partition: string) => string = () => ''
   /** The epoch that a running node has for an offset. It decides only if several histories have a batch that ends there. */
   epochOf: (nodeId: number, partition: string, offset: number) => number | undefined = () => undefined
+  readonly #tieredTopics = new Set<string>()
   /** By the name of each tiered partition. */
   readonly #ancestries = new Map<string, Ancestry>()
   readonly #nodes = new Map<number, NodeLogs>()
@@ -194,9 +196,9 @@ export class LogWatcher {
   /** The node that wrote the first batch, by partition and epoch. */
   readonly #leaders = new Map<string, number>()
 
-  /** Call before the first write to a partition whose logs may begin in the object store. */
-  addTiered(partition: string): void {
-    this.#ancestries.set(partition, new Ancestry())
+  /** Call before the first write to a topic whose logs may begin in the object store. */
+  addTiered(topic: string): void {
+    this.#tieredTopics.add(topic)
   }
 
   /**
@@ -330,8 +332,8 @@ export class LogWatcher {
     if (known !== undefined) return known
     const log = new NodeLog()
     held.set(place.directory, log)
-    const ancestry = this.#ancestries.get(place.partition)
-    if (ancestry === undefined) return log
+    if (!this.#tieredTopics.has(place.partition.slice(0, place.partition.lastIndexOf('-')))) return log
+    const ancestry = entryOf(this.#ancestries, place.partition, () => new Ancestry())
     log.remote = () => {
       const first = log.inOrder().find(({ batches }) => batches.length > 0)?.batches[0]
       return ancestry.upTo(first ? ancestry.previous(first) : this.#before(nodeId, place, log.end))

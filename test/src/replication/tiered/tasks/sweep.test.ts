@@ -90,6 +90,19 @@ test('a deleted topic leaves nothing, although the node crashes and an upload co
   assert.deepEqual([node.bucket.keys(), node.tier.counts.size], [[FOREIGN], 0])
 })
 
+test('the folder of a deleted topic is watched for longer than a short safe age', async t => {
+  const node = await TieredNode.start(t, { ...SWEEPING, 'remote.log.sweep.min.age.ms': 1 })
+  await node.fill(1)
+  await node.moved()
+  const late = keyOf(node, 1, 'L')
+  await node.deleteTopic()
+  await eventually('the deletion', () => node.bucket.objects.size === 0)
+  await swept(node)
+  await swept(node)
+  plant(node, late, 0)
+  await eventually('the late upload', () => node.bucket.objects.size + node.bucket.unfinished.size === 0)
+})
+
 test('segments are still found after partitions were added to the metadata topic', async t => {
   const node = await TieredNode.start(t, SWEEPING)
   await node.fill(2)
