@@ -56,6 +56,8 @@ export class RemoteLoad implements Portion {
   state: 'dormant' | 'running' | 'done' = 'dormant'
   /** When a fetch first asked for the load; null while it only reads ahead. */
   askedAt: Millis | null = null
+  /** The read limit of the fetch that asked last. The load of the following records may go that far. */
+  askedBoundOffset: number
   /** When a fetch last asked for the load, or when it was made or ended. */
   wantedAt: Millis
   /** After a failure, the store is not asked again before this time. */
@@ -75,6 +77,7 @@ export class RemoteLoad implements Portion {
 
   constructor(request: RemoteRequest, lease: ChunkLease, heritage: Heritage, now: Millis) {
     this.request = request
+    this.askedBoundOffset = request.boundOffset
     this.log = request.partition.log
     this.lease = lease
     this.heritage = heritage

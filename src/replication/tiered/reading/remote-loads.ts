@@ -94,12 +94,13 @@ export class RemoteLoads {
       this.#start(load)
     }
     load.askedAt ??= now
+    load.askedBoundOffset = request.boundOffset
     return load
   }
 
   /** A reader has taken the records before `nextOffset`, and will probably go on there. */
   take(load: RemoteLoad, nextOffset: number): void {
-    const request = { ...load.request, fetchOffset: nextOffset }
+    const request = { ...load.request, fetchOffset: nextOffset, boundOffset: load.askedBoundOffset }
     const { segment, log } = load
     const isRemote = segment !== null && nextOffset < Math.min(log.localStartOffset, request.boundOffset)
     if (isRemote && !this.#loads.has(keyOf(request)) && this.#loads.size < LOADS_MAX) {

@@ -135,3 +135,17 @@ test('manifests and indexes stay as long as their options allow', async t => {
   assert.deepEqual([await manifestReads(ttl, 4500), await manifestReads(ttl, 5500)], [0, 1])
   assert.ok((await manifestReads({ 'remote.log.index.file.cache.total.size.bytes': '1' }, 0)) > 0)
 })
+
+test('reading ahead follows the end of the log, and does not stop where the log ended at the first fetch', async t => {
+  const { fill, offload, fetch } = await tieredSetting(t)
+  fill(9)
+  await offload()
+  fill(2)
+  assert.equal((await fetch([[0, 0]])).text, '[0,1,2,3]')
+  fill(7)
+  await offload()
+  assert.equal((await fetch([[0, 4]])).text, '[4,5,6,7]')
+  // Local retention has closed the segment at offset 8 early.
+  assert.equal((await fetch([[0, 8]])).text, '[8]')
+  assert.equal((await fetch([[0, 9]])).text, '[9,10,11,12]')
+})
