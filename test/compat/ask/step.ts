@@ -16,7 +16,10 @@ export interface Step {
   readonly ignore?: readonly string[]
   readonly sort?: readonly string[]
   readonly batches?: boolean
-  readonly retry?: { readonly pointer: string; readonly until: unknown }
+  /** With `batches`: compares only the aborted transactions that have a batch in the response. */
+  readonly applied?: boolean
+  /** With `within`, in ms, it is a difference if a broker does not reach the value, even if both answer the same. */
+  readonly retry?: { readonly pointer: string; readonly until: unknown; readonly within?: number }
   readonly sleep?: number
   readonly close?: string
   readonly receive?: string
