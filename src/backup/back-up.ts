@@ -71,7 +71,7 @@ export async function backUp(client: Client, store: ObjectStore, options: Backup
       producerIdMax: logs.reduce((most, log) => Math.max(most, log.producerIdMax), previous?.producerIdMax ?? -1),
       topics,
       groups,
-      hasExactOffsets: snapshot.hasExactOffsets,
+      hasExactOffsets: snapshot.hasExactOffsets && partitions.unavailable.size === 0,
       ...security,
       problems: report.problems,
       notes: report.notes,

@@ -176,6 +176,7 @@ test('a partition that fails stays as it was, unless that could split a transact
   cluster.errorOf = (api, _, at) => (api === 'Fetch' && at === 0 && ++fetches > 2 ? ErrorCode.KAFKA_STORAGE_ERROR : 0)
   assert.match((await cluster.backUp(store)).problems.join(), /^t-0 cannot be read, and is as in the previous backup/)
   assert.deepEqual(await savedRecords(store), { 't-0': ['0:a'], 't-1': ['0:a', '1:b', '2:c'] })
+  assert.equal((await newestManifest(store)).hasExactOffsets, false)
 
   cluster.errorOf = () => 0
   log.leader = -1
