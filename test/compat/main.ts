@@ -41,6 +41,8 @@ import { kafkajsSuite } from './suites/kafkajs.js'
 import { kcatSuite } from './suites/kcat.js'
 import { platformaticSuite } from './suites/platformatic.js'
 import { telemetryMain } from './telemetry/main.js'
+import { tieredClusterMain } from './tiered/cluster/main.js'
+import { tieredMain } from './tiered/main.js'
 import { toolsMain } from './tools/main.js'
 import { upstreamMain } from './upstream/main.js'
 
@@ -87,6 +89,8 @@ npm run compat -- security    tests TLS, SASL, ACLs and quotas with clients, too
 npm run compat -- setups      compares what Ottla and Apache Kafka do with TLS stores, JAAS files and OAuth key sets
 npm run compat -- slow        measures how long clients wait beside slow disks, slow lookups and large batches
 npm run compat -- streams     tests a Kafka Streams application while nodes fail
+npm run compat -- tiered      compares tiered storage with that of Apache Kafka
+npm run compat -- tiered-cluster  tests a tiered topic with clients while three nodes and an S3 server fail
 npm run compat -- tools       tests Kafka's tools for clusters with three nodes of Ottla
 npm run compat -- upstream    runs the clients' own test suites and compares the results with Apache Kafka
 
@@ -239,6 +243,8 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   setups: setupsMain,
   slow: slowMain,
   streams: streamsMain,
+  tiered: tieredMain,
+  'tiered-cluster': tieredClusterMain,
   tools: toolsMain,
   upstream: upstreamMain,
 }
