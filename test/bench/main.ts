@@ -10,6 +10,7 @@
  * npm run bench -- planner [options]     measures plans for 100 nodes and 100,000 partitions
  * npm run bench -- scaling [options]     writes the table of docs/scaling.md
  * npm run bench -- auto-balance [options] measures the heartbeats of a controller while it balances
+ * npm run bench -- tiered [options]      measures remote reads, and producers beside them
  * npm run bench -- --against REV         compares this version with an older commit
  */
 
@@ -24,6 +25,7 @@ import { registryBench } from './registry.js'
 import { scalingBench } from './scaling.js'
 import { securityBench } from './security.js'
 import { testingBench } from './testing/main.js'
+import { tieredBench } from './tiered/main.js'
 import { transactionBench } from './transactions.js'
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
@@ -40,4 +42,5 @@ else if (args[0] === 'registry') await registryBench(args.slice(1))
 else if (args[0] === 'filter') await filterBench(args.slice(1))
 else if (args[0] === 'planner') plannerBench(args.slice(1))
 else if (args[0] === 'auto-balance') await autoBalanceBench(args.slice(1))
+else if (args[0] === 'tiered') await tieredBench(args.slice(1))
 else await brokerBench(args)

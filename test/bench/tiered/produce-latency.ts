@@ -1,0 +1,71 @@
+import { join } from 'node:path'
+import { LATEST_TIERED } from '#src/kafka-client/leader-requests.js'
+import { ottla, type Running, removeDirectory } from '../brokers.js'
+import { Figures, printTable, row } from '../table.js'
+import { type LoadResult, runLoad } from '../works.js'
+import {
+  ARCHIVE,
+  createTopic,
+  MIB,
+  offsetOf,
+  startWithArchive,
+  TIERED_TOPIC,
+  type TieredBench,
+} from './tiered-broker.js'
+
+/** 1,000 batches of 16 KiB per second fill a segment each second. */
+const PRODUCER = ['paced', '--rate', '1000', '--batch', '16384', '--record', '1024']
+const SEGMENT = { 'segment.bytes': String(16 * MIB) }
+const SECONDS = 6
+/** A consumer that catches up three times as fast as the producer writes, and one that takes all that it gets. */
+const CONSUMERS = { 'a consumer at 50 MiB/s': ['--mib-rate', '50'], 'a consumer without a limit': [] }
+const QUANTILES = { p50: 'p50_ms', p99: 'p99_ms' } as const
+
+/**
+ * The same producer writes to a topic that is not tiered while nothing else happens, and to a tiered topic while its
+ * segments are uploaded to a folder and a consumer reads remote records.
+ */
+export async function produceLatency(bench: TieredBench): Promise<void> {
+  const home = join(bench.folder, 'produce')
+  const broker = await startWithArchive(bench, ottla, 'produce', { 'remote.log.storage.url': join(home, 'store') })
+  const figures = new Figures()
+  const add = (work: string, name: string, result: LoadResult): void => {
+    for (const [quantile, key] of Object.entries(QUANTILES)) figures.add(`${work} ${quantile}`, name, result[key])
+  }
+  try {
+    await createTopic(broker, 'calm', { ...SEGMENT, 'retention.bytes': '1' })
+    await createTopic(broker, 'busy', { ...SEGMENT, ...TIERED_TOPIC, 'retention.bytes': String(32 * MIB) })
+    await produceBeside(bench, broker, [])
+    for (let round = 0; round < bench.rounds; round++) {
+      // The last upload of the round before ends during the first second.
+      await runLoad(bench.load, broker, 'calm', PRODUCER, 1.5)
+      const calm = await runLoad(bench.load, broker, 'calm', PRODUCER, SECONDS)
+      for (const [work, pace] of Object.entries(CONSUMERS)) {
+        add(work, 'calm', calm)
+        add(work, 'busy', await produceBeside(bench, broker, pace))
+      }
+    }
+  } finally {
+    await broker.stop('SIGKILL')
+    removeDirectory(home)
+  }
+  const rows = Object.keys(CONSUMERS).flatMap(work =>
+    Object.keys(QUANTILES).map(name =>
+      row(`produce beside uploads and ${work}`, { name, unit: 'ms' }, figures.of(`${work} ${name}`)),
+    ),
+  )
+  printTable(rows, 'busy', 'calm')
+}
+
+async function produceBeside({ load, mib }: TieredBench, broker: Running, pace: readonly string[]) {
+  const copiedBefore = await offsetOf(broker, 'busy', LATEST_TIERED)
+  const until = performance.now() + 1000 * SECONDS
+  const consume = async (): Promise<void> => {
+    for (let left = SECONDS; left > 0; left = (until - performance.now()) / 1000) {
+      await runLoad(load, broker, ARCHIVE, ['fetch', '--mib', String(mib), ...pace], left)
+    }
+  }
+  const [result] = await Promise.all([runLoad(load, broker, 'busy', PRODUCER, SECONDS), consume()])
+  if ((await offsetOf(broker, 'busy', LATEST_TIERED)) <= copiedBefore) throw new Error('no segment was uploaded')
+  return result
+}
