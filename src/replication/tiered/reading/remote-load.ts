@@ -28,13 +28,13 @@ export interface RemoteRequest {
 /** What a load hands to the load of the following records. */
 export interface Heritage {
   readonly place: BatchPlace | null
-  /** The bytes that the reader has taken in sequence. The more there are, the further it reads ahead. */
-  readonly takenBytes: number
+  /** How far the reader needs to read ahead. */
+  readonly aheadBytes: number
   /** The aborted transactions of the rest of a segment, and the leader epoch in which they were collected. */
   readonly aborted: (AbortedRange & { readonly leaderEpoch: number }) | null
 }
 
-export const NO_HERITAGE: Heritage = { place: null, takenBytes: 0, aborted: null }
+export const NO_HERITAGE: Heritage = { place: null, aheadBytes: 0, aborted: null }
 
 /** The first batches of a load. */
 export interface Portion {
@@ -60,6 +60,8 @@ export class RemoteLoad implements Portion {
   askedBoundOffset: number
   /** When a fetch last asked for the load, or when it was made or ended. */
   wantedAt: Millis
+  /** How long a fetch has waited for the load. */
+  waitedMs: Millis = 0
   /** After a failure, the store is not asked again before this time. */
   startsAt: Millis = -Infinity
   /** An ApiError or LogError for the client; null if the load has not failed. */

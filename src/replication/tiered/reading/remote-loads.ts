@@ -14,8 +14,12 @@ const LOAD_SHARE = 1 / 8
 /** The sizes of a call of the store. */
 const READ_BYTES_MIN = 65536
 const READ_BYTES_MAX = 4 * 1048576
-/** A reader reads this many times as far ahead as it has come. So a look at a few records costs few bytes. */
-const AHEAD_FACTOR = 8
+/**
+ * A reader first reads this many times as far ahead as it has taken, and goes as many times further whenever it has
+ * waited for WAITED_MS. So a look at a few records costs few bytes, and a fast store or a slow reader little memory.
+ */
+const AHEAD_FACTOR = 4
+const WAITED_MS: Millis = 5
 /** The window has this many more calls than there are slots, so that none is idle while the reader takes a chunk. */
 const WINDOW_FACTOR = 1.5
 
@@ -107,7 +111,9 @@ export class RemoteLoads {
       const bytes = load.bytesBefore(nextOffset)
       const position = load.position + bytes
       const place = { segmentId: segment.id, position }
-      const heritage = { ...load.heritage, place, takenBytes: load.heritage.takenBytes + bytes }
+      const grown = load.heritage.aheadBytes * (load.waitedMs < WAITED_MS ? 1 : AHEAD_FACTOR)
+      const aheadBytes = Math.min(Math.max(grown, AHEAD_FACTOR * bytes), this.#parts.chunks.bytesMax)
+      const heritage = { ...load.heritage, place, aheadBytes }
       const next = this.#add(request, load.lease.forkFrom(segment, position), heritage)
       const isReadAlready = next.lease.bytesFrom(segment, position) >= request.bytesMax
       const isAffordable = this.#shareBytes >= 2 * request.bytesMax && this.#parts.chunks.waiters.size === 0
@@ -159,7 +165,7 @@ export class RemoteLoads {
     const calls = Math.ceil(this.#parts.slotsMax() * WINDOW_FACTOR)
     // The rest of the share is for the rounding to whole chunks.
     const affordable = (this.#shareBytes * 3) / 4
-    const wanted = Math.min(heritage.takenBytes * AHEAD_FACTOR, calls * READ_BYTES_MAX, affordable)
+    const wanted = Math.min(heritage.aheadBytes, calls * READ_BYTES_MAX, affordable)
     const bytes = Math.floor(wanted)
     // Buffers have the sizes of powers of two. A call has at least the size of a load, if the window has that.
     const perCall = Math.max(READ_BYTES_MIN, bytes / calls, Math.min(request.bytesMax, bytes / 2))
@@ -229,6 +235,7 @@ export class RemoteLoads {
     this.#running--
     load.state = 'done'
     load.wantedAt = clock.now()
+    load.waitedMs = load.wantedAt - (load.askedAt ?? load.wantedAt)
     if (!this.#isClosed) for (const waiter of [...load.waiters]) waiter.onLoaded(load)
   }
 }

@@ -77,6 +77,14 @@ test('a look at a few records reads few bytes', async t => {
   assert.ok(setting.reader.counts.storeBytes < 300_000, `${setting.reader.counts.storeBytes} bytes`)
 })
 
+test('a consumer that never waits for the store reads only a few fetches ahead', async t => {
+  const setting = await tieredSetting(t, { segmentBytes: 2 * MIB })
+  await filled(setting, 1, 220)
+  setting.bucket.before = () => {}
+  for (let offset = 0; offset < 50; offset += 5) await setting.fetch([[0, offset, 51_000]])
+  assert.ok(setting.reader.counts.storeBytes < 900_000, `${setting.reader.counts.storeBytes} bytes`)
+})
+
 test('consumers of the same records share the reads', async t => {
   const setting = await tieredSetting(t, { segmentBytes: MIB })
   await filled(setting, 1, 500)
@@ -91,10 +99,9 @@ for (const [name, consumersOf] of Object.entries({
   'one slow consumer of many partitions': (partitions: number[]) => [{ partitions, bytesMax: 100_000, pauseMs: 3000 }],
 })) {
   test(`with a cache for a quarter of the partitions, ${name} cause few repeated reads`, async t => {
-    const setting = await tieredSetting(t, { partitions: 40, segmentBytes: 300_000, memoryBytesMax: 8 * MIB })
-    const { bytes, amplification } = await consume(setting, consumersOf(await filled(setting, 40, 60)), 50)
-    t.diagnostic(`${amplification}`)
-    assert.ok(bytes <= setting.reader.cacheBytesMax && bytes <= 2 * MIB, `${bytes} bytes`)
+    const setting = await tieredSetting(t, { partitions: 24, segmentBytes: 300_000, memoryBytesMax: 4 * MIB })
+    const { bytes, amplification } = await consume(setting, consumersOf(await filled(setting, 24, 32)), 50)
+    assert.ok(bytes <= setting.reader.cacheBytesMax && bytes <= MIB, `${bytes} bytes`)
     assert.ok(amplification < 1.2, `each byte was read ${amplification} times`)
   })
 }
