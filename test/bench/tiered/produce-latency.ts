@@ -1,3 +1,4 @@
+import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { LATEST_TIERED } from '#src/kafka-client/leader-requests.js'
 import { ottla, type Running, removeDirectory } from '../brokers.js'
@@ -23,11 +24,14 @@ const QUANTILES = { p50: 'p50_ms', p99: 'p99_ms' } as const
 
 /**
  * The same producer writes to a topic that is not tiered while nothing else happens, and to a tiered topic while its
- * segments are uploaded to a folder and a consumer reads remote records.
+ * segments are uploaded to a folder in memory and a consumer reads remote records.
  */
 export async function produceLatency(bench: TieredBench): Promise<void> {
   const home = join(bench.folder, 'produce')
-  const broker = await startWithArchive(bench, ottla, 'produce', { 'remote.log.storage.url': join(home, 'store') })
+  // A real store is not on the disk of the logs, where its syncs would delay the appends.
+  const store = mkdtempSync('/dev/shm/ottla-bench-')
+  process.once('exit', () => removeDirectory(store))
+  const broker = await startWithArchive(bench, ottla, 'produce', { 'remote.log.storage.url': store })
   const figures = new Figures()
   const add = (work: string, name: string, result: LoadResult): void => {
     for (const [quantile, key] of Object.entries(QUANTILES)) figures.add(`${work} ${quantile}`, name, result[key])

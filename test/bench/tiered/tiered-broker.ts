@@ -59,7 +59,7 @@ export async function readArchive({ load, mib }: TieredBench, broker: Running): 
   const before = broker.cpuSeconds()
   const result = await runLoad(load, broker, ARCHIVE, ['fetch', '--mib', String(mib)], 120)
   const read = result.mib_s * result.seconds
-  if (read < 0.98 * mib) throw new Error(`${broker.kind.name} gave an empty response after ${Math.round(read)} MiB`)
+  if (read < 0.98 * mib) throw new Error(`${broker.kind.name} has served only ${Math.round(read)} MiB`)
   return { ...result, cpuSeconds: Math.max(broker.cpuSeconds() - before, 0.01) }
 }
 
