@@ -26,10 +26,10 @@ import { RESTORED_BROKER_EPOCH } from './metadata.js'
 import type { RestorePlan } from './plan-types.js'
 
 /**
- * The metadata is a snapshot after the start of the log, unlike the first records of a new cluster. So a voter with an
- * empty directory cannot win an election against a restored one, and replace the metadata.
+ * The metadata is a snapshot far after the start of the log, unlike the first records of a new cluster. So a voter
+ * that began with an empty directory cannot win an election against a restored one, even if it has run for a while.
  */
-const SNAPSHOT_ID = { endOffset: 1, epoch: 1 }
+const SNAPSHOT_ID = { endOffset: 100_000_000, epoch: 10_000 }
 
 export interface LocalNode {
   readonly config: BrokerConfig

@@ -42,17 +42,17 @@ async function restore(args: readonly string[], env?: Record<string, string>): P
   return /New cluster (\S+)/.exec(text)![1]!
 }
 
-/** Returns the output so far. */
-function start(context: TestContext, args: readonly string[]): () => string {
+function start(context: TestContext, args: readonly string[]) {
   const child = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
   const ended = once(child, 'exit')
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', text => (output += text))
-  context.after(async () => {
+  const stop = async (): Promise<void> => {
     child.kill(args[0] === 'cluster' ? 'SIGTERM' : 'SIGKILL')
     await ended
-  })
-  return () => output
+  }
+  context.after(stop)
+  return { output: () => output, stop }
 }
 
 /** Waits until each replica is in sync and serves the records. */
@@ -110,7 +110,7 @@ test('a dry run tells all and writes nothing, and an unfinished restore neither 
   const node = ['start', '--data', data, '--host', 'localhost', '--port', String(port)]
   assert.match((await ottla(node)).text, /holds a restore that has not finished/)
   await restore(['--data', data])
-  const output = start(context, node)
+  const { output } = start(context, node)
   await expectRestored([port])
   assert.doesNotMatch(output(), /"level":(40|50|"warn"|"error")/)
   assert.match((await ottla(['restore', source, '--data', data])).text, /never overwrites data/)
@@ -121,7 +121,7 @@ test('`ottla cluster` starts the nodes that were restored for it, without recove
   const flags = ['--nodes', '3', '--data', data, '--override', 'offsets.topic.num.partitions=2']
   await restore(flags)
   const port = await freePort(103)
-  const output = start(context, ['cluster', ...flags, '--port', String(port), '--log-level', 'debug'])
+  const { output } = start(context, ['cluster', ...flags, '--port', String(port), '--log-level', 'debug'])
   await expectRestored([port, port + 1, port + 2])
   assert.equal(output().match(/loaded the logs.*recovered\W+0\b.*wasClean\W+true/g)?.length, 3, output())
   assert.doesNotMatch(output(), /truncat.* t-\d|stray|unclean/i)
@@ -141,6 +141,23 @@ test('nodes that restore by themselves write the same logs, and one that was lef
   }
   assert.deepEqual(logsOf(2), logsOf(3))
   for (const file of files) start(context, ['start', file, '--cluster-id', clusterId])
+  await expectRestored(ports)
+})
+
+test('the restored metadata replaces that of empty voters which have elected each other', async context => {
+  const { files, ports } = await threeNodes('minority', 'static')
+  const clusterId = await restore(['--config', files[0]!, '--brokers', '1,2,3', '--label', 'drill'])
+  const empty = files.slice(1).map(file => start(context, ['start', file, '--cluster-id', clusterId]))
+  const untilLogged = (line: RegExp) =>
+    eventually(async () => {
+      for (const { output } of empty) assert.match(output(), line)
+    }, SETTLE_MS)
+  await untilLogged(/ready in/)
+  start(context, ['start', files[0]!])
+  await untilLogged(/installed a metadata snapshot/)
+  // Their registrations were in the metadata that is gone.
+  await Promise.all(empty.map(({ stop }) => stop()))
+  for (const file of files.slice(1)) start(context, ['start', file])
   await expectRestored(ports)
 })
 
