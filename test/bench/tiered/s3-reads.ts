@@ -72,7 +72,7 @@ async function signedSegments(server: S3Server, port: number, bytesMin: number) 
 
 /** Returns the seconds. */
 async function download(urls: readonly string[]): Promise<number> {
-  const flags = ['-q', '--fail', '--silent', '--noproxy', '*', '--parallel', '--parallel-immediate']
+  const flags = ['-q', '--fail', '--no-progress-meter', '--noproxy', '*', '--parallel', '--parallel-immediate']
   const targets = urls.flatMap(url => ['--output', '/dev/null', url])
   const begun = performance.now()
   await promisify(execFile)('curl', [...flags, '--parallel-max', String(DOWNLOADS), ...targets])

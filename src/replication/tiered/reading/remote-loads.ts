@@ -167,8 +167,9 @@ export class RemoteLoads {
     const affordable = (this.#shareBytes * 3) / 4
     const wanted = Math.min(heritage.aheadBytes, calls * READ_BYTES_MAX, affordable)
     const bytes = Math.floor(wanted)
-    // Buffers have the sizes of powers of two. A call has at least the size of a load, if the window has that.
-    const perCall = Math.max(READ_BYTES_MIN, bytes / calls, Math.min(request.bytesMax, bytes / 2))
+    // Buffers have the sizes of powers of two, and few large calls cost less. A call has at least the size of a load,
+    // if the window has that.
+    const perCall = Math.max(READ_BYTES_MIN, (2 * bytes) / calls, Math.min(request.bytesMax, bytes / 2))
     return { bytes, readBytes: Math.min(READ_BYTES_MAX, 2 ** Math.floor(Math.log2(perCall))) }
   }
 
