@@ -1,11 +1,11 @@
-import { batches } from '../../../base/lists.js'
+import { batches, unique } from '../../../base/lists.js'
 import type { MetadataImage } from '../../../metadata/image.js'
 import type { UnfinishedUpload } from '../../../object-store/object-store.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { PartitionSegments } from '../metadata/partition-segments.js'
 import type { Shard } from '../metadata/shard.js'
-import { SegmentState } from '../remote-segment.js'
-import { folderOf, parseKey } from '../segment-objects.js'
+import { type RemoteSegment, SegmentState } from '../remote-segment.js'
+import { folderOf, keysOf, parseKey } from '../segment-objects.js'
 import { DELETED_TOGETHER_MAX, deleteSegments } from './deletion.js'
 import type { TaskContext } from './task-context.js'
 
@@ -28,7 +28,8 @@ interface Grave {
 
 /**
  * Removes the objects of deleted topics, objects that the metadata does not list, and unfinished uploads. Each
- * partition is swept by the broker that leads its part of the metadata topic, so the work survives any crash.
+ * partition is swept by the broker that leads its part of the metadata topic, so the work survives any crash. It also
+ * reports listed segments that the store lacks, which nobody would notice until they are read.
  *
  * A segment is listed before its upload begins. So the metadata names every folder that this cluster has written to,
  * and the sweep looks into no other: clusters and backups may share a bucket, even a prefix.
@@ -118,10 +119,13 @@ export class Sweep {
       warnings.warn({ key }, text)
       return false
     }
+    const unseen = expectedObjects(segments)
     for await (const page of store.list(folder, signal)) {
+      for (const { key } of page) unseen.delete(key)
       const old = page.filter(({ key, modifiedMs }) => modifiedMs < oldBeforeMs && isUnlisted(segments, key))
       if (old.length > 0 && (await this.#isUpToDate(segments))) await this.#remove(segments, old.filter(isOrphan), [])
     }
+    if (unseen.size > 0 && (await this.#isUpToDate(segments))) this.#reportLost(segments, unseen)
     const isGivenUp = ({ key }: UnfinishedUpload): boolean => {
       const name = parseKey(key)
       return name !== null && segments.byId(name.id)?.state !== SegmentState.COPY_STARTED
@@ -130,6 +134,21 @@ export class Sweep {
       const old = page.filter(upload => upload.startedMs < oldBeforeMs && isGivenUp(upload))
       if (old.length > 0 && (await this.#isUpToDate(segments))) await this.#remove(segments, [], old.filter(isGivenUp))
     }
+  }
+
+  #reportLost(segments: PartitionSegments, unseen: ReadonlyMap<string, RemoteSegment>): void {
+    const { store, warnings } = this.#context
+    // Segments may have expired during the listing.
+    const missing = [...unseen].filter(([, { id }]) => segments.byId(id)?.state === SegmentState.COPY_FINISHED)
+    if (missing.length === 0) return
+    const lost = unique(missing.map(([, segment]) => segment))
+    const [key, { startOffset: from }] = missing[0]!
+    const to = lost.reduce((last, { endOffset }) => Math.max(last, endOffset), from)
+    const { topic, partition } = segments.of
+    const text =
+      `objects of ${topic}-${partition} are missing in the store, so some records cannot be read. ` +
+      'Put them back; if the URL has changed, copy them from the old place'
+    warnings.warn({ store: store.url, key, segments: lost.length, from, to }, text)
   }
 
   /** After this, the metadata lists every live segment that had an object before the call. */
@@ -157,6 +176,15 @@ export class Sweep {
       'removed orphans from the store',
     )
   }
+}
+
+/** The finished segments by the keys of their objects. Custom metadata may name a place outside of the folder. */
+function expectedObjects({ finished }: PartitionSegments): Map<string, RemoteSegment> {
+  const expected = new Map<string, RemoteSegment>()
+  for (const segment of finished) {
+    if (segment.customMetadata === null) for (const key of Object.values(keysOf(segment))) expected.set(key, segment)
+  }
+  return expected
 }
 
 function isUnlisted(segments: PartitionSegments, key: string): boolean {

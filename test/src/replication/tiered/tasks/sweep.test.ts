@@ -41,6 +41,33 @@ test('the sweep removes old orphans and uploads, and nothing that is live, young
   assert.equal(node.tier.totals.sweptObjects, 2)
 })
 
+test('the sweep reports a listed segment that the store lacks', async t => {
+  const node = await TieredNode.start(t, SWEEPING)
+  node.bucket.pageSize = 2
+  await node.fill(3)
+  await node.moved()
+  await swept(node)
+  assert.doesNotMatch(node.messages('warn'), /missing in the store/)
+  node.bucket.objects.delete(node.bucket.keys()[4]!)
+  await eventually('the warning', () => /-0 are missing in the store/.test(node.messages('warn')))
+})
+
+test('the sweep does not miss segments that expire during its listing', async t => {
+  const node = await TieredNode.start(t, SWEEPING)
+  await node.fill(2)
+  await node.moved()
+  let isHeld = false
+  node.bucket.before = async ({ name }) => {
+    if (name !== 'list' || isHeld) return
+    isHeld = true
+    node.partition.deleteRecords(1)
+    await eventually('the expiry', () => node.storedOffsets.length === 1)
+  }
+  await eventually('the listing', () => isHeld)
+  await swept(node)
+  assert.doesNotMatch(node.messages('warn'), /missing in the store/)
+})
+
 test('objects stay if the records that listed them were lost', async t => {
   const node = await TieredNode.start(t, SWEEPING)
   node.bucket.wallTime = () => Date.now() - 2 * HOUR_MS
