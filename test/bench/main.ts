@@ -11,11 +11,13 @@
  * npm run bench -- scaling [options]     writes the table of docs/scaling.md
  * npm run bench -- auto-balance [options] measures the heartbeats of a controller while it balances
  * npm run bench -- tiered [options]      measures remote reads, and producers beside them
+ * npm run bench -- backup [options]      compares backup and restore with a plain consumer and a file copy
  * npm run bench -- --against REV         compares this version with an older commit
  */
 
 import { compareWithCommit } from './against/main.js'
 import { autoBalanceBench } from './auto-balance/main.js'
+import { backupBench } from './backup.js'
 import { clusterBench } from './cluster/main.js'
 import { filterBench } from './filter/main.js'
 import { groupsBench } from './groups/main.js'
@@ -43,4 +45,5 @@ else if (args[0] === 'filter') await filterBench(args.slice(1))
 else if (args[0] === 'planner') plannerBench(args.slice(1))
 else if (args[0] === 'auto-balance') await autoBalanceBench(args.slice(1))
 else if (args[0] === 'tiered') await tieredBench(args.slice(1))
+else if (args[0] === 'backup') await backupBench(args.slice(1))
 else await brokerBench(args)

@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { Produce } from '#protocol/messages/produce.js'
+import { buildBatch } from '#protocol/records/build.js'
+import { succeeds, systemPackages } from '../compat/cache.js'
+import { runOrThrow } from '../compat/process.js'
+import { eventually } from '../compat/suite.js'
+import { connectTo } from '../support/cluster-client.js'
+import { freePort, spawnBroker } from '../support/spawned-broker.js'
+import { Figures, temporaryFolder } from './table.js'
+import { median } from './works.js'
+
+const OTTLA = [process.execPath, 'dist/bundle/main.cjs']
+const MIB = 1024 * 1024
+const PARTITIONS = 8
+const RECORD_BYTES = 1024
+const PAIRS = [
+  ['backup', 'kcat into a file'],
+  ['backup', 'kcat without output'],
+  ['restore', 'cp'],
+] as const
+
+const usage = `npm run bench -- backup [options]
+
+Compares 'ottla backup' into a folder with kcat, which writes the values of the same topic to a file, and 'ottla restore'
+with cp of the same backup. All end when their files are synced. A further row has kcat without any output. Figures are
+medians of alternating runs of whole processes.
+
+  --mib N        the size of the topic, default 1024
+  --batch-kib N  the size of its batches, default 16
+  --rounds N     default 5
+`
+
+export async function backupBench(args: readonly string[]): Promise<void> {
+  const options = {
+    mib: { type: 'string', default: '1024' },
+    'batch-kib': { type: 'string', default: '16' },
+    rounds: { type: 'string', default: '5' },
+    help: { type: 'boolean' },
+  } as const
+  const { values } = parseArgs({ args: [...args], options })
+  if (values.help) return console.log(usage)
+  const [mib = 0, batchKib = 0, rounds = 0] = [values.mib, values['batch-kib'], values.rounds].map(Number)
+  assert.ok(mib >= PARTITIONS && rounds >= 1 && Number.isInteger(batchKib) && batchKib >= 1 && batchKib <= 512, usage)
+  await systemPackages([
+    { packages: ['time'], present: () => succeeds('time', ['true']) },
+    { packages: ['kcat'], present: () => succeeds('kcat', ['-V']) },
+  ])
+  const folder = temporaryFolder()
+  const [backup, target] = [join(folder, 'backup'), join(folder, 'target')]
+  const node = await spawnBroker({ port: await freePort(), data: join(folder, 'data') })
+  process.once('exit', () => node.process.kill('SIGKILL'))
+  const address = `127.0.0.1:${node.port}`
+  await fill(address, mib, batchKib)
+  // Without these options, kcat pauses whenever its queue is full, and waits at the end of each partition.
+  const eager = [
+    '-X',
+    'fetch.wait.max.ms=1',
+    '-X',
+    'queued.min.messages=10000000',
+    '-X',
+    'queued.max.messages.kbytes=2097151',
+  ]
+  const kcat = ['kcat', '-b', address, '-C', '-t', 'events', '-e', '-q', ...eager]
+  const commands = {
+    'kcat without output': [...kcat, '-f', ''],
+    'kcat into a file': ['sh', '-c', '"$@" > "$0" && sync "$0"', target, ...kcat],
+    backup: [...OTTLA, 'backup', backup, '-b', address, '--no-group'],
+    cp: ['sh', '-c', 'cp -r --reflink=never "$0" "$1" && find "$1" -exec sync {} +', backup, target],
+    restore: [...OTTLA, 'restore', backup, '--data', target],
+  }
+  const figures = new Figures()
+  for (let round = 0; round < rounds; round++) {
+    rmSync(backup, { recursive: true, force: true })
+    for (const [name, command] of Object.entries(commands)) {
+      rmSync(target, { recursive: true, force: true })
+      await runOrThrow('sync', ['--file-system', folder], { timeoutMs: 600_000 })
+      await runOrThrow('time', ['-f', '%e %U %S %M', '-o', join(folder, 'time'), ...command], { timeoutMs: 3_600_000 })
+      const [seconds = 0, user = 0, system = 0, kib = 0] = readFileSync(join(folder, 'time'), 'utf8')
+        .split(' ')
+        .map(Number)
+      figures.add('speed', name, mib / seconds)
+      figures.add('CPU', name, user + system)
+      figures.add('memory', name, kib / 1024)
+    }
+  }
+  await node.stop()
+  const of = (figure: string, name: string): number => median(figures.of(figure).get(name)!)
+  const cells = (name: string) => `${of('speed', name).toFixed(0)} | ${of('CPU', name).toFixed(1)} s`
+  console.log('| Work | MiB/s | CPU | Peak memory | Beside | MiB/s | CPU | Ratio |\n|---|---|---|---|---|---|---|---|')
+  for (const [ours, theirs] of PAIRS) {
+    const ratio = `${((100 * of('speed', ours)) / of('speed', theirs)).toFixed(0)} %`
+    console.log(
+      `| ${ours} | ${cells(ours)} | ${of('memory', ours).toFixed(0)} MiB | ${theirs} | ${cells(theirs)} | ${ratio} |`,
+    )
+  }
+}
+
+async function fill(address: string, mib: number, batchKib: number): Promise<void> {
+  await runOrThrow(OTTLA[0]!, [OTTLA[1]!, 'topics', 'create', 'events', '--partitions', `${PARTITIONS}`, '-b', address])
+  const record = () => ({ key: null, value: randomBytes(RECORD_BYTES - 10), timestamp: Date.now() })
+  const records = buildBatch({ records: Array.from({ length: batchKib }, record) })
+  const partitionData = Array.from({ length: PARTITIONS }, (_, index) => ({ index, records }))
+  const request = { acks: 1, timeoutMs: 30_000, topicData: [{ name: 'events', partitionData }] }
+  const peer = await connectTo(address)
+  const send = async (): Promise<void> => {
+    const { responses } = await peer.send(Produce, 12, request)
+    for (const { errorCode } of responses[0]!.partitionResponses) assert.equal(errorCode, 0)
+  }
+  await eventually(send)
+  for (let requests = 1; requests * PARTITIONS * records.length < mib * MIB; requests++) await send()
+  peer.close()
+}
