@@ -47,6 +47,6 @@ export function sourceOf({ clusterId }: QuorumServices, { listenerName }: Reques
  * Turns NotLeaderError into BROKER_NOT_AVAILABLE. It occurs because a stopping node leaves the quorum before it closes
  * its listeners.
  */
-function refusal(error: unknown): unknown {
+export function refusal(error: unknown): unknown {
   return error instanceof NotLeaderError ? new ApiError(ErrorCode.BROKER_NOT_AVAILABLE, error.message) : error
 }
