@@ -12,6 +12,7 @@
  * npm run bench -- auto-balance [options] measures the heartbeats of a controller while it balances
  * npm run bench -- tiered [options]      measures remote reads, and producers beside them
  * npm run bench -- backup [options]      compares backup and restore with a plain consumer and a file copy
+ * npm run bench -- remote-segments [options] measures the start of a node with many remote segments
  * npm run bench -- --against REV         compares this version with an older commit
  */
 
@@ -24,6 +25,7 @@ import { groupsBench } from './groups/main.js'
 import { brokerBench } from './one-broker.js'
 import { plannerBench } from './planner.js'
 import { registryBench } from './registry.js'
+import { remoteSegmentsBench } from './remote-segments.js'
 import { scalingBench } from './scaling.js'
 import { securityBench } from './security.js'
 import { testingBench } from './testing/main.js'
@@ -46,4 +48,5 @@ else if (args[0] === 'planner') plannerBench(args.slice(1))
 else if (args[0] === 'auto-balance') await autoBalanceBench(args.slice(1))
 else if (args[0] === 'tiered') await tieredBench(args.slice(1))
 else if (args[0] === 'backup') await backupBench(args.slice(1))
+else if (args[0] === 'remote-segments') await remoteSegmentsBench(args.slice(1))
 else await brokerBench(args)

@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { parseArgs } from 'node:util'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { batches } from '#src/base/lists.js'
+import { poll } from '#src/base/retry.js'
+import { createBroker } from '#src/broker/create-broker.js'
+import { embeddedProfile } from '#src/config/profiles.js'
+import { singleNodeOptions } from '#src/config/single-node.js'
+import { brokerConfigFrom } from '#src/config/start.js'
+import type { MetadataTopic } from '#src/replication/tiered/metadata/metadata-topic.js'
+import type { SegmentRecord } from '#src/replication/tiered/metadata/records.js'
+import { SegmentState } from '#src/replication/tiered/remote-segment.js'
+import { idOf } from '#src/replication/tiered/tasks/replica-view.js'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { silentLogger } from '#src/runtime/silent-logger.js'
+import { embeddedPorts } from '#src/testing/node-ports.js'
+import { ProducerState } from '#storage/producer-state.js'
+import { encodeSnapshot } from '#storage/snapshot.js'
+import { segmentOf } from '../src/replication/tiered/segments.js'
+import { liveMemory } from '../support/heap.js'
+import { SeededRandom } from '../support/random.js'
+import { median } from './works.js'
+
+const usage = `npm run bench -- remote-segments [options]
+
+Starts a node whose one tiered partition has many remote segments. Figures are medians of alternating runs.
+
+  --segments N,...   default 0,10000,100000
+  --rounds N         default 5
+`
+const RECORDS_PER_SEGMENT = 1000
+const WAIT_MS = 120_000
+
+interface Start {
+  readonly readyMs: number
+  readonly loadedMs: number
+  readonly heapMib: number
+}
+
+export async function remoteSegmentsBench(args: readonly string[]): Promise<void> {
+  const options = {
+    segments: { type: 'string', default: '0,10000,100000' },
+    rounds: { type: 'string', default: '5' },
+    measure: { type: 'string' },
+    help: { type: 'boolean' },
+  } as const
+  const { values } = parseArgs({ args: [...args], options })
+  if (values.help) return void console.log(usage)
+  if (values.measure !== undefined) return void console.log(JSON.stringify(await measure(values.measure)))
+  const directory = makeTemporaryDirectory()
+  try {
+    const cases = values.segments.split(',').map(count => ({ count, starts: [] as Start[] }))
+    for (const { count } of cases) await prepare(join(directory.path, count), Number(count))
+    const main = fileURLToPath(new URL('main.js', import.meta.url))
+    for (let round = 0; round < Number(values.rounds); round++) {
+      for (const { count, starts } of cases) {
+        const command = ['--expose-gc', main, 'remote-segments', '--measure', join(directory.path, count)]
+        starts.push(JSON.parse(execFileSync(process.execPath, command, { encoding: 'utf8' })))
+      }
+    }
+    console.log('| Remote segments | Serves local records | Serves remote records | Heap |\n|---|---|---|---|')
+    for (const { count, starts } of cases) {
+      const of = (key: keyof Start) => median(starts.map(start => start[key])).toFixed(0)
+      console.log(
+        `| ${Number(count).toLocaleString('en-US')} | ${of('readyMs')} ms | ${of('loadedMs')} ms | ${of('heapMib')} MiB |`,
+      )
+    }
+  } finally {
+    await directory.remove()
+  }
+}
+
+async function startNode(path: string) {
+  const options = { 'remote.log.storage.system.enable': 'true', 'remote.log.storage.url': join(path, 'bucket') }
+  const listeners = 'PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0'
+  const profile = { ...embeddedProfile, listeners, 'log.dirs': join(path, 'data') }
+  const loaded = brokerConfigFrom(singleNodeOptions(new Map(Object.entries(options)), profile))
+  assert.ok(loaded.ok)
+  const broker = createBroker(loaded.config, { ...embeddedPorts(true), logger: silentLogger })
+  await broker.start()
+  const { replicas } = broker.parts!.broker!
+  const catalog = replicas.tier!.catalog as MetadataTopic
+  return { broker, replicas, catalog, loaded: async () => assert.ok(await poll(WAIT_MS, 1, () => catalog.isComplete)) }
+}
+
+/** The segments are only listed, because a start reads no object. Each record has its own batch, as in real life. */
+async function prepare(path: string, count: number): Promise<void> {
+  const { broker, replicas, catalog, loaded } = await startNode(path)
+  await loaded()
+  const configs = Object.entries({ 'remote.storage.enable': 'true', 'retention.ms': '-1' })
+  const topic = { name: 'orders', numPartitions: 1, replicationFactor: 1, assignments: [] }
+  await broker.callController(CreateTopics, {
+    topics: [{ ...topic, configs: configs.map(([name, value]) => ({ name, value })) }],
+  })
+  await broker.catchUp()
+  const partition = replicas.partitionOf('orders', 0)
+  const random = new SeededRandom(1)
+  const records = Array.from({ length: count }, (_, at): SegmentRecord[] => {
+    const start = at * RECORDS_PER_SEGMENT
+    const segment = { ...segmentOf(random.uuid(), start, start + RECORDS_PER_SEGMENT - 1), of: idOf(partition) }
+    return [
+      { type: 'segment', segment },
+      { type: 'update', segment: { ...segment, state: SegmentState.COPY_FINISHED } },
+    ]
+  })
+  for (const some of batches(records.flat(), 500)) await Promise.all(some.map(record => catalog.write([record])))
+  const offset = count * RECORDS_PER_SEGMENT
+  const producerSnapshot = encodeSnapshot(new ProducerState(offset))
+  partition.log.restartAt({ offset, logStartOffset: 0, epochs: [[0, 0]], producerSnapshot })
+  partition.advanceHighWatermark()
+  await broker.stop()
+}
+
+async function measure(path: string): Promise<Start> {
+  const startedAt = performance.now()
+  const { broker, replicas, loaded } = await startNode(path)
+  const readyMs = performance.now() - startedAt
+  await loaded()
+  const loadedMs = performance.now() - startedAt
+  const { log } = replicas.partitionOf('orders', 0)
+  assert.ok(await poll(WAIT_MS, 1, () => log.highestRemoteOffset === log.logEndOffset - 1))
+  const heapMib = liveMemory().heapUsed / 2 ** 20
+  await broker.stop()
+  return { readyMs, loadedMs, heapMib }
+}
