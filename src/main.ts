@@ -11,14 +11,15 @@ const UNFINISHED = 13
  * Each further thread would delay the start, and workers take over when a stalled directory holds the pool.
  */
 const POOL_THREADS = '16'
-const NODE_COMMANDS = ['start', 'docker-start']
+/** Backups get them too, so that a folder is written while other files are synced. */
+const POOL_COMMANDS = ['start', 'docker-start', 'backup', 'restore']
 
 /** A function, because the bundled command is CommonJS: the loader of ES modules takes 6 ms of a start. */
 async function main(): Promise<void> {
   // The size counts only before the pool starts. The loader of ES modules has started the pool of this process, but
   // the nodes of `cluster` inherit the variable.
   const command = process.argv[2] ?? ''
-  if (command === 'cluster' || (NODE_COMMANDS.includes(command) && import.meta.url.endsWith('.cjs'))) {
+  if (command === 'cluster' || (POOL_COMMANDS.includes(command) && import.meta.url.endsWith('.cjs'))) {
     process.env.UV_THREADPOOL_SIZE ??= POOL_THREADS
   }
   const scripts = new CompiledScripts(dirname(fileURLToPath(import.meta.url)))
