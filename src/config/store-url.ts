@@ -45,12 +45,22 @@ export function parseStoreUrl(text: string): StoreLocation {
   // A single letter is a drive of Windows.
   const scheme = /^\s*([a-z][a-z0-9+.-]+):\//i.exec(text)?.[1]?.toLowerCase()
   if (scheme === 's3' || /^\s*s3:/i.test(text)) return parseBucketUrl(text.trim())
-  if (scheme === undefined) return { kind: 'folder', path: text, prefix: '' }
+  if (scheme === undefined) return { kind: 'folder', path: checkedPath(text), prefix: '' }
   if (scheme === 'file') return { kind: 'folder', path: pathOfUrl(text.trim()), prefix: '' }
   const hint = /^(https?|gs|gcs|r2)$/.test(scheme)
     ? '. For a server with the API of S3, add ?endpoint=https://HOST'
     : ''
   throw new StoreUrlError(`${scheme}:// is not supported; ${FORMS}${hint}`)
+}
+
+/** A mistyped location must not become a new folder, which would then get the only copy of records. */
+function checkedPath(text: string): string {
+  if (/^\s*["']/.test(text)) throw new StoreUrlError('the location begins with a quote; only a shell removes quotes')
+  if (/^~([\\/]|$)/.test(text)) throw new StoreUrlError('only a shell replaces ~; write the whole path')
+  if (/^\s*(s3;?|file)\/\/|^[^/]{2,}:\/\//i.test(text)) {
+    throw new StoreUrlError(`the location looks like a mistyped URL; ${FORMS}`)
+  }
+  return text
 }
 
 function pathOfUrl(text: string): string {

@@ -6,7 +6,7 @@ import { parseStoreUrl, StoreUrlError } from '#src/config/store-url.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 
 test('a folder is a path or a file URL', () => {
-  for (const path of ['store', '/a b/c', 'C:\\store', 'C:/store', './s3:x']) {
+  for (const path of ['store', '/a b/c', 'C:\\store', 'C:/store', './s3:x', 'C://store', './~', 's3/x', '~store']) {
     assert.deepEqual(parseStoreUrl(path), { kind: 'folder', path, prefix: '' })
   }
   const path = resolve('a b#')
@@ -35,6 +35,11 @@ test('an invalid URL is explained without its secrets', () => {
   const cases = [
     [' ', /is empty/],
     ['s3:/records', /two slashes/],
+    ['"s3://b?region=r&profile=p"', /begins with a quote/],
+    ["'/mnt/a b'", /begins with a quote/],
+    ['~/store', /write the whole path/],
+    ['s3//records', /mistyped URL/],
+    ['=s3://id:hunter2@records', /mistyped URL/],
     ['s3:///prefix', /name of the bucket/],
     ['s3://id:hunter2@records', /set AWS_ACCESS_KEY_ID/],
     ['s3://id:hun/ter2@records', /set AWS_ACCESS_KEY_ID/],
