@@ -12,10 +12,11 @@
  */
 import { batches, sum } from '../base/lists.js'
 import type { ObjectStore, StoredObject, UnfinishedUpload } from '../object-store/object-store.js'
-import { type IndexReference, neededPart, objectsOf, readPage } from './format/index-pages.js'
+import { damaged } from './format/document.js'
+import { type DataObject, type IndexReference, neededPart, objectsOf, readPage } from './format/index-pages.js'
 import { type BackupName, DATA, INDEX, MANIFESTS, RUNNING, sequenceOf, writerOf } from './format/keys.js'
 import { listBackups, readManifest } from './format/manifest.js'
-import { ahead, startOffsetsOf } from './format/read-batches.js'
+import { ahead, neededObjects, startOffsetsOf } from './format/read-batches.js'
 import { LEASE_MS } from './lease.js'
 
 const KEYS_PER_CALL = 1000
@@ -31,7 +32,8 @@ export interface PrunePlan {
 
 /**
  * Keeps the backups of the last `keepMs`, and always the newest. Rejects if one of them cannot be read, because what it
- * needs is not known then. What a plan deletes is never needed again, so it may be carried out much later.
+ * needs is not known then, and if the newest lacks data, because an older one may be the last that can be restored.
+ * What a plan deletes is never needed again, so it may be carried out much later.
  */
 export async function planPrune(
   store: ObjectStore,
@@ -56,7 +58,10 @@ export async function planPrune(
   })
   const expiredKeys = new Set(expired.map(({ key }) => key))
   const kept = backups.filter(({ key }) => !expiredKeys.has(key))
-  const needed = await neededKeys(store, kept, signal)
+  const needed = await neededBytes(store, kept, signal)
+  const sizes = new Map(objects.map(({ key, size }) => [key, size]))
+  const isDoubtful = (key: string) => (sizes.get(key) ?? 0) < needed.get(key)!
+  if ([...needed.keys()].some(isDoubtful)) await expectData(store, backups[0]!, isDoubtful, signal)
   // This matters only if a listing has left out a new lease or manifest, which a store must not do.
   const isRecent = ({ key, modifiedMs }: StoredObject) =>
     modifiedMs > deadBeforeMs && sequenceOf(writerOf(key)!) > sequenceOf(backups[0]?.id ?? '0')
@@ -98,7 +103,26 @@ async function own<T extends { readonly key: string }>(
   return found
 }
 
-async function neededKeys(store: ObjectStore, names: readonly BackupName[], signal: AbortSignal): Promise<Set<string>> {
+/** Asks the store, because the listing does not have the objects of a backup that has completed since. */
+async function expectData(
+  store: ObjectStore,
+  name: BackupName,
+  isDoubtful: (key: string) => boolean,
+  signal: AbortSignal,
+) {
+  for await (const object of neededObjects(store, await readManifest(store, name, signal), signal)) {
+    if (!isDoubtful(object.key)) continue
+    const count = await store.read(object.key, endOf(object) - 1, Buffer.alloc(1), signal)
+    if (count === 0) throw damaged(store, object.key, 'it is too short')
+  }
+}
+
+function endOf({ chunks }: DataObject): number {
+  return chunks.at(-1)!.position + chunks.at(-1)!.size
+}
+
+/** The keys that the backups need, each with the least size of its object. It is 0 for the pages, which were read. */
+async function neededBytes(store: ObjectStore, names: readonly BackupName[], signal: AbortSignal) {
   const roots = new Map<string, IndexReference>()
   const startOffsets = new Map<string, number>()
   for await (const { topics, index } of ahead(names, name => readManifest(store, name, signal))) {
@@ -107,14 +131,15 @@ async function neededKeys(store: ObjectStore, names: readonly BackupName[], sign
       startOffsets.set(log, Math.min(offset, startOffsets.get(log) ?? offset))
     }
   }
-  const keys = new Set<string>()
+  const keys = new Map<string, number>()
   const readOnce = async (page: IndexReference) => {
     if (keys.has(page.key)) return { children: [], objects: [] }
-    keys.add(page.key)
+    keys.set(page.key, 0)
     return readPage(store, page, signal)
   }
   for await (const object of objectsOf([...roots.values()], readOnce)) {
-    if (neededPart(object, startOffsets) !== null) keys.add(object.key)
+    const part = neededPart(object, startOffsets)
+    if (part !== null) keys.set(object.key, endOf(part))
   }
   return keys
 }

@@ -219,3 +219,21 @@ test('a newer format is refused, and a damaged manifest stops prunes but not bac
   assert.match(next.notes.join(), /Backup 2-0123456789ab cannot be continued/)
   assert.equal(next.addedBytes, addedBytes)
 })
+
+for (const harm of ['missing', 'damaged']) {
+  test(`the last usable backup stays while a data object of the newest is ${harm}`, async () => {
+    const { cluster, store, bucket, write, pruneAll } = setUp()
+    write()
+    const usable = await cluster.backUp(store)
+    write()
+    const { id } = await cluster.backUp(store)
+    const key = bucket.keys().find(one => one.startsWith(`data/${id}`))!
+    await (harm === 'missing' ? store.delete([key]) : store.put(key, Buffer.alloc(1)))
+    await assert.rejects(pruneAll(), { kind: harm, message: new RegExp(key) })
+    assert.deepEqual(await savedRecords(store, usable), { 't-0': ['0:0'] })
+    await cluster.backUp(store, { isFull: true })
+    await pruneAll(HOUR_MS)
+    await pruneAll()
+    assert.equal(await expectUsable(store), 1)
+  })
+}
