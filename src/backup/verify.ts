@@ -1,4 +1,5 @@
 /** Reads backups as a restore would, but goes on after a missing or damaged object. */
+import { unique } from '../base/lists.js'
 import type { ObjectStore } from '../object-store/object-store.js'
 import { StoreFailure } from '../object-store/store-failure.js'
 import { type DataObject, type IndexReference, neededPart, objectsOf, readPage } from './format/index-pages.js'
@@ -12,6 +13,8 @@ export interface Fault {
   readonly message: string
   /** The newest of the verified backups that needs the object. */
   readonly backup: string
+  /** Of a data object: the topics of that backup which have records in it. */
+  readonly topics: readonly string[]
 }
 
 /** Each chunk is read once, however many backups share it. */
@@ -50,7 +53,11 @@ export class Verifier {
       return page ?? { children: [], objects: [] }
     }
     const objects = this.#unread(manifest, objectsOf(manifest.index, read))
-    const check = (object: DataObject) => this.#attempt(object.key, name, () => readChunks(store, object, this.#signal))
+    const topicOf = new Map(manifest.topics.flatMap(topic => topic.partitions.map(({ log }) => [log, topic.name])))
+    const check = (object: DataObject) => {
+      const topics = unique(object.chunks.map(({ log }) => topicOf.get(log)!))
+      return this.#attempt(object.key, name, () => readChunks(store, object, this.#signal), topics)
+    }
     for await (const chunks of ahead(objects, check)) {
       for (const { length } of chunks ?? []) this.bytes += length
       this.#onProgress()
@@ -73,12 +80,13 @@ export class Verifier {
     }
   }
 
-  async #attempt<T>(key: string, { id }: BackupName, read: () => Promise<T>): Promise<T | null> {
+  async #attempt<T>(key: string, { id }: BackupName, read: () => Promise<T>, topics: string[] = []): Promise<T | null> {
     try {
       return await read()
     } catch (error) {
       if (!(error instanceof StoreFailure) || (error.kind !== 'missing' && error.kind !== 'damaged')) throw error
-      if (!this.#faults.has(key)) this.#faults.set(key, { key, kind: error.kind, message: error.message, backup: id })
+      const { kind, message } = error
+      if (!this.#faults.has(key)) this.#faults.set(key, { key, kind, message, backup: id, topics })
       return null
     }
   }

@@ -36,6 +36,11 @@ export function sequenceOf(id: string): number {
   return Number.parseInt(id, 10)
 }
 
+/** Whether the user's text is the id of the backup, or the number before its dash. */
+export function isNamedBy({ id }: BackupName, text: string): boolean {
+  return text === id || text === String(sequenceOf(id))
+}
+
 export function manifestKey(id: string, timeMs: number): string {
   const digits = String(SEQUENCE_MAX - sequenceOf(id)).padStart(10, '0')
   const time = dateOf(timeMs).toISOString().replace(/[-:]/g, '')

@@ -145,7 +145,11 @@ export class Destination {
   }
 
   #entriesOf(path: string) {
-    return this.#real.list(path).filter(({ name }) => !NO_DATA.includes(name))
+    try {
+      return this.#real.list(path).filter(({ name }) => !NO_DATA.includes(name))
+    } catch (error) {
+      throw (error as NodeJS.ErrnoException).code === 'ENOTDIR' ? new Failure(`${path} is not a directory`) : error
+    }
   }
 
   #empty(path: string): void {

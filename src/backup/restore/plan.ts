@@ -95,9 +95,11 @@ function accessNotes({ acls, scramUsers }: Manifest, secrets: readonly MetadataR
   const notes: string[] = []
   if (lockedOut.length > 0) {
     const { user, mechanism } = lockedOut[0]!
+    // The example is pasted into a shell, and the flag has no escapes.
+    const name = /^[\w.@-]+$/.test(user) ? user : 'NAME'
     notes.push(
       `a backup has no SCRAM secrets, so these users cannot log in: ${unique(lockedOut.map(one => one.user)).join(', ')}. ` +
-        `Add --add-scram '${mechanism}=[name=${user},password=...]', or run \`ottla users set\` later`,
+        `Add --add-scram '${mechanism}=[name=${name},password=...]', or run \`ottla users set\` later`,
     )
   }
   if (acls.length > 0 && !broker.get('authorizer.class.name')) {

@@ -3,7 +3,7 @@ import { Failure, suggestion } from '../../kafka-client/failure.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { damaged } from '../format/document.js'
-import type { BackupName } from '../format/keys.js'
+import { type BackupName, isNamedBy } from '../format/keys.js'
 import { listBackups, type Manifest, readManifest, type SavedGroup, type SavedTopic } from '../format/manifest.js'
 import { neededObjects, readBatches } from '../format/read-batches.js'
 import { isSelected, matches } from '../source/selection.js'
@@ -72,7 +72,7 @@ export function textOfTime(timeMs: number): string {
 async function chooseBackup(store: ObjectStore, { backup, atMs = Infinity }: SourceChoices, signal?: AbortSignal) {
   let next: BackupName | null = null
   for await (const name of listBackups(store, signal)) {
-    const isChosen = backup === undefined ? name.timeMs <= atMs : [name.id, name.id.split('-')[0]].includes(backup)
+    const isChosen = backup === undefined ? name.timeMs <= atMs : isNamedBy(name, backup)
     if (isChosen) return { chosen: name, next }
     next = name
   }

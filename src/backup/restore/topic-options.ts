@@ -8,6 +8,8 @@ import type { SavedGroup, SavedTopic } from '../format/manifest.js'
 import type { Changes } from './changes.js'
 
 const THROTTLES = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
+const TIERED = 'remote.storage.enable'
+const TIERED_REMEDY = 'restore with the options remote.log.storage.system.enable=true and remote.log.storage.url=URL'
 
 export interface TopicChoices {
   readonly broker: BrokerConfig
@@ -24,6 +26,10 @@ export function topicOptionsOf(topic: SavedTopic, choices: TopicChoices, changes
   const wanted = new Map([...inherited, ...Object.entries(topic.options)])
   for (const name of THROTTLES) {
     if (wanted.delete(name)) note(`${name} is left out, because it names replicas of the old cluster`)
+  }
+  if (wanted.get(TIERED) === 'true' && !broker.get('remote.log.storage.system.enable')) {
+    wanted.delete(TIERED)
+    note(`${TIERED}=true is left out, because the nodes have no tiered storage. To keep it, ${TIERED_REMEDY}`)
   }
   const options = accepted(wanted, some => validateTopicConfigs(some, broker), note)
   for (const [name, value] of inherited) {

@@ -3,9 +3,9 @@ import { nodeDisk } from '#storage/node-disk.js'
 import { Restore } from '../../backup/restore/restore.js'
 import { textOfTime } from '../../backup/restore/source.js'
 import { sum } from '../../base/lists.js'
-import { Status, usage } from '../../kafka-client/failure.js'
+import { Failure, Status, usage } from '../../kafka-client/failure.js'
 import { integer, listed, nonEmpty, position } from '../../kafka-client/values.js'
-import { withDestination } from '../admin/backup/destination.js'
+import { isDamage, withDestination } from '../admin/backup/destination.js'
 import { reportFailure } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
@@ -13,6 +13,8 @@ import { type RestoreTarget, type TargetFlags, targetOf } from './restore-target
 
 /** A shell often has a lower limit than the service of a node. */
 const OPEN_FILES_MAX = 512
+const DAMAGE_REMEDY =
+  '`ottla backup verify` names all damage. Restore an earlier backup with --backup, or the other topics with --topics'
 
 export interface RestoreFlags extends TargetFlags {
   readonly backup?: string
@@ -42,7 +44,7 @@ export async function restore(source: string, flags: RestoreFlags, stdio: Stdio)
     })
     return Status.OK
   } catch (error) {
-    return reportFailure(terminal, error)
+    return reportFailure(terminal, isDamage(error) ? new Failure(`${error.message}. ${DAMAGE_REMEDY}`) : error)
   } finally {
     terminal.endProgress()
   }

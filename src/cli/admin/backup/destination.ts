@@ -9,6 +9,12 @@ import { StoreFailure } from '../../../object-store/store-failure.js'
 import { interruptible } from '../session.js'
 import { counted, instantText, sizeText } from '../table.js'
 
+export const FULL_REMEDY = 'To make a backup that does not need it, add --full to `ottla backup`'
+
+export function isDamage(error: unknown): error is StoreFailure & { readonly kind: 'missing' | 'damaged' } {
+  return error instanceof StoreFailure && (error.kind === 'missing' || error.kind === 'damaged')
+}
+
 /** Opens the store for `work`, which Ctrl-C interrupts. */
 export async function withDestination(url: string, work: (store: ObjectStore, signal: AbortSignal) => Promise<void>) {
   const store = await openStore(url).catch(error => {

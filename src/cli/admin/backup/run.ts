@@ -11,7 +11,7 @@ import { pause } from '../../../runtime/node/pause.js'
 import { now, wallTime } from '../../../runtime/node/real-time.js'
 import type { Session } from '../session.js'
 import { counted, sizeText } from '../table.js'
-import { prunedOf, summaryOf, withDestination } from './destination.js'
+import { FULL_REMEDY, isDamage, prunedOf, summaryOf, withDestination } from './destination.js'
 
 const INCOMPLETE_STATUS = 4
 /** A prune reads all manifests that it keeps, so `--follow` prunes only this often within the time of `--keep`. */
@@ -95,8 +95,7 @@ class Rounds {
       wallTime,
       onProgress: bytes => session.terminal.progress(`Saved ${sizeText(bytes)}`),
     }).catch(error => {
-      if (!(error instanceof StoreFailure) || (error.kind !== 'missing' && error.kind !== 'damaged')) throw error
-      throw new Failure(`${error.message}. To make a backup that does not need it, add --full`)
+      throw isDamage(error) ? new Failure(`${error.message}. ${FULL_REMEDY}`) : error
     })
     this.#isFirst = false
     const summary = summaryOf(manifest)
@@ -138,7 +137,9 @@ class Rounds {
       if (plan.expired.length + plan.objects.length > 0) terminal.note(`Deleted ${prunedOf(plan).text}.`)
     } catch (error) {
       if (!(error instanceof StoreFailure)) throw error
-      const message = `the backup is complete, but old ones were not pruned: ${error.message}`
+      const message = isDamage(error)
+        ? `old backups were not pruned, because one that stays cannot be restored: ${error.message}. ${FULL_REMEDY}`
+        : `the backup is complete, but old ones were not pruned: ${error.message}`
       if (follow === undefined) throw new Failure(message, Status.FAILED)
       terminal.note(`Problem: ${message}`)
     }

@@ -1,16 +1,15 @@
 /** `ottla backup list`, `verify` and `prune`. They use no cluster. */
-import type { BackupName } from '../../../backup/format/keys.js'
+import { type BackupName, isNamedBy } from '../../../backup/format/keys.js'
 import { listBackups, readManifest } from '../../../backup/format/manifest.js'
 import { ahead } from '../../../backup/format/read-batches.js'
 import { allBackups, prune as carryOut, planPrune } from '../../../backup/prune.js'
-import { Verifier } from '../../../backup/verify.js'
+import { type Fault, Verifier } from '../../../backup/verify.js'
 import { Failure, missing, usage } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/store-failure.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import type { Session } from '../session.js'
 import { counted, sizeText, table } from '../table.js'
-import { prunedOf, summaryOf, withDestination } from './destination.js'
+import { FULL_REMEDY, isDamage, prunedOf, summaryOf, withDestination } from './destination.js'
 
 const LISTED_MAX = 20
 const DAMAGED_STATUS = 4
@@ -28,7 +27,7 @@ export function list(session: Session, options: { readonly all?: boolean }, dest
     const unreadable: string[] = []
     const read = (name: BackupName) =>
       readManifest(store, name, signal).then(summaryOf, error => {
-        if (!(error instanceof StoreFailure) || (error.kind !== 'damaged' && error.kind !== 'missing')) throw error
+        if (!isDamage(error)) throw error
         // A missing one has just been pruned.
         if (error.kind === 'damaged') unreadable.push(error.message)
         return null
@@ -58,7 +57,7 @@ export function verify(
   return withDestination(destination, async (store, signal) => {
     const all = await existingBackups(store, signal)
     const ids = all.map(({ id }) => id)
-    const names = options.all ? all : all.filter(({ id }) => id === (options.backup ?? ids[0]))
+    const names = options.all ? all : all.filter(name => isNamedBy(name, options.backup ?? ids[0]!))
     if (names.length === 0) throw missing('backup', options.backup!, ids)
     const verifier = new Verifier(store, signal, () => session.terminal.progress(`Read ${sizeText(verifier.bytes)}`))
     for (const name of names) await verifier.verify(name)
@@ -68,7 +67,7 @@ export function verify(
       { backups: names.map(({ id }) => id), objects, bytes, faults },
       faults.length === 0
         ? [`${subject} intact: ${counted(objects, 'data object')}, ${sizeText(bytes)}.`]
-        : faults.map(({ kind, key, backup }) => `${kind}: ${key} (needed by backup ${backup})`),
+        : faults.map(lineOf),
     )
     if (faults.length === 0) return
     const remedy = 'To make a backup that needs none of them, add --full to `ottla backup`'
@@ -76,11 +75,17 @@ export function verify(
   })
 }
 
+function lineOf({ kind, key, backup, topics }: Fault): string {
+  return `${kind}: ${key} (needed by backup ${backup}${topics.length > 0 ? ` for ${topics.join(', ')}` : ''})`
+}
+
 export function prune(session: Session, { keep }: { readonly keep?: number }, destination: string): Promise<void> {
   if (keep === undefined) throw usage('add --keep DURATION, such as --keep 30d')
   return withDestination(destination, async (store, signal) => {
     session.terminal.progress('Reading the manifests')
-    const plan = await planPrune(store, keep, wallTime(), signal)
+    const plan = await planPrune(store, keep, wallTime(), signal).catch(error => {
+      throw isDamage(error) ? new Failure(`${error.message}. Nothing was deleted. ${FULL_REMEDY}`) : error
+    })
     const { data, text } = prunedOf(plan)
     if (plan.expired.length + plan.objects.length + plan.uploads.length === 0) {
       return session.show(data, [`There is nothing to delete in ${store.url}.`])

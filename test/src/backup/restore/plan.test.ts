@@ -48,6 +48,7 @@ test('options that the cluster would refuse are adapted, and each change is repo
     'the replication factor is 1 instead',
   ]
   for (const text of changed) assert.ok(notes.includes(`topics a, b: ${text}`), text)
+  assert.match(notes, /To keep it, restore with .* remote.log.storage.url=URL/)
   assert.match(notes, /group g: vendor=1 is left out/)
   assert.equal(notes.split('\n').length, changed.length + 1)
 })
@@ -164,4 +165,9 @@ test('a manifest with impossible topics is damaged', async () => {
     { a: { partitions: [{ startOffset: 5, endOffset: 4 }] } },
   ]
   for (const topics of wrong) await assert.rejects(planned(topics), /manifests\/.* is damaged/)
+})
+
+test("the name of a user does not become part of the example's shell syntax", async () => {
+  const scramUsers = [{ user: "o'neil", mechanism: 'SCRAM-SHA-256' }]
+  assert.match((await planned({ t: ONE }, {}, { scramUsers })).notes, /log in: o'neil\. .*\[name=NAME,/)
 })

@@ -106,6 +106,8 @@ test('a dry run tells all and writes nothing, and an unfinished restore neither 
   const failed = await ottla(['restore', source, '--data', data])
   renameSync(`${object}.away`, object)
   assert.deepEqual([failed.code, failed.text.includes(`data/${id}-1.batches`)], [1, true], failed.text)
+  assert.match(failed.text, /earlier backup with --backup, or the other topics with --topics/)
+  assert.match((await ottla(['restore', source, '--data', object])).text, /batches is not a directory/)
   const port = await freePort()
   const node = ['start', '--data', data, '--host', 'localhost', '--port', String(port)]
   assert.match((await ottla(node)).text, /holds a restore that has not finished/)

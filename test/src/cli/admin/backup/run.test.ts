@@ -110,8 +110,8 @@ test('list, verify and prune need no cluster', async () => {
   const old = readdirSync(join(folder, 'data')).find(name => name.startsWith(ids[1]))!
   rmSync(join(folder, 'data', old))
   await alone.ok(`backup verify ${folder}`)
-  const { stdout } = await alone.fails(`backup verify ${folder} --backup ${ids[1]}`, 4, /1 missing or damaged object/)
-  assert.equal(stdout, `missing: data/${old} (needed by backup ${ids[1]})\n`)
+  const { stdout } = await alone.fails(`backup verify ${folder} --backup 1`, 4, /1 missing or damaged object/)
+  assert.match(stdout, new RegExp(`^missing: data/${old} \\(needed by backup ${ids[1]} for \\w[\\w, ]*\\)\n$`))
 
   await alone.fails(`backup prune ${folder}`, 2, /add --keep/)
   await alone.fails(`backup prune ${folder} --keep 1ms`, 2, /add --yes to delete 1 backup/)
@@ -120,6 +120,12 @@ test('list, verify and prune need no cluster', async () => {
   assert.match(await alone.ok(`backup prune ${folder} --keep 1d`), /nothing to delete/)
   assert.deepEqual(await listed(), ids)
   assert.deepEqual((await alone.json(`backup prune ${folder} --keep 1ms -y`)).backups, [ids[1]])
+  await alone.ok(`backup verify ${folder} --all`)
+
+  rmSync(join(folder, 'data'), { recursive: true })
+  await fails(`backup ${folder} --keep 1ms`, 1, /not pruned.*cannot be restored.*does not exist.*--full/)
+  await alone.fails(`backup prune ${folder} --keep 1ms -y`, 1, /Nothing was deleted.*--full/)
+  await ok(`backup ${folder} --keep 1ms --full`)
   await alone.ok(`backup verify ${folder} --all`)
 })
 
