@@ -29,6 +29,7 @@ export interface RestoreFlags extends TargetFlags {
 /** Resolves with the exit status. */
 export async function restore(source: string, flags: RestoreFlags, stdio: Stdio): Promise<number> {
   const terminal = new Terminal(stdio)
+  let isDone = false
   try {
     const choices = choicesOf(flags)
     const target = await targetOf(flags)
@@ -41,9 +42,12 @@ export async function restore(source: string, flags: RestoreFlags, stdio: Stdio)
         signal,
       })
       await carryOut(restore, target, flags, terminal)
+      isDone = true
     })
     return Status.OK
   } catch (error) {
+    // Ctrl-C came too late to stop it.
+    if (isDone) return Status.OK
     return reportFailure(terminal, isDamage(error) ? new Failure(`${error.message}. ${DAMAGE_REMEDY}`) : error)
   } finally {
     terminal.endProgress()

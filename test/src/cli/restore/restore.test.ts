@@ -3,8 +3,10 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { Metadata } from '#protocol/messages/metadata.js'
+import { restore as restoreHere } from '#src/cli/restore/restore.js'
 import { openStore } from '#src/object-store/open-store.js'
 import { run } from '../../../compat/process.js'
 import { eventually } from '../../../compat/suite.js'
@@ -116,6 +118,12 @@ test('a dry run tells all and writes nothing, and an unfinished restore neither 
   await expectRestored([port])
   assert.doesNotMatch(output(), /"level":(40|50|"warn"|"error")/)
   assert.match((await ottla(['restore', source, '--data', data])).text, /never overwrites data/)
+})
+
+test('a restore that has finished is a success, even if Ctrl-C came in its last moment', async () => {
+  const stdout = new PassThrough().on('data', text => String(text).startsWith('Restored') && process.emit('SIGINT'))
+  const flags = { data: join(folder.path, 'late'), override: {} }
+  assert.equal(await restoreHere(source, flags, { stdin: new PassThrough(), stdout, stderr: new PassThrough() }), 0)
 })
 
 test('`ottla cluster` starts the nodes that were restored for it, without recovery or copying', async context => {
