@@ -109,6 +109,11 @@ async function missingRecords(operation: Operation, inputs: readonly TopicRecord
   return missing
 }
 
+function withStoreHint(problem: string): string {
+  if (!problem.startsWith('Tiered Storage functionality is disabled')) return problem
+  return `${problem} Pass tieredStorage: true, or start the node with --tiered-storage URL.`
+}
+
 async function check(operation: Operation, seed: Seed, missing: readonly TopicRecords[]): Promise<void> {
   checkAccess(operation, seed)
   await setClusterConfig(operation, seed, 'check')
@@ -120,7 +125,7 @@ async function check(operation: Operation, seed: Seed, missing: readonly TopicRe
     if (conflict !== null) warn(operation, `the seed differs from ${topic.name}: ${conflict}, which it keeps`)
     const overrides = new Map([...image.configs.of(ResourceType.TOPIC, topic.name), ...topic.config])
     const problem = topic.config.size === 0 ? null : validateTopicConfigs(overrides, config)
-    if (problem !== null) throw topic.place.at('config').error(problem)
+    if (problem !== null) throw topic.place.at('config').error(withStoreHint(problem))
     const existing = image.topics.byName(topic.name)?.partitions.length ?? 0
     const partitions = Math.max(existing, topic.partitions ?? 0) || config.get('num.partitions')
     const input = inputs.get(topic.name)

@@ -87,6 +87,8 @@ test('an invalid store is refused', async () => {
   await assert.rejects(startBroker({ tieredStorage: true, dataDirectory: 'kept' }), /name a folder instead/)
   await assert.rejects(startCluster({ tieredStorage: 1 as never }), /tieredStorage: allowed are true/)
   await assert.rejects(startBroker({ tieredStorage: 'gs://bucket' }), /gs:\/\/ is not supported/)
+  const topics = { events: { config: { 'remote.storage.enable': true } } }
+  await assert.rejects(startBroker({ topics }), /Pass tieredStorage: true/)
 })
 
 test('a node ends after SIGTERM although a read of its folder hangs', async context => {
