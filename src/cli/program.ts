@@ -332,6 +332,7 @@ function addRestore(program: Command): void {
     .option('--backup <id>', 'one of `ottla backup list`; default: the newest')
     .option('--at <time>', 'go back to a time such as 2025-01-31T12:00Z, or 2h (ago)')
     .option('--topics <names>', 'only these, separated by commas; * stands for any text (repeatable)', all)
+    .option('--exclude <names>', 'not these (repeatable)', all)
     .option('--replication-factor <number>', 'of all topics; default: as before, but at most the number of brokers')
     .option('--keep-old-records', 'turn retention off, so that it does not delete old records after the start')
     .option('--add-scram <credential>', 'SCRAM-SHA-512=[name=alice,password=secret] (repeatable)', all)

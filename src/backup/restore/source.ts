@@ -16,6 +16,7 @@ export interface SourceChoices {
   readonly atMs?: number | undefined
   /** Names, in which `*` stands for any text. By default all. */
   readonly topics?: readonly string[] | undefined
+  readonly exclude?: readonly string[] | undefined
 }
 
 export interface Source {
@@ -44,7 +45,7 @@ export async function readSource(
   if (!whole.hasExactOffsets && whole.groups.length > 0) {
     notes.push('groups that commit in transactions may be behind their output, and process some records again')
   }
-  let topics = selected(whole.topics, choices.topics ?? [], schemaTopic)
+  let topics = selected(whole.topics, choices, schemaTopic)
   const timeMs = Math.min(choices.atMs ?? Infinity, whole.timeMs)
   if (timeMs < whole.timeMs) {
     // A record may have an older timestamp than its schema, so the schemas stay.
@@ -92,12 +93,13 @@ function isCoherent(topics: readonly SavedTopic[]): boolean {
   )
 }
 
-function selected(all: readonly SavedTopic[], patterns: readonly string[], schemaTopic: string): SavedTopic[] {
+function selected(all: readonly SavedTopic[], choices: SourceChoices, schemaTopic: string): SavedTopic[] {
+  const { topics: patterns = [], exclude = [] } = choices
   const names = all.map(({ name }) => name)
-  const unknown = patterns.find(pattern => !names.some(name => matches(pattern, name)))
+  const unknown = [...patterns, ...exclude].find(pattern => !names.some(name => matches(pattern, name)))
   if (unknown !== undefined) throw new Failure(`the backup has no topic '${unknown}'${suggestion(unknown, names)}`)
   const topics = patterns.length === 0 ? [] : [...patterns, schemaTopic]
-  return all.filter(({ name }) => isSelected({ topics, exclude: [] }, name))
+  return all.filter(({ name }) => isSelected({ topics, exclude }, name))
 }
 
 /** Keeps the offsets of the restored partitions, and none beyond their ends. */

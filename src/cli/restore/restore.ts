@@ -14,12 +14,13 @@ import { type RestoreTarget, type TargetFlags, targetOf } from './restore-target
 /** A shell often has a lower limit than the service of a node. */
 const OPEN_FILES_MAX = 512
 const DAMAGE_REMEDY =
-  '`ottla backup verify` names all damage. Restore an earlier backup with --backup, or the other topics with --topics'
+  'Restore an earlier backup with --backup, or add --exclude with the topics that `ottla backup verify` names'
 
 export interface RestoreFlags extends TargetFlags {
   readonly backup?: string
   readonly at?: string
   readonly topics?: readonly string[]
+  readonly exclude?: readonly string[]
   readonly replicationFactor?: string
   readonly keepOldRecords?: boolean
   readonly addScram?: readonly string[]
@@ -54,7 +55,7 @@ export async function restore(source: string, flags: RestoreFlags, stdio: Stdio)
   }
 }
 
-function choicesOf({ backup, at, topics, replicationFactor, keepOldRecords = false, addScram }: RestoreFlags) {
+function choicesOf({ backup, at, topics, exclude, replicationFactor, keepOldRecords = false, addScram }: RestoreFlags) {
   const parsed = <T>(flag: string, text: string | undefined, parse: (text: string) => T): T | undefined => {
     try {
       return text === undefined ? undefined : parse(text)
@@ -66,6 +67,7 @@ function choicesOf({ backup, at, topics, replicationFactor, keepOldRecords = fal
     backup: parsed('--backup', backup, nonEmpty),
     atMs: parsed('--at', at, instant),
     topics: parsed('--topics', topics?.join(','), listed(nonEmpty)),
+    exclude: parsed('--exclude', exclude?.join(','), listed(nonEmpty)),
     replicationFactor: parsed('--replication-factor', replicationFactor, integer(1)),
     keepsOldRecords: keepOldRecords,
     addScram,

@@ -171,3 +171,10 @@ test("the name of a user does not become part of the example's shell syntax", as
   const scramUsers = [{ user: "o'neil", mechanism: 'SCRAM-SHA-256' }]
   assert.match((await planned({ t: ONE }, {}, { scramUsers })).notes, /log in: o'neil\. .*\[name=NAME,/)
 })
+
+test('topics can be left out, and the schemas only by their name', async () => {
+  const without = async (...exclude: string[]) =>
+    (await planned({ _schemas: ONE, a: ONE }, { exclude })).restore.manifest.topics.map(({ name }) => name)
+  assert.deepEqual([await without('*'), await without('_schemas')], [['_schemas'], ['a']])
+  await assert.rejects(without('b'), /has no topic 'b'/)
+})

@@ -106,9 +106,10 @@ test('a dry run tells all and writes nothing, and an unfinished restore neither 
   const object = join(source, 'data', `${id}-1.batches`)
   renameSync(object, `${object}.away`)
   const failed = await ottla(['restore', source, '--data', data])
+  await restore(['--data', `${data}-rest`, '--exclude', 't'])
   renameSync(`${object}.away`, object)
   assert.deepEqual([failed.code, failed.text.includes(`data/${id}-1.batches`)], [1, true], failed.text)
-  assert.match(failed.text, /earlier backup with --backup, or the other topics with --topics/)
+  assert.match(failed.text, /earlier backup with --backup, or add --exclude/)
   assert.match((await ottla(['restore', source, '--data', object])).text, /batches is not a directory/)
   const port = await freePort()
   const node = ['start', '--data', data, '--host', 'localhost', '--port', String(port)]
