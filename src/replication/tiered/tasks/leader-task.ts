@@ -63,9 +63,8 @@ export class LeaderTask {
   get status(): TierStatus {
     const segments = this.#segments
     const deleting = this.#deleting.filter(({ id }) => segments?.byId(id) !== undefined)
-    const unlisted = [...(segments?.unsettled.values() ?? [])].filter(one => one.state === SegmentState.DELETE_STARTED)
     return {
-      remoteBytes: (segments?.finishedBytes ?? 0) + sum(unlisted.map(({ size }) => size)),
+      remoteBytes: segments?.finishedBytes ?? 0,
       remoteSegments: segments?.size ?? 0,
       copyLagBytes: this.#backlog.bytes,
       copyLagSegments: this.#backlog.segments,

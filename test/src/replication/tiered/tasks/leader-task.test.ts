@@ -29,6 +29,7 @@ test('while the store is down, records stay local, the lag shows, and the metada
   const { copyLagSegments, copyLagBytes, copyLagMs, failure } = node.tier.statusOf(node.partition)!
   assert.deepEqual([node.partition.log.localStartOffset, copyLagSegments, failure], [0, 3, 'the store is down'])
   assert.ok(copyLagBytes > 3 * RECORD_BYTES && copyLagMs > 0)
+  assert.equal(node.tier.statusOf(node.partition)!.remoteBytes, 0)
   assert.ok(node.tier.totals.copyRequests <= node.tier.totals.deleteErrors / 10 + 1)
   assert.match(node.messages('warn'), /^cannot copy segments of orders-0\ncannot delete remote segments of orders-0$/)
   node.bucket.before = () => {}
