@@ -1,7 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
 import type { DiskChange, SimDisk } from '../../support/sim-disk.js'
-import { RECREATED_TOPIC } from '../tiered-plan.js'
+import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import { Ancestry } from './ancestry.js'
 import { Violation } from './history.js'
 
@@ -386,7 +386,8 @@ export class LogWatcher {
       endByEpoch.set(found.leaderEpoch, Math.max(endByEpoch.get(found.leaderEpoch) ?? 0, found.lastOffset + 1))
       if (matches) this.#match(nodeId, partition, found)
       else this.#thinned.add(thinnedKey(partition, found))
-      if (!isFuture) this.events.written(nodeId, partition, found, all, at)
+      // A future replica may replace a log in a stalled directory, which then never writes its last batches.
+      if (!isFuture || partition.startsWith(SEGMENTS_TOPIC)) this.events.written(nodeId, partition, found, all, at)
       at += size
     }
     file.rest = Buffer.from(all.subarray(at))
