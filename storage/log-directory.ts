@@ -132,6 +132,7 @@ export class LogDirectory {
       onFailure: error => options.onFailure?.(this, error),
       onRestored: (path, why) => options.onRestored?.(path, why),
       checkpointRecoveryPoints: () => this.#checkpoints.writeRecoveryPoints(this.#logs),
+      checkpointLogStarts: () => this.#checkpoints.writeLogStarts(this.#logs),
       cleanerOffsets: this.#checkpoints.cleanerOffsets,
     })
   }

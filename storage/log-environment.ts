@@ -20,6 +20,8 @@ export interface LogEnvironmentOptions {
   readonly onRestored: (path: string, why: string) => void
   /** Writes and syncs the present recovery points of all logs of the directory. */
   readonly checkpointRecoveryPoints: () => void
+  /** The same for their log start offsets. */
+  readonly checkpointLogStarts: () => void
   /** The first uncompacted offsets, by `topic-partition`. */
   readonly cleanerOffsets: CheckpointFile
 }
@@ -41,6 +43,7 @@ export class LogEnvironment {
   readonly cursor = new HeaderCursor(this.scratch)
   readonly recentBytesMax: number
   readonly checkpointRecoveryPoints: () => void
+  readonly checkpointLogStarts: () => void
   readonly cleanerOffsets: CheckpointFile
   readonly onRestored: (path: string, why: string) => void
   readonly removals = new Removals(this)
@@ -64,6 +67,7 @@ export class LogEnvironment {
     this.#onFailure = options.onFailure
     this.onRestored = options.onRestored
     this.checkpointRecoveryPoints = options.checkpointRecoveryPoints
+    this.checkpointLogStarts = options.checkpointLogStarts
     this.cleanerOffsets = options.cleanerOffsets
   }
 

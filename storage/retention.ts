@@ -99,6 +99,9 @@ function isCopying({ config }: LogState): boolean {
 function removeFirst(state: LogState, count: number, nowMs: number, reason: Reason): DeletedSegment[] {
   const first = state.segments[count]!.baseOffset
   if (first > state.logStartOffset && !isCopying(state)) moveStart(state, first)
+  // Segments below the start may have no copy. With an older start after a crash, the log would have a gap there.
+  const givesUpRecords = count > 0 && state.segments[0]!.baseOffset < state.logStartOffset
+  if (givesUpRecords && state.isTiered && state.hasPlainName) state.environment.checkpointLogStarts()
   const removed = state.segments.splice(0, count)
   for (const segment of removed) {
     state.size -= segment.size
