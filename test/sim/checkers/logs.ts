@@ -231,7 +231,9 @@ export class LogWatcher {
    */
   reachedEnd(nodeId: number, partition: string, epoch: number): number {
     const { baseOffset, endByEpoch } = this.#reached(nodeId, partition)
-    return Math.max(baseOffset, endByEpoch.get(epoch) ?? Math.max(...endByEpoch.values()))
+    // An earlier topic with the same name has used the same epochs.
+    const end = partition === `${RECREATED_TOPIC}-0` ? undefined : endByEpoch.get(epoch)
+    return Math.max(baseOffset, end ?? Math.max(...endByEpoch.values()))
   }
 
   #reached(nodeId: number, partition: string): Reached {
