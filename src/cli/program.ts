@@ -324,7 +324,7 @@ function addRestore(program: Command): void {
   const ofNode = (syntax: string, about: string) => new Option(syntax, about).conflicts('nodes')
   program
     .command('restore')
-    .description('build the data directories of a new node or cluster from a backup (docs/backup.md)')
+    .description('build the data directories of a new node or cluster from a backup (docs/restore.md)')
     .argument('<source>', 'the folder or URL to which `ottla backup` has written')
     .option('--data <directory>', 'an empty directory, for `ottla start --data` or `ottla cluster --data`')
     .option('--nodes <number>', 'for `ottla cluster --nodes`: the number of nodes')

@@ -1,4 +1,4 @@
-/** Builds the directories of new nodes from a backup. No node runs meanwhile. docs/backup.md describes the result. */
+/** Builds the directories of new nodes from a backup. No node runs meanwhile. See docs/restore.md. */
 import { maxTimestampAt } from '#storage/any-batch.js'
 import type { Disk } from '#storage/disk.js'
 import { sum, unique } from '../../base/lists.js'

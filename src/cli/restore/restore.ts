@@ -1,4 +1,4 @@
-/** `ottla restore`. docs/backup.md describes it. */
+/** `ottla restore`. docs/restore.md describes it. */
 import { nodeDisk } from '#storage/node-disk.js'
 import { Restore } from '../../backup/restore/restore.js'
 import { textOfTime } from '../../backup/restore/source.js'
