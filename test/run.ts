@@ -4,13 +4,16 @@
  * Tests with random input get the same seed in each run, so that the result depends only on the code. With
  * `--new-seeds`, each of them chooses a new one.
  */
-import { spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
 import { compiledPath, scriptsOf } from './support/shared-processes.js'
 
 const NEW_SEEDS = '--new-seeds'
+const REPEATED_MAX = 10
+const REPEATED_LENGTH_MAX = 2000
 
 // No test may depend on the authorities that this machine trusts, and reading them delays each new process.
 const { NODE_EXTRA_CA_CERTS: _, ...inherited } = process.env
@@ -38,5 +41,17 @@ if (files.length === 0) {
 // By default, Node.js runs one file at a time on two cores.
 const concurrency = `--test-concurrency=${Math.max(2, availableParallelism() - 1)}`
 const scripts = patterns.length === 0 ? scriptsOf(files) : files.map(compiledPath)
-const run = spawnSync(process.execPath, ['--test', concurrency, ...options, ...scripts], { stdio: 'inherit', env })
-process.exitCode = run.status ?? 1
+const run = spawn(process.execPath, ['--test', concurrency, ...options, ...scripts], {
+  stdio: ['inherit', process.stdout.isTTY ? 'inherit' : 'pipe', 'inherit'],
+  env,
+})
+let output = ''
+run.stdout?.setEncoding('utf8').on('data', text => {
+  output += text
+  process.stdout.write(text)
+})
+const [status] = await once(run, 'close')
+process.exitCode = status ?? 1
+// TAP has a failure only where it happened, and some systems keep only the end of a long log.
+const failures = output.match(/^ *not ok [\s\S]*?^ *\.\.\.$/gm) ?? []
+for (const failure of failures.slice(0, REPEATED_MAX)) console.error(failure.slice(0, REPEATED_LENGTH_MAX))
