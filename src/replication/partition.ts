@@ -352,6 +352,14 @@ export class Partition {
       .catch(error => this.#host.onSyncFailure(this, log, error))
   }
 
+  /** Loads what `truncateTo(offset)` reads, of the log and of its copy. Returns null if nothing has to be waited for. */
+  prepareTruncation(offset: number): Promise<unknown> | null {
+    const ofLog = this.log.prepareTruncation(offset)
+    // If the copy's directory fails, only the move is cancelled.
+    const ofCopy = this.future?.log.prepareTruncation(offset)?.catch(() => {}) ?? null
+    return ofCopy === null ? ofLog : Promise.all([ofLog, ofCopy])
+  }
+
   /** Truncates the log to `offset`, where it diverges from the leader's log. Throws LogError. */
   truncateTo(offset: number): void {
     expectFollower(this)

@@ -1,7 +1,6 @@
 import { AssertionError } from 'node:assert'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { ProtocolError } from '#protocol/protocol-error.js'
-import type { PartitionLog } from '#storage/log.js'
 import { LogError } from '#storage/log-error.js'
 import type { PeerNetwork } from '../../peers/reachability.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
@@ -9,6 +8,7 @@ import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
+import type { Partition } from '../partition.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import type { ReplicationQuota } from '../replication-quota.js'
 import type { Tier } from '../tiered/tier.js'
@@ -219,7 +219,7 @@ export class Fetcher {
     const { partition } = state.replica as FollowerPartition
     const { logger } = this.#parts
     try {
-      const obstacle = obstacleOf(effect, partition.log)
+      const obstacle = obstacleOf(effect, partition)
       if (obstacle !== null) {
         outcomes.deferred.push(state)
         this.#continueAfter(state, obstacle)
@@ -436,14 +436,15 @@ export class Fetcher {
 }
 
 /** What must happen before the log can be changed without blocking and within the limit of its queue, if anything. */
-function obstacleOf(change: Change, log: PartitionLog): Promise<void> | null {
+function obstacleOf(change: Change, partition: Partition): Promise<unknown> | null {
+  const { log } = partition
   switch (change.type) {
     case 'append':
       if (change.part.records === null || change.part.records.length === 0) return null
       return log.io.isFull ? log.io.whenRoom() : log.prepare()
     case 'truncate':
       // The leader does not ask for the truncation of a log without epochs, so it would not be repeated.
-      return log.latestEpoch === -1 ? null : log.prepareTruncation(change.offset)
+      return log.latestEpoch === -1 ? null : partition.prepareTruncation(change.offset)
     case 'restart':
       return null
   }
