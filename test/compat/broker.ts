@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process'
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { freePort } from '../support/spawned-broker.js'
 import { javaPackages, logDirectory } from './cache.js'
 import { run, runOrThrow } from './process.js'
 import { responds } from './wire.js'
@@ -55,7 +55,7 @@ export async function startOttla(options: BrokerOptions): Promise<StartedBroker>
   const main = join(projectDirectory, 'dist', 'bundle', 'main.js')
   if (!existsSync(main)) throw new Error(`${main} does not exist: run npm run build`)
   const data = mkdtempSync(join(tmpdir(), 'ottla-compat-'))
-  const port = await freePortOfTwo()
+  const port = await freePort(2)
   mkdirSync(logDirectory, { recursive: true })
   const logFile = join(logDirectory, 'ottla.log')
   const log = openSync(logFile, 'w')
@@ -94,7 +94,7 @@ const JAVA_OPTIONS = '-Xmx1G -XX:+UseSerialGC -XX:TieredStopAtLevel=1'
 export async function startKafka(options: BrokerOptions): Promise<StartedBroker> {
   await javaPackages()
   const data = mkdtempSync(join(tmpdir(), 'ottla-compat-kafka-'))
-  const port = await freePortOfTwo()
+  const port = await freePort(2)
   const args = ['start', '--port', String(port), '--dir', data]
   for (const override of overridesOf(options, port + 1)) args.push('--set', override)
   await runOrThrow('bash', [oracleScript, ...args], { env: { KAFKA_HEAP: JAVA_OPTIONS }, timeoutMs: 900_000 })
@@ -130,31 +130,4 @@ async function untilItResponds(bootstrap: string, timeoutMs: number, problem: ()
 
 function pause(ms: number): Promise<void> {
   return new Promise(resolve => setTimeout(resolve, ms))
-}
-
-/** Returns a free port whose successor is free too. Kafka's controller uses the second one. */
-export async function freePortOfTwo(): Promise<number> {
-  while (true) {
-    const first = await listen(0)
-    if (first === undefined) continue
-    const address = first.address()
-    const port = typeof address === 'object' && address !== null ? address.port : 0
-    const second = await listen(port + 1)
-    await close(first)
-    if (second === undefined) continue
-    await close(second)
-    return port
-  }
-}
-
-function listen(port: number): Promise<Server | undefined> {
-  return new Promise(resolve => {
-    const server = createServer()
-    server.once('error', () => resolve(undefined))
-    server.listen(port, () => resolve(server))
-  })
-}
-
-function close(server: Server): Promise<void> {
-  return new Promise(resolve => server.close(() => resolve()))
 }

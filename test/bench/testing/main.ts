@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { freePortOfTwo } from '../../compat/broker.js'
 import { runOrThrow } from '../../compat/process.js'
 import { kafkajsPackages } from '../../compat/suites/kafkajs.js'
+import { freePort } from '../../support/spawned-broker.js'
 import { kafka, kafkaClasspath, start } from '../brokers.js'
 import { Figures, temporaryFolder } from '../table.js'
 import { median } from '../works.js'
@@ -70,7 +70,7 @@ async function scenario(...args: string[]): Promise<Times> {
 async function onKafka(): Promise<Times> {
   // Installs Kafka, which must not count as its start.
   kafkaClasspath()
-  const port = await freePortOfTwo()
+  const port = await freePort(2)
   const startedAt = performance.now()
   const running = await start({ ...kafka, port }, temporaryFolder(), { 'offsets.topic.num.partitions': '1' })
   const startMs = performance.now() - startedAt

@@ -5,7 +5,7 @@ import { examples, prepareExamples, stable } from '../../src/cli/admin/manual.js
 import { CASES } from '../../src/cli/admin/transactions/cases.js'
 import { UNVERIFIED } from '../../support/hanging-transaction.js'
 import { freePort } from '../../support/spawned-broker.js'
-import { freePortOfTwo, oracleScript } from '../broker.js'
+import { oracleScript } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { PrintedResults } from '../printed-results.js'
 import { run, runOrThrow } from '../process.js'
@@ -16,7 +16,7 @@ import { checkElectionOnKafka } from './unclean-election.js'
 
 export async function cliMain(): Promise<number> {
   await javaPackages()
-  const port = await freePortOfTwo()
+  const port = await freePort(2)
   const place = prepareExamples(port, port + 1, await freePort())
   const directory = ['--dir', join(place.cwd, 'kafka')]
   const results = new PrintedResults()

@@ -1,7 +1,8 @@
 import { join } from 'node:path'
 import { Client } from '#src/kafka-client/client.js'
 import { settingsOf } from '#src/kafka-client/settings.js'
-import { freePortOfTwo, projectDirectory, startKafka, startOttla } from '../broker.js'
+import { freePort } from '../../support/spawned-broker.js'
+import { projectDirectory, startKafka, startOttla } from '../broker.js'
 import { AUTHORIZER } from '../node-group.js'
 import { runOrThrow } from '../process.js'
 import { Program } from '../program.js'
@@ -27,7 +28,7 @@ export interface Target {
 export type Defer = (cleanUp: () => unknown) => void
 
 export async function startTarget(isKafka: boolean, defer: Defer): Promise<Target> {
-  const port = await freePortOfTwo()
+  const port = await freePort(2)
   const [consoleUrl, registryUrl] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`]
   const listeners = [`registry.listener=${port + 1}`, ...(isKafka ? [] : [`console.listener=${port}`])]
   // Apache Kafka has no registry, so it gets that of this node.

@@ -1,5 +1,5 @@
 import { startCluster } from '#src/index.js'
-import { freePortOfTwo } from '../broker.js'
+import { freePort } from '../../support/spawned-broker.js'
 import { NodeGroup } from '../node-group.js'
 import { Program } from '../program.js'
 import { MARKUP } from './tab.js'
@@ -40,7 +40,7 @@ async function startWithKafka(defer: Defer): Promise<TwoNodes> {
 
 /** Runs `ottla console`. */
 export async function startOwnConsole(bootstrap: string, defer: Defer, flags: readonly string[] = []) {
-  const port = await freePortOfTwo()
+  const port = await freePort(2)
   const command = [process.execPath, OTTLA, 'console', bootstrap, '--listen', `${port}`, ...flags]
   const program = new Program(`console-${port}`, command)
   defer(() => program.kill())

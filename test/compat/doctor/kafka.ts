@@ -6,7 +6,7 @@ import { startBroker } from '#src/index.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { createTopic, diagnose, expectFindings, login, type Properties, trusting } from '../../src/cli/doctor/setups.js'
 import { freePort } from '../../support/spawned-broker.js'
-import { freePortOfTwo, oracleScript } from '../broker.js'
+import { oracleScript } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { run, runOrThrow } from '../process.js'
 import { check, eventually, type SuiteContext } from '../suite.js'
@@ -33,7 +33,7 @@ export async function kafkaChecks(context: SuiteContext): Promise<void> {
     const { key, chain } = authority.issue({ name: 'node', hosts: ['localhost'], ...lifetime })
     writeFileSync(join(folder, 'node.pem'), key + chain)
     writeFileSync(join(folder, 'ca.pem'), authority.certificate)
-    const port = await freePortOfTwo()
+    const port = await freePort(2)
     const at = { PLAINTEXT: `localhost:${port}`, CONTROLLER: `localhost:${port + 1}` } as Listeners
     for (const name of ['LOGIN', 'MUTUAL', 'NAMED', 'ELSEWHERE'] as const) at[name] = `localhost:${await freePort()}`
     const list = (values: Listeners, between: string) =>
