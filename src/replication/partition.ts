@@ -352,7 +352,7 @@ export class Partition {
       .catch(error => this.#host.onSyncFailure(this, log, error))
   }
 
-  /** Loads what `truncateTo(offset)` reads, of the log and of its copy. Returns null if nothing has to be waited for. */
+  /** Loads what `truncateTo(offset)` reads of the log and its copy. Returns null if nothing has to be waited for. */
   prepareTruncation(offset: number): Promise<unknown> | null {
     const ofLog = this.log.prepareTruncation(offset)
     // If the copy's directory fails, only the move is cancelled.

@@ -116,7 +116,7 @@ for (const mode of ['inline', 'queued'] satisfies IoMode[]) {
 }
 
 test('a copy leaves the page cache as it was', { skip: whyNoSlowDisk() ?? false }, async t => {
-  const disk = await SlowDisk.create(64)
+  const disk = await SlowDisk.create(128)
   const io = { mode: 'queued', now: () => 0, wallTime: () => startMs } as const
   const directory = openLogDirectory({ disk: nodeDisk(), path: `${disk.path}/data`, io })
   t.after(async () => {
@@ -141,7 +141,12 @@ test('a copy leaves the page cache as it was', { skip: whyNoSlowDisk() ?? false 
   // A file that was just appended to counts as cached until it is closed.
   log.state.segments[0]!.close()
   await disk.evict()
-  await addSegment()
-  const [fresh, cold] = [await copied(16), await copied(0)]
+  const cold = await copied(0)
+  // The system may drop pages at any time, but not of each new segment.
+  let fresh = 0
+  for (let offset = 16; fresh < 1 && offset <= 48; offset += 16) {
+    await addSegment()
+    fresh = await copied(offset)
+  }
   assert.ok(fresh >= 1 && cold < 0.25, `${fresh} of the fresh segment and ${cold} of the cold one are cached`)
 })

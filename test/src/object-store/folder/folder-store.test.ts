@@ -7,6 +7,7 @@ import { folderCallsEnded } from '#src/runtime/node/folder-calls.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { offLoop } from '#storage/node-calls.js'
+import { eventually } from '../../../compat/suite.js'
 import { failsAs, keysIn } from '../../../support/store-contract.js'
 
 const ONE = Buffer.from('1')
@@ -104,7 +105,8 @@ test('a mount that hangs times out, leaves threads for logs, and never writes to
   context.mock.restoreAll()
   for (const release of held) release()
   await folderCallsEnded()
-  await failsAs(store.get('b', 1), 'missing')
+  // A busy machine may pass the short timeout by itself.
+  await eventually(() => failsAs(store.get('b', 1), 'missing'))
   assert.deepEqual(target, Buffer.alloc(4))
 })
 

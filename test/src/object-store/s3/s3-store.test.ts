@@ -71,7 +71,8 @@ test('an answer that stalls or only trickles ends at its time limit', async cont
   const { mock, open } = await mockBucket(context)
   mock.intercept = () => true
   await failsAs(open({ limits: { idleMs: 20, attemptsMax: 1 } }).get('k', 99), 'unavailable', /no (progress|complete)/)
-  const trickle = (answer: ServerResponse): unknown => answer.write(' ', failure => failure || trickle(answer))
+  const trickle = (answer: ServerResponse): unknown =>
+    answer.write(' ', failure => failure || setImmediate(trickle, answer))
   answerWith(mock, [trickle])
   await failsAs(keysIn(open({ limits: { idleMs: 60, attemptsMax: 1 } })), 'unavailable', /no (progress|complete)/)
 })
