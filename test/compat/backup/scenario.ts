@@ -44,7 +44,10 @@ export async function loseCluster(site: Site, backups: number, step: Step): Prom
       await site.ottla(`groups reset-offsets ${IDLE_GROUP} --topic ${INPUT} --to ${IDLE_OFFSET} --yes`)
       for (let count = 0; count < backups; count++) {
         await old.untilProgress()
-        before = { written: [...old.written], committed: [...old.committed] }
+        const committed = [...old.committed]
+        // A commit is acknowledged before its markers are written. The next commit shows that it is complete.
+        await eventually(async () => assert.ok(committed.every((offset, at) => old.committed[at]! > offset)), SETTLE_MS)
+        before = { written: [...old.written], committed }
         await site.ottla(`backup ${site.url}`)
       }
       await old.untilProgress()
