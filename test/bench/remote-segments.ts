@@ -106,7 +106,7 @@ async function prepare(path: string, count: number): Promise<void> {
       { type: 'update', segment: { ...segment, state: SegmentState.COPY_FINISHED } },
     ]
   })
-  for (const some of batches(records.flat(), 500)) await Promise.all(some.map(record => catalog.write([record])))
+  for (const some of batches(records.flat(), 20)) await Promise.all(some.map(record => catalog.write([record])))
   const offset = count * RECORDS_PER_SEGMENT
   const producerSnapshot = encodeSnapshot(new ProducerState(offset))
   partition.log.restartAt({ offset, logStartOffset: 0, epochs: [[0, 0]], producerSnapshot })

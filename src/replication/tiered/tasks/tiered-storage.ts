@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import { Permits } from '#storage/queue/permits.js'
 import { entryOf } from '../../../base/lists.js'
 import { sharedRuns } from '../../../base/waits.js'
@@ -61,6 +62,8 @@ export class TieredStorage implements MetadataSubscriber {
   constructor(parts: TieredStorageParts) {
     const { settings, config, clock, logger } = parts
     const { signal } = this.#stop
+    // The tasks of all partitions may wait for the metadata topic at once, which Node.js would report as a leak.
+    setMaxListeners(0, signal)
     this.#parts = parts
     this.catalog = new MetadataTopic({
       ...parts,
