@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { LATEST_TIERED } from '#src/kafka-client/leader-requests.js'
 import { ottla, type Running, removeDirectory } from '../brokers.js'
 import { Figures, printTable, row } from '../table.js'
-import { type LoadResult, runLoad } from '../works.js'
+import { fill, type LoadResult, runLoad } from '../works.js'
 import {
   ARCHIVE,
   createTopic,
@@ -20,11 +20,13 @@ const SEGMENT = { 'segment.bytes': String(16 * MIB) }
 const SECONDS = 6
 /** A consumer that catches up three times as fast as the producer writes, and one that takes all that it gets. */
 const CONSUMERS = { 'a consumer at 50 MiB/s': ['--mib-rate', '50'], 'a consumer without a limit': [] }
+const LOCAL = 'local'
 const QUANTILES = { p50: 'p50_ms', p99: 'p99_ms' } as const
 
 /**
  * The same producer writes to a topic that is not tiered while nothing else happens, and to a tiered topic while its
- * segments are uploaded to a folder in memory and a consumer reads remote records.
+ * segments are uploaded to a folder in memory and a consumer reads remote records. For comparison, it writes to the first
+ * topic while the consumer reads local records.
  */
 export async function produceLatency(bench: TieredBench): Promise<void> {
   const home = join(bench.folder, 'produce')
@@ -39,14 +41,17 @@ export async function produceLatency(bench: TieredBench): Promise<void> {
   try {
     await createTopic(broker, 'calm', { ...SEGMENT, 'retention.bytes': '1' })
     await createTopic(broker, 'busy', { ...SEGMENT, ...TIERED_TOPIC, 'retention.bytes': String(32 * MIB) })
-    await produceBeside(bench, broker, [])
+    await createTopic(broker, LOCAL, { 'retention.bytes': '-1' })
+    await fill(bench.load, broker, LOCAL, bench.mib)
+    await produceTiered(bench, broker, [])
     for (let round = 0; round < bench.rounds; round++) {
       // The last upload of the round before ends during the first second.
       await runLoad(bench.load, broker, 'calm', PRODUCER, 1.5)
       const calm = await runLoad(bench.load, broker, 'calm', PRODUCER, SECONDS)
       for (const [work, pace] of Object.entries(CONSUMERS)) {
         add(work, 'calm', calm)
-        add(work, 'busy', await produceBeside(bench, broker, pace))
+        add(work, 'local', await produceBeside(bench, broker, 'calm', LOCAL, pace))
+        add(work, 'busy', await produceTiered(bench, broker, pace))
       }
     }
   } finally {
@@ -58,18 +63,24 @@ export async function produceLatency(bench: TieredBench): Promise<void> {
       row(`produce beside uploads and ${work}`, { name, unit: 'ms' }, figures.of(`${work} ${name}`)),
     ),
   )
-  printTable(rows, 'busy', 'calm')
+  for (const other of ['calm', 'local']) printTable(rows, 'busy', other)
 }
 
-async function produceBeside({ load, mib }: TieredBench, broker: Running, pace: readonly string[]) {
+async function produceTiered(bench: TieredBench, broker: Running, pace: readonly string[]) {
   const copiedBefore = await offsetOf(broker, 'busy', LATEST_TIERED)
+  const result = await produceBeside(bench, broker, 'busy', ARCHIVE, pace)
+  if ((await offsetOf(broker, 'busy', LATEST_TIERED)) <= copiedBefore) throw new Error('no segment was uploaded')
+  return result
+}
+
+async function produceBeside(bench: TieredBench, broker: Running, to: string, from: string, pace: readonly string[]) {
+  const { load, mib } = bench
   const until = performance.now() + 1000 * SECONDS
   const consume = async (): Promise<void> => {
     for (let left = SECONDS; left > 0; left = (until - performance.now()) / 1000) {
-      await runLoad(load, broker, ARCHIVE, ['fetch', '--mib', String(mib), ...pace], left)
+      await runLoad(load, broker, from, ['fetch', '--mib', String(mib), ...pace], left)
     }
   }
-  const [result] = await Promise.all([runLoad(load, broker, 'busy', PRODUCER, SECONDS), consume()])
-  if ((await offsetOf(broker, 'busy', LATEST_TIERED)) <= copiedBefore) throw new Error('no segment was uploaded')
+  const [result] = await Promise.all([runLoad(load, broker, to, PRODUCER, SECONDS), consume()])
   return result
 }
