@@ -355,7 +355,7 @@ export class Partition {
   /** Loads what `truncateTo(offset)` reads of the log and its copy. Returns null if nothing has to be waited for. */
   prepareTruncation(offset: number): Promise<unknown> | null {
     const ofLog = this.log.prepareTruncation(offset)
-    // If the copy's directory fails, only the move is cancelled.
+    // A failure is reported by the copy's directory. It cancels the move, and must not stop the follower.
     const ofCopy = this.future?.log.prepareTruncation(offset)?.catch(() => {}) ?? null
     return ofCopy === null ? ofLog : Promise.all([ofLog, ofCopy])
   }

@@ -142,7 +142,7 @@ test('a copy leaves the page cache as it was', { skip: whyNoSlowDisk() ?? false 
   log.state.segments[0]!.close()
   await disk.evict()
   const cold = await copied(0)
-  // The system may drop pages at any time, but not of each new segment.
+  // The system may drop fresh pages by itself, so up to three segments are tried.
   let fresh = 0
   for (let offset = 16; fresh < 1 && offset <= 48; offset += 16) {
     await addSegment()

@@ -25,8 +25,8 @@ const QUANTILES = { p50: 'p50_ms', p99: 'p99_ms' } as const
 
 /**
  * The same producer writes to a topic that is not tiered while nothing else happens, and to a tiered topic while its
- * segments are uploaded to a folder in memory and a consumer reads remote records. For comparison, it writes to the first
- * topic while the consumer reads local records.
+ * segments are uploaded to a folder in memory and a consumer reads remote records. For comparison, it writes to the
+ * first topic while the consumer reads local records.
  */
 export async function produceLatency(bench: TieredBench): Promise<void> {
   const home = join(bench.folder, 'produce')

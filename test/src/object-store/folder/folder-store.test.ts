@@ -105,7 +105,7 @@ test('a mount that hangs times out, leaves threads for logs, and never writes to
   context.mock.restoreAll()
   for (const release of held) release()
   await folderCallsEnded()
-  // A busy machine may pass the short timeout by itself.
+  // On a busy machine, even a healthy call may exceed the short timeout.
   await eventually(() => failsAs(store.get('b', 1), 'missing'))
   assert.deepEqual(target, Buffer.alloc(4))
 })
