@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../support/spawned-broker.js'
 import { javaPackages, logDirectory } from './cache.js'
-import { run, runOrThrow } from './process.js'
+import { runOrThrow } from './process.js'
 import { responds } from './wire.js'
 
 /** The root of the project. This file runs as dist/test/compat/broker.js. */
@@ -98,10 +98,8 @@ export async function startKafka(options: BrokerOptions): Promise<StartedBroker>
   const args = ['start', '--port', String(port), '--dir', data]
   for (const override of overridesOf(options, port + 1)) args.push('--set', override)
   await runOrThrow('bash', [oracleScript, ...args], { env: { KAFKA_HEAP: JAVA_OPTIONS }, timeoutMs: 900_000 })
-  const pids = readdirSync(data).map(node => Number(readFileSync(join(data, node, 'pid'), 'utf8')))
   const stop = async () => {
-    await run('bash', [oracleScript, 'stop', '--dir', data])
-    for (let tries = 0; tries < 200 && pids.some(isAlive); tries++) await pause(50)
+    await stopKafka(data, 'SIGKILL')
     rmSync(data, { recursive: true, force: true })
   }
   const bootstrap = `localhost:${port}`
@@ -109,13 +107,12 @@ export async function startKafka(options: BrokerOptions): Promise<StartedBroker>
   return { bootstrap, name: 'Apache Kafka', stop }
 }
 
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0)
-    return true
-  } catch {
-    return false
-  }
+/** A controlled shutdown waits up to five minutes for a controller. */
+const STOP_MS_MAX = 360_000
+
+/** Ends the nodes that the script started in a folder. Resolves when they are gone, so the folder can be removed. */
+export async function stopKafka(folder: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+  await runOrThrow('bash', [oracleScript, 'stop', '--dir', folder, '--signal', signal], { timeoutMs: STOP_MS_MAX })
 }
 
 async function untilItResponds(bootstrap: string, timeoutMs: number, problem: () => string | undefined): Promise<void> {

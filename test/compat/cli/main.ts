@@ -5,10 +5,10 @@ import { examples, prepareExamples, stable } from '../../src/cli/admin/manual.js
 import { CASES } from '../../src/cli/admin/transactions/cases.js'
 import { UNVERIFIED } from '../../support/hanging-transaction.js'
 import { freePort } from '../../support/spawned-broker.js'
-import { oracleScript } from '../broker.js'
+import { oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { PrintedResults } from '../printed-results.js'
-import { run, runOrThrow } from '../process.js'
+import { runOrThrow } from '../process.js'
 import { check, eventually } from '../suite.js'
 import { checkJavaClients } from './java-clients.js'
 import { checkShells } from './shells.js'
@@ -18,7 +18,7 @@ export async function cliMain(): Promise<number> {
   await javaPackages()
   const port = await freePort(2)
   const place = prepareExamples(port, port + 1, await freePort())
-  const directory = ['--dir', join(place.cwd, 'kafka')]
+  const folder = join(place.cwd, 'kafka')
   const results = new PrintedResults()
   const context = { bootstrap: `localhost:${port}`, prefix: '', match: '', report: results.report }
   try {
@@ -26,7 +26,7 @@ export async function cliMain(): Promise<number> {
       '--set',
       option,
     ])
-    await runOrThrow('bash', [oracleScript, 'start', '--port', String(port), ...directory, ...options], {
+    await runOrThrow('bash', [oracleScript, 'start', '--port', String(port), '--dir', folder, ...options], {
       timeoutMs: 900_000,
     })
     for (const { command, output } of examples) {
@@ -38,7 +38,7 @@ export async function cliMain(): Promise<number> {
     await checkJavaClients(context)
     await checkShells(context, place)
   } finally {
-    await run('bash', [oracleScript, 'stop', ...directory])
+    await stopKafka(folder, 'SIGKILL')
     place.remove()
   }
   await checkElectionOnKafka(context)

@@ -2,11 +2,11 @@ import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { oracleScript } from '../broker.js'
+import { oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
-import { run, runOrThrow } from '../process.js'
+import { runOrThrow } from '../process.js'
 import { freeBlock } from './ports.js'
-import { isAlive, killAndWait, NODES, OVERRIDES, pause, type StartedCluster, untilNodeResponds } from './started.js'
+import { killAndWait, NODES, OVERRIDES, type StartedCluster, untilNodeResponds } from './started.js'
 
 /** The script uses this id for every cluster. */
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk'
@@ -24,11 +24,6 @@ export async function startKafkaCluster(): Promise<StartedCluster> {
     const args = [oracleScript, 'start', '--nodes', '3', '--port', String(port), '--dir', folder, ...flags]
     await runOrThrow('bash', args, { timeoutMs: 900_000 })
     for (const address of addresses) await untilNodeResponds(address)
-  }
-  const stop = async () => {
-    const pids = NODES.map(pidOf)
-    await run('bash', [oracleScript, 'stop', '--dir', folder])
-    for (const pid of pids) while (isAlive(pid)) await pause(50)
   }
   await startAll().catch(error => {
     process.stdout.write(`see ${folder}\n`)
@@ -53,16 +48,10 @@ export async function startKafkaCluster(): Promise<StartedCluster> {
       writeFileSync(join(home, 'pid'), String(child.pid))
       await untilNodeResponds(addresses[node]!)
     },
-    stop,
+    stop: () => stopKafka(folder, 'SIGTERM'),
     startAll,
     remove: async () => {
-      for (const node of NODES) {
-        try {
-          await killAndWait(pidOf(node))
-        } catch {
-          // It was already stopped.
-        }
-      }
+      await stopKafka(folder, 'SIGKILL')
       rmSync(folder, { recursive: true, force: true })
     },
   }

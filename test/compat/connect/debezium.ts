@@ -82,8 +82,8 @@ export async function debeziumChecks(context: SuiteContext, cluster: MixedCluste
   } finally {
     await worker?.kill()
     reader.stop()
-    postgres.kill()
-    for (const one of [folder, databaseFolder]) rmSync(one, { recursive: true, force: true, maxRetries: 5 })
+    await postgres.kill()
+    for (const one of [folder, databaseFolder]) rmSync(one, { recursive: true, force: true })
   }
 }
 

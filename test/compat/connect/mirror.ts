@@ -80,7 +80,7 @@ export async function mirrorChecks(context: SuiteContext, cluster: MixedCluster)
       await groupChecks(context, flow)
     }
   } finally {
-    maker?.kill()
+    await maker?.ended(0)
     await kafka.remove()
     rmSync(folder, { recursive: true, force: true })
   }

@@ -62,8 +62,8 @@ export class Postgres {
     return stdout.trim()
   }
 
-  kill(): void {
-    this.#server?.kill()
+  async kill(): Promise<void> {
+    await this.#server?.ended(0)
   }
 
   /** PostgreSQL refuses to run as root. */

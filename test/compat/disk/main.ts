@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort, type SpawnedBroker, spawnBroker } from '../../support/spawned-broker.js'
-import { oracleScript } from '../broker.js'
+import { oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { run, runOrThrow } from '../process.js'
 import { check, commit, connect, PARTITIONS, prepare, type Written, write } from './content.js'
@@ -136,18 +136,6 @@ async function startKafka(home: string, port: number): Promise<void> {
   await runOrThrow('bash', [oracleScript, 'start', '--port', String(port), '--dir', home, ...overrides], {
     timeoutMs: 300_000,
   })
-}
-
-async function stopKafka(home: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
-  const pid = Number(readFileSync(join(home, 'node-1', 'pid'), 'utf8'))
-  for (let isFirst = true; ; isFirst = false) {
-    try {
-      process.kill(pid, isFirst ? signal : 0)
-    } catch {
-      return
-    }
-    await new Promise(resolve => setTimeout(resolve, 50))
-  }
 }
 
 function filesIn(folder: string): string[] {

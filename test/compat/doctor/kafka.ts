@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { createTopic, diagnose, expectFindings, login, type Properties, trusting } from '../../src/cli/doctor/setups.js'
 import { freePort } from '../../support/spawned-broker.js'
-import { oracleScript } from '../broker.js'
+import { oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
-import { run, runOrThrow } from '../process.js'
+import { runOrThrow } from '../process.js'
 import { check, eventually, type SuiteContext } from '../suite.js'
 
 const PROTOCOLS = {
@@ -60,10 +60,8 @@ export async function kafkaChecks(context: SuiteContext): Promise<void> {
     await checkListeners(context, at, trusting(authority.certificate), identity)
   } finally {
     await other.close()
-    // A controlled shutdown would still write into the folder.
-    const pidFile = join(data, 'node-1', 'pid')
-    if (existsSync(pidFile)) await run('bash', ['-c', `kill -9 ${Number(readFileSync(pidFile, 'utf8'))}`])
-    rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
+    await stopKafka(data, 'SIGKILL')
+    rmSync(folder, { recursive: true, force: true })
   }
 }
 

@@ -74,7 +74,7 @@ export async function copyLetters(
     })
     await checkMore(expected())
   } finally {
-    for (const program of [system, writer]) program.kill()
+    for (const program of [system, writer]) await program.ended(0)
     reader.stop()
   }
 }

@@ -61,7 +61,7 @@ export async function streamsChecks(
     await check(context, 'the counts of each region and window are exact', async () => run.countsAreExact())
     await check(context, 'a new consumer reads the same results', () => run.isRepeatable())
   } finally {
-    run.end()
+    await run.end()
   }
 }
 
@@ -244,8 +244,8 @@ class Run {
     }
   }
 
-  end(): void {
-    for (const program of [this.#application, this.#shop]) program?.kill()
+  async end(): Promise<void> {
+    for (const program of [this.#application, this.#shop]) await program?.ended(0)
     for (const reader of [this.#numbered, this.#perWindow]) reader.stop()
     rmSync(this.#stateFolder, { recursive: true, force: true })
   }

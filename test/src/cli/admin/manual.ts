@@ -60,6 +60,6 @@ export function prepareExamples(port: number, controllerPort: number, securePort
         throw new Error(`${command} failed:\n${(error as { stdout: string }).stdout}`)
       }
     },
-    remove: () => rmSync(cwd, { recursive: true, force: true, maxRetries: 10 }),
+    remove: () => rmSync(cwd, { recursive: true, force: true }),
   }
 }

@@ -205,9 +205,7 @@ try {
   second?.kill('SIGKILL')
   execFileSync('bash', [oracle, 'stop', '--dir', folder])
 }
-// Kafka writes this file when it has stopped.
 const data = join(folder, 'node-1', 'data')
-execFileSync('bash', ['-c', `while ! [ -e '${data}/.kafka_cleanshutdown' ]; do sleep 0.1; done; sleep 1`])
 const testdata = resolve('test/src/coordinator/transaction/testdata')
 mkdirSync(testdata, { recursive: true })
 const archive = join(testdata, 'kafka-directory.tar.gz')
