@@ -7,6 +7,7 @@ import { HeaderCursor } from './header-cursor.js'
 import { type ScannedBatch, scanHeaders } from './header-scan.js'
 import type { LogConfig } from './log-config.js'
 import type { LogEnvironment } from './log-environment.js'
+import { LogError } from './log-error.js'
 import { loadProducerState } from './producer-loader.js'
 import type { ProducerState } from './producer-state.js'
 import type { LogPlace, Segment } from './segment.js'
@@ -321,15 +322,23 @@ export class LogState {
     this.#areEpochsDurable = true
   }
 
-  /** Runs an operation on the folder, and repeats it if the folder was renamed in the meantime. */
+  /**
+   * Runs an operation on the folder, and repeats it if the folder was renamed in the meantime. Throws LogError if the
+   * log is closed: a new file in the folder of a deleted log would make the removal of that folder fail.
+   */
   async inFolder(run: (path: string) => Promise<void>): Promise<void> {
+    if (this.isClosed) throw this.closedError()
     const path = this.place.path
     try {
       await run(path)
     } catch (error) {
       if (this.place.path === path) throw error
-      await run(this.place.path)
+      await this.inFolder(run)
     }
+  }
+
+  closedError(): LogError {
+    return new LogError('UNKNOWN_TOPIC_OR_PARTITION', `The log of ${this.name} was closed`)
   }
 
   /** The state of all producers at the log end offset. */

@@ -34,7 +34,7 @@ export class Syncer {
   sync(): Promise<void> {
     const state = this.#state
     if (state.environment.failure !== null) return Promise.reject(state.environment.offlineError())
-    if (state.isClosed) return Promise.reject(closedError(state))
+    if (state.isClosed) return Promise.reject(state.closedError())
     const isSynced = state.recoveryPoint >= state.logEndOffset && !this.#hasUnsyncedFiles()
     if (isSynced && !this.#isRunning && state.environment.io.isWritten(state.place.path)) return done
     return this.#isRunning ? this.#wait() : this.#run(true)
@@ -99,7 +99,7 @@ export class Syncer {
     try {
       await this.#round(isWhole)
     } catch (error) {
-      if (this.#state.isClosed) throw closedError(this.#state)
+      if (this.#state.isClosed) throw this.#state.closedError()
       throw this.#state.environment.fail(`syncing ${this.#state.place.path}`, error)
     } finally {
       this.#isRunning = false
@@ -117,7 +117,7 @@ export class Syncer {
   async #round(isWhole: boolean): Promise<void> {
     const state = this.#state
     if (state.environment.failure !== null) throw state.environment.offlineError()
-    if (state.isClosed) throw closedError(state)
+    if (state.isClosed) throw state.closedError()
     this.#target = isWhole ? state.logEndOffset : state.active.baseOffset
     // Start with the segment of the last synced record: its batches are on the device, but its indexes may not be.
     const from = Math.max(0, state.segmentIndexOf(state.recoveryPoint - 1))
@@ -186,8 +186,4 @@ export class Syncer {
  */
 function ignoreDiskError(error: unknown): void {
   if (!(error instanceof LogError)) throw error
-}
-
-function closedError(state: LogState): LogError {
-  return new LogError('UNKNOWN_TOPIC_OR_PARTITION', `The log of ${state.name} was closed`)
 }

@@ -23,6 +23,8 @@ export type Entry = FileState | FolderState
 export class FolderState {
   /** The name that callers see. */
   name: string
+  /** The folder still has its name, but callers cannot reach it: a queued change of it would fail the directory. */
+  isBeingRemoved = false
   readonly stored: StoredName
   readonly lane: Lane
   readonly #rules: FolderRules

@@ -29,7 +29,8 @@ export class QueuedDisk implements Disk {
   /** The folder at `path`; undefined if there is none. */
   folderAt(path: string): FolderState | undefined {
     if (path === this.#path) return this.root
-    return this.#parentOf(path)?.folder(nameOf(path))
+    const folder = this.#parentOf(path)?.folder(nameOf(path))
+    return folder?.isBeingRemoved === true ? undefined : folder
   }
 
   /* ---- Reads ---- */
@@ -186,6 +187,7 @@ export class QueuedDisk implements Disk {
 
   makeDirectory(path: string): void {
     if (this.folderAt(path) !== undefined) return
+    if (this.exists(path)) throw systemError('EEXIST', 'file already exists', path)
     this.makeDirectory(folderOf(path))
     const { queue, threads } = this.#context
     const parent = this.#folder(folderOf(path))
@@ -223,8 +225,16 @@ export class QueuedDisk implements Disk {
   async removeDirectoryAsync(path: string): Promise<void> {
     const folder = this.folderAt(path)
     if (folder === undefined) return
-    await this.#context.queue.whenWritten(folder.lane)
-    await folder.lane.shares.sync.run(() => this.#removeStored(folder))
+    folder.isBeingRemoved = true
+    try {
+      await this.#context.queue.whenWritten(folder.lane)
+      await folder.lane.shares.sync.run(() => this.#removeStored(folder))
+    } catch (error) {
+      // The folder is still there, and the caller may try again.
+      folder.isBeingRemoved = false
+      folder.stored.name ??= folder.name
+      throw error
+    }
     // The name stays taken until now, so that no new folder is created while the old one is being removed.
     this.#parentOf(path)?.delete(folder.name)
   }

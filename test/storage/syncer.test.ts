@@ -130,3 +130,20 @@ test('waiting for a log that is deleted ends with an error that says so, and har
   assert.equal(directory.offline, null)
   assert.throws(() => put(log, ['b']), { code: 'UNKNOWN_TOPIC_OR_PARTITION' })
 })
+
+test('a sync writes nothing into the folder of a log that is deleted at any point of it', async () => {
+  for (let steps = 0, hasEnded = false; !hasEnded; steps++) {
+    const { disk, directory, log } = rig()
+    put(log, ['a'])
+    const synced = log.sync().then(
+      () => (hasEnded = true),
+      () => {},
+    )
+    for (let step = 0; step < steps; step++) await null
+    directory.deleteLog(log, startMs)
+    const before = disk.trace.length
+    await synced
+    const changes = disk.trace.slice(before).filter(call => call.includes('-delete/') && !call.startsWith('sync'))
+    assert.deepEqual([changes, directory.offline], [[], null], `after ${steps} steps`)
+  }
+})

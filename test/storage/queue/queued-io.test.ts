@@ -236,3 +236,31 @@ test('a file without the permission to write can be read, on and off the event l
   assert.equal(await io.disk.open('/data/later', { readOnly: true }).readIntoAsync(Buffer.alloc(8), 0, 8, 0), 8)
   assert.throws(() => io.disk.open('/data/log').read(0, 8), /EACCES/)
 })
+
+test('a folder that is being removed refuses changes, and the directory stays online', async () => {
+  const disk = new SimDisk('posix')
+  const { io, failures } = queueOn(disk)
+  io.disk.makeDirectory('/data/a')
+  await io.whenAllWritten()
+  let finish = (): void => {}
+  disk.removeDirectoryAsync = path => new Promise<void>(resolve => (finish = resolve)).then(() => disk.remove(path))
+  const replaced = io.disk.replaceFileAsync('/data/a/early', bytes('one'))
+  const removed = io.disk.removeDirectoryAsync('/data/a')
+  await assert.rejects(replaced, { code: 'ENOENT' })
+  assert.throws(() => io.disk.writeFile('/data/a/late', bytes('two')), { code: 'ENOENT' })
+  await io.whenAllWritten()
+  finish()
+  await removed
+  assert.deepEqual([failures, disk.exists('/data/a'), io.disk.exists('/data/a')], [[], false, false])
+})
+
+test('the removal of a busy folder can be repeated', async context => {
+  const disk = new SimDisk('posix')
+  const { io } = queueOn(disk)
+  io.disk.makeDirectory('/data/a')
+  const busy = Object.assign(new Error('busy'), { code: 'EBUSY' })
+  context.mock.method(disk, 'removeDirectoryAsync', () => Promise.reject(busy), { times: 1 })
+  await assert.rejects(io.disk.removeDirectoryAsync('/data/a'), busy)
+  await io.disk.removeDirectoryAsync('/data/a')
+  assert.equal(disk.exists('/data/a'), false)
+})
