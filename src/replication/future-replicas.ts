@@ -42,7 +42,10 @@ export interface FutureReplicasOptions {
  * The two directories have independent queues, so the old log stays until the new name of the copy is on the device:
  *
  *   target   records -> rename -> sync of the name -> new records, which count once they are written
- *   source                                         -> deletion of the old log
+ *   source                                         -> deletion of the old log -> sync of the name
+ *
+ * The next move of the replica waits for that last sync. It tells the controller another directory, so after a crash
+ * the metadata would no longer say which of the two logs is the old one.
  */
 export class FutureReplicas {
   readonly #options: FutureReplicasOptions
@@ -57,6 +60,8 @@ export class FutureReplicas {
   readonly #waitingRoutes = new Set<string>()
   /** The old logs of moved replicas, until they may be deleted. */
   readonly #replaced = new Map<Partition, Future>()
+  /** The replicas whose old log is deleted, but would return after a power failure. */
+  readonly #deleting = new Set<Partition>()
   #isRunning = false
   #isClosed = false
   /** The copied bytes that the rate limit has not allowed yet, and when that was computed. */
@@ -145,6 +150,19 @@ export class FutureReplicas {
     this.#replaced.delete(partition)
     // The move is complete, even if the old log cannot be deleted.
     if (old.directory.offline === null) guard(() => old.directory.deleteLog(old.log, this.#options.clock.wallTime()))
+    if (old.directory.offline === null) void this.#syncDeletion(partition, old.log)
+    else this.#run()
+  }
+
+  async #syncDeletion(partition: Partition, old: PartitionLog): Promise<void> {
+    this.#deleting.add(partition)
+    try {
+      await old.state.syncFolder()
+    } catch (error) {
+      // After a LogError, the directory is offline, and its failure is logged already.
+      if (!(error instanceof LogError)) throw error
+    }
+    this.#deleting.delete(partition)
     this.#run()
   }
 
@@ -188,7 +206,8 @@ export class FutureReplicas {
   #mayAdvance(partition: Partition): boolean {
     const { future } = partition
     if (future === null || partition.isRemoved || partition.isOffline) return true
-    return !this.#replaced.has(partition) && !this.#waitingRoutes.has(routeOf(partition, future))
+    if (this.#replaced.has(partition) || this.#deleting.has(partition)) return false
+    return !this.#waitingRoutes.has(routeOf(partition, future))
   }
 
   /** Pauses the moves on the route of this one until `work` has ended. */

@@ -159,10 +159,15 @@ export class ReplicaPlacement {
     if (future?.topicId === topicId) directory.promoteFuture(future, this.#parts.clock.wallTime())
   }
 
-  /** A crash at the end of a move between directories leaves two logs. Keeps the one that the metadata names. */
+  /**
+   * A crash or a failed directory at the end of a move leaves two logs. Keeps the one that the metadata names. It names
+   * neither if the replica was handed over or has begun another move since. Then the one with the newest records stays.
+   */
   #keepAssigned(holders: readonly LogDirectory[], { topic, index, assigned }: PlacedReplica): LogDirectory {
     const { logger, clock } = this.#parts
-    const kept = holders.find(({ metaProperties }) => metaProperties?.directoryId === assigned) ?? holders[0]!
+    const kept =
+      holders.find(({ metaProperties }) => metaProperties?.directoryId === assigned) ??
+      holders.reduce((best, other) => (isAhead(other.get(topic, index)!, best.get(topic, index)!) ? other : best))
     for (const directory of holders) {
       if (directory === kept) continue
       const log = directory.get(topic, index)!
@@ -171,6 +176,17 @@ export class ReplicaPlacement {
     }
     return kept
   }
+}
+
+function isAhead(log: PartitionLog, other: PartitionLog): boolean {
+  const [epoch, otherEpoch] = [log, other].map(lastBatchEpoch)
+  if (epoch !== undefined && otherEpoch !== undefined && epoch !== otherEpoch) return epoch > otherEpoch
+  return log.logEndOffset > other.logEndOffset
+}
+
+/** Undefined for an empty log. `latestEpoch` would not do, because a leader notes its epoch before it has a record. */
+function lastBatchEpoch(log: PartitionLog): number | undefined {
+  return log.epochEntries().findLast(([, startOffset]) => startOffset < log.logEndOffset)?.[0]
 }
 
 /** Ignores LogError. The log directory is offline then, and its failure is logged already. */

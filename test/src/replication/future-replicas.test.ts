@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Produce } from '#protocol/messages/produce.js'
+import { DirectoryId } from '#src/metadata/directory-id.js'
 import type { PartitionConfig } from '#src/replication/partition-config.js'
 import type { PartitionLog } from '#storage/log.js'
-import { batchOf as storedBatchOf } from '../../storage/support.js'
+import { put, batchOf as storedBatchOf } from '../../storage/support.js'
 import { tiered } from '../../storage/tiered-support.js'
 import { SeededRandom } from '../../support/random.js'
 import { SimDisk } from '../../support/sim-disk.js'
@@ -65,6 +66,57 @@ test('a topic that is deleted just after a move leaves no log in the old directo
   broker.deleteTopic('t')
   assert.equal(from.get('t', 0), undefined)
 })
+
+/** t-0 has moved from /one to /two and got a second record there. /one stalls, so it still has the old log. */
+async function movedFromStalled() {
+  const setting = await queuedBroker(1)
+  const { clock, stalling, move, partition } = setting
+  stalling.stall('/one')
+  move(0, '/two')
+  await clock.settle()
+  partition.appendFromCoordinator(batchOf(['new']), clock.wallTime())
+  await clock.settle()
+  assert.deepEqual([partition.directory.path, setting.disk.exists('/one/t-0')], ['/two', true])
+  return setting
+}
+
+test('a replica moves again only when no power failure can bring back its old log', async () => {
+  const { clock, disk, stalling, move, partition } = await movedFromStalled()
+  move(0, '/three')
+  await clock.settle()
+  assert.equal(partition.directory.path, '/two')
+  stalling.release()
+  await clock.settle()
+  assert.equal(partition.directory.path, '/three')
+  for (let seed = 1; seed <= 20; seed++) assert.equal(disk.crashed(seed).exists('/one/t-0'), false)
+})
+
+const CHANGES_AFTER_MOVE: Record<string, (log: PartitionLog) => unknown> = {
+  'is longer': () => {},
+  'is not longer, but has a later epoch': log => {
+    log.truncateTo(0)
+    put(log, ['other'], {}, 7)
+  },
+  'has deleted all its records': log => log.truncateFullyAndStartAt(2),
+}
+
+for (const [how, change] of Object.entries(CHANGES_AFTER_MOVE)) {
+  test(`if the metadata names neither of two logs, the newer one stays, which ${how}`, async () => {
+    const { broker, clock, disk, partition } = await movedFromStalled()
+    change(partition.log)
+    await clock.settle()
+    const id = broker.topicIds.get('t')!
+    for (const assigned of [broker.directories[2]!.metaProperties!.directoryId!, DirectoryId.LOST]) {
+      const next = await replicaSetting({
+        logDirs,
+        disk: disk.killed(),
+        prepare: it => it.createTopic('t', 1, { id, directories: [assigned] }),
+      })
+      const { directory, log } = next.broker.replicas.partitionOf('t', 0)
+      assert.deepEqual([directory.path, log.logEndOffset], ['/two', partition.log.logEndOffset])
+    }
+  })
+}
 
 /** Moves t-0 while a producer writes, and crashes after `steps` disk operations. Returns false if none was left. */
 async function crashAfter(steps: number, seed: number, isPowerLoss: boolean): Promise<boolean> {
