@@ -113,6 +113,8 @@ export class ReplicaChecker {
       if (after.directories[index] !== DirectoryId.LOST || directory === DirectoryId.LOST) continue
       this.#world.coverage.count('replica handed over')
       if (before.leader !== nodeId || before.isr.includes(after.leader)) continue
+      // The new leader may have joined the ISR in the same batch, while another in-sync replica has stayed in it.
+      if (after.isr.includes(after.leader) && before.isr.some(id => id !== nodeId && after.isr.includes(id))) continue
       // An earlier record of the same batch has fenced the broker or begun its shutdown, and so ended its leadership.
       if (!isActiveBroker(this.#world.truth.image.cluster, nodeId)) continue
       const change = JSON.stringify([before, after])
