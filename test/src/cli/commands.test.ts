@@ -15,10 +15,14 @@ import {
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { after, type TestContext, test } from 'node:test'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { answers, freePort } from '../../support/spawned-broker.js'
 
 const main = resolve('dist/src/main.js')
+/** It is removed after all tests, when no node writes into it any more. */
+const folders = makeTemporaryDirectory()
+after(folders.remove)
 
 interface Command {
   readonly child: ChildProcess
@@ -39,7 +43,6 @@ function ottla(
     env: { PATH: process.env.PATH, ...env },
     cwd,
   })
-  context.after(() => child.kill('SIGKILL'))
   let output = ''
   let look: () => void = () => {}
   for (const stream of [child.stdout, child.stderr]) {
@@ -50,6 +53,8 @@ function ottla(
     })
   }
   const ended = once(child, 'close').then(([code]) => code as number | null)
+  const exited = once(child, 'exit')
+  context.after(() => child.kill('SIGKILL') && exited)
   const printed = (pattern: RegExp) =>
     new Promise<string>((found, failed) => {
       look = () => {
@@ -61,10 +66,8 @@ function ottla(
   return { child, ended, output: () => output, printed }
 }
 
-function temporaryDirectory(context: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), 'ottla-test-'))
-  context.after(() => rmSync(path, { recursive: true, force: true }))
-  return path
+function temporaryDirectory(): string {
+  return mkdtempSync(join(folders.path, 'test-'))
 }
 
 /** A file for a node that is a cluster by itself. */
@@ -83,7 +86,7 @@ async function propertiesFile(folder: string, name: string, port?: number): Prom
 }
 
 test('the default data directory is ottla-data in the working directory, also after a restart', async context => {
-  const folder = temporaryDirectory(context)
+  const folder = temporaryDirectory()
   const clusterIds = new Set<string | undefined>()
   for (let round = 0; round < 2; round++) {
     const node = ottla(context, ['start', '--port', '0'], {}, folder)
@@ -175,7 +178,7 @@ for (const [line, told] of [
 }
 
 test('format skips formatted directories, and formats new ones with the same cluster id', async context => {
-  const folder = temporaryDirectory(context)
+  const folder = temporaryDirectory()
   const format = async (directories: string, ...args: readonly string[]) => {
     const command = ottla(context, ['format', '--override', `log.dirs=${directories}`, ...args], {}, folder)
     return { status: await command.ended, output: command.output() }
@@ -192,7 +195,7 @@ test('format skips formatted directories, and formats new ones with the same clu
 
 for (const data of ['data', './data', 'data/broker-1']) {
   test(`start creates the folder of --data ${data} relative to the working directory`, async context => {
-    const folder = temporaryDirectory(context)
+    const folder = temporaryDirectory()
     const node = ottla(context, ['start', '--port', '0', '--data', data], {}, folder)
     await node.printed(/ready in/)
     assert.ok(existsSync(join(folder, data, 'meta.properties')))
@@ -200,7 +203,7 @@ for (const data of ['data', './data', 'data/broker-1']) {
 }
 
 test('docker-start runs a node from the environment, health checks it, and SIGTERM stops it cleanly', async context => {
-  const data = temporaryDirectory(context)
+  const data = temporaryDirectory()
   const env = {
     CLUSTER_ID: 'eS0PFeKVQqyUm5wZqnI2Ug',
     KAFKA_PROCESS_ROLES: 'broker,controller',
@@ -244,7 +247,7 @@ test('docker-start reports errors in the environment', async context => {
 })
 
 test('cluster prints the logs side by side, continues when a node dies, and stops all nodes', async context => {
-  const folder = temporaryDirectory(context)
+  const folder = temporaryDirectory()
   const files = [await propertiesFile(folder, 'a'), await propertiesFile(folder, 'bb')]
   const cluster = ottla(context, ['cluster', ...files, '--log-level', 'info'])
   const printed = await cluster.printed(/all 2 nodes are ready: bootstrap servers 127\.0\.0\.1:\d+,127\.0\.0\.1:\d+/)
@@ -262,7 +265,7 @@ test('cluster prints the logs side by side, continues when a node dies, and stop
 
 test('cluster continues when its output is no longer read', async context => {
   const port = await freePort()
-  const file = await propertiesFile(temporaryDirectory(context), 'a', port)
+  const file = await propertiesFile(temporaryDirectory(), 'a', port)
   const cluster = ottla(context, ['cluster', file])
   cluster.child.stdout?.destroy()
   while (!(await answers(port)) && cluster.child.exitCode === null);
@@ -272,7 +275,7 @@ test('cluster continues when its output is no longer read', async context => {
 })
 
 test('cluster exits when a node cannot start', async context => {
-  const folder = temporaryDirectory(context)
+  const folder = temporaryDirectory()
   const taken = createServer().listen(0, '127.0.0.1')
   context.after(() => taken.close())
   await once(taken, 'listening')
@@ -290,7 +293,7 @@ test('cluster exits when a node cannot start', async context => {
 
 test('nodes stop cleanly when the cluster command is killed', async context => {
   const port = await freePort()
-  const folder = temporaryDirectory(context)
+  const folder = temporaryDirectory()
   const cluster = ottla(context, ['cluster', await propertiesFile(folder, 'a', port)])
   const printed = await cluster.printed(/all 1 nodes are ready/)
   const pid = Number(/^a .* process (\d+)$/m.exec(printed)?.[1])
@@ -300,9 +303,9 @@ test('nodes stop cleanly when the cluster command is killed', async context => {
   assert.ok(existsSync(join(folder, 'a', '.kafka_cleanshutdown')))
 })
 
-test('a node exits if its parent process ended before the node was listening for that', async context => {
+test('a node exits if its parent process ended before the node was listening for that', async () => {
   const port = await freePort()
-  const args = JSON.stringify(['start', '--port', String(port), '--data', join(temporaryDirectory(context), 'a')])
+  const args = JSON.stringify(['start', '--port', String(port), '--data', join(temporaryDirectory(), 'a')])
   const program = `
     const { pid } = require('node:child_process').fork(${JSON.stringify(main)}, ${args}, { detached: true, silent: true })
     process.stdout.write(String(pid), () => process.exit())

@@ -25,8 +25,10 @@ interface Ready {
 function launch(context: TestContext, args: readonly string[]) {
   const temporary = mkdtempSync(join(tmpdir(), 'ottla-test-'))
   const child = spawn(process.execPath, args, { env: { ...process.env, TMPDIR: temporary, TEMP: temporary } })
-  context.after(() => {
+  const exited = once(child, 'exit')
+  context.after(async () => {
     child.kill('SIGKILL')
+    await exited
     rmSync(temporary, { recursive: true, force: true })
   })
   return { child, closed: once(child, 'close'), files: () => readdirSync(temporary) }

@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { type Broker, createBroker } from '#src/broker/create-broker.js'
@@ -10,6 +8,7 @@ import { format } from '#src/metadata/bootstrap.js'
 import { formatOptionsOf } from '#src/metadata/node-format.js'
 import type { Logger } from '#src/runtime/logger.js'
 import { nodeProviderSources } from '#src/runtime/node/provider-sources.js'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { silentLogger } from '#src/runtime/silent-logger.js'
 import { createDataControls } from '#src/test-controls/data/data-controls.js'
 import { EmbeddedSecurity } from '#src/testing/embedded-security.js'
@@ -27,7 +26,7 @@ export async function ownNodes(
   options: BrokerOptions = {},
   secured: SecurityOptions = {},
 ) {
-  const directory = mkdtempSync(join(tmpdir(), 'ottla-nodes-'))
+  const directory = makeTemporaryDirectory()
   const security = new EmbeddedSecurity(secured)
   await security.prepare()
   const nodes: Broker[] = []
@@ -40,7 +39,7 @@ export async function ownNodes(
       'node.id': String(nodeId),
       'process.roles': nodeId === 1 ? 'broker,controller' : 'broker',
       listeners: `${security.brokerListeners('127.0.0.1', 0)}${nodeId === 1 ? ',CONTROLLER://127.0.0.1:0' : ''}`,
-      'log.dirs': join(directory, String(nodeId)),
+      'log.dirs': join(directory.path, String(nodeId)),
     }
     const loaded = brokerConfigFrom({
       ...singleNodeOptions(
@@ -62,7 +61,7 @@ export async function ownNodes(
   }
   t.after(async () => {
     for (const node of nodes) node.abandon()
-    rmSync(directory, { recursive: true, force: true, maxRetries: 3 })
+    await directory.remove()
   })
   for (let nodeId = 1; nodeId <= count; nodeId++) await start(nodeId)
   const addresses = () => nodes.filter(node => node.isServing).map(node => `127.0.0.1:${node.listeners[0]!.port}`)

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { rmSync, writeFileSync } from 'node:fs'
+import { renameSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { reassign } from '#src/kafka-client/reassignments.js'
 import { eventually } from '../../../../compat/suite.js'
@@ -91,7 +91,7 @@ test('a disk is drained into the other one of its node, and a failed one into ot
 
   await ok('topics create wide -p 4 -r 3')
   await eventually(async () => assert.notEqual(await count('wide', disk(1, 1)), 0), WAIT_MS)
-  rmSync(disk(1, 1), { recursive: true })
+  renameSync(disk(1, 1), `${disk(1, 1)}-lost`)
   writeFileSync(disk(1, 1), '')
   await ok('topics create probe -p 4 -r 3')
   await eventually(async () => assert.match(await ok('cluster log-dirs'), /offline/), WAIT_MS)
