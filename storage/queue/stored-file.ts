@@ -1,5 +1,6 @@
 import { ColdRead } from '../cold-read.js'
 import type { File, OpenOptions } from '../disk.js'
+import { isMissing } from '../disk-error.js'
 import { missingError, type QueueContext } from './queue-context.js'
 import type { Block } from './read-cache.js'
 import { StoredName } from './stored-name.js'
@@ -149,7 +150,7 @@ export class StoredFile {
 
   /** Makes `size` known. May throw ColdRead. */
   measure(): void {
-    if (this.#context.mustNotWait) throw new ColdRead(this.name.path, () => this.#stat())
+    if (this.#context.mustNotWait) throw this.#coldRead(() => this.#stat())
     this.size = this.name.useNow(path => {
       const size = this.#context.system.fileSize(path)
       if (size < 0) throw missingError(path)
@@ -160,8 +161,20 @@ export class StoredFile {
   /** Returns the last modification. May throw ColdRead. */
   modifiedTime(): number {
     if (!Number.isNaN(this.modifiedMs)) return this.modifiedMs
-    if (this.#context.mustNotWait) throw new ColdRead(this.name.path, () => this.#stat())
+    if (this.#context.mustNotWait) throw this.#coldRead(() => this.#stat())
     return this.name.useNow(path => this.#context.system.modifiedTime(path))
+  }
+
+  /**
+   * This process may remove the file during the load, which is no failure of the disk. The reader then tries again,
+   * and sees the log without the file.
+   */
+  #coldRead(load: () => Promise<void>): ColdRead {
+    return new ColdRead(this.name.path, () =>
+      load().catch(error => {
+        if (!isMissing(error) || !this.name.isAbsent) throw error
+      }),
+    )
   }
 
   async #stat(): Promise<void> {
@@ -175,7 +188,7 @@ export class StoredFile {
   read(target: Uint8Array, offset: number, length: number, position: number): number {
     if (this.#context.mustNotWait) {
       if (this.readCached(target, offset, length, position) === length) return length
-      throw new ColdRead(this.name.path, () => this.#load(position, length))
+      throw this.#coldRead(() => this.#load(position, length))
     }
     if (this.#copyBlock(target, offset, length, position)) return length
     return this.openNow().readInto(target, offset, length, position)

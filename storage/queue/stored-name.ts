@@ -25,6 +25,11 @@ export class StoredName {
     return this.pathOf(this.name)
   }
 
+  /** Whether this process has removed the file or its folder, or has yet to create it. */
+  get isAbsent(): boolean {
+    return this.name === null || this.#parent?.isAbsent === true
+  }
+
   /** The path of another name in the same folder. */
   pathOf(name: string): string {
     return this.#parent === null ? name : `${this.#parent.path}/${name}`

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ColdRead } from '#storage/cold-read.js'
 import type { DirectoryIo } from '#storage/directory-io.js'
-import type { File } from '#storage/disk.js'
+import type { Disk, File } from '#storage/disk.js'
 import { SimDisk } from '../../support/sim-disk.js'
 import { HeldThreads, queueOn } from './support.js'
 
@@ -264,3 +264,31 @@ test('the removal of a busy folder can be repeated', async context => {
   await io.disk.removeDirectoryAsync('/data/a')
   assert.equal(disk.exists('/data/a'), false)
 })
+
+const LOOKUPS: Record<string, (disk: Disk, path: string) => unknown> = {
+  size: (disk, path) => disk.fileSize(path),
+  time: (disk, path) => disk.modifiedTime(path),
+  content: (disk, path) => disk.readFile(path),
+}
+
+for (const [what, lookUp] of Object.entries(LOOKUPS)) {
+  test(`a cold read of the ${what} of a file fails only if another program removes it meanwhile`, async () => {
+    for (const remover of ['file', 'folder', 'other']) {
+      const disk = new SimDisk('posix')
+      disk.makeDirectory('/data/a')
+      disk.writeFile('/data/a/old', bytes('cold'))
+      const { io } = queueOn(disk)
+      if (what === 'content') io.disk.fileSize('/data/a/old')
+      const threads = new HeldThreads(disk)
+      const read = io.read(() => (io.disk.exists('/data/a/old') ? lookUp(io.disk, '/data/a/old') : 'gone'))
+      const result = read.catch(error => error.code)
+      while (threads.waiting.length === 0) await new Promise(setImmediate)
+      threads.holds = () => false
+      if (remover === 'file') await io.disk.removeAsync('/data/a/old')
+      else if (remover === 'folder') await io.disk.removeDirectoryAsync('/data/a')
+      else disk.remove('/data/a/old')
+      await threads.release()
+      assert.equal(await result, remover === 'other' ? 'ENOENT' : 'gone')
+    }
+  })
+}
