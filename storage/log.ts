@@ -1,6 +1,7 @@
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { Appender } from './appender.js'
 import type { DirectoryIo } from './directory-io.js'
+import { isMissing } from './disk-error.js'
 import type { EpochEntry } from './epoch-history.js'
 import type { LogConfig } from './log-config.js'
 import type { LogState } from './log-state.js'
@@ -83,7 +84,14 @@ export class PartitionLog {
   /** `io.read`, but a disk error takes the directory offline, and rejects with KAFKA_STORAGE_ERROR. */
   readWithoutBlocking<T>(read: () => T): Promise<T> {
     const { environment, place } = this.state
-    return environment.guardedAsync(`reading ${place.path}`, () => environment.io.read(read))
+    return environment.guardedAsync(`reading ${place.path}`, async () => {
+      try {
+        return await environment.io.read(read)
+      } catch (error) {
+        // The files of a deleted log may be gone, which is no failure of the disk.
+        throw this.isClosed && isMissing(error) ? this.state.closedError() : error
+      }
+    })
   }
 
   /**
@@ -448,9 +456,14 @@ export class PartitionLog {
     return this.state.producers.beginVerification(request)
   }
 
-  /** Takes over the guards of a log with the same records, which this one replaces. */
-  adoptGuards(other: PartitionLog): void {
-    if (other.state.areProducersLoaded) this.state.producers.adoptGuards(other.state.producers)
+  /**
+   * Takes over the guards and the producers' last batches from a log with the same records, which this one replaces.
+   * The copy of a tiered log begins with a snapshot, which has only one batch of each producer.
+   */
+  adoptProducers(other: PartitionLog): void {
+    if (!other.state.areProducersLoaded) return
+    this.state.producers.adoptGuards(other.state.producers)
+    this.state.producers.adoptBatches(other.state.producers)
   }
 
   /** Removes producers that were inactive for `expirationMs` or longer, and returns their number. */

@@ -397,7 +397,7 @@ export class Partition {
 
   /** Replaces the log with its copy in another directory, which has the same records, synced as far as required. */
   replaceLog(log: PartitionLog, directory: LogDirectory): void {
-    log.adoptGuards(this.log)
+    log.adoptProducers(this.log)
     log.highestRemoteOffset = this.log.highestRemoteOffset
     this.log = log
     this.directory = directory

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
-import { append, batchOf, names, put, restarted, rig, values } from './support.js'
+import { append, batchOf, names, put, restarted, rig, startMs, values } from './support.js'
 
 const folder = '/data/events-0'
 
@@ -68,4 +68,15 @@ test('a clean stop and a start keep everything, and the start reads no batch twi
   assert.deepEqual(await now.log.offsetForTime(1050, 1000), { timestamp: 1050, offset: 50, leaderEpoch: 1 })
   put(now.log, ['more'])
   assert.deepEqual(values(now.log, 99), ['value 99', 'more'])
+})
+
+test('a read that outlasts the removal of its log leaves the directory online', async () => {
+  const { directory, log } = rig()
+  put(log, ['a'])
+  const segment = log.state.active
+  directory.deleteLog(log, startMs)
+  await directory.removals.removeDue(Infinity)
+  const read = log.readWithoutBlocking(() => segment.file.read(0, 1))
+  await assert.rejects(read, { code: 'UNKNOWN_TOPIC_OR_PARTITION' })
+  assert.equal(directory.offline, null)
 })

@@ -4,7 +4,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
 import type { PartitionConfig } from '#src/replication/partition-config.js'
 import type { PartitionLog } from '#storage/log.js'
-import { put, batchOf as storedBatchOf } from '../../storage/support.js'
+import { append as appendTo, put, batchOf as storedBatchOf } from '../../storage/support.js'
 import { tiered } from '../../storage/tiered-support.js'
 import { SeededRandom } from '../../support/random.js'
 import { SimDisk } from '../../support/sim-disk.js'
@@ -213,6 +213,22 @@ test('a tiered log moves without a store, and keeps its start, its epochs and it
   const prepare = (it: typeof broker) => it.createTopic('t', 1, { id, directories })
   const next = await replicaSetting({ logDirs, disk: disk.crashed(1), topicConfig: () => config, prepare })
   assert.deepEqual(historyOf(next.broker.replicas.partitionOf('t', 0).log), before)
+})
+
+test('a moved log recognizes the repetition of a batch that is only remote', async () => {
+  const { clock, move, partition, retain } = await tieredBroker(10)
+  const send = (baseSequence: number) => {
+    const batch = storedBatchOf({ values: ['x'], producerId: 100, producerEpoch: 0, baseSequence })
+    return appendTo(partition.log, batch, { leaderEpoch: partition.leaderEpoch })
+  }
+  for (const sequence of [0, 1]) send(sequence)
+  partition.appendFromCoordinator(batchOf(['v']), clock.wallTime())
+  partition.log.roll(clock.wallTime())
+  await retain(11)
+  move(0, '/three')
+  await clock.settle()
+  assert.deepEqual([partition.directory.path, partition.log.localStartOffset], ['/three', 12])
+  assert.equal(send(0).isDuplicate, true)
 })
 
 test('a move that local retention overtakes begins again at the first local segment', async () => {
