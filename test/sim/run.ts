@@ -5,7 +5,7 @@ import { loadBalancer } from '#src/broker/balancer-switch.js'
 import { loadTiering } from '#src/broker/tiering-switch.js'
 import { PeerError } from '#src/peers/peer.js'
 import { BalanceRun } from './balance.js'
-import { findMisplaced } from './checkers/directories.js'
+import { findMisplaced, throttledMovesMs } from './checkers/directories.js'
 import { Violation } from './checkers/history.js'
 import { findOtherImage } from './checkers/images.js'
 import { SimAdmin } from './client/admin.js'
@@ -417,12 +417,14 @@ class Phases {
   /** All replicas must become in sync and equal. */
   async #expectEqualReplicas(): Promise<void> {
     const { clock } = this.#director
-    const deadline = clock.now() + LIVENESS_MS
+    const startedAt = clock.now()
+    const movesMs = throttledMovesMs(this.#world)
     for (;;) {
       const problem = this.#world.replicas.expectSameLogs() ?? (await this.#compareMetadata())
       if (problem === null) return
       await this.#requestUncleanElections()
-      if (clock.now() > deadline) throw new Violation(`${LIVENESS_MS} ms after the faults had ended, ${problem}`)
+      const limitMs = LIVENESS_MS + (problem.startsWith('moves complete') ? movesMs : 0)
+      if (clock.now() > startedAt + limitMs) throw new Violation(`${limitMs} ms after the faults had ended, ${problem}`)
       await clock.sleep(200)
     }
   }

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { sum } from '#src/base/lists.js'
 import type { ClusterClient } from '../client/cluster-client.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
@@ -14,6 +15,16 @@ export async function findMisplaced(world: World, client: ClusterClient): Promis
     if (found !== null) return `moves complete: node ${node.id}: ${found}`
   }
   return null
+}
+
+/** How long the moves that are under way need for their remaining bytes, at the rate limit of the run. */
+export function throttledMovesMs({ nodes, plan }: World): number {
+  const rate = Number(plan.options.get('replica.alter.log.dirs.io.max.bytes.per.second') ?? Infinity)
+  const bytesOn = (node: SimNode): number => {
+    const copies = node.broker?.parts?.directories.all.flatMap(directory => [...directory.futureLogs()]) ?? []
+    return sum(copies.map(copy => (node.logOf(copy.topic, copy.partition)?.state.size ?? 0) - copy.state.size))
+  }
+  return Math.ceil((1000 * Math.max(0, ...nodes.map(bytesOn))) / rate)
 }
 
 async function misplacedOn({ truth, plan }: World, client: ClusterClient, node: SimNode): Promise<string | null> {
