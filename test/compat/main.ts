@@ -19,6 +19,7 @@ import { kubernetesMain } from './kubernetes/main.js'
 import { lifecycleMain } from './lifecycle/main.js'
 import { manualMain } from './manual/main.js'
 import { memoryMain } from './memory/main.js'
+import { mistakesMain } from './mistakes/main.js'
 import { mixedMain } from './mixed/main.js'
 import { monitoringMain } from './monitoring/main.js'
 import { objectStoreMain } from './object-store/main.js'
@@ -74,6 +75,7 @@ npm run compat -- lifecycle   upgrades, grows, repairs and shrinks a cluster und
 npm run compat -- backup      backs up a cluster under load, loses it and restores it; also one of Apache Kafka
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
+npm run compat -- mistakes    makes the mistakes of operators, and checks that no committed record is lost
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
 npm run compat -- registry    compares the schema registry with others, and tests it with serializers
 npm run compat -- registry-nodes  registers schemas on three nodes while they fail
@@ -231,6 +233,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   memory: memoryMain,
   groups: groupsMain,
   install: installMain,
+  mistakes: mistakesMain,
   mixed: mixedMain,
   telemetry: telemetryMain,
   monitoring: monitoringMain,

@@ -1,0 +1,3 @@
+import type { Scenario } from './site.js'
+
+export const setAsideScenarios: readonly Scenario[] = []
