@@ -100,6 +100,7 @@ const drawn = Array.from({ length: Number(options.runs ?? 1) }, (_, i) => ({
 const runs: readonly KeptRun[] = options.kept ? keptRuns() : drawn
 /** With this many runs, report expected events that never occurred. */
 const COVERING_RUNS = 50
+const PROGRESS_RUNS = 25
 const coverage = new Coverage()
 const failed: number[] = []
 let events = 0
@@ -108,7 +109,8 @@ let acknowledged = 0
 let read = 0
 let commits = 0
 const begin = performance.now()
-for (const run of runs) {
+for (const [index, run] of runs.entries()) {
+  if (index > 0 && index % PROGRESS_RUNS === 0) console.log(`${index} of ${runs.length} runs, ${failed.length} failed`)
   const { seed } = run
   const dump = options.dump === undefined ? {} : { dump: writeInto(options.dump) }
   const echo = options.trace ? { echo: (line: string) => console.log(line) } : {}

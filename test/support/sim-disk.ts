@@ -61,12 +61,18 @@ export interface DiskMachine {
   usedShare?(path: string): number
 }
 
+/** The first `size` bytes of a buffer. The rest is room to grow, so that a sync does not copy the whole file. */
+interface Content {
+  readonly buffer: Buffer
+  readonly size: number
+}
+
 /** A file: its visible content, the content on the device, and the operations between them. */
 interface FileNode {
   readonly kind: 'file'
   content: Buffer
   size: number
-  durable: Buffer
+  durable: Content
   pending: DataOperation[]
   /** Operations that have reached the device. */
   done: number
@@ -86,7 +92,15 @@ type Node = FileNode | FolderNode
 
 function newFile(): FileNode {
   const none = Buffer.alloc(0)
-  return { kind: 'file', content: none, size: 0, durable: none, pending: [], done: 0, modifiedMs: 0 }
+  return {
+    kind: 'file',
+    content: none,
+    size: 0,
+    durable: { buffer: none, size: 0 },
+    pending: [],
+    done: 0,
+    modifiedMs: 0,
+  }
 }
 
 function newFolder(): FolderNode {
@@ -584,15 +598,18 @@ function settleNames(folder: FolderNode, target: number): void {
   for (const change of settled) change(folder.durable)
 }
 
-/** A content after some operations. */
-function replayed(content: Buffer, operations: readonly DataOperation[]): Buffer {
-  let buffer = content
-  let size = content.length
+/** A content after some operations. They may change its buffer. */
+function replayed(content: Content, operations: readonly DataOperation[]): Content {
+  let { buffer, size } = content
   for (const operation of operations) {
     buffer = changed(buffer, size, operation)
     size = operation.kind === 'truncate' ? operation.size : Math.max(size, operation.position + operation.bytes.length)
   }
-  return Buffer.from(buffer.subarray(0, size))
+  return { buffer, size }
+}
+
+function copyContent({ buffer, size }: Content): Content {
+  return { buffer: Buffer.from(buffer.subarray(0, size)), size }
 }
 
 /** The content with an operation done to it; the buffer may be longer than the content. */
@@ -628,9 +645,9 @@ function survivors(node: Node, random: SeededRandom, found: CrashLosses): Node {
     left.push(torn)
   } else if (last !== undefined) left.push(last)
   const file = newFile()
-  file.content = replayed(Buffer.from(node.durable), left)
-  file.size = file.content.length
-  file.durable = Buffer.from(file.content)
+  file.durable = replayed(copyContent(node.durable), left)
+  file.content = copyContent(file.durable).buffer
+  file.size = file.durable.size
   file.modifiedMs = node.modifiedMs
   return file
 }
