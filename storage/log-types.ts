@@ -61,6 +61,8 @@ export interface AppendInfo {
  */
 export interface ReadLocation {
   segment: Segment | null
+  /** `Segment.truncations` when the slice was located. Reads of the slice fail once that has changed. */
+  truncations: number
   /** Bytes from the beginning of the segment file. */
   position: number
   /** Bytes to read. The last batch may be incomplete, unless the slice ends at the limit. */

@@ -251,7 +251,10 @@ export class PartitionLog {
     return this.#reader.locate(offset, maxBytes, maxOffset, minOneBatch, into)
   }
 
-  /** Reads the located slice into `target` at `at`, and returns the number of bytes. For recent records. */
+  /**
+   * Reads the located slice into `target` at `at`, and returns the number of bytes. For recent records. Throws
+   * OFFSET_OUT_OF_RANGE if the segment was truncated, or has lost its file, since the slice was located.
+   */
   readInto(location: ReadLocation, target: Buffer, at: number): number {
     return this.#reader.readInto(location, target, at)
   }

@@ -9,7 +9,16 @@ import type { FoundBatch, Segment } from './segment.js'
 
 /** Creates an empty location for `locate`. */
 export function readLocation(): ReadLocation {
-  return { segment: null, position: 0, length: 0, firstBatchOffset: 0, isRecent: false }
+  return { segment: null, truncations: 0, position: 0, length: 0, firstBatchOffset: 0, isRecent: false }
+}
+
+/** Whether the located bytes may have changed: their segment was truncated, or has lost its files. */
+export function isOutdated({ segment, truncations }: ReadLocation): boolean {
+  return segment!.truncations !== truncations
+}
+
+export function outdatedError({ name }: LogState): LogError {
+  return new LogError('OFFSET_OUT_OF_RANGE', `The segment of ${name} was truncated or deleted while it was read`)
 }
 
 interface KnownBatch extends Readonly<FoundBatch> {
@@ -80,6 +89,7 @@ export class Reader {
     const length = Math.min(wanted, end - position)
     if (length <= 0) return false
     into.segment = segment
+    into.truncations = segment.truncations
     into.position = position
     into.length = length
     into.firstBatchOffset = baseOffset
@@ -134,6 +144,7 @@ export class Reader {
   }
 
   readInto(location: ReadLocation, target: Buffer, at: number): number {
+    if (isOutdated(location)) throw outdatedError(this.#state)
     try {
       return location.segment!.file.readInto(target, at, location.length, location.position)
     } catch (error) {
@@ -142,9 +153,15 @@ export class Reader {
   }
 
   async readIntoAsync(location: ReadLocation, target: Buffer, at: number): Promise<number> {
-    const { segment, length, position } = location
+    if (isOutdated(location)) throw outdatedError(this.#state)
+    const { segment, truncations, length, position } = location
     try {
-      return await segment!.file.readIntoAsync(target, at, length, position)
+      const reading = segment!.file.readIntoAsync(target, at, length, position)
+      // A removed segment keeps no descriptor. The file stays open until the read has ended.
+      if (segment!.isRemoved) segment!.close()
+      const count = await reading
+      if (segment!.truncations !== truncations) throw outdatedError(this.#state)
+      return count
     } catch (error) {
       throw this.#failed(error, segment)
     }
@@ -161,9 +178,7 @@ export class Reader {
   /** Converts an error. Retention may remove a segment while it is read; any other error is a disk failure. */
   #failed(error: unknown, segment: Segment | null = null): Error {
     const state = this.#state
-    if (isMissing(error) && (state.isClosed || segment?.isRemoved === true)) {
-      return new LogError('OFFSET_OUT_OF_RANGE', `The segment of ${state.name} was deleted while it was read`)
-    }
+    if (isMissing(error) && (state.isClosed || segment?.isRemoved === true)) return outdatedError(state)
     return state.environment.fail(`reading ${state.place.path}`, error)
   }
 }

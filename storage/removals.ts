@@ -16,6 +16,7 @@ interface Removal {
   readonly dueMs: number
   readonly isFolder: boolean
   readonly appendedBytes: number
+  readonly onGone: (() => void) | undefined
   /** How often the removal was postponed. */
   readonly retries: number
 }
@@ -24,14 +25,17 @@ interface Removal {
 const retryMs = 60_000
 const retriesMax = 60
 
-/** Removes files and folders of a log directory after their delay. */
+/**
+ * Removes files and folders of a log directory after their delay. A path has at most one removal: when a newer file
+ * takes the name, the older one is gone, and its removal must not hit the newer one.
+ */
 export class Removals {
   /** Called for each addition with the time at which it is due, ms since 1970. */
   onAdded: ((dueMs: number) => void) | null = null
   readonly #host: RemovalHost
-  #waiting: Removal[] = []
-  /** The same removals by the folder that contains them, so that a rename does not look at all of them. */
-  readonly #byFolder = new Map<string, Set<Removal>>()
+  readonly #waiting = new Set<Removal>()
+  /** The removals that have not begun, by folder and path, so that a rename does not look at all of them. */
+  readonly #byFolder = new Map<string, Map<string, Removal>>()
   /** Resolves when the removals that have begun are over; null if none runs. */
   #running: Promise<void> | null = null
 
@@ -41,21 +45,31 @@ export class Removals {
 
   /**
    * Removes a file, or a folder with its content, at `dueMs` (ms since 1970). `appendedBytes`: bytes that this process
-   * appended to it.
+   * appended to it. `onGone` is called before the removal begins, or when the path is added again.
    */
-  add(path: string, dueMs: number, isFolder: boolean, appendedBytes = 0): void {
-    this.#add({ path, dueMs, isFolder, appendedBytes, retries: 0 })
+  add(path: string, dueMs: number, isFolder: boolean, appendedBytes = 0, onGone?: () => void): void {
+    const replaced = this.#at(path)
+    if (replaced !== undefined) {
+      this.#waiting.delete(replaced)
+      this.#host.bytesRemoved += replaced.appendedBytes
+      replaced.onGone?.()
+    }
+    this.#add({ path, dueMs, isFolder, appendedBytes, onGone, retries: 0 })
+  }
+
+  #at(path: string): Removal | undefined {
+    return this.#byFolder.get(folderOf({ path }))?.get(path)
   }
 
   #add(removal: Removal): void {
-    this.#waiting.push(removal)
+    this.#waiting.add(removal)
     this.#index(removal)
     this.onAdded?.(removal.dueMs)
   }
 
   /** Updates the paths of the files in a folder that was renamed. */
   follow(from: string, to: string): void {
-    const moved = this.#byFolder.get(from) ?? []
+    const moved = this.#byFolder.get(from)?.values() ?? []
     this.#byFolder.delete(from)
     for (const removal of moved) {
       removal.path = to + removal.path.slice(from.length)
@@ -65,18 +79,18 @@ export class Removals {
 
   #index(removal: Removal): void {
     const folder = folderOf(removal)
-    this.#byFolder.set(folder, (this.#byFolder.get(folder) ?? new Set<Removal>()).add(removal))
+    this.#byFolder.set(folder, (this.#byFolder.get(folder) ?? new Map<string, Removal>()).set(removal.path, removal))
   }
 
   #unindex(removal: Removal): void {
     const others = this.#byFolder.get(folderOf(removal))!
-    others.delete(removal)
+    others.delete(removal.path)
     if (others.size === 0) this.#byFolder.delete(folderOf(removal))
   }
 
   /** When the next removal is due, ms since 1970; Infinity if there is none. */
   get nextDueMs(): number {
-    return this.#waiting.reduce((due, removal) => Math.min(due, removal.dueMs), Infinity)
+    return [...this.#waiting].reduce((due, removal) => Math.min(due, removal.dueMs), Infinity)
   }
 
   /**
@@ -84,9 +98,9 @@ export class Removals {
    * KAFKA_STORAGE_ERROR if the disk fails.
    */
   async removeDue(nowMs: number): Promise<void> {
-    const due = this.#waiting.filter(removal => removal.dueMs <= nowMs)
+    const due = [...this.#waiting].filter(removal => removal.dueMs <= nowMs)
     if (due.length === 0 || this.#host.failure !== null) return
-    this.#waiting = this.#waiting.filter(removal => removal.dueMs > nowMs)
+    for (const removal of due) this.#waiting.delete(removal)
     const removed = this.#running?.then(() => this.#remove(due, nowMs)) ?? this.#remove(due, nowMs)
     const running = removed.catch(() => {})
     this.#running = running
@@ -101,7 +115,9 @@ export class Removals {
     const host = this.#host
     for (const removal of due) {
       if (host.failure !== null) return
+      if (this.#at(removal.path) !== removal) continue
       this.#unindex(removal)
+      removal.onGone?.()
       const { path, isFolder, appendedBytes, retries } = removal
       try {
         await (isFolder ? host.disk.removeDirectoryAsync(path) : host.disk.removeAsync(path))
@@ -109,12 +125,12 @@ export class Removals {
       } catch (error) {
         const isBusy = (error as NodeJS.ErrnoException).code === 'EBUSY'
         if (!isBusy || retries === retriesMax) throw host.fail('removing deleted files', error)
-        this.#add({ ...removal, dueMs: nowMs + retryMs, retries: retries + 1 })
+        if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + retryMs, retries: retries + 1 })
       }
     }
   }
 }
 
-function folderOf({ path }: Removal): string {
+function folderOf({ path }: Pick<Removal, 'path'>): string {
   return path.slice(0, path.lastIndexOf('/'))
 }

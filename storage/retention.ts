@@ -117,13 +117,15 @@ function removeFirst(state: LogState, count: number, nowMs: number, reason: Reas
  */
 export function discard(state: LogState, segment: Segment, nowMs: number): void {
   segment.isRemoved = true
+  const { removals } = state.environment
+  const [batches, ...indexes] = segment.paths().map(path => path + deletedSuffix)
+  const dueMs = nowMs + state.config.fileDeleteDelayMs
+  // Take the names before the rename, because an earlier segment with this base offset may still have them.
+  removals.add(batches!, dueMs, false, segment.appendedBytes, () => segment.giveUpFiles())
+  for (const path of indexes) removals.add(path, dueMs, false)
   segment.changeSuffix(deletedSuffix)
   state.namesChanged()
-  const [batches, ...indexes] = segment.paths()
   segment.close()
-  const dueMs = nowMs + state.config.fileDeleteDelayMs
-  state.environment.removals.add(batches!, dueMs, false, segment.appendedBytes)
-  for (const path of indexes) state.environment.removals.add(path, dueMs, false)
 }
 
 /** Sets the log start offset. The caller checks that `offset` is in the log and above the present start. */

@@ -12,6 +12,7 @@ import type { LogEnvironment } from './log-environment.js'
 import type { AbortedTransaction } from './log-types.js'
 import { OffsetIndex } from './offset-index.js'
 import type { PageCache } from './page-cache.js'
+import { movedError } from './path-steps.js'
 import { TimeIndex } from './time-index.js'
 
 /** The folder of a partition, which may be renamed. */
@@ -50,6 +51,9 @@ const rebuildStepBytes = 4 * 1024 * 1024
 /**
  * One segment: a log file and its indexes. Files are opened when they are needed, so an idle segment holds no
  * descriptors.
+ *
+ * Names are reused: after a truncation or a compaction, another segment has the same base offset, and in the end the
+ * same `.deleted` name. So a segment gives up its files before they are removed or replaced, and then opens none.
  */
 export class Segment implements IndexHome {
   readonly baseOffset: number
@@ -64,11 +68,12 @@ export class Segment implements IndexHome {
   appendMark = -Infinity
   /** Bytes that this process appended, including truncated ones. */
   appendedBytes = 0
-  /** Removed from the log. Readers may find its files missing. */
+  /** Removed from the log. Readers that have located bytes in it may go on until `giveUpFiles`. */
   isRemoved = false
   readonly #environment: LogEnvironment
   readonly #place: LogPlace
   #suffix: string
+  #hasFiles = true
   #file: File | null = null
   #offsetIndex: OffsetIndex | null = null
   #timeIndex: TimeIndex | null = null
@@ -115,8 +120,11 @@ export class Segment implements IndexHome {
     return (this.#timeIndex ??= new TimeIndex(this, this.baseOffset))
   }
 
+  /** Throws ENOENT after `giveUpFiles`, because the path may lead to the file of another segment. */
   pathOf(suffix: string): string {
-    return `${this.#place.path}/${offsetName(this.baseOffset)}${suffix}${this.#suffix}`
+    const path = `${this.#place.path}/${offsetName(this.baseOffset)}${suffix}${this.#suffix}`
+    if (!this.#hasFiles) throw movedError(path)
+    return path
   }
 
   /** Creates the files of a new segment, and empties files that exist. */
@@ -150,7 +158,7 @@ export class Segment implements IndexHome {
     return lastOffset - this.baseOffset <= relativeOffsetMax
   }
 
-  /** Counts truncations: after one, bytes that were read before may have changed. */
+  /** Counts truncations, and the loss of the files. After either, bytes that were located before may have changed. */
   get truncations(): number {
     return this.#truncations
   }
@@ -313,12 +321,12 @@ export class Segment implements IndexHome {
     this.offsetIndex.truncateTo(offset)
     this.timeIndex.truncateTo(offset)
     if (this.#hasAbortedIndex) this.aborted.truncateTo(offset)
+    this.#truncations++
     if (position < this.file.size) this.file.truncate(position)
     this.size = position
     // The new size is not on the device yet, so the segment must count as unsynced.
     this.syncedSize = Math.min(this.syncedSize, position - 1)
     this.#isTruncationUnsynced = true
-    this.#truncations++
     this.#bytesSinceIndexEntry = 0
     this.#maxTimestamp = Number.NaN
     if (position === 0) this.#firstTimestamp = Number.NaN
@@ -442,11 +450,18 @@ export class Segment implements IndexHome {
 
   /** Removes the files at once, the log file first. The next start removes indexes without a log file. */
   removeFiles(): void {
-    this.isRemoved = true
     this.#environment.bytesRemoved += this.appendedBytes
     const paths = this.paths()
-    this.close()
+    this.giveUpFiles()
     for (const path of paths) this.disk.remove(path)
+  }
+
+  /** Call this before the files are removed, moved away or replaced. Reads of the segment fail, also running ones. */
+  giveUpFiles(): void {
+    this.isRemoved = true
+    this.#hasFiles = false
+    this.#truncations++
+    this.close()
   }
 
   /** Closes the log file, and the indexes unless they have entries that are not written yet. */

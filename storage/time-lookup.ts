@@ -71,6 +71,8 @@ async function findRecord(
   runJob: RunBatchJob | undefined,
 ): Promise<TimestampOffset | null> {
   const query = { ...wanted, recordBytesMax: state.config.maxDecompressedMessageBytes }
+  const { truncations } = segment
+  const isStale = (): boolean => state.isClosed || segment.isRemoved || segment.truncations !== truncations
   let size = 0
   const isBefore = (batch: ScannedBatch): boolean => {
     if (isBatch(batch.buffer, batch.at)) size = batch.size
@@ -78,13 +80,12 @@ async function findRecord(
   }
   for (; position < segment.size; position += size) {
     size = 0
-    position = await scanHeaders(segment, position, isBefore, () => state.isClosed)
+    position = await scanHeaders(segment, position, isBefore, isStale)
     if (position === -1 || size === 0) return null
     const batch = Buffer.allocUnsafe(size)
-    if ((await segment.file.readIntoAsync(batch, 0, size, position)) < size) return null
+    if ((await segment.file.readIntoAsync(batch, 0, size, position)) < size || isStale()) return null
     const found = await findInBatch(batch, query, runJob)
     if (found !== null) return { ...found, leaderEpoch: leaderEpochAt(batch, 0) }
-    if (state.isClosed || segment.isRemoved) return null
   }
   return null
 }

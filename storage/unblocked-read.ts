@@ -2,7 +2,7 @@
 import { ColdRead } from './cold-read.js'
 import type { PartitionLog } from './log.js'
 import type { ReadResult } from './log-types.js'
-import { readLocation } from './reader.js'
+import { isOutdated, readLocation } from './reader.js'
 
 /**
  * Runs `read`, which must be safe to repeat. If it needs cold data, the result is a promise, and `read` runs again when
@@ -59,9 +59,15 @@ async function readColdRecords(
   maxOffset: number,
 ): Promise<ReadResult | null> {
   const location = readLocation()
-  const isFound = await log.readWithoutBlocking(() => log.locate(offset, maxBytes, maxOffset, true, location))
-  if (!isFound) return null
-  const buffer = Buffer.allocUnsafe(location.length)
-  const length = await log.readIntoAsync(location, buffer, 0)
-  return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }
+  while (await log.readWithoutBlocking(() => log.locate(offset, maxBytes, maxOffset, true, location))) {
+    const buffer = Buffer.allocUnsafe(location.length)
+    try {
+      const length = await log.readIntoAsync(location, buffer, 0)
+      return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }
+    } catch (error) {
+      // After a compaction, or a truncation of later records, the log still has the offset.
+      if (!isOutdated(location)) throw error
+    }
+  }
+  return null
 }

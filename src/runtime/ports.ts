@@ -64,6 +64,7 @@ export interface FileRange {
   /** Returns a copy of some bytes, or null if reading them would wait. */
   readCached(from: number, length: number): Buffer | null
   read(from: number, length: number): Promise<Buffer>
+  requireIntact(): void
 }
 
 export interface Connection {

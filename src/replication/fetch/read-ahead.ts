@@ -25,7 +25,7 @@ export class ReadAhead {
   readonly #onUnexpected: (error: unknown) => void
   readonly #held = new HeldSlice(AHEAD_BYTES_MAX)
   /** The records to read after the response is sent. */
-  #wanted: { readonly log: PartitionLog; readonly location: ReadLocation; readonly truncations: number } | null = null
+  #wanted: { readonly log: PartitionLog; readonly location: ReadLocation } | null = null
   #vain = 0
   #pause = 0
 
@@ -54,12 +54,11 @@ export class ReadAhead {
     }
     if (this.#wanted === null) this.#clock.soon(this.#read)
     const position = location.position + wholeBytes(buffer, at, at + location.length)
-    const { truncations } = location.segment!
-    this.#wanted = { log, location: { ...location, position, firstBatchOffset: -1 }, truncations }
+    this.#wanted = { log, location: { ...location, position, firstBatchOffset: -1 } }
   }
 
   readonly #read = (): void => {
-    const { log, location, truncations } = this.#wanted!
+    const { log, location } = this.#wanted!
     this.#wanted = null
     if (!this.#held.isEmpty && ++this.#vain === VAIN_MAX) {
       this.#vain = 0
@@ -70,8 +69,7 @@ export class ReadAhead {
     try {
       log.io.withoutWaiting(() => this.#held.fill(log, location))
       const { bytes } = this.#held
-      // After a truncation, the position may be in the middle of a batch.
-      if (bytes !== null && location.segment!.truncations === truncations) log.rememberBatch(location, bytes)
+      if (bytes !== null) log.rememberBatch(location, bytes)
     } catch (error) {
       // No consumer is waiting for these records. The next fetch loads them, or gets the error.
       if (!(error instanceof LogError || error instanceof ColdRead)) this.#onUnexpected(error)

@@ -2,7 +2,7 @@ import { sizeInBytes } from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log.js'
 import { LogError } from '#storage/log-error.js'
 import type { AbortedTransaction, ReadLocation } from '#storage/log-types.js'
-import { readLocation } from '#storage/reader.js'
+import { isOutdated, readLocation } from '#storage/reader.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition.js'
 import type { RemoteLoad } from '../tiered/reading/remote-load.js'
@@ -50,9 +50,8 @@ export class RecordLoad {
   error: unknown = null
 
   readonly #location: ReadLocation = readLocation()
-  /** The read limit, and the truncations of the segment, at the moment when the records were located. */
+  /** The read limit at the moment when the records were located. */
   #bound = -1
-  #truncations = 0
 
   constructor(request: LoadRequest, now: Millis) {
     this.request = request
@@ -90,7 +89,6 @@ export class RecordLoad {
     if (fetchOffset < log.localStartOffset || fetchOffset > log.logEndOffset) return false
     const bound = readBound(partition, parameters)
     const isFound = log.locate(fetchOffset, bytesMax, bound, true, location)
-    if (isFound) this.#truncations = location.segment!.truncations
     if (isFound && parameters.isReadCommitted) {
       this.abortedTransactions = log.abortedTransactions(fetchOffset, log.offsetBehind(location))
     }
@@ -102,7 +100,7 @@ export class RecordLoad {
   get #isIntact(): boolean {
     const { segment } = this.#location
     if (this.log.isClosed) return false
-    return segment === null || (!segment.isRemoved && segment.truncations === this.#truncations)
+    return segment === null || (!segment.isRemoved && !isOutdated(this.#location))
   }
 
   /** Whether the finished load is a correct answer to a fetch that may read up to the offset `bound`. */

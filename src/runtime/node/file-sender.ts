@@ -19,7 +19,9 @@ interface Write {
  * - The descriptor is used only while Node.js has nothing queued for it, so the bytes keep their order.
  * - Its number is looked up before each call and never kept, so a closed socket's number cannot reach another peer.
  *
- * A range that can no longer be read destroys the connection, because the peer has already received its size.
+ * A range that can no longer be read destroys the connection, because the peer has already received its size. That
+ * includes the ranges of an unfinished write that are in the socket already. The socket only refers to their pages,
+ * which a truncation changes, so the peer must not get the end of that write.
  */
 export class FileSender {
   /** Bytes that neither Node.js nor the system has taken. */
@@ -65,9 +67,22 @@ export class FileSender {
     if (this.#isSending || this.isIdle) return
     const socket = this.#socket
     this.#isSending = true
+    this.#checkSentRanges()
     while (!this.isIdle && !this.#isReading && !socket.destroyed && socket.writableLength === 0) this.#step()
     this.#isSending = false
     if (this.isIdle) this.#onIdle()
+  }
+
+  #checkSentRanges(): void {
+    const { parts } = this.#writes[0]!
+    try {
+      for (let index = 0; index <= this.#part && index < parts.length; index++) {
+        const part = parts[index]!
+        if (!(part instanceof Uint8Array)) part.requireIntact()
+      }
+    } catch (error) {
+      this.#socket.destroy(error as Error)
+    }
   }
 
   #step(): void {
@@ -116,6 +131,7 @@ export class FileSender {
     range.read(this.#from, Math.min(left, COLD_BYTES)).then(
       bytes => {
         this.#isReading = false
+        if (!this.#socket.destroyed) this.#checkSentRanges()
         if (this.#socket.destroyed) return
         this.#hand(bytes)
         this.#send()

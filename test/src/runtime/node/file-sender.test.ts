@@ -45,6 +45,7 @@ async function setting(t: TestContext) {
     },
     readCached: (from, length) => (state.isCached ? file.read(start + from, length) : null),
     read: async (from, length) => file.read(start + from, length),
+    requireIntact: () => {},
   })
   const received = async (): Promise<Buffer> => {
     const chunks: Buffer[] = []
@@ -100,3 +101,12 @@ for (const side of ['server', 'client'] as const) {
     if (side === 'server') assert.equal(state.calls, calls, 'the number of the descriptor may be in use again')
   })
 }
+
+test('a write does not end if one of its ranges is truncated after the socket has taken it', onLinux, async t => {
+  const { server, rangeOf, received } = await setting(t)
+  const first = rangeOf(0, 1000)
+  server.writeFiles!([first, rangeOf(1000, content.length)], () => {})
+  server.end()
+  first.requireIntact = () => assert.fail('truncated')
+  assert.ok((await received()).length < content.length)
+})
