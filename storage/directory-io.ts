@@ -1,4 +1,5 @@
 import type { Disk } from './disk.js'
+import { type FileCalls, runJobNow, type Steps } from './file-job.js'
 
 /**
  * Where the I/O of a log directory runs (`log.dir.io.mode`):
@@ -65,6 +66,13 @@ export interface DirectoryIo {
   whenAllWritten(): Promise<void>
   /** Resolves when the queue is not full, or when the directory has failed. */
   whenRoom(): Promise<void>
+  /**
+   * Runs a job as one operation on a folder: after the earlier ones, and before the later ones. The job may read the
+   * files of the folder at `path`. If it fails, no later operation happens.
+   */
+  runInOrder(folder: string, job: (calls: FileCalls, path: string) => Steps<void>): void
+  /** Runs a job that no operation waits for. Its failure does not stop the queue. */
+  runInBackground<T>(job: (calls: FileCalls) => Steps<T>): Promise<T>
 
   /**
    * Runs synchronous code in which a read throws ColdRead instead of waiting for the device. The code must be safe to
@@ -107,6 +115,8 @@ export function inlineIo(disk: Disk): DirectoryIo {
     whenWritten: () => done,
     whenAllWritten: () => done,
     whenRoom: () => done,
+    runInOrder: (folder, job) => runJobNow(disk, calls => job(calls, folder)),
+    runInBackground: async job => runJobNow(disk, job),
     withoutWaiting: read => read(),
     read: async read => read(),
     probe: () => done,

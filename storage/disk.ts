@@ -32,6 +32,8 @@ export interface Disk {
    */
   writeFile(path: string, content: Uint8Array): void
   rename(from: string, to: string): void
+  /** Gives a file a second name, also in another folder (a hard link). Not every file system can. */
+  link?(from: string, to: string): void
   /** Removes a file; no error if it is not there. */
   remove(path: string): void
   /** Like `remove`, but off the event loop, because freeing the blocks of a large file is slow. */
@@ -68,6 +70,9 @@ export interface DiskThreads {
   truncate(file: File, size: number): Promise<void>
   close(file: File): Promise<void>
   rename(from: string, to: string): Promise<void>
+  link(from: string, to: string): Promise<void>
+  /** The names in a folder. */
+  list(path: string): Promise<readonly string[]>
   /** Creates one folder. Rejects if it exists. */
   makeDirectory(path: string): Promise<void>
   /** The size and the last modification of a file; null if it does not exist. */

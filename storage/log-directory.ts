@@ -22,6 +22,9 @@ import type { CreateLogOptions, RecoveryReport } from './log-types.js'
 import { type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.js'
 import { QueuedIo } from './queue/queued-io.js'
 import type { Removals } from './removals.js'
+import { setAllAside } from './set-aside/dropped-records.js'
+import { type SetAsideCause, setAsideName } from './set-aside/entry.js'
+import type { SetAsideStore } from './set-aside/store.js'
 
 export interface LogDirectoryOptions {
   readonly disk: Disk
@@ -199,7 +202,7 @@ export class LogDirectory {
       removeCleanShutdown(this.#disk, this.path)
       this.#checkpoints.load(notes)
       for (const { name, isDirectory } of this.#disk.list(this.path)) {
-        if (!isDirectory || name === remoteIndexCacheName) continue
+        if (!isDirectory || name === remoteIndexCacheName || name === setAsideName) continue
         const folder = parseFolderName(name)
         if (folder?.state === 'delete') this.removals.add(`${this.path}/${name}`, nowMs, true)
         else if (folder === null || folder.state === 'stray') ignored.push(name)
@@ -284,8 +287,10 @@ export class LogDirectory {
 
   /**
    * Renames the folder to `-delete` and removes it after `file.delete.delay.ms`. A new log can use the name at once.
+   * With a `cause`, the records are set aside first.
    */
-  deleteLog(log: PartitionLog, nowMs: number): void {
+  deleteLog(log: PartitionLog, nowMs: number, cause: SetAsideCause | null = null): void {
+    if (cause !== null) this.#guarded(`setting ${log.directoryPath} aside`, () => setAllAside(log.state, cause))
     const to = this.#retire(log, 'delete', nowMs)
     const appendedBytes = log.state.segments.reduce((sum, segment) => sum + segment.appendedBytes, 0)
     this.removals.add(to, nowMs + log.config.fileDeleteDelayMs, true, appendedBytes)
@@ -294,6 +299,7 @@ export class LogDirectory {
   /** Renames the folder to `-stray` and forgets the log, because no topic of the cluster has it. */
   markStray(log: PartitionLog, nowMs: number): void {
     this.#retire(log, 'stray', nowMs)
+    this.setAside.onAdded?.(null)
   }
 
   /** Gives the future replica the plain name, and deletes the log that had it in this directory. */
@@ -323,6 +329,10 @@ export class LogDirectory {
   /** Files and folders that wait for their removal. */
   get removals(): Removals {
     return this.#environment.removals
+  }
+
+  get setAside(): SetAsideStore {
+    return this.#environment.setAside
   }
 
   /** The high watermarks in the checkpoint file, by `topic-partition`. */

@@ -8,6 +8,7 @@ import { HeaderCursor } from './header-cursor.js'
 import { LogError } from './log-error.js'
 import { PageCache } from './page-cache.js'
 import { Removals } from './removals.js'
+import { SetAsideStore } from './set-aside/store.js'
 
 export interface LogEnvironmentOptions {
   readonly io: DirectoryIo
@@ -47,6 +48,7 @@ export class LogEnvironment {
   readonly cleanerOffsets: CheckpointFile
   readonly onRestored: (path: string, why: string) => void
   readonly removals = new Removals(this)
+  readonly setAside: SetAsideStore
   readonly backgroundSyncs = new BackgroundSyncs()
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
@@ -63,6 +65,7 @@ export class LogEnvironment {
     this.io = options.io
     this.disk = options.io.disk
     this.path = options.path
+    this.setAside = new SetAsideStore(options.io, options.path)
     this.recentBytesMax = options.recentBytesMax
     this.#onFailure = options.onFailure
     this.onRestored = options.onRestored

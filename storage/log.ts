@@ -20,6 +20,7 @@ import { Preparer } from './preparer.js'
 import { outOfRange, Reader } from './reader.js'
 import { deleteOldSegments, moveStart } from './retention.js'
 import { closedSegments, copyOf, localBeginningOf } from './segment-copy.js'
+import type { SetAsideCause } from './set-aside/entry.js'
 import { Syncer } from './syncer.js'
 import type { ClosedSegment, LocalBeginning, SegmentCopy } from './tiering-types.js'
 import { offsetForTime, offsetOfMaxTimestamp } from './time-lookup.js'
@@ -354,21 +355,21 @@ export class PartitionLog {
   }
 
   /** Removes all records, and continues the log behind records that are only in the object store. */
-  restartAt(beginning: LocalBeginning): void {
+  restartAt(beginning: LocalBeginning, cause: SetAsideCause | null = null): void {
     const { offset } = beginning
     // Tiering may have been turned off since the beginning was read.
     const logStartOffset = this.isTiered ? beginning.logStartOffset : offset
-    truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset, beginning)
+    truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset, beginning, cause)
   }
 
-  /** Truncates the log to `offset`; see truncation.ts. */
-  truncateTo(offset: number): void {
-    truncateTo(this.state, this.#appender, this.#syncer, offset)
+  /** Truncates the log to `offset`; see truncation.ts. With a `cause`, the records are set aside first. */
+  truncateTo(offset: number, cause: SetAsideCause | null = null): void {
+    truncateTo(this.state, this.#appender, this.#syncer, offset, cause)
   }
 
-  /** Removes all records and continues the log at `offset`. */
-  truncateFullyAndStartAt(offset: number, logStartOffset?: number): void {
-    truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset)
+  /** Removes all records and continues the log at `offset`. With a `cause`, they are set aside first. */
+  truncateFullyAndStartAt(offset: number, logStartOffset?: number, cause: SetAsideCause | null = null): void {
+    truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset, null, cause)
   }
 
   /**

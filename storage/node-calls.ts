@@ -19,6 +19,7 @@ interface Calls {
   statfs(path: string): { readonly blocks: number; readonly bavail: number; readonly bsize: number }
   utimes(path: string, accessedSeconds: number, modifiedSeconds: number): void
   rename(from: string, to: string): void
+  link(from: string, to: string): void
   unlink(path: string): void
   mkdir(path: string, mode: number): void
   readdir(path: string): string[]

@@ -112,6 +112,10 @@ class NodeDisk implements Disk {
     fs.renameSync(from, to)
   }
 
+  link(from: string, to: string): void {
+    fs.linkSync(from, to)
+  }
+
   remove(path: string): void {
     this.#table.steps.beforeChange(path)
     try {

@@ -14,6 +14,8 @@ export function nodeThreads(table: FileTable): DiskThreads {
     truncate: (file, size) => (file as NodeFile).truncateAsync(size),
     close: file => (file as NodeFile).closeAsync(),
     rename: (from, to) => offLoop('rename', from, to),
+    link: (from, to) => offLoop('link', from, to),
+    list: path => offLoop('readdir', path),
     makeDirectory: path => offLoop('mkdir', path, 0o755),
     stat,
     setModifiedTime: (path, timeMs) => offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)),

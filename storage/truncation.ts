@@ -3,6 +3,8 @@ import { expectOrderedBounds, expectReadyToTruncate } from './invariants.js'
 import { newSegment } from './log-loader.js'
 import type { LogState } from './log-state.js'
 import type { FoundBatch } from './segment.js'
+import { setAllAside, setEndAside } from './set-aside/dropped-records.js'
+import type { SetAsideCause } from './set-aside/entry.js'
 import type { Syncer } from './syncer.js'
 import type { LocalBeginning } from './tiering-types.js'
 
@@ -15,8 +17,16 @@ import type { LocalBeginning } from './tiering-types.js'
  *
  * A tiered log has no producer state for offsets in its remote part. Truncated there, it continues at its start offset,
  * and the follower takes the state from the object store again.
+ *
+ * With a `cause`, the removed records are set aside first.
  */
-export function truncateTo(state: LogState, appender: Appender, syncer: Syncer, offset: number): void {
+export function truncateTo(
+  state: LogState,
+  appender: Appender,
+  syncer: Syncer,
+  offset: number,
+  cause: SetAsideCause | null,
+): void {
   appender.write()
   if (offset >= state.logEndOffset) {
     // The last epochs may have no batches yet. Truncate them too.
@@ -24,18 +34,26 @@ export function truncateTo(state: LogState, appender: Appender, syncer: Syncer, 
     appender.forget()
     return
   }
-  if (offset < state.segments[0]!.baseOffset) {
-    truncateFullyAndStartAt(state, appender, syncer, Math.min(offset, state.logStartOffset))
+  // A segment that is removed can be linked. One that is emptied would have to be copied.
+  if (offset < state.segments[0]!.baseOffset || (offset === 0 && cause !== null)) {
+    const start = Math.min(offset, state.logStartOffset)
+    truncateFullyAndStartAt(state, appender, syncer, start, start, null, cause)
     return
   }
   state.environment.guarded(`truncating ${state.place.path}`, () => {
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
+    const index = state.segmentIndexOf(offset)
+    const active = state.segments[index]!
+    const found: FoundBatch = { position: active.size, size: 0, baseOffset: offset }
+    const isFound = active.find(offset, found)
+    if (cause !== null) {
+      const startOffset = Math.min(offset, found.baseOffset)
+      setEndAside(state, { index, position: found.position, startOffset, endOffset: state.logEndOffset }, cause)
+    }
     removeSegmentsAbove(state, offset)
-    const { active } = state
-    const found: FoundBatch = { position: 0, size: 0, baseOffset: 0 }
     const before = active.size
-    if (active.find(offset, found)) active.truncate(found.position, offset)
+    if (isFound) active.truncate(found.position, offset)
     state.size -= before - active.size
     state.logEndOffset = offset
     state.logStartOffset = Math.min(offset, state.logStartOffset)
@@ -63,6 +81,7 @@ export function truncateFullyAndStartAt(
   offset: number,
   logStartOffset = offset,
   history: Pick<LocalBeginning, 'epochs' | 'producerSnapshot'> | null = null,
+  cause: SetAsideCause | null = null,
 ): void {
   expectOrderedBounds(state, logStartOffset, offset)
   appender.write()
@@ -72,6 +91,7 @@ export function truncateFullyAndStartAt(
   state.environment.guarded(`truncating ${state.place.path}`, () => {
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
+    if (cause !== null) setAllAside(state, cause)
     for (const segment of [...state.segments].reverse()) segment.removeFiles()
     state.removeSnapshots(() => true)
     state.environment.disk.syncDirectory(state.place.path)

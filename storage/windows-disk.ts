@@ -1,5 +1,6 @@
 import type { Disk, File, OpenOptions } from './disk.js'
 import { parentOf } from './durable-directory.js'
+import { linkFile } from './file-job.js'
 
 /*
  * The logs expect that open files and their folders can be renamed, replaced and removed. Node.js opens files on
@@ -117,6 +118,7 @@ export class WindowsDisk implements Disk {
   readonly fileSize: Disk['fileSize'] = path => this.#patiently(() => this.#system.fileSize(path))
   readonly makeDirectory: Disk['makeDirectory'] = path => this.#patiently(() => this.#system.makeDirectory(path))
   readonly lock: Disk['lock'] = path => this.#patiently(() => this.#system.lock(path))
+  readonly link = (from: string, to: string): void => linkFile(this.#system, from, to)
   readonly exists: Disk['exists'] = path => this.#system.exists(path)
   readonly absolute: Disk['absolute'] = path => this.#system.absolute(path)
   readonly list: Disk['list'] = path => this.#system.list(path)

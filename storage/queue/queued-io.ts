@@ -1,6 +1,7 @@
 import { ColdRead } from '../cold-read.js'
 import type { BufferSource, DirectoryIo, IoKind, IoLoad } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
+import { type FileCalls, runJobOnThreads, type Steps } from '../file-job.js'
 import { metaPropertiesName } from '../meta-properties.js'
 import { Permits } from './permits.js'
 import { type QueueContext, systemError } from './queue-context.js'
@@ -66,6 +67,8 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly #readers = new Permits(readersMax)
   /** Readers of the metadata log do not wait behind those of partitions. */
   readonly #metadataReaders = new Permits(metadataReadersMax)
+  /** Background jobs may take long on a healthy device, so their times are not reported. */
+  readonly #background = new Permits(1)
   readonly #metadataPath: string
   #probe: Promise<void> | null = null
   #completedAt = -Infinity
@@ -166,6 +169,19 @@ export class QueuedIo implements DirectoryIo, QueueContext {
 
   whenRoom(): Promise<void> {
     return this.queue.whenRoom()
+  }
+
+  runInOrder(folder: string, job: (calls: FileCalls, path: string) => Steps<void>): void {
+    const { lane, stored } = this.disk.folderAt(folder)!
+    this.queue.add(lane, { kind: 'sync', run: () => this.#runJob(calls => job(calls, stored.path)) })
+  }
+
+  runInBackground<T>(job: (calls: FileCalls) => Steps<T>): Promise<T> {
+    return this.#background.run(() => this.#runJob(job))
+  }
+
+  #runJob<T>(job: (calls: FileCalls) => Steps<T>): Promise<T> {
+    return runJobOnThreads(this, job, () => this.queue.failure)
   }
 
   withoutWaiting<T>(read: () => T): T {

@@ -156,6 +156,11 @@ export class MachineDisk implements Disk {
     this.#cache(to, 'written')
   }
 
+  link(from: string, to: string): void {
+    this.wait('link', from, 'journal')
+    this.#disk.link(from, to)
+  }
+
   remove(path: string): void {
     this.wait('remove', path, 'journal')
     this.#disk.remove(path)

@@ -314,6 +314,14 @@ export class SimDisk implements Disk {
     this.machine?.changed({ kind: 'rename', path: from, to })
   }
 
+  link(from: string, to: string): void {
+    const node = this.#find(from)
+    const [folder, name] = this.#locate(to)
+    if (node === undefined) throw failure('ENOENT', from)
+    this.#io(`link ${from} to ${to}`)
+    this.#change(folder, linked(name, node))
+  }
+
   remove(path: string): void {
     if (!this.exists(path)) return
     const [folder, name] = this.#locate(path)

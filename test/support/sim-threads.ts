@@ -17,6 +17,8 @@ export function simThreads(disk: Disk, later: Later): DiskThreads {
     truncate: (file, size) => later(file.path, () => file.truncate(size), file),
     close: file => later(file.path, () => file.close()),
     rename: (from, to) => later(to, () => disk.rename(from, to)),
+    link: (from, to) => later(to, () => disk.link!(from, to)),
+    list: path => later(path, () => disk.list(path).map(({ name }) => name)),
     makeDirectory: path => later(path, () => makeDirectory(path)),
     stat: path => later(path, () => stat(path)),
     setModifiedTime: (path, timeMs) => later(path, () => disk.setModifiedTime(path, timeMs)),

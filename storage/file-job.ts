@@ -1,0 +1,96 @@
+/*
+ * A job is a sequence of file operations that is written once and runs in two ways: at once on the event loop, or one
+ * operation at a time on threads. It is a generator that passes the result of each call through `done`:
+ *
+ *   function* job(calls: FileCalls): Steps<number> {
+ *     return (yield* done(calls.list(path))).length
+ *   }
+ *
+ * Jobs use the disk of the system, so they are for files that the queue of a log directory does not change.
+ */
+import type { Disk, DiskThreads, File, OpenOptions } from './disk.js'
+
+type Result<T> = T | Promise<T>
+
+export type Steps<T> = Generator<unknown, T, unknown>
+
+/** The operations of Disk and File. */
+export interface FileCalls {
+  open(path: string, options?: OpenOptions): Result<File>
+  read(file: File, target: Uint8Array, position: number): Result<number>
+  append(file: File, bytes: Uint8Array): Result<void>
+  sync(file: File): Result<void>
+  stat(path: string): Result<{ readonly size: number; readonly modifiedMs: number } | null>
+  list(path: string): Result<readonly string[]>
+  link(from: string, to: string): Result<void>
+  rename(from: string, to: string): Result<void>
+  /** It is no error if the folder exists. */
+  makeDirectory(path: string): Result<void>
+  syncDirectory(path: string): Result<void>
+  removeDirectory(path: string): Result<void>
+}
+
+export function* done<T>(result: Result<T>): Steps<T> {
+  return (yield result) as T
+}
+
+/** Throws ENOTSUP if the disk has no links. */
+export function linkFile(disk: Pick<Disk, 'link'>, from: string, to: string): void {
+  if (disk.link === undefined) throw Object.assign(new Error(`ENOTSUP: cannot link ${from}`), { code: 'ENOTSUP' })
+  disk.link(from, to)
+}
+
+/** Runs a job to its end, and blocks meanwhile. */
+export function runJobNow<T>(disk: Disk, job: (calls: FileCalls) => Steps<T>): T {
+  const steps = job({
+    open: (path, options) => disk.open(path, options),
+    read: (file, target, position) => file.readInto(target, 0, target.length, position),
+    append: (file, bytes) => file.append([bytes]),
+    sync: file => file.syncNow(),
+    stat: path => (disk.exists(path) ? { size: disk.fileSize(path), modifiedMs: disk.modifiedTime(path) } : null),
+    list: path => disk.list(path).map(({ name }) => name),
+    link: (from, to) => linkFile(disk, from, to),
+    rename: (from, to) => disk.rename(from, to),
+    makeDirectory: path => disk.makeDirectory(path),
+    syncDirectory: path => disk.syncDirectory(path),
+    removeDirectory: path => disk.removeDirectory(path),
+  })
+  let step = steps.next()
+  while (step.done !== true) step = steps.next(step.value)
+  return step.value
+}
+
+/** Runs a job off the event loop. When `failure` returns an error, the job makes no further call and rejects. */
+export async function runJobOnThreads<T>(
+  { system, threads }: { readonly system: Disk; readonly threads: DiskThreads },
+  job: (calls: FileCalls) => Steps<T>,
+  failure: () => Error | null,
+): Promise<T> {
+  const steps = job({
+    open: (path, options) => threads.open(path, options),
+    read: (file, target, position) => file.readIntoAsync(target, 0, target.length, position),
+    append: (file, bytes) => threads.append(file, [bytes]),
+    sync: file => file.sync(),
+    stat: path => threads.stat(path),
+    list: path => threads.list(path),
+    link: (from, to) => threads.link(from, to),
+    rename: (from, to) => threads.rename(from, to),
+    makeDirectory: path =>
+      threads.makeDirectory(path).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'EEXIST') throw error
+      }),
+    syncDirectory: path => system.syncDirectoryAsync(path),
+    removeDirectory: path => system.removeDirectoryAsync(path),
+  })
+  let outcome: PromiseSettledResult<unknown> = { status: 'fulfilled', value: undefined }
+  while (failure() === null) {
+    const step: IteratorResult<unknown, T> =
+      outcome.status === 'fulfilled' ? steps.next(outcome.value) : steps.throw(outcome.reason)
+    if (step.done === true) return step.value
+    outcome = (await Promise.allSettled([step.value]))[0]
+  }
+  // The job closes the files that it has, but the last call may have opened another one.
+  if (outcome.status === 'fulfilled') (outcome.value as Partial<File> | null | undefined)?.close?.()
+  steps.return(undefined as T)
+  throw failure()
+}

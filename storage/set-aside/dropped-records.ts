@@ -1,0 +1,53 @@
+import { logSuffix, offsetName } from '../file-names.js'
+import type { LogState } from '../log-state.js'
+import type { SetAsideCause } from './entry.js'
+import type { KeptFile } from './write-entry.js'
+
+/** The place from which a log drops its records. */
+export interface Cut {
+  /** The index of the last segment that stays, and the size that it will have. */
+  readonly index: number
+  readonly position: number
+  readonly startOffset: number
+  /** Null if the dropped bytes were not read. */
+  readonly endOffset: number | null
+}
+
+/** Snapshots of the metadata log. They are never changed. */
+const snapshotName = /^\d{20}-\d{10}\.checkpoint$/
+
+/** Sets the records behind a cut aside. The caller must remove the later segments next, because they are linked. */
+export function setEndAside(state: LogState, cut: Cut, cause: SetAsideCause): void {
+  const { baseOffset, size } = state.segments[cut.index]!
+  const files = segmentFiles(state, cut.index + 1)
+  if (cut.position < size) {
+    // Offsets in a damaged log may overlap, and the copy must not take the name of a later segment.
+    const offset = Math.min(cut.startOffset, (state.segments[cut.index + 1]?.baseOffset ?? Infinity) - 1)
+    const copy = { position: cut.position, as: offsetName(offset) + logSuffix }
+    files.unshift({ name: offsetName(baseOffset) + logSuffix, copy })
+  }
+  add(state, files, Math.max(cut.startOffset, state.logStartOffset), cut.endOffset, cause)
+}
+
+/** Sets the records from `startOffset` on aside. The caller must remove all segments next, because they are linked. */
+export function setAllAside(state: LogState, cause: SetAsideCause, startOffset = state.localStartOffset): void {
+  const files = startOffset < state.logEndOffset ? segmentFiles(state, 0) : []
+  add(state, files, startOffset, state.logEndOffset, cause)
+}
+
+function segmentFiles(state: LogState, first: number): KeptFile[] {
+  const segments = state.segments.slice(first).filter(({ size }) => size > 0)
+  return segments.map(({ baseOffset }) => ({ name: offsetName(baseOffset) + logSuffix }))
+}
+
+function add(
+  { environment, place, topic, partition, topicId }: LogState,
+  segments: readonly KeptFile[],
+  startOffset: number,
+  endOffset: number | null,
+  cause: SetAsideCause,
+): void {
+  const files = [...segments, ...environment.disk.list(place.path).filter(({ name }) => snapshotName.test(name))]
+  if (files.length === 0) return
+  environment.setAside.add(place.path, { topic, partition, topicId, startOffset, endOffset, ...cause }, files)
+}

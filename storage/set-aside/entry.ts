@@ -1,0 +1,158 @@
+/*
+ * Before a log drops records that may exist nowhere else, it sets them aside. Each such event makes one entry:
+ *
+ *   <log directory>/__cluster_metadata-1.set-aside-stray/
+ *     orders-0.1767225600000/            topic, partition and time: the id of the entry
+ *       set-aside.json                   the manifest
+ *       00000000000000000040.log         the end of a segment, copied
+ *       00000000000000000100.log         a whole segment, linked
+ *     orders-1.1767225600003.part/       being written or being removed
+ *
+ * Kafka dictates the name of the outer folder. It refuses to start if a folder is not named like a partition, and it
+ * opens, recovers and may truncate every other one, even with `-stray`. It skips only those of `__cluster_metadata`.
+ */
+import { isMissing } from '../disk-error.js'
+import { done, type FileCalls, type Steps } from '../file-job.js'
+import { logSuffix, offsetOfName, parseFolderName } from '../file-names.js'
+
+export const setAsideName = '__cluster_metadata-1.set-aside-stray'
+export const manifestName = 'set-aside.json'
+export const partSuffix = '.part'
+
+const manifestVersion = 1
+const manifestBytesMax = 65_536
+
+/** Why records are set aside. */
+export interface SetAsideCause {
+  /** A clause for the operator, such as "the leader does not have them". */
+  readonly reason: string
+  /**
+   * `loss`: there is evidence that committed records are among them, so the operator is alerted.
+   * `precaution`: there is none, but the replica cannot rule it out.
+   */
+  readonly kind: 'loss' | 'precaution'
+  /** Ms since 1970. */
+  readonly timeMs: number
+}
+
+export interface Manifest extends SetAsideCause {
+  readonly topic: string
+  readonly partition: number
+  readonly topicId: string | null
+  /** The files may also have records outside [startOffset, endOffset). Those do not belong to the entry. */
+  readonly startOffset: number
+  /** Null if it is not known. */
+  readonly endOffset: number | null
+}
+
+/** An entry. A `-stray` folder, or an entry without a readable manifest, has the kind `stray` and never expires. */
+export interface SetAsideEntry extends Omit<Manifest, 'kind'> {
+  readonly kind: SetAsideKind
+  /** The name of the folder. */
+  readonly id: string
+  readonly path: string
+  readonly bytes: number
+}
+
+const setAsideKinds = ['loss', 'precaution', 'stray'] as const
+export type SetAsideKind = (typeof setAsideKinds)[number]
+
+export function formatManifest(manifest: Manifest): Buffer {
+  return Buffer.from(`${JSON.stringify({ version: manifestVersion, ...manifest }, null, 2)}\n`)
+}
+
+function parseManifest(text: string): Manifest | null {
+  try {
+    const { version, topic, partition, topicId, startOffset, endOffset, kind, reason, timeMs } = JSON.parse(text)
+    const isValid =
+      version === manifestVersion &&
+      [topic, reason, topicId ?? ''].every(value => typeof value === 'string') &&
+      [partition, startOffset, endOffset === null ? 0 : endOffset, timeMs].every(Number.isFinite) &&
+      (kind === 'loss' || kind === 'precaution')
+    return isValid ? { topic, partition, topicId, startOffset, endOffset, kind, reason, timeMs } : null
+  } catch {
+    return null
+  }
+}
+
+export function isSegmentName(name: string): boolean {
+  return offsetOfName(name) >= 0 && name.slice(20) === logSuffix
+}
+
+/** The result of the steps, or `otherwise` if a file is missing. A command may remove an entry at any time. */
+function* unlessMissing<T>(steps: Steps<T>, otherwise: T): Steps<T> {
+  try {
+    return yield* steps
+  } catch (error) {
+    if (isMissing(error) || (error as NodeJS.ErrnoException).code === 'ENOTDIR') return otherwise
+    throw error
+  }
+}
+
+/** The names in a folder; none if it does not exist. */
+export function namesIn(calls: FileCalls, path: string): Steps<readonly string[]> {
+  function* list(): Steps<readonly string[]> {
+    return yield* done(calls.list(path))
+  }
+  return unlessMissing(list(), [])
+}
+
+/** The entries and the `-stray` folders of a log directory, oldest first. Those in `known` are not read again. */
+export function* listEntries(
+  calls: FileCalls,
+  directory: string,
+  known: ReadonlyMap<string, SetAsideEntry> = new Map(),
+): Steps<SetAsideEntry[]> {
+  const root = `${directory}/${setAsideName}`
+  const strays = (yield* namesIn(calls, directory)).filter(name => parseFolderName(name)?.state === 'stray')
+  const own = (yield* namesIn(calls, root)).filter(name => !name.endsWith(partSuffix))
+  const entries: SetAsideEntry[] = []
+  for (const path of [...strays.map(name => `${directory}/${name}`), ...own.map(name => `${root}/${name}`)]) {
+    const entry = known.get(path) ?? (yield* unlessMissing(readEntry(calls, path), null))
+    if (entry !== null) entries.push(entry)
+  }
+  return entries.sort((left, right) => left.timeMs - right.timeMs || (left.id < right.id ? -1 : 1))
+}
+
+function* readEntry(calls: FileCalls, path: string): Steps<SetAsideEntry | null> {
+  const id = path.slice(path.lastIndexOf('/') + 1)
+  const folder = parseFolderName(id.replace(/\.\d+$/, ''))
+  if (folder === null) return null
+  const names = yield* done(calls.list(path))
+  const manifest = names.includes(manifestName) ? yield* readManifest(calls, `${path}/${manifestName}`) : null
+  const files = names.filter(name => (manifest === null ? isSegmentName(name) : name !== manifestName)).sort()
+  let bytes = 0
+  let timeMs = 0
+  for (const name of files) {
+    const found = yield* done(calls.stat(`${path}/${name}`))
+    bytes += found?.size ?? 0
+    timeMs = Math.max(timeMs, found?.modifiedMs ?? 0)
+  }
+  if (manifest !== null) return { ...manifest, id, path, bytes }
+  const { topic, partition, state } = folder
+  const reason =
+    state === 'stray' ? 'the metadata did not assign this log to the node' : `${manifestName} is unreadable`
+  const offsets = { startOffset: Math.max(0, offsetOfName(files[0] ?? '')), endOffset: null }
+  return { topic, partition, topicId: null, ...offsets, kind: 'stray', reason, timeMs, id, path, bytes }
+}
+
+function* readManifest(calls: FileCalls, path: string): Steps<Manifest | null> {
+  const file = yield* done(calls.open(path, { readOnly: true }))
+  try {
+    const content = Buffer.alloc(Math.min(file.size, manifestBytesMax))
+    return parseManifest(content.toString('utf8', 0, yield* done(calls.read(file, content, 0))))
+  } finally {
+    file.close()
+  }
+}
+
+/** Removes an entry. It is renamed first, so that half of an entry is never taken for the whole. */
+export function removeEntry(calls: FileCalls, { id, path }: SetAsideEntry): Steps<void> {
+  const isPartitionFolder = parseFolderName(id) !== null
+  function* remove(): Steps<void> {
+    // Kafka would refuse to start with a `.part` folder in the log directory.
+    if (!isPartitionFolder) yield* done(calls.rename(path, path + partSuffix))
+    yield* done(calls.removeDirectory(isPartitionFolder ? path : path + partSuffix))
+  }
+  return unlessMissing(remove(), undefined)
+}

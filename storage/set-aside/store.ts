@@ -1,0 +1,71 @@
+import type { DirectoryIo } from '../directory-io.js'
+import { done, type FileCalls, type Steps } from '../file-job.js'
+import {
+  listEntries,
+  type Manifest,
+  namesIn,
+  partSuffix,
+  removeEntry,
+  type SetAsideEntry,
+  setAsideName,
+} from './entry.js'
+import { type KeptFile, writeEntry } from './write-entry.js'
+
+/** The records that are set aside in an open log directory. See entry.ts. */
+export class SetAsideStore {
+  /** Called when a new entry is on the device, and with null when a log was marked as stray. */
+  onAdded: ((entry: SetAsideEntry | null) => void) | null = null
+  readonly #io: DirectoryIo
+  readonly #directory: string
+  /** By path. */
+  readonly #entries = new Map<string, SetAsideEntry>()
+  readonly #writing = new Set<string>()
+
+  constructor(io: DirectoryIo, directory: string) {
+    this.#io = io
+    this.#directory = directory
+  }
+
+  /** What the last `refresh` found, and what was added since. */
+  get entries(): SetAsideEntry[] {
+    return [...this.#entries.values()]
+  }
+
+  /**
+   * Sets files of a log aside. Later changes of its folder reach the system only when the entry is on the device, and
+   * never if writing it fails.
+   */
+  add(path: string, manifest: Manifest, files: readonly KeptFile[]): void {
+    this.#io.runInOrder(path, (calls, folder) => this.#add(calls, folder, manifest, files))
+  }
+
+  *#add(calls: FileCalls, folder: string, manifest: Manifest, files: readonly KeptFile[]): Steps<void> {
+    const entry = yield* writeEntry(calls, { directory: this.#directory, folder, manifest, files }, this.#writing)
+    this.#entries.set(entry.path, entry)
+    this.onAdded?.(entry)
+  }
+
+  /** Looks for entries that other processes have added or removed, and removes incomplete ones. */
+  async refresh(): Promise<void> {
+    // The rename of a stray log may still be in the queue.
+    await this.#io.whenWritten(this.#directory)
+    await this.#io.runInBackground(calls => this.#refresh(calls))
+  }
+
+  *#refresh(calls: FileCalls): Steps<void> {
+    const known = new Map(this.#entries)
+    const found = yield* listEntries(calls, this.#directory, known)
+    for (const path of known.keys()) this.#entries.delete(path)
+    for (const entry of found) this.#entries.set(entry.path, entry)
+    const root = `${this.#directory}/${setAsideName}`
+    for (const name of yield* namesIn(calls, root)) {
+      const isLeftOver = name.endsWith(partSuffix) && !this.#writing.has(name.slice(0, -partSuffix.length))
+      if (isLeftOver) yield* done(calls.removeDirectory(`${root}/${name}`))
+    }
+  }
+
+  async remove(entry: SetAsideEntry): Promise<void> {
+    await this.#io.runInBackground(calls => removeEntry(calls, entry))
+    this.#entries.delete(entry.path)
+  }
+}

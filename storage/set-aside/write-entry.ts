@@ -1,0 +1,140 @@
+import type { Disk } from '../disk.js'
+import { isDiskError } from '../disk-error.js'
+import { parentOf } from '../durable-directory.js'
+import { done, type FileCalls, runJobNow, type Steps } from '../file-job.js'
+import {
+  formatManifest,
+  type Manifest,
+  manifestName,
+  namesIn,
+  partSuffix,
+  type SetAsideEntry,
+  setAsideName,
+} from './entry.js'
+
+/** A file of a log that goes into an entry. */
+export interface KeptFile {
+  readonly name: string
+  /** For a file that stays in use: its bytes from `position` on are copied to the file `as`. Others are linked. */
+  readonly copy?: { readonly position: number; readonly as: string }
+}
+
+export interface NewEntry {
+  /** The log directory, and the folder of the log in it. */
+  readonly directory: string
+  readonly folder: string
+  readonly manifest: Manifest
+  readonly files: readonly KeptFile[]
+}
+
+const copyBytes = 1024 * 1024
+/** Longer topic names are shortened in ids, because the name of a folder has at most 255 bytes. */
+const topicLengthMax = 200
+
+/**
+ * Writes an entry. It gets its name when all its files are on the device, and that name is on the device when this
+ * returns. `writing` has the ids of the entries that this process is writing.
+ */
+export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<string>): Steps<SetAsideEntry> {
+  const { directory, manifest } = entry
+  const root = `${directory}/${setAsideName}`
+  yield* done(calls.makeDirectory(root))
+  yield* done(calls.syncDirectory(directory))
+  const id = freeId(manifest, new Set([...(yield* namesIn(calls, root)), ...writing]))
+  const path = `${root}/${id}`
+  writing.add(id)
+  try {
+    const bytes = yield* fill(calls, entry, path + partSuffix)
+    yield* done(calls.rename(path + partSuffix, path))
+    yield* done(calls.syncDirectory(root))
+    return { ...manifest, id, path, bytes }
+  } catch (error) {
+    // The disk may be full, and an incomplete copy must not keep it so.
+    yield* done(calls.removeDirectory(path + partSuffix))
+    throw error
+  } finally {
+    writing.delete(id)
+  }
+}
+
+/**
+ * Sets a copy of all files of a folder aside, and blocks meanwhile. It is for a log that is not open. The caller has
+ * locked the log directory.
+ */
+export function setFolderAside(disk: Disk, folder: string, manifest: Manifest): SetAsideEntry {
+  const files = disk
+    .list(folder)
+    .filter(({ isDirectory }) => !isDirectory)
+    .map(({ name }) => ({ name, copy: { position: 0, as: name } }))
+  return runJobNow(disk, calls =>
+    writeEntry(calls, { directory: parentOf(folder), folder, manifest, files }, new Set()),
+  )
+}
+
+function freeId({ topic, partition, timeMs }: Manifest, taken: ReadonlySet<string>): string {
+  for (let number = Math.floor(timeMs); ; number++) {
+    const id = `${topic.slice(0, topicLengthMax)}-${partition}.${number}`
+    if (!taken.has(id) && !taken.has(id + partSuffix)) return id
+  }
+}
+
+/** Returns the size of the files. */
+function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: string): Steps<number> {
+  yield* done(calls.makeDirectory(path))
+  let bytes = 0
+  for (const { name, copy } of files) {
+    const from = `${folder}/${name}`
+    const to = `${path}/${copy?.as ?? name}`
+    const isLinked = copy === undefined && (yield* tryLink(calls, from, to))
+    if (!isLinked) yield* copyFile(calls, from, to, copy?.position ?? 0)
+    // A linked segment needs the sync too, because its records may be only in the page cache.
+    bytes += yield* syncFile(calls, to, null)
+  }
+  yield* syncFile(calls, `${path}/${manifestName}`, formatManifest(manifest))
+  yield* done(calls.syncDirectory(path))
+  return bytes
+}
+
+/** File systems without links refuse them with various errors. If the disk has failed, the copy fails too. */
+function* tryLink(calls: FileCalls, from: string, to: string): Steps<boolean> {
+  try {
+    yield* done(calls.link(from, to))
+    return true
+  } catch (error) {
+    if (!isDiskError(error)) throw error
+    // NFS may report an error although it has made the link.
+    return (yield* done(calls.stat(to))) !== null
+  }
+}
+
+function* copyFile(calls: FileCalls, from: string, to: string, position: number): Steps<void> {
+  const source = yield* done(calls.open(from, { readOnly: true }))
+  try {
+    const target = yield* done(calls.open(to, { create: true }))
+    try {
+      const buffer = Buffer.allocUnsafeSlow(Math.min(copyBytes, source.size))
+      for (let at = position; at < source.size; ) {
+        const count = yield* done(calls.read(source, buffer, at))
+        if (count === 0) throw Object.assign(new Error(`EIO: ${from} ends at byte ${at}`), { code: 'EIO' })
+        yield* done(calls.append(target, buffer.subarray(0, count)))
+        at += count
+      }
+    } finally {
+      target.close()
+    }
+  } finally {
+    source.close()
+  }
+}
+
+/** Syncs a file and returns its size. With `content`, it creates the file first. */
+function* syncFile(calls: FileCalls, path: string, content: Buffer | null): Steps<number> {
+  const file = yield* done(calls.open(path, { create: content !== null }))
+  try {
+    if (content !== null) yield* done(calls.append(file, content))
+    yield* done(calls.sync(file))
+    return file.size
+  } finally {
+    file.close()
+  }
+}
