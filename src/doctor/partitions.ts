@@ -6,6 +6,7 @@ import { counted } from '../runtime/counted.js'
 import { minIsrOfTopics } from './configs.js'
 import { type Link, METADATA_VERSION_MIN } from './connect.js'
 import { type Finding, firstFew, listed } from './finding.js'
+import { fewestInSync, loweringCommands, stoppedUsesText } from './under-min-isr.js'
 
 export interface PartitionState {
   readonly topic: string
@@ -101,13 +102,15 @@ export function* partitionFindings(placement: Placement): Generator<Finding> {
   const behind = partitions.filter(one => one.hasLeader && missingOf(one).length > 0)
   const blocked = behind.filter(isBlocked)
   if (blocked.length > 0) {
-    const fewest = blocked.reduce((least, { isr }) => Math.min(least, isr.length), Infinity)
     yield {
       id: 'under-min-isr',
       severity: 'error',
-      problem: `Writes with acks=all fail in ${partitionsText(blocked, 'below min.insync.replicas')}.`,
-      fix: `Bring back ${brokersText(blocked.flatMap(missingOf))}. To write with fewer copies until then, set on the topics:`,
-      settings: { 'min.insync.replicas': String(fewest) },
+      problem: `Writes with acks=all fail in ${partitionsText(blocked, 'below min.insync.replicas')}.${stoppedUsesText(blocked)}`,
+      fix:
+        `Bring back or replace ${brokersText(blocked.flatMap(missingOf))}. Until then, a new leader may also hide its last ` +
+        'records. To go on with fewer copies, set this on the topics, and set it back afterwards:',
+      commands: loweringCommands(blocked),
+      settings: { 'min.insync.replicas': String(fewestInSync(blocked)) },
     }
   }
   const weakened = behind.filter(one => !isBlocked(one))

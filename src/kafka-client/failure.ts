@@ -32,6 +32,8 @@ const HINTS: Partial<Record<ErrorName, string>> = {
   UNKNOWN_MEMBER_ID: HAS_MEMBERS,
   GROUP_SUBSCRIBED_TO_TOPIC: HAS_MEMBERS,
   MESSAGE_TOO_LARGE: "The record is larger than the topic's max.message.bytes.",
+  OFFSET_NOT_AVAILABLE:
+    'A new leader learns which records are committed when min.insync.replicas replicas are in sync. Start the other replicas.',
   SECURITY_DISABLED: 'Set authorizer.class.name on all nodes.',
 }
 

@@ -20,11 +20,13 @@ export interface FollowerState {
 
 /** The metadata that the leader of a partition uses. */
 export type LedPartition = Pick<PartitionImage, 'replicas' | 'isr' | 'leaderEpoch' | 'partitionEpoch'> &
-  Partial<Pick<PartitionImage, 'directories'>>
+  Partial<Pick<PartitionImage, 'directories' | 'elr'>>
 
 export interface LeaderOptions {
   readonly nodeId: number
   readonly image: LedPartition
+  /** The log end offset at which this broker became leader. Default: 0. */
+  readonly inheritedEnd?: number
   /** `min.insync.replicas`. */
   readonly minInsyncReplicas: number
   /** `replica.lag.time.max.ms`. */
@@ -42,7 +44,13 @@ export interface LeaderOptions {
  *   in sync   --------------+ |
  *                        ^ high watermark: all in-sync replicas have the records before it
  *
- * It does not advance while the ISR is smaller than `min.insync.replicas` (KIP-966), and it never decreases.
+ * It never decreases. While the ISR is smaller than `min.insync.replicas` it stops, so that the eligible leader
+ * replicas (ELR, KIP-966) keep all committed records.
+ *
+ * There is one exception. A new leader begins with an old high watermark, from its checkpoint or from its time as a
+ * follower, so the records that it has inherited above that offset may have been acknowledged. If the ELR is empty, no
+ * replica outside the ISR can be elected cleanly, and the high watermark may advance over those records. Otherwise the
+ * last copy of a partition could not be read. No request waits for inherited records, so this acknowledges no write.
  */
 export class LeaderState {
   readonly isr: IsrState
@@ -53,6 +61,9 @@ export class LeaderState {
   /** The log directories of the replicas, in the same order. */
   #directories: readonly string[] | undefined
   #minInsyncReplicas: number
+  readonly #inheritedEnd: number
+  /** The partition epoch of the latest metadata, if its ELR is empty. A response to AlterPartition tells no ELR. */
+  #epochWithoutElr: number | null
   readonly #followers = new Map<number, FollowerState>()
 
   constructor(options: LeaderOptions) {
@@ -64,6 +75,8 @@ export class LeaderState {
     this.#directories = image.directories
     this.isr = new IsrState(image.isr, image.leaderEpoch, image.partitionEpoch)
     this.#minInsyncReplicas = options.minInsyncReplicas
+    this.#inheritedEnd = options.inheritedEnd ?? 0
+    this.#epochWithoutElr = image.elr?.length === 0 ? image.partitionEpoch : null
     this.#alignFollowers(now)
   }
 
@@ -71,6 +84,7 @@ export class LeaderState {
   update(image: LedPartition, now: Millis): void {
     this.#replicas = image.replicas
     this.#directories = image.directories
+    this.#epochWithoutElr = image.elr?.length === 0 ? image.partitionEpoch : null
     this.isr.learn(image.isr, image.leaderEpoch, image.partitionEpoch)
     this.#alignFollowers(now)
   }
@@ -175,8 +189,12 @@ export class LeaderState {
 
   /** Returns the new high watermark, at least `current`. `leaderEnd` is the end of the records that count. */
   highWatermark(current: number, leaderEnd: number, now: Millis): number {
-    if (leaderEnd <= current || this.isUnderMinInsync) return current
+    if (leaderEnd <= current) return current
     let lowest = leaderEnd
+    if (this.isUnderMinInsync) {
+      if (this.#epochWithoutElr !== this.isr.partitionEpoch) return current
+      lowest = Math.min(leaderEnd, this.#inheritedEnd)
+    }
     for (const [id, state] of this.#followers) {
       if (state.logEndOffset >= lowest) continue
       if (this.isr.mayHave(id) || (this.#isCaughtUp(state, leaderEnd, now) && this.#isEligible(id, state))) {

@@ -237,6 +237,7 @@ export class Partition {
     this.leader = new LeaderState({
       nodeId: this.#host.nodeId,
       image,
+      inheritedEnd: this.log.logEndOffset,
       minInsyncReplicas: this.config.minInsyncReplicas,
       lagMsMax: this.#host.replicaLagMsMax,
       brokers: this.#host.brokers,

@@ -7,8 +7,9 @@ import { Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
 import { consumedPartitions, withLag } from '../../kafka-client/group-lag.js'
 import { groupOffsets } from '../../kafka-client/group-offsets.js'
 import { deleteGroup, expectNoMembers, findGroup, type Group, groupNames } from '../../kafka-client/groups.js'
+import { listKnownOffsets } from '../../kafka-client/known-offsets.js'
 import { planReset } from '../../kafka-client/offset-reset.js'
-import { LATEST, listOffsets, rangesOf } from '../../kafka-client/offsets.js'
+import { LATEST, rangesOf } from '../../kafka-client/offsets.js'
 import { getPartitions, getTopics, nameOf } from '../../kafka-client/partitions.js'
 import type { Position } from '../../kafka-client/values.js'
 import type { Session } from './session.js'
@@ -31,7 +32,7 @@ export async function list(session: Session, options: { readonly topic?: string 
   for (let at = 0; at < names.length; at += GROUPS_AT_ONCE) {
     terminal.progress(`${at} of ${names.length} groups`)
     const found = (await allFinished(names.slice(at, at + GROUPS_AT_ONCE).map(find))).flatMap(one => one ?? [])
-    for (const { group, type, state, members, lag, partitions } of await readLags(client, found, options.topic)) {
+    for (const { group, type, state, members, lag, partitions } of await readLags(session, found, options.topic)) {
       if (options.topic !== undefined && partitions.length === 0) continue
       rows.push({ group, type, state, members: members.length, lag, topics: unique(partitions.map(one => one.topic)) })
     }
@@ -47,7 +48,7 @@ export async function list(session: Session, options: { readonly topic?: string 
 }
 
 export async function describe(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
-  const groups = await readLags(session.client, await getGroups(session.client, names))
+  const groups = await readLags(session, await getGroups(session.client, names))
   const lines = groups.flatMap(({ group, state, members, lag, partitions }) => {
     const clientIds = new Map<string | null, string>(members.map(({ id, clientId }) => [id, clientId]))
     const memberLines = table(members, {
@@ -83,7 +84,7 @@ async function getGroups(client: Client, names: readonly string[]): Promise<Grou
   return groups
 }
 
-async function readLags(client: Client, groups: readonly Group[], onlyTopic?: string) {
+async function readLags({ client, terminal }: Session, groups: readonly Group[], onlyTopic?: string) {
   const consumed = await allFinished(
     groups.map(async group => {
       const committed = await groupOffsets(client, group.group, group.type).read()
@@ -92,8 +93,8 @@ async function readLags(client: Client, groups: readonly Group[], onlyTopic?: st
   )
   // Only topics that the user may describe have committed offsets here. Asking for others would fail.
   const withOffset = consumed.flat().filter(({ offset }) => offset !== null)
-  const ends = await listOffsets(client, withOffset, LATEST, { skipsOffline: true })
-  return groups.map((group, at) => withLag(group, consumed[at]!, ends))
+  const [ends] = await listKnownOffsets(client, withOffset, [LATEST], line => terminal.note(line))
+  return groups.map((group, at) => withLag(group, consumed[at]!, ends!))
 }
 
 interface ResetOptions {

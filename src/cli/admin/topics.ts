@@ -6,9 +6,17 @@ import type { Client } from '../../kafka-client/client.js'
 import { plainValueOf, topicConfigs } from '../../kafka-client/configs.js'
 import { deletedBy, deleteRecords, keptBy, planEmptying, type Truncation } from '../../kafka-client/delete-records.js'
 import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
-import { offsetsAt, rangesOf } from '../../kafka-client/offsets.js'
+import { listKnownOffsets } from '../../kafka-client/known-offsets.js'
+import { EARLIEST, LATEST, offsetsAt, rangesOf } from '../../kafka-client/offsets.js'
 import { healthOf, worstHealth } from '../../kafka-client/partition-health.js'
-import { findTopics, getPartitions, getTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
+import {
+  findTopics,
+  getPartitions,
+  getTopics,
+  nameOf,
+  type Topic,
+  type TopicPartition,
+} from '../../kafka-client/partitions.js'
 import { tierOptions } from '../../kafka-client/tier-options.js'
 import { totalOfTiers } from '../../kafka-client/tiers.js'
 import {
@@ -53,7 +61,7 @@ export async function describe(session: Session, options: { readonly unhealthy?:
   const topics = await (names.length > 0 ? getTopics(client, names) : findTopics(client, null))
   const configs = await topicConfigs(client, topics, null)
   const tiers = await readTiers(session, topics)
-  const ranges = await onlineRanges(client, topics)
+  const rangeOf = await readRanges(session, topics)
   const described = topics
     .map(({ name, id, partitions }) => ({
       topic: name,
@@ -64,7 +72,7 @@ export async function describe(session: Session, options: { readonly unhealthy?:
       partitions: partitions
         .map(one => {
           const { partition, leader, replicas, isr } = one
-          const { start = null, end = null } = ranges.get(nameOf(one)) ?? {}
+          const { start, end } = rangeOf(one)
           const health = healthOf(one, configs)
           return { partition, leader, replicas, isr, start, end, health, tiers: tiers.get(nameOf(one)) }
         })
@@ -95,9 +103,11 @@ export async function describe(session: Session, options: { readonly unhealthy?:
   await session.show(described, lines.length > 0 ? lines.slice(1) : [nothing])
 }
 
-async function onlineRanges(client: Client, topics: readonly Topic[]) {
+/** Returns a lookup for the offsets of a partition. An offset is null if no leader tells it. */
+async function readRanges({ client, terminal }: Session, topics: readonly Topic[]) {
   const partitions = topics.flatMap(topic => topic.partitions)
-  return new Map((await rangesOf(client, partitions, { skipsOffline: true })).map(range => [nameOf(range), range]))
+  const [starts, ends] = await listKnownOffsets(client, partitions, [EARLIEST, LATEST], line => terminal.note(line))
+  return (one: TopicPartition) => ({ start: starts!.get(nameOf(one)) ?? null, end: ends!.get(nameOf(one)) ?? null })
 }
 
 interface CreateOptions extends TopicOptions, TierFlags {
@@ -235,10 +245,12 @@ export async function remove(
   const topics = await (options.ifExists ? findTopics : getTopics)(client, names)
   if (topics.length === 0) return session.show([], ['There is nothing to delete.'])
   expectChangeable(topics, options)
-  const ranges = await onlineRanges(client, topics)
+  const rangeOf = await readRanges(session, topics)
   const rows = topics.map(({ name, id, partitions }) => {
-    const known = partitions.flatMap(partition => ranges.get(nameOf(partition)) ?? [])
-    const records = known.length < partitions.length ? null : sum(known.map(({ start, end }) => end - start))
+    const known = partitions
+      .map(rangeOf)
+      .flatMap(({ start, end }) => (start === null || end === null ? [] : end - start))
+    const records = known.length < partitions.length ? null : sum(known)
     return { topic: name, id, partitions: partitions.length, records }
   })
   const lines = table(rows, { TOPIC: row => row.topic, PARTITIONS: row => row.partitions, RECORDS: row => row.records })

@@ -1,3 +1,4 @@
+import { survivorScenario } from './procedures/survivor.js'
 import type { Scenario } from './site.js'
 
-export const procedureScenarios: readonly Scenario[] = []
+export const procedureScenarios: readonly Scenario[] = [survivorScenario]

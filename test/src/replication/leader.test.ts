@@ -143,3 +143,29 @@ test('the low watermark ignores fenced brokers', () => {
   state.onFollowerFetch(2, fetch(10, 5), 10, 0)
   assert.equal(state.lowWatermark(6), 5)
 })
+
+/** A new leader with 80 inherited records, for which all three replicas must be in sync. */
+function successor(isr: number[], elr: number[]): LeaderState {
+  const options = { nodeId: 1, minInsyncReplicas: 3, lagMsMax: 30_000, brokers: brokersBut(), now: 0 }
+  return new LeaderState({ ...options, inheritedEnd: 80, image: { ...image([1, 2, 3], isr), elr } })
+}
+
+test('below min.insync.replicas, only inherited records are committed, and only while the ELR is empty', () => {
+  const state = successor([1], [2])
+  assert.equal(state.highWatermark(5, 100, 0), 5)
+  state.update({ ...image([1, 2, 3], [1]), elr: [] }, 0)
+  assert.equal(state.highWatermark(5, 60, 0), 60, 'the others are not written yet')
+  assert.equal(state.highWatermark(60, 100, 0), 80)
+  state.renew({ ...image([1, 2, 3], [1], 1), elr: [] }, 100, 0)
+  assert.equal(state.highWatermark(80, 100, 0), 80, 'requests may wait for the records of this leader')
+})
+
+test('inherited records wait for a follower in the ISR, and also when it may just have entered the ELR', () => {
+  const state = successor([1, 2], [])
+  state.onFollowerFetch(2, fetch(40), 80, 0)
+  assert.equal(state.highWatermark(5, 80, 0), 40)
+  const proposal = state.shrink(80, 40_000)!
+  const response = { ...proposal, errorCode: ErrorCode.NONE, partitionEpoch: proposal.partitionEpoch + 1 }
+  assert.equal(state.isr.settle(proposal, response), 'committed')
+  assert.equal(state.highWatermark(40, 80, 40_000), 40)
+})

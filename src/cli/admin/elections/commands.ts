@@ -11,13 +11,16 @@ export interface ElectionOptions {
 export function addElections(add: (syntax: string) => Command, run: Run): void {
   const preferred = lazy(async () => (await import('./preferred.js')).electPreferredLeaders)
   const unclean = lazy(async () => (await import('./unclean.js')).electUncleanLeaders)
+  const noteBlockedWrites = lazy(async () => (await import('./min-isr-note.js')).noteBlockedWrites)
   careful(add('elect-leaders [topics...]'))
     .description('return partitions to their preferred leaders')
     .option('--unclean', 'instead, give partitions without a leader one that is out of sync, which loses records')
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
     .action(
-      run((session, options, ...args) =>
-        ((options as ElectionOptions).unclean ? unclean : preferred)(session, options, ...args),
-      ),
+      run(async (session, options, ...args) => {
+        if (!(options as ElectionOptions).unclean) return preferred(session, options, ...args)
+        await unclean(session, options, ...args)
+        await noteBlockedWrites(session, options, ...args)
+      }),
     )
 }

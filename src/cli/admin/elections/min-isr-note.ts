@@ -1,0 +1,20 @@
+import { unique } from '../../../base/lists.js'
+import { topicConfigs } from '../../../kafka-client/configs.js'
+import { healthOf } from '../../../kafka-client/partition-health.js'
+import { findTopics } from '../../../kafka-client/partitions.js'
+import { firstOf } from '../../../kafka-client/stop-risks.js'
+import type { Session } from '../session.js'
+
+/** Names the topics that have leaders, but will refuse writes even when all running replicas have caught up. */
+export async function noteBlockedWrites({ client, terminal }: Session, _options: unknown, names: readonly string[]) {
+  const running = new Set((await client.metadata([])).brokers.map(({ nodeId }) => nodeId))
+  const topics = await findTopics(client, names.length > 0 ? names : null)
+  const configs = await topicConfigs(client, topics, ['min.insync.replicas'])
+  const blocked = topics
+    .flatMap(({ partitions }) => partitions)
+    .filter(one => healthOf({ ...one, isr: one.replicas.filter(id => running.has(id)) }, configs) === 'under-min-isr')
+  if (blocked.length === 0) return
+  terminal.note(`Fewer replicas run than min.insync.replicas for ${firstOf(unique(blocked.map(one => one.topic)))}.`)
+  terminal.note('Writes with acks=all fail there. Groups, transactions and new schemas need such writes too.')
+  terminal.note('Replace the lost nodes. To write with fewer copies until then, run the commands of `ottla doctor`.')
+}

@@ -1,0 +1,42 @@
+import { unique } from '../base/lists.js'
+import { poll } from '../base/retry.js'
+import type { Client } from './client.js'
+import type { Offsets } from './offsets.js'
+import { findTopics, nameOf, type TopicPartition } from './partitions.js'
+import { firstOf } from './stop-risks.js'
+import { Survey } from './survey.js'
+
+/** An ordinary change of leaders ends within this time. */
+const RETRY_MS = 3000
+const POLL_MS = 200
+/** The share of the client's timeout after which a leader counts as silent. */
+const SILENCE_SHARE = 1 / 3
+
+/**
+ * Lists the offsets at each of the timestamps, for commands that must also describe a cluster with failed nodes. It
+ * leaves out partitions without a leader. It also leaves out those whose leader does not tell, and warns of them.
+ */
+export async function listKnownOffsets(
+  client: Client,
+  partitions: readonly TopicPartition[],
+  timestamps: readonly number[],
+  warn: (line: string) => void,
+): Promise<Offsets[]> {
+  const found = timestamps.map(() => new Map<string, number>())
+  let missing = partitions
+  await poll(Math.min(RETRY_MS, client.timeoutMs), POLL_MS, async () => {
+    const names = new Set(missing.map(nameOf))
+    const topics = await findTopics(client, unique(missing.map(({ topic }) => topic)))
+    const led = topics.flatMap(topic => topic.partitions).filter(one => one.leader !== null && names.has(nameOf(one)))
+    const survey = new Survey(client, client.timeoutMs * SILENCE_SHARE)
+    for (const [at, timestamp] of timestamps.entries()) {
+      for (const [name, offset] of await survey.offsets(led, timestamp)) found[at]!.set(name, offset)
+    }
+    missing = led.filter(one => found.some(offsets => !offsets.has(nameOf(one))))
+    return missing.length === 0
+  })
+  if (missing.length > 0) {
+    warn(`Warning: no leader tells the offsets of ${firstOf(missing.map(nameOf))}. \`ottla doctor\` finds the cause.`)
+  }
+  return found
+}
