@@ -5,15 +5,7 @@ import { parseFolderName } from '#storage/file-names.js'
 import { expectOwner, metaPropertiesName, readMetaProperties } from '#storage/meta-properties.js'
 import { decodeText } from '../config/text-file.js'
 import { compareSnapshots } from '../metadata/snapshot-file.js'
-import {
-  controllerPortOf,
-  controllersOf,
-  type Layout,
-  NODES_MAX,
-  nodeIdOf,
-  type Shape,
-  VOTERS,
-} from './cluster-layout.js'
+import { controllersOf, type Layout, NODES_MAX, nodeIdOf, type Shape, VOTERS } from './cluster-layout.js'
 import { readStoredMetadata, type StoredMetadata } from './recovery/stored-metadata.js'
 
 /** The content of nodes.json, which lies next to a folder and a properties file for each node. */
@@ -83,7 +75,6 @@ export function checkedStart(disk: Disk, directory: string, kept: NodesFile, lay
     )
   }
   for (let index = 0; index < nodes; index++) expectFolder(disk, directory, kept, index)
-  expectSamePorts(disk, directory, kept, layout)
   if (nodes >= kept.nodes && (kept.machine > 0 || nodes >= kept.replicas)) return kept
   const stored = newestMetadata(disk, directory, kept, nodes)
   const leftOut = Array.from({ length: Math.max(kept.nodes, kept.replicas) - nodes }, (_, at) => nodes + at)
@@ -134,22 +125,6 @@ function isMember({ image, voters }: StoredMetadata, kept: NodesFile, id: number
   const isVoter = voters?.some(({ key }) => key.id === id) ?? (kept.machine === 0 && id <= controllersOf(kept))
   if (isVoter || image.cluster.brokers.has(id)) return true
   return [...image.topics.all()].some(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(id)))
-}
-
-/** The voters of a dynamic quorum look for each other at the addresses in the metadata, whatever their files say. */
-function expectSamePorts(disk: Disk, directory: string, kept: NodesFile, layout: Layout): void {
-  const path = `${folderOf(directory, kept, 0)}.properties`
-  const port = controllerPortOf(layout)
-  const before =
-    kept.nodes > 0 && disk.exists(path)
-      ? /^controller\.quorum\.voters=[^,\n]*:(\d+)/m.exec(decodeText(disk.readFile(path)))
-      : null
-  if (before === null || Number(before[1]) === port) return
-  if ((newestMetadata(disk, directory, kept, layout.nodes)?.voters?.length ?? 0) < 2) return
-  const previous = layout.port + Number(before[1]) - port
-  throw new Error(
-    `--port ${layout.port}: the quorum is dynamic, so its voters must keep their ports. Use --port ${previous}`,
-  )
 }
 
 function placeOf({ machine, voterHosts }: Shape): string {

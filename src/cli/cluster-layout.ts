@@ -139,7 +139,7 @@ export function controllersOf({ replicas, controllers }: Shape): number {
 }
 
 /** Of the first node. */
-export function controllerPortOf({ port }: Pick<Layout, 'port'>): number {
+function controllerPortOf({ port }: Pick<Layout, 'port'>): number {
   return port + BLOCK
 }
 

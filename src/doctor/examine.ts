@@ -23,7 +23,7 @@ import { diskFindings } from './disks.js'
 import { type Check, type Examined, type Finding, listed, type Report, Skipped } from './finding.js'
 import { protocolOf } from './handshake.js'
 import { type Placement, partitionFindings, readPlacement } from './partitions.js'
-import { clockFindings, type Quorum, readQuorum, voterFindings } from './quorum.js'
+import { clockFindings, examineLinks, type Quorum, readQuorum, voterFindings } from './quorum.js'
 import { examineTiering } from './tiering.js'
 import { transactionFindings } from './transactions.js'
 
@@ -213,6 +213,7 @@ class Examination {
     }
     this.#quorum = quorum
     this.findings.push(...voterFindings(quorum))
+    if (quorum.voters.length > 1) this.findings.push(...(await examineLinks(await this.#link())))
     return `${counted(quorum.voters.length, 'voter')}, node ${quorum.leaderId} is the active controller`
   }
 

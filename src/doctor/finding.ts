@@ -46,6 +46,8 @@ export const FINDING_IDS = [
   'no-controller',
   'voter-behind',
   'voter-replaced',
+  'voter-unreachable',
+  'voter-address',
   'clock',
   'incomplete',
 ] as const

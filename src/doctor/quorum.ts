@@ -2,6 +2,9 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { DescribeQuorum, type DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
 import type { ConfigMap } from '../config/layers.js'
+import { isTemporary } from '../kafka-client/failure.js'
+import { LINKS_REQUEST, QUORUM_REQUEST, votersOf, watchQuorum } from '../kafka-client/quorum.js'
+import { brokenLinks, describeLink, type LinkReport, readLinkReport } from '../metadata/voter-links.js'
 import { PeerError } from '../peers/peer.js'
 import type { Millis } from '../runtime/ports.js'
 import type { Client } from './client.js'
@@ -24,11 +27,10 @@ const VOTER_LAG_MS_MAX = 10_000
 const CLOCK_DIFFERENCE_MS_MAX = 5000
 
 export async function readQuorum({ peer }: Link, client: Client): Promise<Quorum | Finding> {
-  const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
   const sentAt = client.wallTime()
   let response: DescribeQuorumResponse
   try {
-    response = await peer.send(DescribeQuorum, 1, { topics })
+    response = await peer.send(DescribeQuorum, 1, QUORUM_REQUEST)
   } catch (error) {
     if (error instanceof PeerError) return noController(error.message)
     throw error
@@ -46,6 +48,21 @@ export async function readQuorum({ peer }: Link, client: Client): Promise<Quorum
   // The leader read its clock between the request and the response, so a slow response does not count as clock skew.
   const aheadMs = Math.min(Math.max(leaderTime, sentAt), receivedAt) - leaderTime
   return { leaderId, voters, observers, leaderTime, aheadMs }
+}
+
+/** Lets the voters try to reach each other. That can take seconds, so it is not part of `readQuorum`. */
+export async function examineLinks({ peer }: Link): Promise<Finding[]> {
+  try {
+    const report = readLinkReport(await peer.send(DescribeQuorum, 1, LINKS_REQUEST))
+    if (report.refused.length === 0 && report.links.every(({ problem }) => problem === null)) return []
+    // Nobody reaches a voter that is down, which `voterFindings` reports.
+    const quorum = await watchQuorum(() => peer.send(DescribeQuorum, 1, QUORUM_REQUEST))
+    const running = votersOf(quorum).flatMap(({ node, isRunning }) => (isRunning ? node : []))
+    return [...linkFindings(report, quorum.leader, running)]
+  } catch (error) {
+    if (!(error instanceof PeerError) && !isTemporary(error)) throw error
+    throw new Skipped(`cannot check the links between the voters: ${(error as Error).message}`)
+  }
 }
 
 function noController(reason: string): Finding {
@@ -95,6 +112,33 @@ export function* voterFindings({ voters, observers, leaderTime }: Quorum): Gener
       'Start them. If they run, check their controller.quorum.voters or controller.quorum.bootstrap.servers. If one ' +
       'is gone for good:',
     commands: firstFew(behind).map(({ replicaId }) => `ottla cluster remove ${replicaId}`),
+  }
+}
+
+export function* linkFindings(report: LinkReport, leaderId: number, running: readonly number[]): Generator<Finding> {
+  const broken = brokenLinks(report, leaderId, running)
+  if (broken.length > 0) {
+    yield {
+      id: 'voter-unreachable',
+      severity: 'warning',
+      problem: `The next election may fail. ${firstFew(broken).map(describeLink).join(' ')}`,
+      fix:
+        'Check the firewall, the controller listeners, and controller.quorum.voters or ' +
+        `controller.quorum.bootstrap.servers. Restart the nodes whose files you correct, node ${leaderId} last.`,
+    }
+  }
+  const bypassed = report.links.filter(({ detour }) => detour !== null).map(link => ({ ...link, voter: link.to }))
+  const wrong = new Map(
+    [...bypassed, ...report.refused]
+      .filter(({ voter }) => running.includes(voter))
+      .map(({ voter, address, problem }) => [voter, `Voter ${voter} does not answer at ${address}: ${problem}.`]),
+  )
+  if (wrong.size === 0) return
+  yield {
+    id: 'voter-address',
+    severity: 'warning',
+    problem: firstFew([...wrong.values()]).join(' '),
+    fix: 'Correct the controller listener in listeners and advertised.listeners of each such node, and restart it.',
   }
 }
 

@@ -3,6 +3,7 @@ import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { type ResponseOutputOf, ZERO_UUID } from '#protocol/schema.js'
 import { sortedBy } from '../base/lists.js'
 import { poll } from '../base/retry.js'
+import { askForLinks, type LinkReport, readLinkReport } from '../metadata/voter-links.js'
 import type { RaftEndpoint } from '../metadata/voters.js'
 import type { Client } from './client.js'
 import { checked, refusal } from './failure.js'
@@ -37,6 +38,7 @@ export interface WatchedQuorum {
 type Response = ResponseOutputOf<typeof DescribeQuorum>
 
 export const QUORUM_REQUEST = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
+export const LINKS_REQUEST = { ...QUORUM_REQUEST, ...askForLinks('all') }
 
 /** A node that runs fetches at least every 500 ms. This leaves time for a slow one. */
 const SILENCE_MS = 2500
@@ -89,6 +91,12 @@ export async function watchQuorum(ask: () => Promise<Response>): Promise<Watched
 /** Like `watchQuorum`, through any broker, with retries. */
 export function currentQuorum(client: Client): Promise<WatchedQuorum> {
   return client.retrying(() => watchQuorum(() => client.toAny(DescribeQuorum, QUORUM_REQUEST)))
+}
+
+/** Reads the response to LINKS_REQUEST. Throws a temporary failure if the leader has changed since the watch. */
+export function readLinks(response: Response, { epoch }: WatchedQuorum): LinkReport {
+  if (stateOf(response).epoch !== epoch) throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
+  return readLinkReport(response)
 }
 
 export function votersOf({ members }: WatchedQuorum): WatchedMember[] {

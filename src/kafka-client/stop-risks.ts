@@ -2,12 +2,20 @@
 
 import { ascending, groupBy, unique } from '../base/lists.js'
 import { nodesText } from '../base/nodes-text.js'
+import { brokenLinks, describeLink, hasConnectedGroup, type LinkReport } from '../metadata/voter-links.js'
 import { counted } from '../runtime/counted.js'
 import { nameOf, type Partition } from './partitions.js'
 import { majorityOf, votersOf, type WatchedQuorum } from './quorum.js'
 
 export interface Risk {
-  readonly reason: keyof typeof PARTITION_RISKS | 'quorum' | 'no-spare-voter' | 'unknown-node' | 'hidden' | 'no-answer'
+  readonly reason:
+    | keyof typeof PARTITION_RISKS
+    | 'quorum'
+    | 'voter-unreachable'
+    | 'no-spare-voter'
+    | 'unknown-node'
+    | 'hidden'
+    | 'no-answer'
   readonly message: string
   /** False if the cluster would have this risk also with all nodes running and in sync. */
   readonly mayPass: boolean
@@ -89,6 +97,22 @@ export function quorumRisks(quorum: WatchedQuorum, { stopping, acceptsDowntime }
   if (others.length - behind.length >= Math.min(majority, others.length)) return []
   const message = `${needs}, and would lose that majority. Down or behind: ${nodesText(behind)}.`
   return [{ reason: 'quorum', message, mayPass: true }]
+}
+
+/** Whether wrong addresses or a broken network would prevent the election that follows the leader's stop. */
+export function electionRisks(
+  quorum: WatchedQuorum,
+  report: LinkReport,
+  stopping: readonly number[],
+  majority = majorityOf(votersOf(quorum).length),
+): Risk[] {
+  const others = votersOf(quorum).flatMap(({ node, isCaughtUp }) =>
+    isCaughtUp && !stopping.includes(node) ? node : [],
+  )
+  const broken = brokenLinks(report, quorum.leader, others)
+  if (hasConnectedGroup(others, broken, Math.min(majority, others.length))) return []
+  const message = `The other voters could not elect a leader. ${broken.slice(0, NAMES_MAX).map(describeLink).join(' ')}`
+  return [{ reason: 'voter-unreachable', message, mayPass: true }]
 }
 
 /** 'a, b, c, d, e and 2 more' */

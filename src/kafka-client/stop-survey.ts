@@ -11,10 +11,18 @@ import type { Client, ClusterMetadata } from './client.js'
 import { Failure, hasCode, isTemporary, refusal, Status } from './failure.js'
 import { hiddenTopics } from './hidden-topics.js'
 import { nameOf } from './partitions.js'
-import { QUORUM_REQUEST, type WatchedQuorum, watchQuorum } from './quorum.js'
+import { LINKS_REQUEST, QUORUM_REQUEST, readLinks, type WatchedQuorum, watchQuorum } from './quorum.js'
 import { moving } from './reassignments.js'
 import { registeredBrokers } from './registrations.js'
-import { firstOf, partitionRisks, quorumRisks, type Risk, type StopPartition, type StopQuestion } from './stop-risks.js'
+import {
+  electionRisks,
+  firstOf,
+  partitionRisks,
+  quorumRisks,
+  type Risk,
+  type StopPartition,
+  type StopQuestion,
+} from './stop-risks.js'
 import { Survey } from './survey.js'
 
 const TOPIC = 2
@@ -28,7 +36,7 @@ const NO_TOPICS = { topics: [], allowAutoTopicCreation: false }
 export async function risksOfStopping(client: Client, question: StopQuestion): Promise<Risk[]> {
   const survey = new Survey(client, Math.min(client.timeoutMs, BROKER_WAIT_MS))
   const answering = await answeringBrokers(survey)
-  const quorum = await quorumThrough(survey, answering)
+  const quorum = await quorumThrough(survey, answering, question.stopping)
   if (quorum === 'unavailable') return [noAnswer('The quorum has no leader, or no broker reaches it.')]
   const follows = (id: number) => quorum?.members.some(({ node, isCaughtUp }) => node === id && isCaughtUp) ?? true
   // The bootstrap server may be cut off, and would then report old ISRs. So ask a broker that has just caught up.
@@ -58,6 +66,7 @@ export async function risksOfStopping(client: Client, question: StopQuestion): P
   const hidden = [...minIsrs.denied, ...(await hiddenTopics(survey, own, visible))]
   return [
     ...(quorum === null ? [] : quorumRisks(quorum, question)),
+    ...(quorum?.electionRisks ?? []),
     ...partitionRisks(partitions, serving, question),
     ...(hidden.length === 0 ? [] : [hiddenRisk(hidden)]),
     ...(own.some(id => survey.isSilent(id)) ? [noAnswer(survey.gaps.join(' '))] : []),
@@ -74,15 +83,20 @@ async function answeringBrokers(survey: Survey): Promise<number[]> {
 async function quorumThrough(
   survey: Survey,
   brokers: readonly number[],
-): Promise<WatchedQuorum | null | 'unavailable'> {
+  stopping: readonly number[],
+): Promise<(WatchedQuorum & { readonly electionRisks: readonly Risk[] }) | null | 'unavailable'> {
   for (const broker of brokers.slice(0, ATTEMPTS_MAX)) {
     try {
-      return await watchQuorum(async () => {
-        const asking = survey.client.toBroker(broker, DescribeQuorum, QUORUM_REQUEST)
+      const ask = async (request = QUORUM_REQUEST) => {
+        const asking = survey.client.toBroker(broker, DescribeQuorum, request)
         const response = await survey.wait(asking, `Broker ${broker} does not reach the controller.`)
         if (response === null) throw refusal({ errorCode: ErrorCode.REQUEST_TIMED_OUT }, 'the quorum')
         return response
-      })
+      }
+      const quorum = await watchQuorum(ask)
+      // While the leader stays, the fetches of the others prove all links that the quorum needs.
+      if (!stopping.includes(quorum.leader)) return { ...quorum, electionRisks: [] }
+      return { ...quorum, electionRisks: electionRisks(quorum, readLinks(await ask(LINKS_REQUEST), quorum), stopping) }
     } catch (error) {
       if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return null
       if (!isTemporary(error)) throw error

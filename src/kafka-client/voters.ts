@@ -2,6 +2,7 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import { AddRaftVoter } from '#protocol/messages/add-raft-voter.js'
+import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { RemoveRaftVoter } from '#protocol/messages/remove-raft-voter.js'
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { UpdateRaftVoter } from '#protocol/messages/update-raft-voter.js'
@@ -13,7 +14,16 @@ import { createNodeRandom } from '../runtime/node/random.js'
 import type { Client } from './client.js'
 import { toActiveController } from './controllers.js'
 import { checked, Failure, hasCode, Status } from './failure.js'
-import { currentQuorum, majorityOf, votersOf, type WatchedMember, type WatchedQuorum } from './quorum.js'
+import {
+  currentQuorum,
+  LINKS_REQUEST,
+  majorityOf,
+  readLinks,
+  votersOf,
+  type WatchedMember,
+  type WatchedQuorum,
+} from './quorum.js'
+import { electionRisks } from './stop-risks.js'
 
 const UPGRADE = 1
 
@@ -102,6 +112,11 @@ export function removeVoter(client: Client, node: number, directoryId?: string |
     const voter = voters.find(one => one.node === node && one.directoryId === (directoryId ?? one.directoryId))
     if (voter === undefined) return
     expectMajority(voters.filter(one => one !== voter))
+    if (node === quorum.leader) {
+      const report = readLinks(await client.toAny(DescribeQuorum, LINKS_REQUEST), quorum)
+      const [risk] = electionRisks(quorum, report, [node], majorityOf(voters.length - 1))
+      if (risk !== undefined) throw pending(`node ${node} leads the quorum. ${risk.message}`)
+    }
     const request = { clusterId, voterId: node, voterDirectoryId: voter.directoryId! }
     checked(await client.toAny(RemoveRaftVoter, request), `node ${node}`)
   })

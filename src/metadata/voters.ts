@@ -83,6 +83,15 @@ export function addressOn(endpoints: readonly RaftEndpoint[], listenerName: stri
   return endpoints.find(endpoint => endpoint.name === listenerName) ?? null
 }
 
+/** False if one of them is null. */
+export function sameAddress(a: Address | null, b: Address | null): boolean {
+  return a !== null && b !== null && a.host === b.host && a.port === b.port
+}
+
+export function describeAddress({ host, port }: Address): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}
+
 /** Adds a voter; null if its id already exists. */
 export function withVoter(voters: VoterSet, voter: Voter): VoterSet | null {
   return findVoter(voters, voter.key.id) === undefined ? voterSet([...voters, voter]) : null

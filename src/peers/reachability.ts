@@ -1,3 +1,4 @@
+import { type Address, describeAddress } from '../metadata/voters.js'
 import type { Clock, Logger, Millis, Network } from '../runtime/ports.js'
 
 /** An outage is logged only after this time, because a restart or an election interrupts a peer for a moment. */
@@ -16,11 +17,6 @@ const CAUSE_LENGTH_MAX = 300
 /** A network whose users report whether their peers respond. */
 export interface PeerNetwork extends Network {
   readonly reachability?: Reachability
-}
-
-interface PeerAddress {
-  readonly host: string
-  readonly port: number
 }
 
 interface Outage {
@@ -48,9 +44,9 @@ export class Reachability {
   }
 
   /** A connection or a request that began at `beganAt` has failed or timed out. */
-  failed(peer: PeerAddress, cause: string, beganAt: Millis): void {
+  failed(peer: Address, cause: string, beganAt: Millis): void {
     const now = this.#clock.now()
-    const address = addressOf(peer)
+    const address = describeAddress(peer)
     const outage = this.#outages.get(address) ?? this.#add(address)
     if (outage.since === null) this.#openCount++
     if (outage.since === null || beganAt - outage.failedAt > PAUSE_MS_MAX) outage.since = beganAt
@@ -63,9 +59,9 @@ export class Reachability {
   }
 
   /** The peer has sent a valid response. This is called for every fetch. */
-  responded(peer: PeerAddress): void {
+  responded(peer: Address): void {
     if (this.#openCount === 0) return
-    const address = addressOf(peer)
+    const address = describeAddress(peer)
     const outage = this.#outages.get(address)
     if (outage === undefined || outage.since === null) return
     const seconds = secondsOf(this.#clock.now() - outage.since)
@@ -86,10 +82,6 @@ export class Reachability {
     this.#outages.set(address, outage)
     return outage
   }
-}
-
-function addressOf({ host, port }: PeerAddress): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
 function secondsOf(ms: Millis): number {

@@ -8,6 +8,13 @@ import type { PeerNetwork } from './reachability.js'
 /** The peer does not serve an API, or not in the required versions. */
 export class UnsupportedVersionError extends Error {
   override readonly name = 'UnsupportedVersionError'
+  /** Whether the peer serves no version of the API at all. */
+  readonly isApiMissing: boolean
+
+  constructor(message: string, isApiMissing = false) {
+    super(message)
+    this.isApiMissing = isApiMissing
+  }
 }
 
 /** What a connection needs to report whether its peer responds. */
@@ -78,7 +85,7 @@ export class VersionedPeer {
       const message = `${this.address} does not support ${api.name} version ${minVersion} or later`
       // A peer without this API counts as unreachable, because the address may be that of the wrong kind of listener.
       if (range === undefined) network.reachability?.failed(options, message, beganAt)
-      throw new UnsupportedVersionError(message)
+      throw new UnsupportedVersionError(message, range === undefined)
     }
     try {
       const response = await this.#peer.send(api, version, request)

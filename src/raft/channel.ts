@@ -7,9 +7,9 @@ export interface RaftChannel {
   /**
    * Returns a sender for a node; it connects on the first request. `nodeId` is below -1 for a bootstrap server with an
    * unknown id. Requests of one kind are sent in order. Fetches have their own connection, because the leader may hold
-   * a fetch for a long time and must not delay a vote.
+   * a fetch for a long time and must not delay a vote. The same holds for DescribeQuorum, which waits for probes.
    */
-  to(nodeId: number, address: Address, api: OutboundCall['api']): RequestSender
+  to(nodeId: number, address: Address, api: OutboundCall['api'] | 'describeQuorum'): RequestSender
   /** Closes all connections and rejects pending calls. */
   close(): void
 }

@@ -13,6 +13,7 @@ import {
   type RaftEndpoint,
   type ReplicaKey,
   replicaKey,
+  sameAddress,
   type Voter,
   withUpdatedVoter,
 } from '../metadata/voters.js'
@@ -141,6 +142,16 @@ export class RaftCore {
       minKRaftVersion: kraftVersions.min,
       maxKRaftVersion: kraftVersions.max,
     }
+  }
+
+  /**
+   * The entry that a leader may store for itself without a check. A new address is left out, and follows with
+   * UpdateRaftVoter. The only voter stores it at once, because no election depends on it.
+   */
+  get storableLocalVoter(): Voter {
+    const endpoints = endpointsOf(this.history.voters, this.config.nodeId)
+    const isKnown = sameAddress(this.addressOf(endpoints), this.addressOf(this.config.localEndpoints))
+    return isKnown || this.isOnlyVoter ? this.localVoter : { ...this.localVoter, endpoints }
   }
 
   beginStep(now: Millis): void {
@@ -346,8 +357,8 @@ export class RaftCore {
     const { kraftVersion, votersOffset } = this.history
     if (kraftVersion > 0) {
       assert(votersOffset !== null, `kraft.version is ${kraftVersion}, but no record contains the voters`)
-      if (votersOffset === -1 || needsUpdate(voters, this.localVoter)) {
-        const updated = withUpdatedVoter(voters, this.localVoter) ?? voters
+      if (votersOffset === -1 || needsUpdate(voters, this.storableLocalVoter)) {
+        const updated = withUpdatedVoter(voters, this.storableLocalVoter) ?? voters
         records.push({ type: 'kraftVersion', kraftVersion }, { type: 'voters', voters: updated })
       }
     }
@@ -483,6 +494,13 @@ export class RaftCore {
       }
     }
     return true
+  }
+
+  /** Takes the endpoints that the leader itself has sent. Those from the voter set or from others may be outdated. */
+  correctLeaderEndpoints(follower: Follower, endpoints: readonly RaftEndpoint[]): void {
+    const address = this.addressOf(endpoints)
+    if (address !== null && !sameAddress(address, this.addressOf(follower.leaderEndpoints)))
+      follower.leaderEndpoints = endpoints
   }
 
   // Log

@@ -11,6 +11,7 @@ import {
   type SnapshotSource,
 } from '../metadata/metadata-log.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { readLinkScope, writeLinkReport } from '../metadata/voter-links.js'
 import type { VoterSet } from '../metadata/voters.js'
 import type { Ticket } from '../runtime/machine.js'
 import { atPatiently, pauseUntil } from '../runtime/pause.js'
@@ -35,7 +36,8 @@ import { SnapshotReceiver } from './snapshot-receiver.js'
 import type { SnapshotStore } from './snapshot-store.js'
 import { type SnapshotLimits, Snapshotter } from './snapshotter.js'
 import { storedRecords } from './stored-records.js'
-import { sendCall, type WireContext } from './wire-calls.js'
+import { VoterAddresses } from './voter-addresses.js'
+import type { WireContext } from './wire-calls.js'
 import { type Ask, answerDescribeQuorum, type ResultWithBytes } from './wire-requests.js'
 
 export interface RaftDriverOptions {
@@ -75,6 +77,7 @@ export class RaftDriver implements MetadataLog {
   readonly #watch: DiskWatch
   readonly #outbox = new Outbox()
   readonly #context: WireContext
+  readonly #addresses: VoterAddresses
   readonly #buffer = new AppendBuffer()
   readonly #waiting = new Map<Ticket, (result: ResultWithBytes) => void>()
   readonly #waiters = new CommitWaiters()
@@ -100,6 +103,12 @@ export class RaftDriver implements MetadataLog {
     const { snapshots, newest, start } = recoverMetadata(log, logger)
     this.#snapshots = snapshots
     this.#raft = new Raft(config, logQueries(log, snapshots), start, bound => random.below(bound))
+    this.#addresses = new VoterAddresses({
+      ...options,
+      context: this.#context,
+      raft: this.#raft,
+      ask: call => this.#ask(call),
+    })
     this.#feed = new CommitFeed(log, snapshots, newest, {
       onBatch: batch => this.#snapshotter.noteCommitted(batch),
       onLoaded: resume => this.#resumeFeed(resume),
@@ -148,7 +157,7 @@ export class RaftDriver implements MetadataLog {
    */
   get leaderPlace(): LeaderPlace {
     const { leaderId, epoch, leaderAddress: address } = this.#raft
-    return { leaderId, epoch, address }
+    return { leaderId, epoch, address: address && this.#addresses.routes.resolve(leaderId, address) }
   }
 
   /** The last leader that responded to a fetch, and the time by `Clock.now()`; null if none has. */
@@ -232,6 +241,12 @@ export class RaftDriver implements MetadataLog {
    * response any more. Does not reject while the driver runs.
    */
   ask(call: InboundCall, onGone?: (giveUp: () => void) => void): Promise<ResultWithBytes> {
+    if (call.api === 'updateVoter') return this.#addresses.checks.update(call)
+    if (call.api === 'fetch') void this.#addresses.checks.updateOwn()
+    return this.#ask(call, onGone)
+  }
+
+  #ask(call: InboundCall, onGone?: (giveUp: () => void) => void): Promise<ResultWithBytes> {
     if (this.#state !== 'running') return Promise.reject(new NotLeaderError('the node is stopping'))
     this.#refusals.heard(call)
     const ticket = this.#nextTicket++
@@ -248,9 +263,12 @@ export class RaftDriver implements MetadataLog {
     return call => this.ask(call, onGone)
   }
 
-  /** Voters and observers as the leader sees them. */
+  /** Voters and observers as the leader sees them, and on request the links between the voters. */
   describeQuorum(request: DescribeQuorumRequest): Promise<DescribeQuorumResponse> {
-    return answerDescribeQuorum(this.asker(), request, time => this.wallTimeOf(time))
+    const describe = () => answerDescribeQuorum(this.asker(), request, time => this.wallTimeOf(time))
+    const scope = readLinkScope(request)
+    if (scope === null) return describe()
+    return this.#addresses.report(scope).then(async report => ({ ...(await describe()), ...writeLinkReport(report) }))
   }
 
   /** Converts a time of the machine to milliseconds since 1970. */
@@ -497,8 +515,7 @@ export class RaftDriver implements MetadataLog {
   }
 
   #send({ nodeId, address, call, correlationId }: Extract<RaftEffect, { type: 'call' }>): void {
-    const sender = this.#options.channel.to(nodeId, address, call.api)
-    sendCall(sender, this.#context, call).then(
+    this.#addresses.send(nodeId, address, call).then(
       response => {
         this.#refusals.called(nodeId, false)
         if (response.api === 'fetch' && response.error === ErrorCode.NONE) {

@@ -150,8 +150,12 @@ export function handleFetchSnapshot(core: RaftCore, call: FetchSnapshotCall): Fe
 // Follower
 
 /** The next request to the leader: a fetch, or a part of a snapshot. */
-export function nextFetch(core: RaftCore, follower: Follower | null): FetchCall | FetchSnapshotCall {
-  const { config, epoch, isAnonymous } = core
+export function nextFetch(
+  core: RaftCore,
+  follower: Follower | null,
+  isAnonymous = core.isAnonymous,
+): FetchCall | FetchSnapshotCall {
+  const { config, epoch } = core
   const replica = isAnonymous ? replicaKey(-1) : core.local
   if (follower !== null && follower.snapshot !== null) {
     const { id, position } = follower.snapshot
@@ -177,6 +181,7 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
   const follower = core.role
   if (response.error !== ErrorCode.NONE || follower.name !== 'follower' || response.leaderId !== follower.leaderId)
     return false
+  core.correctLeaderEndpoints(follower, response.leaderEndpoints)
   if (follower.snapshot !== null) {
     // This is the response to an earlier fetch, which was sent while the leader was unknown or did not respond. It only
     // shows that the leader is alive.

@@ -16,8 +16,8 @@ export interface PeerChannelOptions {
 }
 
 /**
- * Connections to the other nodes of the quorum. Each node has up to two: one for fetches, which the leader may hold,
- * and one for other requests. They are opened on demand.
+ * Connections to the other nodes of the quorum. Each node has up to three: one for fetches, which the leader may hold,
+ * one for surveys of links, and one for other requests. They are opened on demand.
  */
 export class PeerChannel implements RaftChannel {
   readonly #options: PeerChannelOptions
@@ -28,8 +28,8 @@ export class PeerChannel implements RaftChannel {
     this.#options = options
   }
 
-  to(_nodeId: number, { host, port }: Address, api: OutboundCall['api']): RequestSender {
-    const kind = api === 'fetch' || api === 'fetchSnapshot' ? 'fetch' : 'call'
+  to(_nodeId: number, { host, port }: Address, api: OutboundCall['api'] | 'describeQuorum'): RequestSender {
+    const kind = api === 'fetch' || api === 'fetchSnapshot' ? 'fetch' : api === 'describeQuorum' ? 'survey' : 'call'
     return { send: (schema, minVersion, request) => this.#send(host, port, kind, schema, minVersion, request) }
   }
 
@@ -62,7 +62,12 @@ export class PeerChannel implements RaftChannel {
       }
       return await (await connection).send(api, minVersion, request)
     } catch (error) {
-      if (error instanceof UnsupportedVersionError) throw new CallFailedError('unsupportedVersion', error.message)
+      if (error instanceof UnsupportedVersionError) {
+        // Every controller serves Vote. A peer without it is no old voter, but another kind of listener.
+        if (error.isApiMissing && api.name === 'Vote')
+          throw new CallFailedError('disconnected', 'that is no controller listener')
+        throw new CallFailedError('unsupportedVersion', error.message)
+      }
       if (this.#connections.get(name) === connection) this.#connections.delete(name)
       throw new CallFailedError(isConnectionRefused(error) ? 'refused' : 'disconnected', (error as Error).message)
     }

@@ -1,6 +1,6 @@
 /** Expired timers and requests that can be sent now, for each role. */
 
-import { type Address, addressOn, endpointsOf, findVoter } from '../metadata/voters.js'
+import { type Address, addressOn, endpointsOf, findVoter, sameAddress } from '../metadata/voters.js'
 import type { Millis } from '../runtime/ports.js'
 import type { RaftCore } from './core.js'
 import { nextFetch, serveParked } from './fetch-calls.js'
@@ -151,6 +151,7 @@ function sendVotes(core: RaftCore, missing: readonly number[], preVote: boolean)
 function pollFollower(core: RaftCore, follower: Follower): Millis {
   if (core.mayLead && follower.fetchDeadline <= core.now) {
     core.becomeProspective()
+    if (core.role.name === 'prospective' && !follower.leaderHasResigned) askBootstrapServers(core)
     return Infinity
   }
   // Fetch only when the previous records are on disk: the next fetch tells the leader that they are.
@@ -194,22 +195,40 @@ function fetchAnonymously(core: RaftCore, follower: Follower, address: Address |
   return retryAt(core, follower.leaderId)
 }
 
-/**
- * Asks a voter or bootstrap server for the leader; the voters in the log may be outdated. Returns when to ask again.
- */
-function fetchFromAnybody(core: RaftCore): Millis {
-  if (core.disk.isFull) return Infinity
-  const { config, history, connections } = core
+/** The other voters, and with negative ids the bootstrap servers at further addresses. */
+function knownPlaces(core: RaftCore) {
+  const { config, history } = core
   const places: { readonly nodeId: number; readonly address: Address }[] = []
   for (const voter of history.voters) {
     const address = addressOn(voter.endpoints, config.listenerName)
     if (address !== null && voter.key.id !== config.nodeId) places.push({ nodeId: voter.key.id, address })
   }
   for (const [index, address] of config.bootstrapServers.entries()) {
-    const isSame = (other: Address): boolean => other.host === address.host && other.port === address.port
+    const isSame = (other: Address): boolean => sameAddress(other, address)
     const isKnown = config.localEndpoints.some(isSame) || places.some(place => isSame(place.address))
     if (!isKnown) places.push({ nodeId: -2 - index, address })
   }
+  return places
+}
+
+/**
+ * Asks the bootstrap servers for the leader during a pre-vote, because all voters in this node's log may have left the
+ * quorum. The fetch is anonymous: the leader must not count this node as a follower.
+ */
+function askBootstrapServers(core: RaftCore): void {
+  if (core.disk.isFull) return
+  for (const { nodeId, address } of knownPlaces(core)) {
+    if (nodeId < 0) core.call(nodeId, address, nextFetch(core, null, true))
+  }
+}
+
+/**
+ * Asks a voter or bootstrap server for the leader; the voters in the log may be outdated. Returns when to ask again.
+ */
+function fetchFromAnybody(core: RaftCore): Millis {
+  if (core.disk.isFull) return Infinity
+  const { connections } = core
+  const places = knownPlaces(core)
   const leader = core.addressOf(core.leaderEndpoints)
   if (leader !== null && !places.some(place => place.nodeId === core.leaderId)) {
     places.push({ nodeId: core.leaderId, address: leader })

@@ -104,9 +104,10 @@ export interface DescribeQuorumCall {
   readonly api: 'describeQuorum'
 }
 
-/** Asks a node for its supported range of kraft.version. */
+/** Asks a new voter for its supported range of kraft.version, and checks that it is the node at that address. */
 export interface ApiVersionsCall {
   readonly api: 'apiVersions'
+  readonly voter: ReplicaKey
 }
 
 /** Requests from other nodes, clients and the local controller. */
@@ -247,6 +248,8 @@ export interface ApiVersionsResult {
   readonly error: ErrorCode
   /** null if the node does not support the feature. */
   readonly kraftVersions: { readonly min: number; readonly max: number } | null
+  /** Set if the node that has answered is not the new voter. */
+  readonly addressProblem?: string
 }
 
 /** Responses from other nodes. */

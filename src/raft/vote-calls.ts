@@ -74,6 +74,8 @@ export function handleBeginQuorumEpoch(core: RaftCore, call: BeginQuorumEpochCal
   if (role.name === 'prospective' && role.leaderId === call.leaderId && role.leaderEndpoints.length > 0) {
     core.becomeFollower(core.epoch, role.leaderId, role.leaderEndpoints)
   }
+  if (core.role.name === 'follower' && core.leaderId === call.leaderId)
+    core.correctLeaderEndpoints(core.role, call.leaderEndpoints)
   return respond(isMeantForMe(core, call.voter) ? ErrorCode.NONE : ErrorCode.INVALID_VOTER_KEY)
 }
 

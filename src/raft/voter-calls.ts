@@ -92,7 +92,7 @@ export function handleAddVoter(core: RaftCore, ticket: Ticket, call: AddVoterCal
     const message = `The voter id for ${describeReplica(call.voter)} is already part of the set of voters ${listVoters(voters)}.`
     return respond(ErrorCode.DUPLICATE_VOTER, message)
   }
-  if (!core.call(call.voter.id, address, { api: 'apiVersions' })) {
+  if (!core.call(call.voter.id, address, { api: 'apiVersions', voter: call.voter })) {
     const message = `New voter ${describeReplica(call.voter)} is not ready to receive requests`
     return respond(ErrorCode.REQUEST_TIMED_OUT, message)
   }
@@ -134,6 +134,10 @@ export function handleNewVoterVersions(core: RaftCore, from: number, response: A
   }
   if (!leader.progress.isCaughtUp(adding.key, core.now)) {
     return abort(ErrorCode.REQUEST_TIMED_OUT, `Aborted add voter operation for ${who} since it is lagging behind`)
+  }
+  if (response.addressProblem !== undefined) {
+    const message = `Aborted add voter operation for ${who} since its address is wrong: ${response.addressProblem}`
+    return abort(ErrorCode.REQUEST_TIMED_OUT, message)
   }
   const voter: Voter = {
     key: adding.key,
@@ -181,6 +185,7 @@ export function handleRemoveVoter(core: RaftCore, ticket: Ticket, call: RemoveVo
   return null
 }
 
+/** The driver has checked a new address before the request arrives here (address-checks.ts). */
 export function handleUpdateVoter(core: RaftCore, call: UpdateVoterCall): UpdateVoterResult {
   const respond = (error: ErrorCode): UpdateVoterResult => ({ api: 'updateVoter', ...core.hint(error) })
 
@@ -239,8 +244,8 @@ export function handleUpgradeKRaftVersion(core: RaftCore, call: UpgradeKRaftVers
   const known: Voter[] = []
   for (const voter of voters) {
     const report = leader.reported.get(voter.key.id)
-    if (voter.key.id === core.config.nodeId) known.push(core.localVoter)
-    else if (report !== undefined) known.push(asVoter(report))
+    if (report !== undefined) known.push(asVoter(report))
+    else if (voter.key.id === core.config.nodeId) known.push(core.storableLocalVoter)
   }
   const unable = known.filter(voter => voter.maxKRaftVersion < call.kraftVersion)
   if (known.length < voters.length || unable.length > 0) {

@@ -1,6 +1,6 @@
 /** Sends the requests of the raft machine to a peer and converts the responses. */
 import { messageCodec } from '#protocol/codec.js'
-import { ErrorCode } from '#protocol/errors.js'
+import { ErrorCode, errorName } from '#protocol/errors.js'
 import { KRaftVersionRecord, VotersRecord } from '#protocol/internal/raft-records.js'
 import { AddRaftVoter } from '#protocol/messages/add-raft-voter.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
@@ -245,7 +245,7 @@ function onlyPartition<P extends PartitionResult & { readonly partitionIndex: nu
   readonly topics: readonly { readonly topicName: string; readonly partitions: readonly P[] }[]
 }): P {
   if (response.errorCode !== ErrorCode.NONE)
-    throw new UnusableResponseError(`the request failed with error ${response.errorCode}`)
+    throw new UnusableResponseError(`the request failed with ${errorName(response.errorCode)}`)
   const topic = response.topics[0]
   const partition = topic?.partitions[0]
   if (partition === undefined || partition.partitionIndex !== 0 || topic?.topicName !== METADATA_TOPIC) {

@@ -87,7 +87,7 @@ test('removed nodes may be left out, whatever their folders have', context => {
   store([1, 2, 3])
   assert.throws(() => prepare(2), /Start with --nodes 4, and run: ottla cluster remove 3$/)
   store([1, 2])
-  assert.throws(() => prepare(2, { port: '7000' }), /must keep their ports. Use --port 9092/)
+  assert.doesNotThrow(() => prepare(2, { port: '7000' }))
   for (const config of [...prepare(2), ...prepare(2)]) {
     assert.deepEqual([config.node.roles.controller, config.get('default.replication.factor')], [true, 2])
   }

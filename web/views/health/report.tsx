@@ -29,6 +29,8 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
       'no-controller',
       'voter-behind',
       'voter-replaced',
+      'voter-unreachable',
+      'voter-address',
       'unbalanced',
       'unfinished-drain',
     ],

@@ -329,6 +329,8 @@ export function answer(node: RaftNode, api: string, version: number, request: an
       return wire.answerRemoveVoter(ask, request, source)
     case 'UpdateRaftVoter':
       return wire.answerUpdateVoter(ask, request, source)
+    case 'DescribeQuorum':
+      return node.driver.describeQuorum(request)
     case 'ApiVersions':
       return Promise.resolve({
         errorCode: 0,
