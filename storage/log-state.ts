@@ -74,6 +74,8 @@ export class LogState {
   unsyncedSnapshots: number[] = []
   /** Those that the running sync has taken from that list. */
   syncingSnapshots: readonly number[] = []
+  /** The snapshots that this process has written or read. A crash may have damaged the others. */
+  readonly intactSnapshots = new Set<number>()
   #isClean: boolean
   #epochs: EpochHistory | null = null
   #areEpochsDurable = true
@@ -381,7 +383,7 @@ export class LogState {
 
   /** Whether a log that begins at this segment, with the producers of its snapshot, would survive a power failure. */
   isDurableFrom({ baseOffset }: Segment): boolean {
-    if (baseOffset > this.recoveryPoint) return false
+    if (baseOffset > this.recoveryPoint || !this.intactSnapshots.has(baseOffset)) return false
     return !this.unsyncedSnapshots.includes(baseOffset) && !this.syncingSnapshots.includes(baseOffset)
   }
 
@@ -405,6 +407,7 @@ export class LogState {
     const before = this.snapshots.findLastIndex(other => other <= offset)
     if (this.snapshots[before] !== offset) this.snapshots.splice(before + 1, 0, offset)
     this.unsyncedSnapshots.push(offset)
+    this.intactSnapshots.add(offset)
     this.namesChanged()
   }
 
@@ -430,7 +433,10 @@ export class LogState {
   #dropSnapshots(isObsolete: (offset: number) => boolean, drop: (path: string) => void): boolean {
     const obsolete = this.snapshots.filter(isObsolete)
     if (obsolete.length === 0) return false
-    for (const offset of obsolete) drop(this.snapshotPath(offset))
+    for (const offset of obsolete) {
+      this.intactSnapshots.delete(offset)
+      drop(this.snapshotPath(offset))
+    }
     this.snapshots = this.snapshots.filter(offset => !isObsolete(offset))
     this.unsyncedSnapshots = this.unsyncedSnapshots.filter(offset => !isObsolete(offset))
     this.namesChanged()

@@ -69,7 +69,11 @@ function loadSnapshot(log: LogState, endOffset: number): ProducerState | null {
     const path = log.snapshotPath(offset)
     // The file may have been removed by hand.
     const state = disk.exists(path) ? decodeSnapshot(disk.readFile(path), offset) : null
-    if (state !== null) return state
+    if (state !== null) {
+      log.intactSnapshots.add(offset)
+      return state
+    }
+    log.intactSnapshots.delete(offset)
     disk.remove(path)
     log.snapshots.splice(index, 1)
   }

@@ -15,7 +15,7 @@ export interface RetentionPlan {
   count: number
   /** The active segment is rolled: it is deleted, or it is past the local retention and has to be copied first. */
   rolls: boolean
-  /** More segments can be left to the object store after a sync of the log. */
+  /** More segments can be left to the object store after `repairSnapshots` and a sync of the log. */
   needsSync: boolean
 }
 

@@ -25,6 +25,18 @@ function describe({ baseOffset, size, largestTimestamp }: Segment, nextOffset: n
   return { baseOffset, nextOffset, size, largestTimestamp }
 }
 
+/**
+ * Checks the producer snapshot behind each copied segment, and rebuilds it if it is missing or damaged. After local
+ * retention has deleted the segment, only that snapshot knows its producers. Rejects with LogError.
+ */
+export async function repairSnapshots(state: LogState): Promise<void> {
+  const segments = [...state.segments]
+  for (const [index, { baseOffset }] of segments.slice(1).entries()) {
+    if (baseOffset - 1 > state.highestRemoteOffset) return
+    if (!state.intactSnapshots.has(baseOffset)) await new Source(state, segments[index]!).snapshotAt(baseOffset)
+  }
+}
+
 /** See PartitionLog.copyOf. */
 export async function copyOf(state: LogState, baseOffset: number): Promise<SegmentCopy> {
   const index = state.segmentIndexOf(baseOffset)

@@ -3,6 +3,7 @@ import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { planRetention, type RetentionPlan } from '#storage/retention.js'
+import { repairSnapshots } from '#storage/segment-copy.js'
 import { readInSteps } from '#storage/unblocked-read.js'
 import type { Logger } from '../runtime/ports.js'
 import type { Partition } from './partition.js'
@@ -95,7 +96,10 @@ export class LogRetention {
     const isGone = (): boolean => this.#isClosed || partition.log !== log || log.isClosed || partition.isOffline
     const planNow = () => readInSteps(log, () => (isGone() ? null : this.#plan(partition, log)))
     let plan = await planNow()
-    if (plan?.needsSync === true) plan = await log.sync().then(planNow)
+    if (plan?.needsSync === true) {
+      await repairSnapshots(log.state)
+      plan = await log.sync().then(planNow)
+    }
     if (plan === null || isIdle(plan)) return
     if (plan.rolls) await log.prepare()
     await log.io.whenRoom()

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import type { PartitionLog } from '#storage/log.js'
 import type { LogConfig } from '#storage/log-config.js'
 import { planRetention } from '#storage/retention.js'
+import { repairSnapshots } from '#storage/segment-copy.js'
 import { configOf, put, type Rig, restarted, rig, startMs, values } from './support.js'
 import { tiered } from './tiered-support.js'
 
@@ -86,6 +87,26 @@ test('a copied segment stays until the start of the next one is on the device', 
   log.deleteOldSegments(startMs, 9)
   assert.equal(log.localStartOffset, 9)
 })
+
+for (const damage of ['empty', 'missing']) {
+  test(`a copied segment stays until the ${damage} producer snapshot behind it is rebuilt`, async () => {
+    const before = rig(allLocal)
+    put(before.log, ['0'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+    before.log.roll(startMs)
+    await before.log.sync()
+    const path = before.log.state.snapshotPath(1)
+    if (damage === 'empty') before.disk.writeFile(path, Buffer.alloc(0))
+    else before.disk.remove(path)
+    const { log, disk } = rig(allLocal, before.disk.killed())
+    log.highestRemoteOffset = 0
+    await log.sync()
+    assert.deepEqual(log.deleteOldSegments(startMs, 1), [])
+    await repairSnapshots(log.state)
+    await log.sync()
+    assert.equal(log.deleteOldSegments(startMs, 1).length, 1)
+    assert.equal(rig(allLocal, disk.killed()).log.activeProducers()[0]?.producerId, 7)
+  })
+}
 
 test('timestamps in the future do not keep copied segments', async () => {
   const { log } = await filled(tiered({ localRetentionMs: hourMs }), startMs + 1000 * hourMs)

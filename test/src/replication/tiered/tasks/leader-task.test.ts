@@ -70,6 +70,15 @@ test('a crash at any call of the store leaves each record in a tier, and nothing
   }
 })
 
+test('segments that were copied before a crash are deleted locally after it', async t => {
+  const node = await TieredNode.start(t, {}, { 'local.retention.bytes': -2 })
+  await node.fill(3)
+  await eventually('the copies', () => node.partition.log.highestRemoteOffset === 2)
+  await node.crashAndStart()
+  await node.alter({ 'local.retention.bytes': 0 })
+  await node.moved()
+})
+
 test('retention moves the log start before it deletes, and a crash in between loses neither step', async t => {
   const node = await TieredNode.start(t)
   await node.fill(2, Date.now() - 7_200_000)
