@@ -144,6 +144,10 @@ export class Partition {
   #conditional: ConditionalAppends | null = null
   /** The last leader epoch that `resign` ended. */
   #resignedEpoch = -1
+  /** The high watermark of this follower includes its last change of the log, which may not be stored yet. */
+  #isCatchingUp = false
+  /** Pending while a new leader stores such a change. It serves nobody until then. */
+  #storing: Promise<void> | null = null
 
   constructor(
     host: PartitionHost,
@@ -243,6 +247,7 @@ export class Partition {
       brokers: this.#host.brokers,
       now,
     })
+    if (this.#isCatchingUp) this.#storeBeforeServing()
     if (!this.log.isWritten) {
       this.#queued.require(this.log.logEndOffset)
       this.#awaitWritten()
@@ -251,6 +256,23 @@ export class Partition {
     // Records from a killed process, or from the time as a follower, may not be on the device yet.
     this.#progress.require(this.log.logEndOffset)
     this.#sync()
+  }
+
+  /**
+   * A follower outside of the ISR gets records that are committed already, so its high watermark is ahead of its files.
+   * After an unclean election no other replica has to keep them. If it showed them and then crashed, it would give
+   * their offsets to other records.
+   */
+  #storeBeforeServing(): void {
+    const { log } = this
+    this.#isCatchingUp = false
+    if (log.isWritten && !log.needsSync) return
+    const storing = (log.needsSync ? log.sync() : log.whenWritten())
+      .catch(error => this.#host.onSyncFailure(this, log, error))
+      .then(() => {
+        if (this.#storing === storing) this.#storing = null
+      })
+    this.#storing = storing
   }
 
   #follow(isNewEpoch: boolean): void {
@@ -320,19 +342,23 @@ export class Partition {
     if (epoch !== -1 && epoch !== this.leaderEpoch) {
       throw apiError(epoch < this.leaderEpoch ? 'FENCED_LEADER_EPOCH' : 'UNKNOWN_LEADER_EPOCH')
     }
-    if (onlyLeader && this.leader === null) throw apiError('NOT_LEADER_OR_FOLLOWER')
+    if (this.leader === null ? onlyLeader : this.#storing !== null) throw apiError('NOT_LEADER_OR_FOLLOWER')
   }
 
   /* ---- The log of a follower ---- */
 
-  /** Takes over the leader's high watermark and log start offset, as far as this log reaches. Throws LogError. */
-  followLeader(highWatermark: number, logStartOffset: number): void {
+  /**
+   * Takes over the leader's high watermark and log start offset, as far as this log reaches. The records before
+   * `fetchOffset` were stored when the follower asked. Throws LogError.
+   */
+  followLeader(highWatermark: number, logStartOffset: number, fetchOffset = this.log.logEndOffset): void {
     const { log } = this
     if (logStartOffset > log.logStartOffset) {
       if (this.topic.name !== SHARE_TOPIC) log.advanceStart(Math.min(logStartOffset, log.logEndOffset))
       else if (highWatermark <= log.logEndOffset) this.#pruneAfterSync(logStartOffset)
     }
     this.#setHighWatermark(Math.min(Math.max(highWatermark, log.localStartOffset), log.logEndOffset))
+    this.#isCatchingUp = this.highWatermark > fetchOffset
     this.#wakeLater()
   }
 
@@ -389,6 +415,7 @@ export class Partition {
     this.#progress.truncate(logEndOffset)
     this.#queued.truncate(logEndOffset)
     const highWatermark = Math.min(Math.max(this.highWatermark, localStartOffset), logEndOffset)
+    this.#isCatchingUp ||= highWatermark > this.highWatermark
     if (highWatermark !== this.highWatermark) {
       this.highWatermark = highWatermark
       if (!this.isHighWatermarkMoved) this.#host.markHighWatermarkMoved(this)

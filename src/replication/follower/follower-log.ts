@@ -20,6 +20,7 @@ export interface LeaderData {
 export function appendFetched(partition: Partition, leaderEpoch: number, data: LeaderData, nowMs: number): boolean {
   const { records } = data
   const { log } = partition
+  const fetchOffset = log.logEndOffset
   let needsSync = false
   if (records !== null && records.length > 0) {
     const end = checkBatches(partition, records, leaderEpoch)
@@ -30,7 +31,7 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
       partition.topic.traffic.replicationBytesIn += end
     }
   }
-  partition.followLeader(data.highWatermark, data.logStartOffset)
+  partition.followLeader(data.highWatermark, data.logStartOffset, fetchOffset)
   return needsSync
 }
 

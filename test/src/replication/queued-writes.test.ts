@@ -1,8 +1,10 @@
 /** Records that are in the queue of a log directory count for nothing until they are written. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { errorName } from '#protocol/errors.js'
+import { ErrorCode, errorName } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
+import { appendFetched } from '#src/replication/follower/follower-log.js'
+import type { Partition } from '#src/replication/partition.js'
 import { HeldThreads } from '../../storage/queue/support.js'
 import { ReplicaCluster } from '../../support/replica-cluster.js'
 import type { WireClient } from '../../support/wire-client.js'
@@ -108,3 +110,33 @@ test('a new follower reads its cold epochs on a thread before it fetches', async
   await cluster.clock.advance(500)
   assert.equal(log.logEndOffset, 2)
 })
+
+function fetchTwo(partition: Partition, highWatermark: number): void {
+  const records = Buffer.from(batchOf(['a', 'b']))
+  records.writeInt32BE(0, 12)
+  appendFetched(partition, partition.leaderEpoch, { records, highWatermark, logStartOffset: 0 }, 0)
+}
+
+for (const [what, change, waits] of [
+  ['a new start', (partition: Partition) => partition.restartAt(2), true],
+  ['committed records', (partition: Partition) => fetchTwo(partition, 2), true],
+  ['records above its high watermark', (partition: Partition) => fetchTwo(partition, 0), false],
+] as const) {
+  test(`a follower that is elected with ${what} in its queue serves ${waits ? 'after the write' : 'at once'}`, async () => {
+    const cluster = await clusterWith([1, 2])
+    cluster.stopSilently(1)
+    const partition = cluster.replica(2, 't')
+    const threads = new HeldThreads(cluster.node(2).disk)
+    change(partition)
+    cluster.change('t', 0, { leader: 2, isr: [2] })
+    await cluster.clock.advance(100)
+    assert.deepEqual([partition.isLeader, partition.log.isWritten], [true, false])
+    const admitConsumer = () => partition.requireEpoch(-1, false)
+    if (waits) assert.throws(admitConsumer, { code: ErrorCode.NOT_LEADER_OR_FOLLOWER })
+    else admitConsumer()
+    await threads.release()
+    await cluster.clock.advance(20)
+    admitConsumer()
+    assert.equal(partition.highWatermark, 2)
+  })
+}
