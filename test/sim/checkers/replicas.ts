@@ -188,7 +188,10 @@ export class ReplicaChecker {
     const own = logs.log(leader, name)
     const ends = (eligible.length > 0 ? eligible : replicas).map(nodeId => {
       const other = logs.log(nodeId, name)
-      return own === undefined || other === undefined ? Infinity : own.partsFrom(other)
+      const parted = own === undefined || other === undefined ? Infinity : own.partsFrom(other)
+      // The records that a fault has destroyed on an eligible replica cannot be compared.
+      const destroyed = eligible.includes(nodeId) ? this.#doubtfulOf(name).get(nodeId)?.from : undefined
+      return Math.min(parted, destroyed ?? Infinity)
     })
     return Math.min(...ends)
   }
