@@ -131,4 +131,13 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
     put: 'false',
     breaks: NO_ORPHANS,
   },
+  {
+    ...tiered(1, 'crash during an upload'),
+    name: 'tiered: keeps unfinished copies that others have replaced',
+    seed: 101,
+    file: `${FOLDER}/tasks/expiry-rules.js`,
+    find: 'isGivenUp || segments.coveredEnd(lineage, startOffset, endOffset) >= endOffset',
+    put: 'isGivenUp',
+    breaks: NO_ORPHANS,
+  },
 ]

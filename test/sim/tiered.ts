@@ -94,7 +94,11 @@ export class TieredRun {
         )
       }
     }
-    const findOrphan = () => this.#objects.findOrphan(segment => this.#isNeeded(segment))
+    const findOrphan = () =>
+      this.#objects.findOrphan(
+        segment => this.#isNeeded(segment),
+        segment => this.#isReplaced(segment),
+      )
     await this.#expectSoon(client, 'the store ends without orphans', findOrphan)
     world.coverage.count('tiered storage checked')
   }
@@ -146,6 +150,15 @@ export class TieredRun {
       node => (node.logOf(topic, partition)?.highestRemoteOffset ?? -1) < end - 1,
     )
     return behind === undefined ? null : `node ${behind.id} does not know that ${name} is copied up to ${end}`
+  }
+
+  /** Whether complete copies have all offsets of the segment that the leader has not deleted. */
+  #isReplaced(segment: KnownSegment): boolean {
+    const { topic, partition, startOffset, nextOffset } = segment
+    const log = this.#leaderLogOf(segment)!
+    const history = this.#partitions.find(each => each.topic === topic && each.partition === partition)
+    if (history === undefined || !log.areEpochsLoaded || nextOffset > log.highestRemoteOffset + 1) return false
+    return this.#tiers.findUncopied(history, log, startOffset, nextOffset) === null
   }
 
   /** As in Kafka, a segment of a history that was given up stays until the log start offset has passed its epochs. */

@@ -87,12 +87,22 @@ export class ObjectChecker {
   }
 
   /** Returns something that should no longer be in the store, or null. */
-  findOrphan(isNeeded: (segment: KnownSegment) => boolean): string | null {
+  findOrphan(
+    isNeeded: (segment: KnownSegment) => boolean,
+    isReplaced: (segment: KnownSegment) => boolean,
+  ): string | null {
+    // No node can know that the writer of an unfinished copy is dead, so the copy stays until others replace it.
+    const mayStay = (key: string): boolean => {
+      const segment = this.#segments.byKey(key)
+      if (segment === undefined) return this.#foreign.has(key)
+      const isOpen = this.#exists(segment) && this.#segments.stateOf(segment) === 'copying'
+      return isOpen && isNeeded(segment) && !isReplaced(segment)
+    }
     const { objects, uploads, pending } = this.#bucket
     if (pending > 0) return `${pending} requests are on their way`
-    for (const { key } of uploads.values()) if (!this.#foreign.has(key)) return `the upload of ${key} is unfinished`
+    for (const { key } of uploads.values()) if (!mayStay(key)) return `the upload of ${key} is unfinished`
     for (const key of objects.keys()) {
-      if (this.#foreign.has(key)) continue
+      if (mayStay(key)) continue
       const segment = this.#segments.byKey(key)
       if (segment === undefined) return `${key} belongs to no segment`
       if (!this.#exists(segment)) return `${key} belongs to a deleted topic`

@@ -51,7 +51,7 @@ export interface Leadership {
   readonly areAllInSync: boolean
   /** The uploads of this leader that have failed before it tried to mark them as finished. */
   readonly failedIds: ReadonlySet<string>
-  /** Segments that are useless but not below the log start are deleted if their last change is older than this. */
+  /** Finished segments that are not below the log start are deleted if their last change is older than this. */
   readonly settledBeforeMs: number
 }
 
@@ -59,18 +59,19 @@ export interface Leadership {
  * The segments that nobody needs, oldest first.
  *
  * The record that finishes a copy may still be on its way, and replicas delete local segments as soon as they have read
- * it. So an unfinished copy is deleted only if it cannot be finished, or if other segments have its records.
+ * it. So an unfinished copy is deleted only if it cannot be finished, or if other segments have its records. Its age
+ * proves nothing: a frozen leader may finish it at any time.
  */
 export function uselessSegments(segments: PartitionSegments, lineage: Lineage, leader: Leadership): RemoteSegment[] {
-  const { leaderEpoch, failedIds, settledBeforeMs } = leader
+  const { leaderEpoch, failedIds } = leader
   const useless: RemoteSegment[] = []
   for (const segment of segments.finished) {
     if (segment.startOffset >= lineage.logStartOffset) break
     if (segment.endOffset < lineage.logStartOffset) useless.push(segment)
   }
   for (const segment of segments.unsettled.values()) {
-    const { id, state, startOffset, endOffset, eventMs } = segment
-    const isGivenUp = state === SegmentState.DELETE_STARTED || failedIds.has(id) || eventMs < settledBeforeMs
+    const { id, state, startOffset, endOffset } = segment
+    const isGivenUp = state === SegmentState.DELETE_STARTED || failedIds.has(id)
     if (isGivenUp || segments.coveredEnd(lineage, startOffset, endOffset) >= endOffset) useless.push(segment)
   }
   // A segment with a later epoch shows that there is a newer leader, whose history may be another one.
