@@ -9,11 +9,11 @@ import { stop } from './stop.js'
 const STEPS = new Map(Object.entries({ place, start, stop, shrink, backup }))
 
 /** `ottla pod STEP`, which the containers and hooks of the Helm chart run. Resolves with the exit status. */
-export async function runStep(name: string): Promise<number> {
+export async function runStep(name: string, pod = new Pod()): Promise<number> {
   const step = STEPS.get(name)
   if (step === undefined) return complainOfUsage([`pod ${name}: allowed are ${[...STEPS.keys()].join(', ')}`])
   try {
-    return await step(new Pod())
+    return await step(pod)
   } catch (error) {
     return complain([(error as Error).message])
   }

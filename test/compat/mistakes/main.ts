@@ -9,6 +9,7 @@ import { historyScenarios } from './histories.js'
 import { procedureScenarios } from './procedures.js'
 import { setAsideScenarios } from './set-aside.js'
 import { type Scenario, Site } from './site.js'
+import { upgradeScenarios } from './upgrades.js'
 
 const LOG_LINES_SHOWN = 25
 
@@ -19,6 +20,7 @@ const areas: Readonly<Record<string, readonly Scenario[]>> = {
   files: fileScenarios,
   'set-aside': setAsideScenarios,
   procedures: procedureScenarios,
+  upgrades: upgradeScenarios,
 }
 
 const usage = `npm run compat -- mistakes [options]
@@ -30,6 +32,9 @@ Makes the mistakes of operators with real processes, and checks that no committe
   --long          also the scenarios of the long form
   --jobs N        run N scenarios at a time (default 3)
   --ottla FILE    test the dist/bundle/main.cjs of another version
+
+With ALL_MISTAKES=1 and --long, each procedure of the manual also runs as written, without each of its steps, and with
+each two neighbouring steps swapped.
 `
 
 export async function mistakesMain(args: readonly string[]): Promise<number> {

@@ -1,4 +1,14 @@
+import { disasterProcedures } from './procedures/disasters.js'
+import { maintenanceProcedures } from './procedures/maintenance.js'
+import { migrationProcedures } from './procedures/migrations.js'
+import { podProcedures } from './procedures/pods.js'
 import { survivorScenario } from './procedures/survivor.js'
 import type { Scenario } from './site.js'
 
-export const procedureScenarios: readonly Scenario[] = [survivorScenario]
+/** The procedures of the manual that destroy or replace something. */
+export const procedures = [...maintenanceProcedures, ...disasterProcedures, ...migrationProcedures, ...podProcedures]
+
+export const procedureScenarios: readonly Scenario[] = [
+  survivorScenario,
+  ...procedures.flatMap(one => one.scenarios(process.env.ALL_MISTAKES === '1')),
+]

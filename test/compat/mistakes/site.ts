@@ -33,6 +33,8 @@ export class SiteNode {
   readonly properties: Properties = {}
   /** The script of the `ottla` command that runs this node. */
   script: string
+  /** A command line that runs instead of `ottla start`. */
+  command: readonly string[] | null = null
   /** The port for clients. The next one is that of the controller. */
   port: number
   /** What all its processes have printed. */
@@ -69,7 +71,8 @@ export class SiteNode {
   launch(...flags: string[]): void {
     assert(!this.isRunning, `node ${this.id} runs already`)
     this.writeFile()
-    const child = spawn(process.execPath, [this.script, 'start', this.file, ...flags], { stdio: 'pipe' })
+    const [program, ...args] = this.command ?? [process.execPath, this.script, 'start', this.file]
+    const child = spawn(program!, [...args, ...flags], { stdio: 'pipe' })
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', text => {
         this.output += text

@@ -1,0 +1,185 @@
+/** The procedures that change the nodes and disks of a working cluster on machines. */
+import assert from 'node:assert/strict'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { installCommit } from '../../lifecycle/earlier-version.js'
+import type { Site } from '../site.js'
+import { LATEST_RELEASE } from '../upgrades.js'
+import type { Operator } from './operator.js'
+import { type Procedure, procedure } from './procedure.js'
+import {
+  checkStop,
+  electUnclean,
+  installFourth,
+  launchVoters,
+  recoverLostQuorum,
+  startCluster,
+  VOTERS,
+} from './situations.js'
+
+const FULL_DISK_BYTES = 1_000_000
+
+const secondDisk = (site: Site) => `${site.node(3).data}-disk2`
+
+function installPackage({ site }: Operator, id: number): void {
+  site.node(id).script = site.script
+}
+
+export const maintenanceProcedures: readonly Procedure[] = [
+  procedure({
+    name: 'upgrade',
+    sections: ['operations.md: Upgrade and rollback', 'quorum.md: Stopping nodes'],
+    prepare: operator =>
+      startCluster(operator, async ({ nodes }) => {
+        for (const node of nodes) node.script = await installCommit(LATEST_RELEASE)
+      }),
+    steps: {
+      'check 1': operator => checkStop(operator, 1),
+      'stop 1': ({ site }) => site.stop(1),
+      'install on 1': operator => installPackage(operator, 1),
+      'start 1': operator => operator.launch(1),
+      'check 2': operator => checkStop(operator, 2),
+      'stop 2': ({ site }) => site.stop(2),
+      'install on 2': operator => installPackage(operator, 2),
+      'start 2': operator => operator.launch(2),
+      'check 3': operator => checkStop(operator, 3),
+      'stop 3': ({ site }) => site.stop(3),
+      'install on 3': operator => installPackage(operator, 3),
+      'start 3': operator => operator.start(3),
+      'raise the features': operator => operator.confirm('features upgrade'),
+    },
+    mistakes: [{ leftOut: 'check 2' }, { swapped: ['start 1', 'stop 2'] }],
+    resume: launchVoters,
+  }),
+
+  procedure({
+    name: 'remove a node',
+    sections: ['operations.md: Adding and removing nodes', 'quorum.md: Removing nodes'],
+    async prepare(operator: Operator) {
+      await startCluster(operator, site => installFourth(site, 'broker'))
+      await operator.createSolo(4)
+      return operator
+    },
+    steps: {
+      remove: operator => operator.confirm('cluster remove 4'),
+      stop: ({ site }) => site.stop(4),
+      'give up the machine': operator => operator.destroy(4),
+    },
+    mistakes: [{ leftOut: 'remove' }, { swapped: ['remove', 'stop'], isQuick: true }],
+    resume: operator => operator.start(4),
+    lastResort: electUnclean,
+  }),
+
+  procedure({
+    name: 'replace one of several disks',
+    sections: [
+      'operations.md: Replacing a disk or a machine',
+      'operations.md: One of several disks, not that of the metadata',
+    ],
+    async prepare(operator: Operator) {
+      await startCluster(operator, site => {
+        site.node(3).properties['log.dirs'] += `,${secondDisk(site)}`
+      })
+      await operator.createSolo(6)
+      assert.match(readdirSync(secondDisk(operator.site)).join(), /solo-/)
+      return operator
+    },
+    steps: {
+      drain: operator => operator.confirm('cluster drain 3', '--dir', secondDisk(operator.site)),
+      check: operator => checkStop(operator, 3, '--accept-downtime'),
+      stop: ({ site }) => site.stop(3),
+      'mount the new disk': operator => {
+        operator.removeDisk(secondDisk(operator.site))
+        mkdirSync(secondDisk(operator.site))
+      },
+      start: operator => operator.start(3),
+      uncordon: operator => operator.confirm('cluster uncordon 3'),
+      balance: operator => operator.confirm('cluster balance'),
+    },
+    mistakes: [{ leftOut: 'drain' }, { leftOut: 'stop' }, { swapped: ['mount the new disk', 'start'] }],
+    // A restart shows what is really on the disks.
+    async resume(operator) {
+      await operator.site.stop(3)
+      await operator.start(3)
+    },
+    lastResort: electUnclean,
+  }),
+
+  procedure({
+    name: 'replace two machines in turn',
+    sections: ['operations.md: The only disk, or the whole machine'],
+    prepare: operator => startCluster(operator),
+    steps: {
+      'replace 2': operator => operator.destroy(2),
+      'start 2': operator => operator.launch(2),
+      'add voter 2': operator => operator.confirm('cluster add-voter 2'),
+      'wait for the replicas': async operator => {
+        await operator.start(2)
+        await operator.waitUntilInSync()
+      },
+      'replace 3': operator => operator.destroy(3),
+      'start 3': operator => operator.launch(3),
+      'add voter 3': operator => operator.confirm('cluster add-voter 3'),
+    },
+    mistakes: [{ leftOut: 'wait for the replicas' }, { swapped: ['start 2', 'replace 3'] }],
+    resume: launchVoters,
+    lastResort: operator => recoverLostQuorum(operator),
+  }),
+
+  procedure({
+    name: 'change voters',
+    sections: ['quorum.md: Changing voters', 'quorum.md: Static quorums'],
+    async prepare(operator: Operator) {
+      const { site } = await startCluster(operator)
+      await installFourth(site, 'broker,controller', {
+        'controller.quorum.voters': undefined,
+        'controller.quorum.bootstrap.servers': VOTERS.map(id => site.node(id).controllerAddress).join(),
+      })
+      return operator
+    },
+    steps: {
+      format: operator => {
+        const { site } = operator
+        const [, id] = /^cluster\.id=(.*)$/m.exec(readFileSync(join(site.node(1).data, 'meta.properties'), 'utf8'))!
+        return operator.ottla(`format --cluster-id=${id} --no-initial-controllers`, site.node(4).file)
+      },
+      start: operator => operator.start(4),
+      'add the new voter': operator => operator.confirm('cluster add-voter 4'),
+      'remove the old voter': operator => operator.confirm('cluster remove-voter 1'),
+    },
+    mistakes: [{ leftOut: 'format', isQuick: true }, { swapped: ['add the new voter', 'remove the old voter'] }],
+    resume: launchVoters,
+  }),
+
+  procedure({
+    name: 'a full disk',
+    sections: ['operations.md: A full disk'],
+    // A limit on the size of files cuts a write short and fails the next, as a full disk does. It needs no mount.
+    async prepare(operator: Operator) {
+      await startCluster(operator, site => {
+        const node = site.node(3)
+        node.command = ['prlimit', `--fsize=${FULL_DISK_BYTES}`, process.execPath, node.script, 'start', node.file]
+      })
+      await operator.ledger.create('clicks', 1, 3)
+      await operator.runClient('produce clicks', ['a', 'b'].map(one => one.repeat(0.6 * FULL_DISK_BYTES)).join('\n'))
+      await operator.site.node(3).exited()
+      return operator
+    },
+    steps: {
+      'limit the retention': operator => operator.confirm('configs set --topic clicks retention.bytes=10GiB'),
+      'delete old records': operator => operator.confirm('topics truncate clicks --before 2d'),
+      'enlarge the volume': ({ site }) => {
+        site.node(3).command = null
+      },
+      restart: operator => operator.start(3),
+    },
+    mistakes: [{ leftOut: 'enlarge the volume' }, { swapped: ['delete old records', 'restart'] }],
+    async resume(operator) {
+      await operator.site.kill(3)
+      operator.site.node(3).command = null
+      await operator.start(3)
+      await operator.waitUntilInSync()
+      await operator.ottla('cluster elect-leaders')
+    },
+  }),
+]

@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict'
+import { existsSync, renameSync } from 'node:fs'
+import { commandsFor } from '../../../src/cli/admin/run.js'
+import { describeEnd, type Finished } from '../../process.js'
+import { eventually } from '../../suite.js'
+import { responds } from '../../wire.js'
+import { PATIENCE_MS, type Site } from '../site.js'
+import { Ledger, type RunClient } from './ledger.js'
+
+const USAGE = 2
+const POLL_MS = 500
+
+/** A command has failed, or a node has not started. The operator sees that, and takes no further step. */
+export class Refusal extends Error {
+  override readonly name = 'Refusal'
+}
+
+/** The person who follows a procedure, and answers each question with yes. */
+export class Operator {
+  readonly site: Site
+  readonly ledger = new Ledger((line, input) => this.runClient(line, input))
+  /** The text of all questions that were accepted with `confirm`. */
+  questions = ''
+  /** Whether the applications write to the topic `orders` after each step. */
+  areClientsRunning = true
+  /** The nodes that the applications use; null for all that run. */
+  clientNodes: readonly number[] | null = null
+  patienceMs = PATIENCE_MS
+  #removedDisks = 0
+
+  /** Where the operator's commands run. */
+  runCommand = (words: readonly string[]): Promise<Finished> => this.site.attempt(words)
+
+  /** The applications run in the process of the test, which saves most of its time. */
+  runClient: RunClient = async (line, input = '') => {
+    const nodes = this.site.nodes.filter(({ id, isRunning }) => isRunning && (this.clientNodes?.includes(id) ?? true))
+    if (nodes.length === 0) return { code: 1, stdout: '', stderr: 'No node runs.' }
+    const { run } = commandsFor({ bootstrapServers: nodes.map(({ address }) => address).join() })
+    const { status, stdout, stderr } = await run(line, { input })
+    return { code: Number(status), stdout, stderr }
+  }
+
+  constructor(site: Site) {
+    this.site = site
+  }
+
+  /** Runs a command. `line` is split at its spaces, and `paths` are appended as they are. */
+  async ottla(line: string, ...paths: string[]): Promise<string> {
+    const finished = await this.runCommand([...line.split(' '), ...paths])
+    if (finished.code === 0) return finished.stdout
+    const text = `ottla ${line} ${describeEnd(finished)}`
+    assert.notEqual(finished.code, USAGE, text)
+    throw new Refusal(text)
+  }
+
+  /** Reads the question of a command, and agrees. Without a terminal, the question ends with a hint at --yes. */
+  async confirm(line: string, ...paths: string[]): Promise<void> {
+    const { code, stderr } = await this.runCommand([...line.split(' '), ...paths])
+    if (code === 0) return
+    if (!stderr.includes('add --yes')) throw new Refusal(`ottla ${line}: ${stderr}`)
+    await this.ottla(`${line} --yes`, ...paths)
+    this.questions += stderr
+  }
+
+  /** Like `systemctl start`: it does not wait, and leaves a running node alone. */
+  launch(...ids: number[]): void {
+    for (const node of ids.map(id => this.site.node(id))) if (!node.isRunning) node.launch()
+  }
+
+  /** Launches the nodes, and waits until they serve clients. */
+  async start(...ids: number[]): Promise<void> {
+    this.launch(...ids)
+    for (const id of ids) await this.waitForNode(id, () => responds(this.site.node(id).address))
+  }
+
+  async waitForNode(id: number, isReady: () => Promise<boolean>): Promise<void> {
+    const node = this.site.node(id)
+    await this.waitFor(`node ${id} to be ready`, async () => !node.isRunning || (await isReady()))
+    if (node.isRunning) return
+    await node.exited()
+    throw new Refusal(`node ${id} has ended: ${node.output.trimEnd().split('\n').at(-1)}`)
+  }
+
+  waitFor(what: string, isDone: () => Promise<boolean>): Promise<void> {
+    const check = async () => {
+      if (!(await isDone())) throw new Refusal(`waited in vain for ${what}`)
+    }
+    return eventually(check, this.patienceMs, POLL_MS)
+  }
+
+  waitUntilInSync(): Promise<void> {
+    return this.waitFor('all replicas', async () => {
+      const { stdout } = await this.runClient('topics list --json')
+      return stdout.includes('"ok"') && !/offline|under-/.test(stdout)
+    })
+  }
+
+  /** Takes a disk out for good. A process that still runs keeps its open files, as after a lazy unmount. */
+  removeDisk(path: string): void {
+    if (existsSync(path)) renameSync(path, `${path}.removed-${this.#removedDisks++}`)
+  }
+
+  /** The machines are gone. Their replacements have the same files and empty disks. */
+  async destroy(...ids: number[]): Promise<void> {
+    await this.site.kill(...ids)
+    for (const id of ids) this.removeDisk(this.site.node(id).data)
+  }
+
+  /** Creates the topic `solo`, which has one replica of each partition. Only an unclean election may give it up. */
+  createSolo(partitions: number): Promise<void> {
+    return this.ledger.create('solo', partitions, 1, (questions, partition, offset) => {
+      const statement = new RegExp(
+        `^solo-${partition}: .*\\n(?:  .*\\n)*?  All records from offset (\\d+) on are lost`,
+        'm',
+      )
+      return offset >= Number(statement.exec(questions)?.[1] ?? Infinity)
+    })
+  }
+}

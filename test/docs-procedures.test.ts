@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { procedures } from './compat/mistakes/procedures.js'
+
+/** The headings and bold titles under which nothing is destroyed or replaced. */
+const HARMLESS: Readonly<Record<string, readonly string[]>> = {
+  'operations.md': ['Sizing', 'Going to production', 'Tests'],
+  'quorum.md': ['Until the nodes are replaced'],
+  'kubernetes.md': [
+    'Connecting',
+    'Access from outside',
+    'Options and seed',
+    'Secrets',
+    'With `helm template`, Argo CD and similar tools, bring your own Secrets',
+    'Renewing certificates',
+    'Zones',
+    'Limits',
+    'Tests',
+  ],
+}
+
+test('each section of the runbooks is harmless, or has a table in test/compat/mistakes/procedures', () => {
+  const sections = Object.keys(HARMLESS).flatMap(page => {
+    const titles = readFileSync(`docs/${page}`, 'utf8').matchAll(/^(?:##+ (.+)|\*\*(.+?)\.?\*\*)/gm)
+    return [...titles].map(([, heading, bold]) => `${page}: ${heading ?? bold}`)
+  })
+  const harmless = Object.entries(HARMLESS).flatMap(([page, titles]) => titles.map(title => `${page}: ${title}`))
+  assert.deepEqual(sections.sort(), [...harmless, ...procedures.flatMap(one => one.sections)].sort())
+})
+
+test('each procedure runs with a step left out, and with two steps swapped', () => {
+  for (const { name, mistakes } of procedures) {
+    assert(mistakes.some(one => 'leftOut' in one) && mistakes.some(one => 'swapped' in one), name)
+  }
+})
