@@ -26,7 +26,10 @@ test('each section of the runbooks is harmless, or has a table in test/compat/mi
     return [...titles].map(([, heading, bold]) => `${page}: ${heading ?? bold}`)
   })
   const harmless = Object.entries(HARMLESS).flatMap(([page, titles]) => titles.map(title => `${page}: ${title}`))
-  assert.deepEqual(sections.sort(), [...harmless, ...procedures.flatMap(one => one.sections)].sort())
+  const listed = [...harmless, ...procedures.flatMap(one => one.sections)]
+  const unlisted = sections.filter(section => !listed.includes(section))
+  const outdated = listed.filter(section => !sections.includes(section))
+  assert.deepEqual({ unlisted, outdated }, { unlisted: [], outdated: [] })
 })
 
 test('each procedure runs with a step left out, and with two steps swapped', () => {

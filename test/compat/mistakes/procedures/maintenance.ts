@@ -1,7 +1,8 @@
 /** The procedures that change the nodes and disks of a working cluster on machines. */
 import assert from 'node:assert/strict'
-import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
+import { freePort } from '../../../support/spawned-broker.js'
 import { installCommit } from '../../lifecycle/earlier-version.js'
 import type { Site } from '../site.js'
 import { LATEST_RELEASE } from '../upgrades.js'
@@ -23,6 +24,23 @@ const secondDisk = (site: Site) => `${site.node(3).data}-disk2`
 
 function installPackage({ site }: Operator, id: number): void {
   site.node(id).script = site.script
+}
+
+/** Mounts the disk of a node on its new machine, unless it is there already. */
+function moveDisk(operator: Operator, id: number): void {
+  const { data } = operator.site.node(id)
+  if (!existsSync(data)) return
+  operator.removeDisk(`${data}-moved`)
+  renameSync(data, `${data}-moved`)
+}
+
+async function changeAddresses({ site }: Operator): Promise<void> {
+  for (const node of site.nodes) node.port = await freePort(2)
+  for (const { properties, address, controllerAddress, data } of site.nodes) {
+    properties.listeners = `PLAINTEXT://${address},CONTROLLER://${controllerAddress}`
+    properties['controller.quorum.voters'] = site.nodes.map(one => `${one.id}@${one.controllerAddress}`).join()
+    properties['log.dirs'] = `${data}-moved`
+  }
 }
 
 export const maintenanceProcedures: readonly Procedure[] = [
@@ -89,7 +107,7 @@ export const maintenanceProcedures: readonly Procedure[] = [
       check: operator => checkStop(operator, 3, '--accept-downtime'),
       stop: ({ site }) => site.stop(3),
       'mount the new disk': operator => {
-        operator.removeDisk(secondDisk(operator.site))
+        renameSync(secondDisk(operator.site), `${secondDisk(operator.site)}-old`)
         mkdirSync(secondDisk(operator.site))
       },
       start: operator => operator.start(3),
@@ -97,9 +115,14 @@ export const maintenanceProcedures: readonly Procedure[] = [
       balance: operator => operator.confirm('cluster balance'),
     },
     mistakes: [{ leftOut: 'drain' }, { leftOut: 'stop' }, { swapped: ['mount the new disk', 'start'] }],
-    // A restart shows what is really on the disks.
+    // A restart shows what is really on the disks. The manual has the repair for a disk mounted under a running node.
     async resume(operator) {
       await operator.site.stop(3)
+      const disk = secondDisk(operator.site)
+      const names = readdirSync(disk)
+      if (!names.includes('meta.properties') && names.some(name => /-\d+$/.test(name))) {
+        copyFileSync(`${disk}-old/meta.properties`, `${disk}/meta.properties`)
+      }
       await operator.start(3)
     },
     lastResort: electUnclean,
@@ -149,6 +172,31 @@ export const maintenanceProcedures: readonly Procedure[] = [
     },
     mistakes: [{ leftOut: 'format', isQuick: true }, { swapped: ['add the new voter', 'remove the old voter'] }],
     resume: launchVoters,
+  }),
+
+  procedure({
+    name: 'move to new addresses',
+    sections: ['quorum.md: New addresses'],
+    async prepare(operator: Operator) {
+      await startCluster(operator)
+      await operator.confirm('features upgrade kraft.version=1')
+      return operator
+    },
+    steps: {
+      stop: ({ site }) => site.stop(),
+      'change the files': changeAddresses,
+      'move disk 1': operator => moveDisk(operator, 1),
+      'move disk 2': operator => moveDisk(operator, 2),
+      'move disk 3': operator => moveDisk(operator, 3),
+      start: operator => operator.start(...VOTERS),
+    },
+    mistakes: [{ leftOut: 'move disk 3' }, { swapped: ['move disk 2', 'start'] }],
+    async resume(operator) {
+      await operator.site.kill()
+      for (const id of VOTERS) moveDisk(operator, id)
+      await changeAddresses(operator)
+      launchVoters(operator)
+    },
   }),
 
   procedure({
