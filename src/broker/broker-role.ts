@@ -2,7 +2,7 @@ import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { AllocateProducerIds } from '#protocol/messages/allocate-producer-ids.js'
 import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
 import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
-import type { LogDirectory } from '#storage/log-directory.js'
+import { type LogDirectory, lockName } from '#storage/log-directory.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { TopicMaker } from '../controller/internal-topics.js'
 import { ConsumerGroups } from '../coordinator/group/consumer/consumer-groups.js'
@@ -13,6 +13,7 @@ import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
+import { reportingFeature } from '../metadata/recovery-features.js'
 import { registryFeatures } from '../metadata/registry-topics.js'
 import { registeredFeatures } from '../metadata/supported-features.js'
 import type { ControllerChannel, LocalRequests } from '../peers/controller-channel.js'
@@ -21,6 +22,7 @@ import type { RaftDriver } from '../raft/driver.js'
 import type { StallLink } from '../replication/cluster-link.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
 import { Standings } from '../replication/health/standings.js'
+import { LogEndReporter } from '../replication/log-end-reporter.js'
 import { ReplicaManager } from '../replication/replica-manager.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
@@ -99,6 +101,7 @@ export class BrokerRole {
   readonly #parts: BrokerRoleParts
   readonly #producerIds: ProducerIdBlocks
   readonly #coordinators: CoordinatorLeadership
+  readonly #logEnds: LogEndReporter
   readonly #topicMaker: TopicMaker
   readonly #tiering = new TieringSwitch()
   #cordonedIds: readonly string[] = []
@@ -152,6 +155,7 @@ export class BrokerRole {
     const wallTime = () => clock.wallTime()
     this.#coordinators = new CoordinatorLeadership(this.groups, this.transactions.coordinator, wallTime)
     this.replicas = this.#makeReplicas(options)
+    this.#logEnds = this.#makeLogEnds()
     this.lifecycle = this.#makeLifecycle()
     const { forwarder, controllerChannel: channel, publisher } = parts
     const topicRequests = new TopicRequests({ forwarder, channel, publisher, clock: ports.clock, logger: ports.logger })
@@ -176,7 +180,8 @@ export class BrokerRole {
         this.#onRegistration(delta, image)
       },
     }
-    const acting = [loader, this.replicas, this.#coordinators, this.shareState, ...this.transactions.subscribers]
+    const logs = [loader, this.#logEnds.damageCheck, this.replicas, this.#logEnds]
+    const acting = [...logs, this.#coordinators, this.shareState, ...this.transactions.subscribers]
     return [...new RegisteredGate(config.node.nodeId, incarnationId, [...acting, this.#tiering]).subscribers, own]
   }
 
@@ -230,6 +235,7 @@ export class BrokerRole {
   }
 
   controllerChanged(): void {
+    this.#logEnds.reportAgain()
     this.lifecycle.controllerChanged()
   }
 
@@ -250,7 +256,8 @@ export class BrokerRole {
 
   /** Writes the remaining records and checkpoints. */
   closeReplicas(): Promise<void> {
-    return this.replicas.close(this.lifecycle.epoch)
+    // The next process cannot see the damage any more, so it must not claim a clean shutdown.
+    return this.replicas.close(this.#logEnds.hasDamage ? -1 : this.lifecycle.epoch)
   }
 
   abandon(): void {
@@ -376,6 +383,17 @@ export class BrokerRole {
     return { standings, withdraw: isWithdrawn => this.lifecycle.setWithdrawn(isWithdrawn) }
   }
 
+  #makeLogEnds(): LogEndReporter {
+    const { config, directories, ports } = this.#parts
+    return new LogEndReporter({
+      nodeId: config.node.nodeId,
+      directories: directories.data,
+      topics: this.replicas.topics,
+      logger: ports.logger,
+      onNews: () => this.lifecycle.logEndsChanged(),
+    })
+  }
+
   #makeLifecycle(): BrokerLifecycle {
     const { config, ports, identity, directories, clusterId, incarnationId, publisher, lifecycleChannel, fail } =
       this.#parts
@@ -383,12 +401,15 @@ export class BrokerRole {
     const { node } = config
     const { data } = directories
     const answerMsMax = config.get('broker.session.timeout.ms') / 2
+    // The lock file stands for its directory, because no process writes or renames it.
+    const files = data.filter(({ offline }) => offline === null).map(({ path }) => `${path}/${lockName}`)
+    const reporting = reportingFeature(ports.pageCacheId?.(files) ?? null)
     const registration = () => ({
       brokerId: node.nodeId,
       clusterId,
       incarnationId,
       listeners: identity.brokerListeners,
-      features: [...registeredFeatures(), ...registryFeatures(config)],
+      features: [...registeredFeatures(), ...registryFeatures(config), reporting],
       rack: node.rack,
       isMigratingZkBroker: false,
       logDirs: data
@@ -399,6 +420,7 @@ export class BrokerRole {
     })
     return new BrokerLifecycle({
       registration,
+      logEnds: this.#logEnds,
       controller: {
         register: async () => {
           await this.#isClusterKnown

@@ -18,6 +18,11 @@ export interface BrokerPorts {
   readonly random: Random
   readonly network: Network
   readonly disk: Disk
+  /**
+   * An id that changes when the machine boots, and when one of these files is replaced by a copy. A process with the
+   * id of its predecessor can read all that the predecessor wrote. Null if it is not known. Waits for the disk.
+   */
+  readonly pageCacheId?: (files: readonly string[]) => string | null
   /** Decompress and compress large batches. Without them, the event loop does that. */
   readonly batchThreads?: BatchThreads
   readonly logger: Logger

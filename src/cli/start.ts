@@ -13,6 +13,7 @@ import { processBatchThreads } from '../runtime/node/batch-threads.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { memoryShares } from '../runtime/node/memory.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
+import { pageCacheId } from '../runtime/node/page-cache-id.js'
 import { createNodeRandom } from '../runtime/node/random.js'
 import { processProperties } from '../runtime/node/system-properties.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
@@ -231,6 +232,7 @@ function processPorts({ logger, loggers }: Logging, hostname: string): BrokerPor
     random: createNodeRandom(),
     network: createNodeNetwork(),
     disk: nodeDisk(),
+    pageCacheId,
     batchThreads: processBatchThreads(),
     web: createNodeWeb(),
     openObjectStore: openConfiguredStore,

@@ -4,10 +4,11 @@ import type {
   AssignReplicasToDirsResponse,
 } from '#protocol/messages/assign-replicas-to-dirs.js'
 import { DirectoryId, isOnlineDirectory } from '../metadata/directory-id.js'
-import type { PartitionImage, TopicImage } from '../metadata/image.js'
+import { NO_LEADER, type PartitionImage, type TopicImage } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
 import type { MetadataRecord } from '../metadata/record.js'
-import { hasOnlineReplica, isActiveBroker } from './cluster-view.js'
+import { reportsLogEnds } from '../metadata/recovery-features.js'
+import { hasOnlineReplica, isActiveBroker, isDirectoryGone } from './cluster-view.js'
 import type { Command, ControllerContext } from './command.js'
 import { type SequentialChanges, sequentialChanges } from './partition-changer.js'
 import { checkBrokerEpoch } from './register-broker.js'
@@ -69,6 +70,8 @@ class Assigner {
     if (partition === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     if (!partition.replicas.includes(this.#brokerId)) return ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (directory === DirectoryId.LOST && this.#isLast(partition)) return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
+    const refusal = this.#keepOldDirectory(topicId, partitionId, directory)
+    if (refusal !== ErrorCode.NONE) return refusal
     const directories = new Map([[this.#brokerId, directory]])
     const record = this.#changes.change(topic, partitionId, { target: { directories }, election: 'online' })
     if (record !== null) this.#records.push(record)
@@ -78,6 +81,30 @@ class Assigner {
       this.#offline.set(key, { topic, partitionId })
     }
     return ErrorCode.NONE
+  }
+
+  /**
+   * A broker that has lost a directory creates its replicas anew. The old directory id is then the only evidence that
+   * another disk may have committed records, so it stays until a leader is known to have them. A leader proves that it
+   * has outlived the broker's previous process by replaying the new registration.
+   */
+  #keepOldDirectory(topicId: string, partitionId: number, directoryId: string): ErrorCode {
+    const { image, sessions, reports, now } = this.#context
+    const broker = image.cluster.broker(this.#brokerId)!
+    const partition = image.topics.partitionById(topicId, partitionId)!
+    const { leader, isr, elr } = partition
+    const isEligible = isr.includes(broker.id) || elr.includes(broker.id)
+    if (isEligible || !isDirectoryGone(image.cluster, partition, broker.id)) return ErrorCode.NONE
+    const isReporting = reportsLogEnds(broker)
+    if (leader === NO_LEADER) {
+      if (!isReporting)
+        reports.add(topicId, partitionId, broker.id, { brokerEpoch: broker.epoch, directoryId, log: null }, now)
+      // The broker tries again when the partition changes.
+      return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
+    }
+    const isLeaderAlive = (sessions.get(leader)?.metadataOffset ?? -1) >= broker.epoch
+    // Other brokers would log an error for each replica during this short wait.
+    return isLeaderAlive || !isReporting ? ErrorCode.NONE : ErrorCode.LEADER_NOT_AVAILABLE
   }
 
   #isLast(partition: PartitionImage): boolean {

@@ -1,6 +1,8 @@
+import type { BrokerRegistrationRequest } from '#protocol/messages/broker-registration.js'
 import { NO_LEADER, type PartitionImage } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
-import { isActiveBroker } from './cluster-view.js'
+import { reportsLogEnds } from '../metadata/recovery-features.js'
+import { isActiveBroker, isDirectoryGone } from './cluster-view.js'
 import type { ControllerContext } from './command.js'
 import { partitionChanger } from './partition-changer.js'
 
@@ -10,8 +12,10 @@ export interface BrokerEvent {
   readonly removed?: number
   /** This broker may become a leader, although the image does not show it as active yet. */
   readonly added?: number
-  /** This broker stopped without a clean shutdown: it leaves ISRs and ELRs. */
-  readonly stoppedUncleanly?: number
+  /** Where the removed broker may lack committed records, so that it leaves the ELR too. */
+  readonly mayLackRecords?: PartitionFilter
+  /** Where it then leaves the ISR as its last member, even without the ELR feature. */
+  readonly mayEmptyIsr?: PartitionFilter
 }
 
 /** Selects the partitions that an event affects. */
@@ -38,18 +42,19 @@ export function leaderAndIsrChanges(
   concerns: PartitionFilter,
 ): readonly MetadataRecord[] {
   const { image } = context
-  const { removed, added, stoppedUncleanly } = event
+  const { removed, added, mayLackRecords, mayEmptyIsr } = event
   const isActive = (replica: number): boolean =>
-    replica !== removed && replica !== stoppedUncleanly && (replica === added || isActiveBroker(image.cluster, replica))
+    replica !== removed && (replica === added || isActiveBroker(image.cluster, replica))
   const change = partitionChanger(context)
   const records: MetadataRecord[] = []
   for (const topic of image.topics.all()) {
     for (const [partitionId, partition] of topic.partitions.entries()) {
       if (!concerns(partition)) continue
+      const isDistrusted = removed !== undefined && mayLackRecords?.(partition) === true
       const record = change(topic, partitionId, {
-        target: { isr: partition.isr.filter(replica => replica !== removed && replica !== stoppedUncleanly) },
+        target: { isr: partition.isr.filter(replica => replica !== removed) },
         isActive,
-        ...(stoppedUncleanly === undefined ? {} : { uncleanShutdownReplicas: [stoppedUncleanly] }),
+        ...(isDistrusted ? { uncleanShutdownReplicas: [removed], mayEmptyIsr: mayEmptyIsr?.(partition) === true } : {}),
       })
       if (record !== null) records.push(record)
     }
@@ -87,17 +92,22 @@ export function enterControlledShutdown(
 }
 
 /**
- * Ends the part of a broker's previous process in its partitions. After an unclean shutdown (`isClean` is false) the
- * broker may lack committed records, so it also leaves ELRs.
+ * Ends the part of a broker's previous process in its partitions. The broker also leaves the ELRs where it may lack
+ * committed records: in all partitions unless `hasAllWrites`, and in those whose directory the new process lacks.
  */
 export function brokerStopped(
   context: ControllerContext,
-  brokerId: number,
-  isClean: boolean,
+  next: BrokerRegistrationRequest,
+  hasAllWrites: boolean,
 ): readonly MetadataRecord[] {
-  if (isClean) return leaderAndIsrChanges(context, { removed: brokerId }, inIsr(brokerId))
-  const concerns: PartitionFilter = partition => partition.isr.includes(brokerId) || partition.elr.includes(brokerId)
-  return leaderAndIsrChanges(context, { stoppedUncleanly: brokerId }, concerns)
+  const { brokerId, logDirs } = next
+  const isReporting = reportsLogEnds(next)
+  const isGone: PartitionFilter = partition => isDirectoryGone(context.image.cluster, partition, brokerId, logDirs)
+  const mayLackRecords: PartitionFilter = partition => !hasAllWrites || isGone(partition)
+  const mayEmptyIsr: PartitionFilter = partition => isReporting && (partition.replicas.length > 1 || isGone(partition))
+  const concerns: PartitionFilter = partition =>
+    partition.isr.includes(brokerId) || (partition.elr.includes(brokerId) && mayLackRecords(partition))
+  return leaderAndIsrChanges(context, { removed: brokerId, mayLackRecords, mayEmptyIsr }, concerns)
 }
 
 /**

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import type { BrokerRegistration } from '../metadata/image.js'
+import { decodeLogEnds } from '../metadata/log-ends-tag.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { sortedUuids } from '../metadata/uuid-order.js'
@@ -15,6 +16,7 @@ import {
 import type { BrokerSession } from './broker-sessions.js'
 import type { Command, ControllerContext } from './command.js'
 import { checkBrokerEpoch } from './register-broker.js'
+import { distrustDamaged, electByLogEnds } from './reported-logs.js'
 
 /**
  * The states of a broker. A heartbeat causes these transitions, among others:
@@ -40,12 +42,19 @@ export function processHeartbeat(
     const { brokerId, brokerEpoch, currentMetadataOffset } = request
     checkBrokerEpoch(context, brokerId, brokerEpoch)
     const broker = context.image.cluster.broker(brokerId)!
+    const { ends, damaged } = decodeLogEnds(request)
     const session = sessionOf(context, broker)
     const state = stateOf(broker, session)
     const next = nextState(context, broker, request, session, state)
-    const transition = transitionRecords(context, broker, state, next)
+    const staysFenced = broker.fenced && next !== 'UNFENCED'
+    const transition = staysFenced
+      ? distrustDamaged(context, brokerId, damaged)
+      : transitionRecords(context, broker, state, next)
     // Each transition either unfences a broker without newly failed directories or removes the broker from all ISRs.
-    const records = [...transition, ...directoryRecords(context, broker, request, transition.length > 0)]
+    const changes = [...transition, ...directoryRecords(context, broker, request, transition.length > 0)]
+    // Elections must start from the result of those changes, so they wait for a heartbeat that repeats the log ends.
+    const elections = changes.length === 0 && ends.length > 0 ? electByLogEnds(context, broker, ends) : null
+    const records = elections?.records ?? changes
     if (next === 'SHUTDOWN_NOW') session.lastContact = Number.NEGATIVE_INFINITY
     else if (isThisProcess) session.lastContact = Number.POSITIVE_INFINITY
     else if (session.lastContact !== Number.POSITIVE_INFINITY) session.lastContact = context.now
@@ -55,6 +64,7 @@ export function processHeartbeat(
       session.shutdownOffset = context.nextOffset + records.length - 1
     }
     return {
+      ...elections,
       records,
       response: {
         throttleTimeMs: 0,
@@ -125,8 +135,7 @@ function transitionRecords(
     case 'CONTROLLED_SHUTDOWN':
       return enterControlledShutdown(context, broker.id, broker.epoch)
     default:
-      // A fenced broker needs no fencing record.
-      return broker.fenced ? [] : fenceBroker(context, broker.id, broker.epoch)
+      return fenceBroker(context, broker.id, broker.epoch)
   }
 }
 

@@ -40,6 +40,22 @@ export function hasOnlineReplica(cluster: ClusterImage, partition: PartitionImag
   return isOnlineDirectory(partition.directories[at]!, cluster.broker(brokerId)?.directories ?? [])
 }
 
+/** The directory that the metadata names for the replica on a broker. */
+export function directoryOfReplica(partition: PartitionImage, brokerId: number): string {
+  return partition.directories[partition.replicas.indexOf(brokerId)] ?? DirectoryId.UNASSIGNED
+}
+
+/** Whether the directory of a replica has failed, was replaced or is not mounted. `registered`: those of its broker. */
+export function isDirectoryGone(
+  cluster: ClusterImage,
+  partition: PartitionImage,
+  brokerId: number,
+  registered: readonly string[] = cluster.broker(brokerId)?.directories ?? [],
+): boolean {
+  const directory = directoryOfReplica(partition, brokerId)
+  return directory !== DirectoryId.LOST && !isOnlineDirectory(directory, registered)
+}
+
 /** min.insync.replicas of a topic, limited to its replication factor. */
 export function effectiveMinIsr({ config, image }: ControllerContext, topicName: string): number {
   const { minInsyncReplicas } = topicConfigOf(config, image.configs.of(ResourceType.TOPIC, topicName))

@@ -4,6 +4,8 @@ import type { MetadataImage, SupportedFeature } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import type { Millis, Random } from '../runtime/ports.js'
 import type { BrokerSessions } from './broker-sessions.js'
+import type { Notable } from './notable-records.js'
+import type { ReplicaReports } from './replica-reports.js'
 
 /** Facts about the active controller that never change. */
 export interface ControllerIdentity {
@@ -21,6 +23,7 @@ export interface ControllerContext {
   /** The cluster with all appended records, committed or not. */
   readonly image: MetadataImage
   readonly sessions: BrokerSessions
+  readonly reports: ReplicaReports
   /** The options of this node with the dynamic options of `image`. */
   readonly config: BrokerConfig
   readonly kraftVersion: number
@@ -34,11 +37,13 @@ export interface ControllerContext {
 export interface Outcome<Response> {
   readonly records: readonly MetadataRecord[]
   readonly response: Response
+  /** Log lines that the records do not imply. */
+  readonly notes?: readonly Notable[]
 }
 
 /**
- * One operation of the controller. It returns records and changes nothing itself, except sessions. It throws ApiError
- * to refuse the whole request.
+ * One operation of the controller. It returns records and changes nothing itself, except sessions and reports. It
+ * throws ApiError to refuse the whole request.
  */
 export type Command<Response> = (context: ControllerContext) => Outcome<Response>
 

@@ -223,6 +223,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     try {
       const outcome = controller.evaluate(request.command, clock.now(), log.endOffset)
       if (outcome.records.length > 0) this.#append(controller, outcome.records)
+      for (const { level, message, ...details } of outcome.notes ?? []) logger[level](details, message)
       response = outcome.response
     } catch (error) {
       this.#settle(request, () => request.reject(refusal(error)))

@@ -10,6 +10,7 @@ import { BrokerSessions } from './broker-sessions.js'
 import type { Command, ControllerContext, ControllerIdentity, Outcome } from './command.js'
 import { sweepTokens } from './delegation-tokens.js'
 import { balanceLeaders, electUncleanLeaders } from './elect-leaders.js'
+import { ReplicaReports } from './replica-reports.js'
 
 /**
  * If this process stalls for less than this part of a session timeout, broker sessions go on. After a longer stall each
@@ -31,12 +32,13 @@ export interface ControllerParts {
 
 /**
  * The active controller of one epoch: a machine that turns commands into records. Its state changes only when it
- * replays records and when brokers send heartbeats (sessions). It is dropped when the epoch ends.
+ * replays records and when brokers send heartbeats (sessions, reports). It is dropped when the epoch ends.
  */
 export class Controller {
   readonly #parts: ControllerParts
   readonly #state: MetadataState
   readonly #sessions: BrokerSessions
+  readonly #reports: ReplicaReports
   #config: BrokerConfig
   /** The dynamic options from which `#config` was built. */
   #clusterOptions: ReadonlyMap<string, string> | null = null
@@ -51,6 +53,7 @@ export class Controller {
     this.#parts = parts
     this.#state = parts.state
     this.#sessions = new BrokerSessions(parts.state, now)
+    this.#reports = new ReplicaReports(parts.state)
     this.#config = parts.staticConfig
     this.#updateConfig()
     this.#balanceAt = now + this.#balanceIntervalMs
@@ -124,6 +127,7 @@ export class Controller {
     }
     if (now >= this.#uncleanAt) {
       this.#uncleanAt = now + this.#config.get('unclean.leader.election.interval.ms')
+      this.#reports.sweep()
       return electUncleanLeaders
     }
     if (now >= this.#sweepAt) {
@@ -147,6 +151,7 @@ export class Controller {
       identity,
       image: this.#state,
       sessions: this.#sessions,
+      reports: this.#reports,
       config: this.#config,
       kraftVersion: kraftVersion(),
       random,

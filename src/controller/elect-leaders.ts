@@ -49,7 +49,7 @@ export function electLeaders(request: ElectLeadersRequest): Command<ElectLeaders
 
 function electionOf(type: number): Election {
   if (type === 0) return 'preferred'
-  if (type === 1) return 'unclean'
+  if (type === 1) return 'forced'
   throw new ApiError(ErrorCode.INVALID_REQUEST, `Unknown election type ${type}`)
 }
 

@@ -19,7 +19,8 @@ type Need = 'leaderless' | 'last leader' | 'unclean'
 
 const NEEDS: Readonly<Record<Need, string>> = {
   leaderless: 'partitions are offline: they have no leader',
-  'last leader': 'elected the last known leader of partitions without in-sync replicas: records may be lost',
+  'last leader':
+    'elected the last known leader: it lacks records only if its machine crashed or its files were changed',
   unclean: 'unclean leader election: records may be lost',
 }
 
@@ -51,19 +52,22 @@ export function notableIn(
   return notable
 }
 
-/** Whether the records stop the only broker of the cluster. Its partitions are then expected to go offline. */
+/** Whether the records stop or restart the only broker of the cluster, whose partitions must then go offline. */
 function stopsOnlyBroker(records: readonly MetadataRecord[], { brokers }: ClusterImage): boolean {
   if (brokers.size !== 1) return false
   return records.some(
-    ({ type, value }) => type === 'BrokerRegistrationChangeRecord' && value.inControlledShutdown === 1,
+    ({ type, value }) =>
+      type === 'RegisterBrokerRecord' ||
+      (type === 'BrokerRegistrationChangeRecord' && value.inControlledShutdown === 1),
   )
 }
 
-function needOf({ topicId, partitionId, leader, leaderRecoveryState }: Change, topics: TopicsImage): Need | null {
+function needOf(change: Change, topics: TopicsImage): Need | null {
+  const { topicId, partitionId, leader, leaderRecoveryState, directories } = change
   if (leaderRecoveryState !== LeaderRecovery.RECOVERING) return leader === NO_LEADER ? 'leaderless' : null
   // The ISR and the ELR are empty, but the last known leader is back (KIP-966).
   const lastKnown = topics.partitionById(topicId, partitionId)?.lastKnownElr ?? []
-  return lastKnown.length === 1 && lastKnown[0] === leader ? 'last leader' : 'unclean'
+  return lastKnown.length === 1 && lastKnown[0] === leader && directories === null ? 'last leader' : 'unclean'
 }
 
 function nameOf({ topicId, partitionId }: Change, topics: TopicsImage): string {

@@ -11,9 +11,20 @@ import type { MetadataRecord } from '../metadata/record.js'
 /**
  * - `preferred`: elect the first replica if it is eligible, otherwise as `online`;
  * - `online`: elect a replica that has all committed records;
- * - `unclean`: elect any live replica if there is no such one, even if committed records are lost.
+ * - `unclean`: elect a live replica if there is no such one, even if committed records are lost;
+ * - `forced`: the same on request of an operator.
  */
-export type Election = 'preferred' | 'online' | 'unclean'
+export type Election = 'preferred' | 'online' | 'unclean' | 'forced'
+
+/** Elects by the logs that the replicas have reported: see `unclean-recovery.ts`. */
+export interface Recovery {
+  /** Whether the log of this replica can be compared with others. */
+  isCompared(replica: number): boolean
+  /** Whether this replica was killed, so that it needs a comparison to lead a partition without in-sync replicas. */
+  isInDoubt(replica: number): boolean
+  /** `eligible`: the ISR and the ELR. Returns null if the partition must wait. */
+  elect(replicas: readonly number[], eligible: readonly number[], election: Election): Elected | null
+}
 
 /** The intended state of a partition. Omitted fields stay as they are. */
 export interface PartitionTarget {
@@ -40,11 +51,16 @@ export interface PartitionChangeInput {
   readonly elrEnabled: boolean
   /** Brokers after an unclean shutdown: they may lack committed records. */
   readonly uncleanShutdownReplicas?: readonly number[]
+  /** The last member may leave the ISR even without the ELR feature, because unclean recovery will find a leader. */
+  readonly mayEmptyIsr?: boolean
+  readonly recovery: Recovery
 }
 
-interface Elected {
+export interface Elected {
   readonly leader: number
   readonly unclean: boolean
+  /** The directory of the leader's replica, if the metadata names another one. */
+  readonly directory?: string
 }
 
 /** The lists that the steps of `changePartition` refine one after the other. */
@@ -54,6 +70,7 @@ interface Draft {
   removing: readonly number[]
   adding: readonly number[]
   elr: readonly number[]
+  directories: ReadonlyMap<number, string> | undefined
 }
 
 type Change = { -readonly [K in keyof PartitionChange]: PartitionChange[K] }
@@ -76,8 +93,11 @@ export function changePartition(input: PartitionChangeInput): MetadataRecord | n
     removing: target.removingReplicas ?? partition.removingReplicas,
     adding: target.addingReplicas ?? partition.addingReplicas,
     elr: partition.elr,
+    directories: target.directories,
   }
-  completeReassignment(draft)
+  // The last member of an ISR may never return, so a partition without a leader keeps all its replicas.
+  if (partition.leader !== NO_LEADER || draft.isr.some(replica => isCleanLeader(input, draft, replica)))
+    completeReassignment(draft)
   if (input.elrEnabled) draft.elr = targetElr(input, draft)
   const change: Change = { ...NO_PARTITION_CHANGE }
   elect(input, draft, change)
@@ -87,7 +107,8 @@ export function changePartition(input: PartitionChangeInput): MetadataRecord | n
   // Only an unclean election sets the ISR here, and then the old ELR is void.
   const elr = change.isr !== null || !input.elrEnabled ? [] : draft.elr
   if (!equal(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr]
-  if (change.isr === null && (draft.isr.length > 0 || input.elrEnabled) && !equal(draft.isr, partition.isr)) {
+  const isIsrAllowed = draft.isr.length > 0 || input.elrEnabled || input.mayEmptyIsr === true
+  if (change.isr === null && isIsrAllowed && !equal(draft.isr, partition.isr)) {
     change.isr = [...draft.isr]
   }
   if (
@@ -155,11 +176,14 @@ function bucketOf(id: number, buckets: number): number {
 
 function elect(input: PartitionChangeInput, draft: Draft, change: Change): void {
   const { partition } = input
-  const { leader, unclean } = electLeader(input, draft)
+  const { leader, unclean, directory } = electLeader(input, draft)
   if (leader === partition.leader) return
-  if (draft.elr.includes(leader)) {
+  if (directory !== undefined) draft.directories = new Map(draft.directories).set(leader, directory)
+  if (leader !== NO_LEADER && !draft.isr.includes(leader)) {
+    // A leader that commits records alone leaves no other replica eligible.
+    const commitsAlone = input.minIsr <= 1 && !draft.elr.includes(leader)
     draft.isr = [leader]
-    draft.elr = draft.elr.filter(replica => replica !== leader)
+    draft.elr = commitsAlone ? [] : draft.elr.filter(replica => replica !== leader)
   }
   change.leader = leader
   if (!unclean) return
@@ -169,29 +193,37 @@ function elect(input: PartitionChangeInput, draft: Draft, change: Change): void 
   }
 }
 
+/** Whether the metadata alone shows that a replica can lead and has all committed records. */
+function isCleanLeader(input: PartitionChangeInput, { isr, elr }: Draft, replica: number): boolean {
+  const isInSync = isr.includes(replica)
+  if (!(isInSync || (isr.length === 0 && elr.includes(replica))) || !input.isAcceptableLeader(replica)) return false
+  // Without the ELR feature, the last member stays in the ISR while its broker restarts.
+  const mayHaveRestarted = !isInSync || (!input.elrEnabled && input.partition.leader === NO_LEADER)
+  return !(mayHaveRestarted && input.recovery.isInDoubt(replica))
+}
+
 function electLeader(input: PartitionChangeInput, draft: Draft): Elected {
-  const { partition, election, isAcceptableLeader, elrEnabled } = input
-  const isClean = (replica: number): boolean =>
-    (draft.isr.includes(replica) || (draft.isr.length === 0 && draft.elr.includes(replica))) &&
-    isAcceptableLeader(replica)
+  const { partition, election, isAcceptableLeader, elrEnabled, recovery } = input
+  const isClean = (replica: number): boolean => isCleanLeader(input, draft, replica)
   const preferred = draft.replicas[0]
   if (election === 'preferred' && preferred !== undefined && isClean(preferred))
     return { leader: preferred, unclean: false }
   if (isClean(partition.leader)) return { leader: partition.leader, unclean: false }
   const online = draft.replicas.find(isClean)
   if (online !== undefined) return { leader: online, unclean: false }
+  // Kafka's rule remains for a single replica, and for a broker that does not report its log.
   const [lastLeader] = partition.lastKnownElr
   if (
     elrEnabled &&
     draft.isr.length === 0 &&
     draft.elr.length === 0 &&
     partition.lastKnownElr.length === 1 &&
-    isAcceptableLeader(lastLeader!)
+    isAcceptableLeader(lastLeader!) &&
+    !recovery.isCompared(lastLeader!)
   ) {
     return { leader: lastLeader!, unclean: true }
   }
-  const anyone = election === 'unclean' ? draft.replicas.find(isAcceptableLeader) : undefined
-  return anyone === undefined ? { leader: NO_LEADER, unclean: false } : { leader: anyone, unclean: true }
+  return recovery.elect(draft.replicas, [...draft.isr, ...draft.elr], election) ?? { leader: NO_LEADER, unclean: false }
 }
 
 /**
@@ -213,13 +245,13 @@ function updateLastKnownLeader(partition: PartitionImage, change: Change): void 
 }
 
 function assign(input: PartitionChangeInput, draft: Draft, change: Change): void {
-  const { partition, target } = input
-  const isSameAssignment = draft.replicas === partition.replicas && target.directories === undefined
+  const { partition } = input
+  const isSameAssignment = draft.replicas === partition.replicas && draft.directories === undefined
   if (draft.replicas.length > 0 && !isSameAssignment) {
     if (metadataAllows(input.metadataVersion, 'directoryAssignment')) {
       const directories = draft.replicas.map(replica => {
         const at = partition.replicas.indexOf(replica)
-        return target.directories?.get(replica) ?? partition.directories[at] ?? input.defaultDirectory(replica)
+        return draft.directories?.get(replica) ?? partition.directories[at] ?? input.defaultDirectory(replica)
       })
       if (!equal(directories, partition.directories)) change.directories = directories
     }

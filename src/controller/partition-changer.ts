@@ -1,4 +1,4 @@
-import type { PartitionImage, TopicImage } from '../metadata/image.js'
+import { NO_LEADER, type PartitionImage, type TopicImage } from '../metadata/image.js'
 import { changedPartition } from '../metadata/partition-state.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import {
@@ -11,6 +11,7 @@ import {
 } from './cluster-view.js'
 import type { ControllerContext } from './command.js'
 import { changePartition, type Election, type PartitionTarget } from './partition-change.js'
+import { UncleanRecovery } from './unclean-recovery.js'
 
 export interface IntendedChange {
   readonly target: PartitionTarget
@@ -21,6 +22,7 @@ export interface IntendedChange {
   /** Which brokers may lead; default: the active brokers of the image. */
   readonly isActive?: (brokerId: number) => boolean
   readonly uncleanShutdownReplicas?: readonly number[]
+  readonly mayEmptyIsr?: boolean
 }
 
 export type PartitionChanger = (topic: TopicImage, partitionId: number, change: IntendedChange) => MetadataRecord | null
@@ -45,6 +47,7 @@ export function partitionChanger(context: ControllerContext): PartitionChanger {
       allowed = allowsUncleanElection(context, topic.name) ? 'unclean' : 'online'
     }
     const partition = rest.partition ?? topic.partitions[partitionId]!
+    const reports = partition.leader === NO_LEADER ? context.reports.get(topic.id, partitionId) : undefined
     return changePartition({
       topicId: topic.id,
       partitionId,
@@ -56,6 +59,8 @@ export function partitionChanger(context: ControllerContext): PartitionChanger {
       metadataVersion,
       minIsr,
       elrEnabled,
+      mayEmptyIsr: rest.mayEmptyIsr === true,
+      recovery: new UncleanRecovery(context, partition, reports, isActive),
       ...(uncleanShutdownReplicas === undefined ? {} : { uncleanShutdownReplicas }),
     })
   }

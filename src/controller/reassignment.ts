@@ -9,6 +9,7 @@ import type {
 } from '#protocol/messages/list-partition-reassignments.js'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { reportsLogEnds } from '../metadata/recovery-features.js'
 import { allowsUncleanElection } from './cluster-view.js'
 import {
   type Command,
@@ -126,6 +127,9 @@ function cancel(
       `Unable to revert partition assignment for ${topic.name}:${partitionId} because it would require an unclean ` +
         'leader election.',
     )
+  }
+  if (replicas.every(replica => reportsLogEnds(context.image.cluster.broker(replica)))) {
+    return change(topic, partitionId, { target, election: 'unclean', mayEmptyIsr: true })
   }
   return change(topic, partitionId, { target: { ...target, isr: [first] }, election: 'unclean' })
 }

@@ -3,8 +3,8 @@ import type { BrokerRegistrationRequest, BrokerRegistrationResponse } from '#pro
 import { isReservedDirectoryId } from '../metadata/directory-id.js'
 import { brokerRecord } from '../metadata/image-to-records.js'
 import { METADATA_VERSION, metadataAllows } from '../metadata/metadata-version.js'
+import { KILLED_FEATURE, sharePageCache, wasKilled } from '../metadata/recovery-features.js'
 import { brokerStopped, unregisterRecords } from './broker-changes.js'
-import { isElrEnabled } from './cluster-view.js'
 import type { Command, ControllerContext } from './command.js'
 
 /**
@@ -26,9 +26,12 @@ export function registerBroker(
     check(context, request, isThisProcess)
     const existing = image.cluster.broker(brokerId)
     const isSameProcess = existing?.incarnationId === incarnationId
-    const cleanup = isSameProcess
-      ? []
-      : brokerStopped(context, brokerId, !isElrEnabled(image) || existing?.epoch === request.previousBrokerEpoch)
+    // The marker of an earlier clean shutdown shows an old copy of the disk, even if the page cache id is the same.
+    const isKilled = isSameProcess
+      ? wasKilled(existing)
+      : request.previousBrokerEpoch === -1 && sharePageCache(existing, request)
+    const hasAllWrites = isKilled || existing?.epoch === request.previousBrokerEpoch
+    const cleanup = isSameProcess ? [] : brokerStopped(context, request, hasAllWrites)
     const epoch = isSameProcess ? existing.epoch : context.nextOffset
     const record = brokerRecord(
       {
@@ -36,7 +39,7 @@ export function registerBroker(
         epoch,
         incarnationId,
         endpoints: request.listeners,
-        features: request.features,
+        features: isKilled ? [...request.features, KILLED_FEATURE] : request.features,
         rack: request.rack,
         fenced: isSameProcess ? existing.fenced : true,
         inControlledShutdown: isSameProcess && existing.inControlledShutdown,

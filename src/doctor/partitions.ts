@@ -94,8 +94,8 @@ export function* partitionFindings(placement: Placement): Generator<Finding> {
       severity: 'error',
       problem: `Reads and writes fail in ${partitionsText(offline, 'without a leader')}.`,
       fix:
-        `Bring back ${brokersText(offline.flatMap(({ replicas }) => replicas))}. As a last resort, elect replicas ` +
-        'that are out of sync, which loses records. To see what would be lost:',
+        `Bring back ${brokersText(offline.flatMap(({ replicas }) => replicas))}, each with its previous disk. ` +
+        'As a last resort, elect replicas that are out of sync, which loses records. To see what would be lost:',
       commands: ['ottla cluster elect-leaders --unclean --dry-run'],
     }
   }

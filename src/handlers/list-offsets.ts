@@ -1,5 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ListOffsets, type ListOffsetsRequest } from '#protocol/messages/list-offsets.js'
+import { asksForLastEpoch, encodeLastEpoch } from '../replication/last-epoch-tag.js'
+import { listLastEpochs } from '../replication/log-end-reporter.js'
 import { type FoundOffset, findOffset } from '../replication/offset-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf } from '../replication/replication-error.js'
@@ -110,7 +112,8 @@ async function lookUp(
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, ...nothing }
   }
   try {
-    const found = await findOffset(replicas.partitionOf(topic, partitionIndex), {
+    const partition = replicas.partitionOf(topic, partitionIndex)
+    const found = await findOffset(partition, {
       timestamp,
       currentLeaderEpoch,
       reader: replicaId !== CONSUMER ? 'replica' : isolationLevel === READ_COMMITTED ? 'committed' : 'uncommitted',
@@ -118,7 +121,10 @@ async function lookUp(
       startedAt,
       timeoutMs,
     })
-    return { errorCode: ErrorCode.NONE, ...found }
+    if (!asksForLastEpoch(request)) return { errorCode: ErrorCode.NONE, ...found }
+    const { log } = partition
+    await log.prepareEpochs()
+    return { errorCode: ErrorCode.NONE, ...found, ...encodeLastEpoch(listLastEpochs(log).at(-1)?.epoch) }
   } catch (error) {
     const code = errorCodeOf(error)
     if (code === ErrorCode.UNKNOWN_SERVER_ERROR && !(error instanceof ApiError)) throw error

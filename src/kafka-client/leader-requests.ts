@@ -5,10 +5,13 @@
  *
  * Fetch and Produce requests name a topic by both name and id, because the version decides which of them is sent.
  */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
+import type { UnknownTaggedField } from '#protocol/schema.js'
+import { ASK_FOR_LAST_EPOCH } from '../replication/last-epoch-tag.js'
 import type { Outcome } from './failure.js'
 import type { AbortedTransaction } from './fetched-batches.js'
 import { byTopic, nameOf, type TopicPartition } from './partitions.js'
@@ -39,6 +42,7 @@ export interface Listed extends Outcome {
   /** Those of the record, if the offset was found by time. */
   readonly timestamp?: number
   readonly leaderEpoch?: number
+  readonly unknownTaggedFields?: UnknownTaggedField[]
 }
 
 /** `isCommitted`: a partition ends where its oldest open transaction begins. */
@@ -71,6 +75,7 @@ async function list(
 ): Promise<Listed[]> {
   const { topics } = await transport.toLeader(partitions, ListOffsets, {
     replicaId,
+    ...(replicaId === DEBUGGING_CONSUMER ? ASK_FOR_LAST_EPOCH : {}),
     isolationLevel: Number(isCommitted),
     timeoutMs: LOOKUP_MS_MAX,
     topics: byTopic(partitions, ({ partition, leaderEpoch = UNKNOWN }) => ({

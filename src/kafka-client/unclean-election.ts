@@ -1,12 +1,15 @@
 /*
- * An unclean election makes a replica that is out of sync the leader. The controller takes the first running replica
- * of the assignment, however short its log is. So the most complete one is moved to the front for the election.
+ * An unclean election makes a replica that is out of sync the leader. A controller that cannot compare the logs, such
+ * as Kafka's, takes the first running replica of the assignment. So the most complete one is moved to the front.
  */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeTopicPartitions } from '#protocol/messages/describe-topic-partitions.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { allFinished } from '../base/concurrency.js'
 import { ascending, batches, groupBy, unique } from '../base/lists.js'
+import { poll } from '../base/retry.js'
+import { decodeLastEpoch } from '../replication/last-epoch-tag.js'
 import type { Client } from './client.js'
 import { elect } from './elections.js'
 import { checked, hasCode, type Outcome } from './failure.js'
@@ -28,12 +31,14 @@ export interface Leaderless extends TopicPartition {
   readonly replicas: readonly number[]
   /** The most complete one comes first. */
   readonly survivors: readonly Survivor[]
-  /** Each of these nodes had all committed records. */
+  /** Each of these nodes had all committed records, and is down or lacks that disk. */
   readonly complete: readonly number[]
 }
 
 const MAX_TIMESTAMP = -3
 const PARTITIONS_PER_REQUEST = 2000
+const REPORTS_MS_MAX = 10_000
+const POLL_MS = 200
 
 /** What is left of partitions without a leader. */
 export async function examineLeaderless(survey: Survey, partitions: readonly Partition[]): Promise<Leaderless[]> {
@@ -47,22 +52,25 @@ export async function examineLeaderless(survey: Survey, partitions: readonly Par
     ),
   )
   const replicas = partitions.flatMap(({ topic, partition, replicas }) =>
-    replicas
-      .filter(node => up.has(node) && !offline.get(nameOf({ topic, partition }))?.includes(node))
-      .map(node => ({ topic, partition, node })),
+    replicas.filter(node => up.has(node)).map(node => ({ topic, partition, node })),
   )
   const [ends, newest] = [await lookUp(survey, replicas, LATEST), await lookUp(survey, replicas, MAX_TIMESTAMP)]
   const eligible = await eligibleReplicas(client, names)
-  const running = groupBy(replicas, nameOf)
+  // A replica that was created anew on another disk is listed as offline, but it answers and can be elected.
+  const exists = (one: TopicPartition & { node: number }) =>
+    ends.has(`${one.node} ${nameOf(one)}`) || !offline.get(nameOf(one))?.includes(one.node)
+  const running = groupBy(replicas.filter(exists), nameOf)
   return partitions.map(({ topic, partition, replicas, isr }) => {
     const name = nameOf({ topic, partition })
     const survivors = (running.get(name) ?? []).map(({ node }) => ({
       node,
       end: ends.get(`${node} ${name}`)?.offset ?? null,
       newestTimestamp: newest.get(`${node} ${name}`)?.timestamp ?? null,
-      newestEpoch: newest.get(`${node} ${name}`)?.leaderEpoch ?? null,
+      // Other brokers tell only the epoch of the record with the greatest timestamp, which is usually the last one.
+      newestEpoch: decodeLastEpoch(ends.get(`${node} ${name}`)) ?? newest.get(`${node} ${name}`)?.leaderEpoch ?? null,
     }))
-    const complete = ascending(unique([...isr, ...(eligible.get(name) ?? [])]))
+    const isAway = (node: number) => !up.has(node) || offline.get(name)?.includes(node) === true
+    const complete = ascending(unique([...isr, ...(eligible.get(name) ?? [])]).filter(isAway))
     return { topic, partition, replicas, survivors: mostCompleteFirst(survivors), complete }
   })
 }
@@ -124,6 +132,18 @@ async function eligibleReplicas(client: Client, names: readonly string[]): Promi
   return found
 }
 
+/** The controller refuses an election until the running replicas have reported their logs, so this tries again. */
+async function electWhenReported(client: Client, partitions: readonly TopicPartition[]): Promise<Map<string, Outcome>> {
+  let failures = new Map<string, Outcome>()
+  let waiting = partitions
+  await poll(Math.min(client.timeoutMs, REPORTS_MS_MAX), POLL_MS, async () => {
+    failures = await elect(client, 'unclean', waiting)
+    waiting = waiting.filter(one => failures.has(nameOf(one)))
+    return ![...failures.values()].some(({ errorCode }) => errorCode === ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE)
+  })
+  return failures
+}
+
 /** Elects the first survivor of each partition. Resolves with the failures by `nameOf` their partitions. */
 export async function electSurvivors(client: Client, partitions: readonly Leaderless[]): Promise<Map<string, Outcome>> {
   const failures = new Map<string, Outcome>()
@@ -140,7 +160,7 @@ export async function electSurvivors(client: Client, partitions: readonly Leader
     }
     const isReady = (one: TopicPartition) => !refused.has(nameOf(one))
     try {
-      for (const [name, failure] of await elect(client, 'unclean', batch.filter(isReady))) failures.set(name, failure)
+      for (const [name, failure] of await electWhenReported(client, batch.filter(isReady))) failures.set(name, failure)
     } finally {
       // A partition that was moving gets its target back, which lacks the replicas that it was about to lose.
       const restored = misordered.filter(isReady).map(one => ({

@@ -2,6 +2,7 @@ import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import type { BrokerRegistrationRequest, BrokerRegistrationResponse } from '#protocol/messages/broker-registration.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
+import { encodeLogEnds, type LogEnds } from './log-ends-tag.js'
 
 /** Requests to the active controller, in this process or over the network. */
 export interface BrokerToController {
@@ -10,7 +11,16 @@ export interface BrokerToController {
   heartbeat(request: BrokerHeartbeatRequest): Promise<BrokerHeartbeatResponse>
 }
 
+/** Supplies what heartbeats say about the broker's logs. */
+interface LogEndSource {
+  /** Whether `take` has log ends that should not wait for the next regular heartbeat. */
+  readonly hasNews: boolean
+  take(isUnfenced: boolean): LogEnds
+  confirm(taken: LogEnds): void
+}
+
 export interface BrokerLifecycleParts {
+  readonly logEnds?: LogEndSource
   /** Creates the registration for each attempt, because finalized features may have changed. */
   readonly registration: () => BrokerRegistrationRequest
   readonly controller: BrokerToController
@@ -148,6 +158,11 @@ export class BrokerLifecycle {
     if (this.#state === 'running') this.#sendSoon()
   }
 
+  /** There are new log ends to report. */
+  logEndsChanged(): void {
+    if (this.#state === 'running') this.#sendSoon()
+  }
+
   /** The active controller changed: retry immediately. */
   controllerChanged(): void {
     this.#retryMs = retryMsMin
@@ -252,8 +267,9 @@ export class BrokerLifecycle {
   }
 
   async #heartbeat(): Promise<Millis> {
-    const { controller, metadataOffset, heartbeatIntervalMs } = this.#parts
-    const wantFence = !this.#isReady || this.#isWithdrawn
+    const { controller, metadataOffset, heartbeatIntervalMs, logEnds } = this.#parts
+    const logs = logEnds?.take(this.#state === 'running') ?? { ends: [], damaged: [] }
+    const wantFence = !this.#isReady || this.#isWithdrawn || logs.damaged.length > 0
     const wantsUnfence = !wantFence && !this.#wantsStop
     const response = await controller.heartbeat({
       brokerId: this.#parts.registration().brokerId,
@@ -263,8 +279,10 @@ export class BrokerLifecycle {
       wantShutDown: this.#wantsStop,
       offlineLogDirs: [...this.#offlineDirectories],
       cordonedLogDirs: [...this.#cordonedDirectories],
+      ...encodeLogEnds(logs),
     })
     if (response.errorCode !== ErrorCode.NONE) throw new ApiError(response.errorCode as ErrorCode)
+    logEnds?.confirm(logs)
     if (this.#state === 'stopping') {
       if (response.shouldShutDown) this.#end(true)
       return Math.min(stopRetryMs * 2 ** this.#stopAttempts++, heartbeatIntervalMs)
@@ -272,9 +290,10 @@ export class BrokerLifecycle {
     if (this.#state !== 'fenced' && this.#state !== 'running') return heartbeatIntervalMs
     if (!response.isFenced) {
       this.#becomeRunning()
-      return heartbeatIntervalMs
+      return logEnds?.hasNews === true ? 0 : heartbeatIntervalMs
     }
     this.#state = 'fenced'
+    if (logs.damaged.length > 0) return 0
     // The controller unfences the broker as soon as its metadata is up to date, so ask again soon.
     return wantsUnfence ? this.#backOff(heartbeatIntervalMs) : heartbeatIntervalMs
   }

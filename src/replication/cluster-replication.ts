@@ -1,4 +1,5 @@
 import type { LogDirectory } from '#storage/log-directory.js'
+import { directoryOfReplica, isDirectoryGone } from '../controller/cluster-view.js'
 import { DirectoryId } from '../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
@@ -148,13 +149,18 @@ export class ClusterReplication {
 
   /**
    * Tells the controller the log directory of a replica if the metadata says otherwise. That happens when a replica was
-   * removed and added again. FutureReplicas reports replicas that are moving.
+   * removed and added again, or when the controller refused the directory while the partition had no leader.
    */
-  expectDirectory(partition: Partition, { replicas, directories }: PartitionImage): void {
+  expectDirectory(partition: Partition, image: PartitionImage): void {
     const { directory, future, isOffline } = partition
-    if (future !== null || isOffline) return
-    const assigned = directories[replicas.indexOf(this.#nodeId)] ?? DirectoryId.UNASSIGNED
-    if (directory.metaProperties?.directoryId !== assigned) this.reportDirectory(partition, directory)
+    if (isOffline) return
+    const assigned = directoryOfReplica(image, this.#nodeId)
+    if (directory.metaProperties?.directoryId === assigned) return
+    // FutureReplicas reports a replica that is moving, unless that report may have been refused.
+    if (future !== null && !isDirectoryGone(this.#image()!.cluster, image, this.#nodeId)) return
+    const announced = this.#announcements.get(partition)
+    if (announced === undefined || announced.directory !== future?.directory) this.reportDirectory(partition, directory)
+    else this.reportDirectory(partition, announced.directory, announced.done)
   }
 
   close(): void {

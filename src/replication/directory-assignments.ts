@@ -106,7 +106,9 @@ export class DirectoryAssignments implements Machine<AssignmentEvent, Assignment
       const code = codes.get(`${partitionKey(topicId, partition)}:${directoryId}`)
       if (code === undefined || !SETTLED.has(code)) {
         isComplete = false
-        effects.push({ type: 'failed', assignment, errorCode: code ?? null })
+        // The controller moves a replica away from a missing directory only after a heartbeat of its leader.
+        if (code !== ErrorCode.LEADER_NOT_AVAILABLE)
+          effects.push({ type: 'failed', assignment, errorCode: code ?? null })
       } else {
         // The replica may have moved again while the request was in flight.
         if (this.#outbox.waitingOf(assignment) !== assignment) continue
@@ -119,7 +121,7 @@ export class DirectoryAssignments implements Machine<AssignmentEvent, Assignment
   }
 }
 
-/** Error codes that end an assignment: the controller knows it, the replica is gone, or it must not be LOST. */
+/** Error codes that end an assignment: the controller knows it, the replica is gone, or no other can lead. */
 const SETTLED: ReadonlySet<number> = new Set([
   ErrorCode.NONE,
   ErrorCode.UNKNOWN_TOPIC_ID,

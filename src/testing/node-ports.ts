@@ -8,6 +8,7 @@ import { processBatchThreads } from '../runtime/node/batch-threads.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { memoryShares } from '../runtime/node/memory.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
+import { pageCacheId } from '../runtime/node/page-cache-id.js'
 import { createNodeRandom } from '../runtime/node/random.js'
 import { processProperties } from '../runtime/node/system-properties.js'
 import { createNodeWeb } from '../runtime/node/web.js'
@@ -20,6 +21,7 @@ export function embeddedPorts(keepAlive: boolean): Omit<BrokerPorts, 'logger'> {
     random: createNodeRandom(),
     network: createNodeNetwork({ keepAlive }),
     disk: nodeDisk(),
+    pageCacheId,
     batchThreads: processBatchThreads(),
     web: createNodeWeb(),
     openObjectStore: openConfiguredStore,

@@ -54,6 +54,8 @@ export class SimNode {
   /** By the path of their directory. */
   readonly devices = new Map<string, Device>()
   disk = new SimDisk()
+  /** Stays the same only while the disk loses nothing that was written: see `#pageCacheId`. */
+  #pageCache: { disk: SimDisk | null; id: number } = { disk: null, id: 0 }
   state: NodeState = 'off'
   process: SimProcess | null = null
   /** The node in that process, once it has been created. */
@@ -225,7 +227,9 @@ export class SimNode {
     this.#world.note(`n${this.id}`, `process ended: ${how}`)
     if (how === AT_EFFECT) this.#world.coverage.count('killed at an effect')
     this.disk.machine = null
+    const isSameDisk = this.#pageCache.disk === this.disk
     this.disk = this.disk.killed()
+    if (isSameDisk) this.#pageCache.disk = this.disk
     this.#world.network.processDied(process)
     this.#world.onProcessGone(this)
   }
@@ -355,6 +359,12 @@ export class SimNode {
     })
   }
 
+  /** Each replacement of the disk changes the id, except the one at the end of a process. */
+  #pageCacheId(): string {
+    if (this.#pageCache.disk !== this.disk) this.#pageCache = { disk: this.disk, id: this.#pageCache.id + 1 }
+    return `${this.hostName}-${this.#pageCache.id}`
+  }
+
   #diskOf(process: SimProcess): Disk {
     if (this.#world.plan.io === null) return this.disk
     const machine = { disk: this.disk, process, cache: this.#cache, tellsCached: this.#tellsCached }
@@ -375,6 +385,7 @@ export class SimNode {
       random: simRandom(this.#random.below(2 ** 31)),
       network: world.plan.io === null ? network : withLookups(world, process, clock, network),
       disk: this.#diskOf(process),
+      pageCacheId: () => this.#pageCacheId(),
       openObjectStore: async () =>
         new SimStore({ bucket: world.bucket!, process, mood: this.storeMood, closing: new AbortController() }, PREFIX),
       logger: simLogger(world, process),

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { changePartition, type Election, type PartitionTarget } from '#src/controller/partition-change.js'
+import {
+  changePartition,
+  type Election,
+  type PartitionTarget,
+  type Recovery,
+} from '#src/controller/partition-change.js'
 import type { PartitionImage } from '#src/metadata/image.js'
 import { NO_PARTITION_CHANGE, type PartitionChange } from '#src/metadata/partition-state.js'
 
@@ -21,6 +26,18 @@ function partition(changes: Partial<PartitionImage> = {}): PartitionImage {
     leaderEpoch: 5,
     partitionEpoch: 9,
     ...changes,
+  }
+}
+
+/** The recovery among brokers that do not report their logs. */
+function withoutReports(alive: readonly number[]): Recovery {
+  return {
+    isCompared: () => false,
+    isInDoubt: () => false,
+    elect: (replicas, _, election) => {
+      const leader = replicas.find(replica => alive.includes(replica))
+      return election === 'unclean' && leader !== undefined ? { leader, unclean: true } : null
+    },
   }
 }
 
@@ -202,6 +219,7 @@ for (const { name, before, target = {}, change, alive = [1, 2, 3], ...rest } of 
       partition: partition(before),
       target,
       election: rest.election ?? 'online',
+      recovery: withoutReports(alive),
       isAcceptableLeader: replica => alive.includes(replica),
       defaultDirectory: directory,
       metadataVersion,

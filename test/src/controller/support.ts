@@ -134,7 +134,9 @@ export interface TestControllerOptions {
  * and decoding.
  */
 export class TestController {
-  readonly controller: Controller
+  controller: Controller
+  /** Replaces the controller by one that knows only the metadata. */
+  readonly failOver: () => void
   /** Replays the records of the log. */
   readonly follower = new MetadataState()
   readonly log: MetadataRecord[] = []
@@ -155,7 +157,11 @@ export class TestController {
     state.takeDelta()
     this.follower.takeDelta()
     const parts = { identity: identity(), staticConfig: nodeConfig(options), state, kraftVersion: () => 0, random }
-    this.controller = new Controller({ ...parts, clock: { wallTime: () => this.now } }, this.now)
+    const activate = () => new Controller({ ...parts, clock: { wallTime: () => this.now } }, this.now)
+    this.controller = activate()
+    this.failOver = () => {
+      this.controller = activate()
+    }
   }
 
   get image(): MetadataState {
@@ -166,6 +172,7 @@ export class TestController {
   run<Response>(command: Command<Response>): Outcome<Response> {
     const outcome = this.controller.evaluate(command, this.now, this.log.length)
     this.append(outcome.records)
+    this.notable.push(...(outcome.notes ?? []))
     return outcome
   }
 

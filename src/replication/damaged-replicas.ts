@@ -1,0 +1,47 @@
+import type { LogDirectory } from '#storage/log-directory.js'
+import type { MetadataImage } from '../metadata/image.js'
+import type { LogEnds } from '../metadata/log-ends-tag.js'
+import { named } from '../runtime/named.js'
+import type { Logger } from '../runtime/ports.js'
+
+interface StartingBroker {
+  readonly nodeId: number
+  readonly directories: readonly LogDirectory[]
+  readonly logger: Logger
+}
+
+/**
+ * Finds the replicas of a starting broker that the controller may elect, although their log is missing or ends before
+ * its checkpointed high watermark. A clean shutdown does not prove that nobody has deleted files since.
+ */
+export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage): LogEnds['damaged'] {
+  const { nodeId, directories, logger } = broker
+  const damaged: LogEnds['damaged'] = []
+  const shortened: string[] = []
+  for (const topic of image.topics.all()) {
+    for (const [partition, { isr, elr, replicas }] of topic.partitions.entries()) {
+      if (!isr.includes(nodeId) && !elr.includes(nodeId)) continue
+      const name = `${topic.name}-${partition}`
+      let endOffset = -1
+      let highWatermark = 0
+      for (const directory of directories) {
+        const log = directory.get(topic.name, partition)
+        if (log !== undefined && (log.topicId ?? topic.id) === topic.id)
+          endOffset = Math.max(endOffset, log.logEndOffset)
+        highWatermark = Math.max(highWatermark, directory.checkpointedHighWatermarks.get(name) ?? 0)
+      }
+      if (endOffset >= highWatermark) continue
+      // Without a checkpoint, the broker may have ended before it created the log. That is no reason for a warning.
+      if (highWatermark > 0) shortened.push(name)
+      if (highWatermark > 0 || replicas.length > 1) damaged.push({ topicId: topic.id, partition })
+    }
+  }
+  if (shortened.length > 0) {
+    const fields = { partitions: shortened.length, names: named(shortened) }
+    logger.warn(
+      fields,
+      'logs have lost committed records while this broker was down: only other replicas can have them',
+    )
+  }
+  return damaged
+}
