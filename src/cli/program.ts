@@ -311,6 +311,8 @@ function addRecovery(program: Command): void {
     .option('--override <key=value>', 'override an option of the file (repeatable)', override, {})
     .option('--lost <ids>', 'the nodes that are gone, separated by commas; without it, only show the metadata')
     .option('--from <directory>', "a copy of another node's metadata directory, to use if it has more")
+    .option('--ignore-reachable', 'go on although a proxy or another program answers at the address of a node')
+    .option('--follow', 'let this node follow a recovery that left it out, and give up what only it has')
     .option('--dry-run', 'show the change, but do not make it')
     .option('-y, --yes', 'do not ask')
     .action(async (properties: string, options: RecoverOptions) => {

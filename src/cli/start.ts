@@ -9,6 +9,7 @@ import type { BrokerPorts } from '../broker/ports.js'
 import { readyLine } from '../broker/ready-line.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { exposureWarnings, whoCanConnect } from '../kafka-client/exposure.js'
+import { OtherHistoryError } from '../raft/history/other-history.js'
 import { processBatchThreads } from '../runtime/node/batch-threads.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { memoryShares } from '../runtime/node/memory.js'
@@ -209,8 +210,9 @@ async function endNode(
   stopRequests: StopRequests,
 ): Promise<number> {
   if (reason instanceof Error) {
-    // The stack trace of a failed disk does not help the operator.
-    logger.fatal(reason instanceof LogError ? {} : { err: reason }, `the broker failed: ${reason.message}`)
+    // The stack trace of a failed disk or of another history does not help the operator.
+    const isExplained = reason instanceof LogError || reason instanceof OtherHistoryError
+    logger.fatal(isExplained ? {} : { err: reason }, `the broker failed: ${reason.message}`)
     await node.abandon()
     return FAILED
   }

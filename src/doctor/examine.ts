@@ -22,6 +22,7 @@ import { connect, type Link } from './connect.js'
 import { diskFindings } from './disks.js'
 import { type Check, type Examined, type Finding, listed, type Report, Skipped } from './finding.js'
 import { protocolOf } from './handshake.js'
+import { historyFindings } from './histories.js'
 import { type Placement, partitionFindings, readPlacement } from './partitions.js'
 import { clockFindings, examineLinks, type Quorum, readQuorum, voterFindings } from './quorum.js'
 import { examineTiering } from './tiering.js'
@@ -212,6 +213,7 @@ class Examination {
       return 'no active controller'
     }
     this.#quorum = quorum
+    this.findings.push(...historyFindings(quorum.foreignNodes ?? []))
     this.findings.push(...voterFindings(quorum))
     if (quorum.voters.length > 1) this.findings.push(...(await examineLinks(await this.#link())))
     return `${counted(quorum.voters.length, 'voter')}, node ${quorum.leaderId} is the active controller`

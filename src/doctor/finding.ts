@@ -43,6 +43,7 @@ export const FINDING_IDS = [
   'local-retention',
   'remote-metadata',
   'backup-old',
+  'other-history',
   'no-controller',
   'voter-behind',
   'voter-replaced',

@@ -6,6 +6,7 @@ import { isTemporary } from '../kafka-client/failure.js'
 import { LINKS_REQUEST, QUORUM_REQUEST, votersOf, watchQuorum } from '../kafka-client/quorum.js'
 import { brokenLinks, describeLink, type LinkReport, readLinkReport } from '../metadata/voter-links.js'
 import { PeerError } from '../peers/peer.js'
+import { foreignNodesFields, readForeignNodes } from '../raft/history/history-tag.js'
 import type { Millis } from '../runtime/ports.js'
 import type { Client } from './client.js'
 import type { Link } from './connect.js'
@@ -21,6 +22,8 @@ export interface Quorum {
   readonly leaderTime: Millis
   /** How far this machine's clock is ahead at least; negative if it is behind. */
   readonly aheadMs: Millis
+  /** The nodes that have another history of the metadata. */
+  readonly foreignNodes?: readonly number[]
 }
 
 const VOTER_LAG_MS_MAX = 10_000
@@ -30,7 +33,7 @@ export async function readQuorum({ peer }: Link, client: Client): Promise<Quorum
   const sentAt = client.wallTime()
   let response: DescribeQuorumResponse
   try {
-    response = await peer.send(DescribeQuorum, 1, QUORUM_REQUEST)
+    response = await peer.send(DescribeQuorum, 1, { ...QUORUM_REQUEST, ...foreignNodesFields([]) })
   } catch (error) {
     if (error instanceof PeerError) return noController(error.message)
     throw error
@@ -47,7 +50,7 @@ export async function readQuorum({ peer }: Link, client: Client): Promise<Quorum
   if (leaderTime < 0) throw new Skipped('the active controller does not report times')
   // The leader read its clock between the request and the response, so a slow response does not count as clock skew.
   const aheadMs = Math.min(Math.max(leaderTime, sentAt), receivedAt) - leaderTime
-  return { leaderId, voters, observers, leaderTime, aheadMs }
+  return { leaderId, voters, observers, leaderTime, aheadMs, foreignNodes: readForeignNodes(response) }
 }
 
 /** Lets the voters try to reach each other. That can take seconds, so it is not part of `readQuorum`. */

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
+import { setAllAside } from '#storage/set-aside/dropped-records.js'
 import { readBootstrapRecords } from '../metadata/bootstrap-records.js'
 import {
   type AppendedRange,
@@ -21,6 +22,9 @@ import { failureOf, type RaftChannel } from './channel.js'
 import { CommitFeed } from './commit-feed.js'
 import { CommitWaiters } from './commit-waiters.js'
 import { DiskWatch } from './disk-watch.js'
+import { HistoryGuard } from './history/history-guard.js'
+import { OwnHistory } from './history/own-history.js'
+import { causeToKeepLog } from './history/replaced-log.js'
 import { LogWriter } from './log-writer.js'
 import { Outbox } from './outbox.js'
 import { writeQuorumState } from './quorum-state.js'
@@ -37,7 +41,6 @@ import type { SnapshotStore } from './snapshot-store.js'
 import { type SnapshotLimits, Snapshotter } from './snapshotter.js'
 import { storedRecords } from './stored-records.js'
 import { VoterAddresses } from './voter-addresses.js'
-import type { WireContext } from './wire-calls.js'
 import { type Ask, answerDescribeQuorum, type ResultWithBytes } from './wire-requests.js'
 
 export interface RaftDriverOptions {
@@ -66,6 +69,7 @@ export interface RaftDriverOptions {
  * get only committed records, and hear that this node leads only after it has committed a record of its epoch.
  */
 export class RaftDriver implements MetadataLog {
+  readonly guard: HistoryGuard
   readonly #options: RaftDriverOptions
   readonly #raft: Raft
   readonly #snapshots: SnapshotStore
@@ -76,8 +80,8 @@ export class RaftDriver implements MetadataLog {
   readonly #bytes: ResponseBytes
   readonly #watch: DiskWatch
   readonly #outbox = new Outbox()
-  readonly #context: WireContext
   readonly #addresses: VoterAddresses
+  readonly #history: OwnHistory
   readonly #buffer = new AppendBuffer()
   readonly #waiting = new Map<Ticket, (result: ResultWithBytes) => void>()
   readonly #waiters = new CommitWaiters()
@@ -99,23 +103,29 @@ export class RaftDriver implements MetadataLog {
   constructor(options: RaftDriverOptions) {
     const { config, log, logger, clock, random } = options
     this.#options = options
-    this.#context = { clusterId: options.clusterId, listenerName: config.listenerName }
-    const { snapshots, newest, start } = recoverMetadata(log, logger)
+    const context = { clusterId: options.clusterId, listenerName: config.listenerName }
+    const { snapshots, newest, start, history } = recoverMetadata(log, logger)
     this.#snapshots = snapshots
     this.#raft = new Raft(config, logQueries(log, snapshots), start, bound => random.below(bound))
+    this.#history = new OwnHistory(log.io.disk, log.directoryPath, { ...history, nodeId: config.nodeId })
+    this.guard = new HistoryGuard({ ...options, context, own: this.#history, raft: this.#raft, fail: this.#fail })
     this.#addresses = new VoterAddresses({
       ...options,
-      context: this.#context,
+      context,
+      guard: this.guard,
       raft: this.#raft,
       ask: call => this.#ask(call),
     })
     this.#feed = new CommitFeed(log, snapshots, newest, {
-      onBatch: batch => this.#snapshotter.noteCommitted(batch),
+      onBatch: batch => {
+        this.#history.committed(batch)
+        this.#snapshotter.noteCommitted(batch)
+      },
       onLoaded: resume => this.#resumeFeed(resume),
     })
     const limits = { stallMs: config.fetchTimeoutMs / 4, unwrittenBytesMax: options.unwrittenBytesMax }
     this.#watch = new DiskWatch(log, clock, limits, state => this.#post({ type: 'disk', state }))
-    this.#writer = new LogWriter(log, this.#feed, clock, this.#watch)
+    this.#writer = new LogWriter(log, this.#feed, clock, this.#watch, this.#history)
     this.#receiver = new SnapshotReceiver(log, snapshots, logger)
     this.#bytes = new ResponseBytes(log, snapshots, logger)
     this.#snapshotter = new Snapshotter({
@@ -126,6 +136,7 @@ export class RaftDriver implements MetadataLog {
       limits: options.snapshotLimits,
       quorumAt: endOffset => this.#raft.quorumAt(endOffset),
       highWatermark: () => this.#raft.highWatermark,
+      onWritten: endOffset => this.#history.snapshotWritten(endOffset),
       onCleaned: () => this.#post({ type: 'logCleaned' }),
     })
   }
@@ -138,6 +149,7 @@ export class RaftDriver implements MetadataLog {
     this.#state = 'running'
     // The recovery may have repaired files.
     this.#guarded(() => this.#holdUntilWritten())
+    this.guard.announceRecovery()
     this.#post({ type: 'start' })
   }
 
@@ -267,7 +279,7 @@ export class RaftDriver implements MetadataLog {
   describeQuorum(request: DescribeQuorumRequest): Promise<DescribeQuorumResponse> {
     const describe = () => answerDescribeQuorum(this.asker(), request, time => this.wallTimeOf(time))
     const scope = readLinkScope(request)
-    if (scope === null) return describe()
+    if (scope === null) return describe().then(response => ({ ...response, ...this.guard.describeFields(request) }))
     return this.#addresses.report(scope).then(async report => ({ ...(await describe()), ...writeLinkReport(report) }))
   }
 
@@ -318,8 +330,10 @@ export class RaftDriver implements MetadataLog {
     this.#timer?.cancel()
     this.#flushTimer?.cancel()
     this.#watch.close()
+    this.guard.close()
     void this.#snapshotter.close()
     try {
+      this.#history.close()
       this.#receiver.discard()
     } catch (error) {
       // The next start removes the file.
@@ -476,7 +490,7 @@ export class RaftDriver implements MetadataLog {
         break
       case 'truncate':
         this.#cuts++
-        this.#writer.truncate(effect)
+        this.#writer.truncate(effect, this.#raft.highWatermark < 0)
         this.#holdUntilWritten()
         break
       case 'sync':
@@ -515,7 +529,8 @@ export class RaftDriver implements MetadataLog {
   }
 
   #send({ nodeId, address, call, correlationId }: Extract<RaftEffect, { type: 'call' }>): void {
-    this.#addresses.send(nodeId, address, call).then(
+    const isAwaited = (): boolean => this.#raft.awaits(correlationId)
+    this.#addresses.send(nodeId, address, call, isAwaited).then(
       response => {
         this.#refusals.called(nodeId, false)
         if (response.api === 'fetch' && response.error === ErrorCode.NONE) {
@@ -576,7 +591,12 @@ export class RaftDriver implements MetadataLog {
 
   #install(id: { readonly endOffset: number; readonly epoch: number }): void {
     this.#cuts++
-    const snapshot = this.#receiver.install(id)
+    const snapshot = this.#receiver.install(id, checked => {
+      const { log, clock } = this.#options
+      const cause = causeToKeepLog(this.#history.current, this.guard.leader)
+      if (cause !== null) setAllAside(log.state, { ...cause, timeMs: clock.wallTime() })
+      this.#history.installing(checked, this.guard.leader)
+    })
     // Process this event first: the machine must not continue with the old log.
     if (snapshot === null) {
       this.#queue.unshift({ type: 'snapshotRejected', id })

@@ -8,6 +8,7 @@ import type { Clock } from '../runtime/ports.js'
 import type { BufferedBatch } from './append-buffer.js'
 import type { CommitFeed } from './commit-feed.js'
 import type { DiskWatch } from './disk-watch.js'
+import type { OwnHistory } from './history/own-history.js'
 import type { EpochEndOffset } from './log-queries.js'
 import type { ControlRecord, RaftEffect } from './raft-events.js'
 import type { RaftLog } from './raft-log.js'
@@ -21,8 +22,10 @@ export class LogWriter {
   readonly #feed: CommitFeed
   readonly #clock: Clock
   readonly #watch: DiskWatch
+  readonly #history: OwnHistory
 
-  constructor(log: RaftLog, feed: CommitFeed, clock: Clock, watch: DiskWatch) {
+  constructor(log: RaftLog, feed: CommitFeed, clock: Clock, watch: DiskWatch, history: OwnHistory) {
+    this.#history = history
     this.#watch = watch
     this.#log = log
     this.#feed = feed
@@ -52,6 +55,7 @@ export class LogWriter {
     const options = { leaderEpoch, nowMs: this.#clock.wallTime(), origin: 'raft' as const }
     const info = this.#log.append(bytes, 0, bytes.length, options)
     assert(info.baseOffset === baseOffset, `the log assigned offset ${info.baseOffset} instead of ${baseOffset}`)
+    this.#history.appended(bytes, bytes.length)
     this.#watch.noteAppend(bytes.length)
   }
 
@@ -61,6 +65,7 @@ export class LogWriter {
     const options = { leaderEpoch: epoch, nowMs: this.#clock.wallTime(), origin: 'replication' as const }
     this.#log.append(buffer, 0, ends[batchCount - 1]!, options)
     this.#expectEnd(endOffset)
+    this.#history.appended(buffer, ends[batchCount - 1]!)
     this.#watch.noteAppend(ends[batchCount - 1]!)
   }
 
@@ -77,8 +82,11 @@ export class LogWriter {
     )
   }
 
-  truncate({ endOffset }: Effect<'truncate'>): void {
-    this.#log.truncateTo(endOffset)
+  /** `isUnsure`: the node has learned no high watermark since its start, and the stored one may be too low. */
+  truncate({ endOffset }: Effect<'truncate'>, isUnsure: boolean): void {
+    const reason = 'the leader of the quorum does not have them'
+    this.#history.truncating(endOffset)
+    this.#log.truncateTo(endOffset, isUnsure ? { kind: 'precaution', reason, timeMs: this.#clock.wallTime() } : null)
     this.#expectEnd(endOffset)
     this.#feed.truncated(endOffset)
   }

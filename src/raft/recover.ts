@@ -3,6 +3,9 @@ import * as batch from '#protocol/records/batch.js'
 import { type OpenedSnapshot, SnapshotDamagedError } from '../metadata/snapshot-file.js'
 import type { QuorumChange } from '../metadata/voters.js'
 import type { Logger } from '../runtime/ports.js'
+import { committedSpans, type History } from './history/history.js'
+import { writeHistoryFile } from './history/history-files.js'
+import { HistoryReader } from './history/history-reader.js'
 import type { RaftStart } from './log-queries.js'
 import { MetadataStartError, readQuorumState } from './quorum-state.js'
 import type { RaftLog } from './raft-log.js'
@@ -16,6 +19,7 @@ export interface Recovered {
   /** The newest snapshot, checked; null if there is none besides the one from formatting. */
   readonly newest: OpenedSnapshot | null
   readonly start: RaftStart
+  readonly history: History
 }
 
 /**
@@ -56,11 +60,9 @@ export function recoverMetadata(log: RaftLog, logger: Logger): Recovered {
     dropCovered(snapshots, log)
   }
   const election = readQuorumState(log.io.disk, directory)
-  const changes = [
-    ...(newest?.changes ?? []),
-    ...changesInLog(log, Math.max(log.logStartOffset, newest?.id.endOffset ?? 0)),
-  ]
+  const { changes, history } = scanLog(log, newest)
   return {
+    history,
     snapshots,
     newest: newest !== null && newest.id.endOffset > 0 ? newest : null,
     start: { election, endOffset: log.logEndOffset, lastEpoch: lastEpochOf(log, newest), changes },
@@ -101,18 +103,24 @@ function lastEpochOf(log: RaftLog, newest: OpenedSnapshot | null): number {
   return newest !== null && newest.id.endOffset === log.logEndOffset ? newest.id.epoch : 0
 }
 
-function changesInLog(log: RaftLog, from: number): QuorumChange[] {
-  const changes: QuorumChange[] = []
-  let offset = from
+function scanLog(log: RaftLog, newest: OpenedSnapshot | null): { changes: QuorumChange[]; history: History } {
+  const changes = [...(newest?.changes ?? [])]
+  const reader = new HistoryReader(log.io.disk, log.directoryPath, newest)
+  const afterSnapshot = Math.max(log.logStartOffset, newest?.id.endOffset ?? 0)
+  let offset = reader.needsWholeLog ? log.logStartOffset : afterSnapshot
   while (offset < log.logEndOffset) {
     const found = log.read(offset, readBytes, log.logEndOffset, true)
     if (found === null) break
     const before = offset
     for (const position of batch.batchPositions(found.buffer)) {
-      changes.push(...quorumChangesOf(found.buffer, position))
+      reader.add(found.buffer, position)
+      if (offset >= afterSnapshot) changes.push(...quorumChangesOf(found.buffer, position))
       offset = batch.lastOffset(found.buffer, position) + 1
     }
     if (offset === before) throw new MetadataStartError(`${log.directoryPath}: cannot read the log at offset ${offset}`)
   }
-  return changes
+  const history = reader.finish()
+  if (reader.needsWholeLog)
+    writeHistoryFile(log.io.disk, log.directoryPath, { ...history, spans: committedSpans(history) })
+  return { changes, history }
 }

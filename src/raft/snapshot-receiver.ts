@@ -49,9 +49,9 @@ export class SnapshotReceiver {
 
   /**
    * Checks the snapshot, makes it durable and lets the log start after it. Returns null if it is damaged: then it was
-   * deleted.
+   * deleted. `beforeReplacing` gets the checked snapshot while the log is unchanged.
    */
-  install(id: SnapshotId): OpenedSnapshot | null {
+  install(id: SnapshotId, beforeReplacing: (snapshot: OpenedSnapshot) => void): OpenedSnapshot | null {
     const file = this.#file
     if (file === null) throw new Error(`snapshot ${id.endOffset}-${id.epoch} was not received`)
     const directory = this.#log.directoryPath
@@ -66,6 +66,7 @@ export class SnapshotReceiver {
       this.discard()
       return null
     }
+    beforeReplacing(snapshot)
     file.close()
     this.#file = null
     this.#disk.rename(this.#partPath(id), path)

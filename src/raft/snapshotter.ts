@@ -33,6 +33,8 @@ export interface SnapshotterOptions {
   readonly quorumAt: (endOffset: number) => { readonly kraftVersion: number; readonly voters: VoterSet | null }
   /** Everything below is committed. */
   readonly highWatermark: () => number
+  /** Called for a new snapshot, before any record is deleted because of it. */
+  readonly onWritten: (endOffset: number) => void
   /** Called after old snapshots and the log before the oldest remaining one were deleted. */
   readonly onCleaned: () => void
 }
@@ -145,6 +147,7 @@ export class Snapshotter {
       // A snapshot from the leader was installed in the meantime, and the log starts after it. Drop this older one.
       const isLate = id.endOffset < log.logStartOffset
       if (isLate) snapshots.removeDeleted(snapshots.forgetBefore(snapshots.latest!))
+      else if (!this.#isClosed) this.#options.onWritten(id.endOffset)
       if (!log.isWritten) await log.whenWritten()
       const tookMs = Math.round(clock.now() - began)
       const what = isLate

@@ -4,13 +4,14 @@ import { type Address, type ReplicaKey, replicaKey } from '../metadata/voters.js
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import { ADDRESS_REFUSED, AddressChecks } from './address-checks.js'
 import type { RaftChannel } from './channel.js'
+import type { HistoryGuard } from './history/history-guard.js'
 import { LinkSurvey } from './link-survey.js'
 import type { Raft } from './raft.js'
 import type { InboundResult, OutboundCall } from './raft-calls.js'
 import type { RaftConfig } from './raft-config.js'
 import { type ProbeResult, probeVoter } from './voter-probe.js'
 import { VoterRoutes } from './voter-routes.js'
-import { sendCall, type WireContext } from './wire-calls.js'
+import type { WireContext } from './wire-calls.js'
 import type { Ask } from './wire-requests.js'
 
 export interface AddressParts {
@@ -19,6 +20,7 @@ export interface AddressParts {
   readonly logger: Logger
   readonly channel: RaftChannel
   readonly context: WireContext
+  readonly guard: HistoryGuard
   readonly raft: Raft
   /** Passes a request to the machine without a check. */
   readonly ask: Ask
@@ -42,8 +44,8 @@ export class VoterAddresses {
   }
 
   /** Sends a request of the machine to the address at which the node is now. Rejects like `sendCall`. */
-  send(nodeId: number, named: Address, call: OutboundCall): Promise<InboundResult> {
-    if (nodeId < 0) return this.#sendTo(nodeId, named, call)
+  send(nodeId: number, named: Address, call: OutboundCall, isAwaited: () => boolean): Promise<InboundResult> {
+    if (nodeId < 0) return this.#sendTo(nodeId, named, call, isAwaited)
     if (call.api === 'apiVersions') return this.#examineNewVoter(call.voter, named)
     const address = this.routes.resolve(nodeId, named)
     const receiver = call.api === 'vote' || call.api === 'beginQuorumEpoch' ? call.voter : null
@@ -55,7 +57,7 @@ export class VoterAddresses {
     const noteFailure = (): void => {
       silence.searchAt = -Infinity
     }
-    const sending = this.#sendTo(nodeId, address, call)
+    const sending = this.#sendTo(nodeId, address, call, isAwaited)
     sending.then(({ api, error }) => {
       if (api === 'updateVoter' && error === ADDRESS_REFUSED) this.checks.noteRefusal(nodeId)
       // Any error of a node that is taken for the leader may come from another node at its address.
@@ -84,7 +86,7 @@ export class VoterAddresses {
     return probeVoter(call => this.#sendTo(voter.id, address, call), replicaKey(nodeId, directoryId), voter)
   }
 
-  #sendTo(nodeId: number, address: Address, call: OutboundCall): Promise<InboundResult> {
-    return sendCall(this.#parts.channel.to(nodeId, address, call.api), this.#parts.context, call)
+  #sendTo(nodeId: number, address: Address, call: OutboundCall, isAwaited = () => false): Promise<InboundResult> {
+    return this.#parts.guard.call(nodeId, address, call, isAwaited)
   }
 }

@@ -11,6 +11,8 @@ import type { UpdateRaftVoterRequest, UpdateRaftVoterResponse } from '#protocol/
 import type { VoteRequest, VoteResponse } from '#protocol/messages/vote.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../metadata/metadata-log.js'
 import { addressOn, replicaKey } from '../metadata/voters.js'
+import type { HistoryGuard } from './history/history-guard.js'
+import type { Tagged } from './history/history-tag.js'
 import type {
   ChangeVoterResult,
   DescribeQuorumResult,
@@ -35,6 +37,7 @@ export interface RequestSource {
   /** The listener that received the request. Endpoints in the response belong to the same listener. */
   readonly listenerName: string
   readonly clusterId: string
+  readonly guard: HistoryGuard
 }
 
 const unhosted = 'This server does not host this topic-partition.'
@@ -44,10 +47,15 @@ const notLeader =
 
 type Topics<P> = readonly { readonly topicName: string; readonly partitions: readonly P[] }[]
 
-/** Returns an error if the request is for another cluster; otherwise null. */
-function refused(request: { readonly clusterId: string | null }, source: RequestSource): ErrorCode | null {
+/** Returns an error if the request is from another cluster or another history; otherwise null. */
+function refused(request: Tagged & { readonly clusterId: string | null }, source: RequestSource): ErrorCode | null {
   if (request.clusterId !== null && request.clusterId !== source.clusterId) return ErrorCode.INCONSISTENT_CLUSTER_ID
-  return null
+  return source.guard.admits(request) ? null : ErrorCode.INCONSISTENT_CLUSTER_ID
+}
+
+/** The history of this node, for the response to a node with the same cluster id. */
+function historyFor(request: Tagged & { readonly clusterId: string | null }, source: RequestSource): Tagged {
+  return request.clusterId === source.clusterId ? source.guard.responseFields(request) : {}
 }
 
 function only<P extends { readonly partitionIndex: number }>(topics: Topics<P>): P | null {
@@ -85,9 +93,10 @@ function leaderPartition(hint: LeaderHint) {
 
 export async function answerVote(ask: Ask, request: VoteRequest, source: RequestSource): Promise<VoteResponse> {
   const error = refused(request, source)
-  if (error !== null) return { errorCode: error, topics: [] }
+  if (error !== null) return { errorCode: error, topics: [], ...historyFor(request, source) }
   const partition = only(request.topics)
   if (partition === null) return { errorCode: ErrorCode.INVALID_REQUEST, topics: [] }
+  const abstains = source.guard.abstains(request, { epoch: partition.lastOffsetEpoch, endOffset: partition.lastOffset })
   const response = await expect(ask, 'vote', {
     api: 'vote',
     voter: request.voterId < 0 ? null : replicaKey(request.voterId, partition.voterDirectoryId),
@@ -95,13 +104,15 @@ export async function answerVote(ask: Ask, request: VoteRequest, source: Request
     epoch: partition.replicaEpoch,
     lastEpoch: partition.lastOffsetEpoch,
     lastOffset: partition.lastOffset,
-    preVote: partition.preVote,
+    // The machine checks a pre-vote in the same way, but stores no vote for it.
+    preVote: partition.preVote || abstains,
   })
-  const result = { ...leaderPartition(response), voteGranted: response.granted }
+  const result = { ...leaderPartition(response), voteGranted: response.granted && !abstains }
   return {
     errorCode: ErrorCode.NONE,
     topics: [{ topicName: METADATA_TOPIC, partitions: [result] }],
     nodeEndpoints: nodeEndpoints(response, source),
+    ...historyFor(request, source),
   }
 }
 
@@ -111,7 +122,7 @@ export async function answerBeginQuorumEpoch(
   source: RequestSource,
 ): Promise<BeginQuorumEpochResponse> {
   const error = refused(request, source)
-  if (error !== null) return { errorCode: error, topics: [] }
+  if (error !== null) return { errorCode: error, topics: [], ...historyFor(request, source) }
   const partition = only(request.topics)
   if (partition === null) return { errorCode: ErrorCode.INVALID_REQUEST, topics: [] }
   const response = await expect(ask, 'beginQuorumEpoch', {
@@ -125,6 +136,7 @@ export async function answerBeginQuorumEpoch(
     errorCode: ErrorCode.NONE,
     topics: [{ topicName: METADATA_TOPIC, partitions: [leaderPartition(response)] }],
     nodeEndpoints: nodeEndpoints(response, source),
+    ...historyFor(request, source),
   }
 }
 
@@ -134,7 +146,7 @@ export async function answerEndQuorumEpoch(
   source: RequestSource,
 ): Promise<EndQuorumEpochResponse> {
   const error = refused(request, source)
-  if (error !== null) return { errorCode: error, topics: [] }
+  if (error !== null) return { errorCode: error, topics: [], ...historyFor(request, source) }
   const partition = only(request.topics)
   if (partition === null) return { errorCode: ErrorCode.INVALID_REQUEST, topics: [] }
   const candidates = partition.preferredCandidates.map(one => replicaKey(one.candidateId, one.candidateDirectoryId))
@@ -149,6 +161,7 @@ export async function answerEndQuorumEpoch(
     errorCode: ErrorCode.NONE,
     topics: [{ topicName: METADATA_TOPIC, partitions: [leaderPartition(response)] }],
     nodeEndpoints: nodeEndpoints(response, source),
+    ...historyFor(request, source),
   }
 }
 
@@ -163,7 +176,7 @@ export async function answerFetch(
   source: RequestSource,
 ): Promise<FetchResponse> {
   const error = refused(request, source)
-  if (error !== null) return { errorCode: error, responses: [] }
+  if (error !== null) return { errorCode: error, responses: [], ...historyFor(request, source) }
   const topic = request.topics[0]
   const partition = topic?.partitions[0]
   const isAbout =
@@ -175,7 +188,9 @@ export async function answerFetch(
   const replicaId = apiVersion >= 15 ? request.replicaState.replicaId : request.replicaId
   const { response, bytes } = await expectBytes(ask, 'fetch', {
     api: 'fetch',
-    replica: replicaKey(replicaId, partition!.replicaDirectoryId),
+    replica: source.guard.hasReusedEpoch(request)
+      ? replicaKey(-1)
+      : replicaKey(replicaId, partition!.replicaDirectoryId),
     epoch: partition!.currentLeaderEpoch,
     fetchOffset: partition!.fetchOffset,
     lastFetchedEpoch: partition!.lastFetchedEpoch,
@@ -183,7 +198,7 @@ export async function answerFetch(
     waitMsMax: request.maxWaitMs,
     bytesMax: request.maxBytes,
   })
-  return fetchResponse(response, bytes, source)
+  return { ...fetchResponse(response, bytes, source), ...historyFor(request, source) }
 }
 
 function fetchResponse(response: FetchResult, bytes: Buffer, source: RequestSource): FetchResponse {
@@ -211,7 +226,7 @@ export async function answerFetchSnapshot(
   source: RequestSource,
 ): Promise<FetchSnapshotResponse> {
   const error = refused(request, source)
-  if (error !== null) return { errorCode: error, topics: [] }
+  if (error !== null) return { errorCode: error, topics: [], ...historyFor(request, source) }
   const topic = request.topics[0]
   const partition = topic?.partitions[0]
   if (request.topics.length !== 1 || topic!.partitions.length !== 1) {

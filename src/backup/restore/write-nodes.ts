@@ -18,6 +18,7 @@ import {
 } from '../../metadata/bootstrap.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../metadata/metadata-log.js'
 import { formatOptionsOf } from '../../metadata/node-format.js'
+import { writeHistoryFile } from '../../raft/history/history-files.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import type { SavedBatches } from '../format/read-batches.js'
 import type { Destination } from './destination.js'
@@ -94,6 +95,9 @@ function openNode(plan: RestorePlan, node: LocalNode, disk: Disk, opened: LogDir
       const names = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID }
       const { log } = directory.openMetadataLog({ ...names, config: defaultLogConfig, nowMs: plan.timeMs })
       log.truncateFullyAndStartAt(SNAPSHOT_ID.endOffset)
+      // A restore is a founding: no node that has other metadata may take it for the continuation of its own.
+      const founding = { ...SNAPSHOT_ID, startOffset: 0, timeMs: plan.timeMs, isFromStart: false, lost: null }
+      writeHistoryFile(log.io.disk, log.directoryPath, { spans: [founding], followsRecovery: false })
     }
     if (!roles.broker || !logDirs.includes(path)) continue
     // Only a loaded directory gets checkpoints and the mark of a clean shutdown, and only a broker removes that mark.

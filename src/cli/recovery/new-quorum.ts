@@ -2,21 +2,26 @@
  * Makes a stopped node the only voter, with one new snapshot far after the end of its log:
  *
  *   survivor     ...-----------|              gap              [snapshot]------ new log
- *   other nodes  ...--------------|  <- they all fetch the snapshot, and drop their logs
+ *   other nodes  ...--------------|  <- they all fetch the snapshot, and set their logs aside
  *
  * The snapshot appears by one rename, so a crash leaves the old or the new state. A node continues after a snapshot
  * that is beyond its log, in Ottla as in Kafka. Appending the new voters to the log would not do: a node that has
  * applied later records would have to truncate committed ones.
+ *
+ * In the history, the gap is a span of the new epoch. So a node that has committed records there contradicts it.
  */
 import { dirname } from 'node:path'
 import type { Disk } from '#storage/disk.js'
+import { setFolderAside } from '#storage/set-aside/write-entry.js'
 import { isElrEnabled } from '../../controller/cluster-view.js'
 import { type MetadataImage, NO_LEADER, type PartitionImage } from '../../metadata/image.js'
 import { imageToRecords } from '../../metadata/image-to-records.js'
-import type { SnapshotId } from '../../metadata/metadata-log.js'
+import { METADATA_TOPIC, METADATA_TOPIC_ID, type SnapshotId } from '../../metadata/metadata-log.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { SnapshotWriter } from '../../metadata/snapshot-file.js'
 import type { Voter } from '../../metadata/voters.js'
+import type { EpochSpan } from '../../raft/history/history.js'
+import { writeHistoryFile } from '../../raft/history/history-files.js'
 
 /**
  * The lost nodes may have gone on after the last record that survives. Brokers and clients may know their epochs and
@@ -25,22 +30,38 @@ import type { Voter } from '../../metadata/voters.js'
 const OFFSET_GAP = 100_000_000
 const EPOCH_GAP = 10_000
 const PRODUCER_ID_GAP = 100_000_000
-const COPY_BYTES = 1024 * 1024
 
 export interface NewQuorum {
   /** The metadata folder of the new voter. */
   readonly folder: string
   readonly voter: Voter
   readonly image: MetadataImage
+  /** The history of `image`. */
+  readonly spans: readonly EpochSpan[]
   /** The highest end offset and epoch that are known. */
   readonly after: SnapshotId
   readonly lost: readonly number[]
 }
 
 /** The caller has locked the log directory. Returns the folder with the copy of the previous files. */
-export function writeNewQuorum(disk: Disk, { folder, voter, image, after, lost }: NewQuorum, nowMs: number): string {
+export function writeNewQuorum(
+  disk: Disk,
+  { folder, voter, image, spans, after, lost }: NewQuorum,
+  nowMs: number,
+): string {
   const id = { endOffset: after.endOffset + OFFSET_GAP, epoch: after.epoch + EPOCH_GAP }
-  const copy = copyFiles(disk, folder, `${folder}/before-recovery-${id.epoch}`)
+  disk.makeDirectory(folder)
+  disk.syncDirectory(dirname(folder))
+  const log = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID, startOffset: 0, endOffset: null }
+  const copy = setFolderAside(disk, folder, {
+    ...log,
+    kind: 'precaution',
+    reason: 'recover-quorum replaced it',
+    timeMs: nowMs,
+  })
+  // Saved spans count only up to the newest snapshot, so this file changes nothing before the new one exists.
+  const recovery = { ...id, startOffset: spans.at(-1)!.endOffset, timeMs: nowMs, isFromStart: true, lost }
+  writeHistoryFile(disk, folder, { spans: [...spans, recovery], followsRecovery: false })
   const content = { id, lastContainedLogTimestamp: nowMs, kraftVersion: 1, voters: [voter] }
   const writer = new SnapshotWriter(disk, folder, content, () => nowMs)
   try {
@@ -50,27 +71,7 @@ export function writeNewQuorum(disk: Disk, { folder, voter, image, after, lost }
     writer.discard()
     throw error
   }
-  return copy
-}
-
-/** The next start deletes the old log. The copy is within its folder, because Kafka refuses unknown ones beside it. */
-function copyFiles(disk: Disk, folder: string, copy: string): string {
-  // An earlier attempt has changed nothing else, or the epoch in the name would differ.
-  disk.removeDirectory(copy)
-  disk.makeDirectory(copy)
-  for (const { name } of disk.list(folder).filter(({ isDirectory }) => !isDirectory)) {
-    const source = disk.open(`${folder}/${name}`, { readOnly: true })
-    const target = disk.open(`${copy}/${name}`, { create: true })
-    try {
-      for (let at = 0; at < source.size; at += COPY_BYTES) target.append([source.read(at, COPY_BYTES)])
-      target.syncNow()
-    } finally {
-      source.close()
-      target.close()
-    }
-  }
-  for (const path of [copy, folder, dirname(folder)]) disk.syncDirectory(path)
-  return copy
+  return copy.path
 }
 
 function* recoveredRecords(image: MetadataImage, lost: readonly number[]): Iterable<MetadataRecord> {

@@ -12,13 +12,18 @@ import { majorityOf } from '../../kafka-client/quorum.js'
 import { firstOf } from '../../kafka-client/stop-risks.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
 import { isVoter, kraftVersions, type ReplicaKey, replicaKey } from '../../metadata/voters.js'
+import { committedSpans, findConflict, recoveriesIn } from '../../raft/history/history.js'
+import { writeHistoryFile } from '../../raft/history/history-files.js'
 import { readQuorumState } from '../../raft/quorum-state.js'
 import { counted } from '../../runtime/counted.js'
+import { createNodeNetwork } from '../../runtime/node/network.js'
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
+import type { Network } from '../../runtime/ports.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
 import { advertisedHostName } from '../host-name.js'
 import { loadConfig } from '../load-config.js'
 import { orphanedPartitions, writeNewQuorum } from './new-quorum.js'
+import { findRunningNodes } from './running-nodes.js'
 import { readStoredMetadata, type StoredMetadata } from './stored-metadata.js'
 
 export interface RecoverOptions {
@@ -26,8 +31,19 @@ export interface RecoverOptions {
   /** The ids of the nodes that are gone, separated by commas. Without it, the command only reports. */
   readonly lost?: string
   readonly from?: string
+  /** Lets this node follow a recovery on another node, although that left it out. */
+  readonly follow?: boolean
+  readonly ignoreReachable?: boolean
   readonly dryRun?: boolean
   readonly yes?: boolean
+}
+
+interface Invocation {
+  readonly disk: Disk
+  readonly network: Network
+  readonly node: NodeConfig
+  readonly options: RecoverOptions
+  readonly terminal: Terminal
 }
 
 interface Survivor {
@@ -39,14 +55,26 @@ interface Survivor {
 }
 
 /** Resolves with the exit status. */
-export async function recoverQuorum(file: string, options: RecoverOptions, stdio: Stdio, disk = nodeDisk()) {
+export async function recoverQuorum(
+  file: string,
+  options: RecoverOptions,
+  stdio: Stdio,
+  disk = nodeDisk(),
+  network = createNodeNetwork(),
+) {
   const terminal = new Terminal(stdio)
   try {
     const loaded = loadConfig(file, options)
     if (!loaded.ok) throw new Failure(loaded.lines.join('; '))
     const { node } = loaded.config
-    if (options.lost === undefined) await terminal.print(reportOf(survivorOf(disk, node, options.from)))
-    else await recover(disk, node, lostOf(options.lost), options, terminal)
+    const invocation = { disk, network, node, options, terminal }
+    const lost = options.lost === undefined ? null : lostOf(options.lost)
+    if (options.follow && (lost !== null || options.from !== undefined))
+      throw usage('--follow cannot be combined with --lost or --from')
+    if (options.ignoreReachable && lost === null) throw usage('--ignore-reachable needs --lost')
+    if (options.follow) await whileLocked(invocation, () => follow(invocation))
+    else if (lost === null) await terminal.print(reportOf(survivorOf(disk, node, options.from)))
+    else await whileLocked(invocation, () => recover(invocation, lost))
     return Status.OK
   } catch (error) {
     terminal.note(`ottla: ${(error as Error).message}`)
@@ -71,6 +99,12 @@ function survivorOf(disk: Disk, node: NodeConfig, from: string | undefined): Sur
   }
   const other = readStoredMetadata(disk, from)
   if (other.end.endOffset === 0) throw new Failure(`--from: ${other.folder} has no metadata`)
+  if (findConflict({ ...own.history, nodeId: -1 }, { ...other.history, nodeId: -1 }) !== null) {
+    throw new Failure(
+      `--from ${from} has another history of the metadata than this node. To use it, recover on its node, or move ` +
+        'the log directories of this node away and format them again',
+    )
+  }
   return { node, key, own, best: compareSnapshots(other.end, own.end) > 0 ? other : own }
 }
 
@@ -96,7 +130,17 @@ function stateLines(survivor: Survivor): string[] {
     `Last record: epoch ${end.epoch}, end offset ${end.endOffset}${time}`,
     `Voters: ${voterIdsOf(survivor).join(', ') || 'unknown'} (${voters === null ? 'static' : 'dynamic'})`,
     `Brokers: ${brokers.join(', ') || 'none'}; ${counted([...image.topics.all()].length, 'topic')}`,
+    ...historyLines(survivor.best),
     ...(damage === null ? [] : [`Warning: the log cannot be read further: ${damage}`]),
+  ]
+}
+
+/** Epochs and offsets of two nodes can be compared only if these lines are equal. */
+function historyLines({ history: { spans } }: StoredMetadata): string[] {
+  const at = (timeMs: number) => dateOf(timeMs).toISOString()
+  return [
+    ...(spans[0]?.startOffset === 0 ? [`Founded at ${at(spans[0].timeMs)}`] : []),
+    ...recoveriesIn(spans).map(({ timeMs, lost }) => `Recovered at ${at(timeMs)} without ${nodesText(lost!)}`),
   ]
 }
 
@@ -105,37 +149,82 @@ function reportOf(survivor: Survivor): string[] {
     ...stateLines(survivor),
     'Nothing was changed. Run this on each node that is left, brokers too. The best metadata has the highest epoch,',
     'and then the highest end offset. To recover with it, add --lost with the ids of the nodes that are gone.',
+    'Compare only nodes that were founded at the same time: the others belong to another cluster.',
   ]
 }
 
-async function recover(disk: Disk, node: NodeConfig, lost: number[], options: RecoverOptions, terminal: Terminal) {
+async function whileLocked({ disk, node }: Invocation, work: () => Promise<void>): Promise<void> {
   ownerOf(disk, node)
   const lock = disk.lock(`${node.metadataLogDir}/${lockName}`)
   if (lock === null) throw new Failure(`node ${node.nodeId} is running. Stop it and all other nodes first`)
   try {
-    const survivor = survivorOf(disk, node, options.from)
-    const { key, own, best } = survivor
-    if (best === own && own.voters?.length === 1 && isVoter(own.voters, key)) {
-      return await terminal.print([`Node ${key.id} is the only voter already.`])
-    }
-    expectLostQuorum(survivor, lost)
-    const hostName = await advertisedHostName(node, line => terminal.note(line))
-    const endpoints = node.advertisedControllerListeners.map(({ name, host, port }) => {
-      return { name, host: host ?? hostName, port }
-    })
-    if (!(await isConfirmed(terminal, options, key.id, planLines(survivor, lost)))) return
-    const voted = disk.exists(own.folder) ? (readQuorumState(disk, own.folder)?.epoch ?? 0) : 0
-    const after = { endOffset: Math.max(own.end.endOffset, best.end.endOffset), epoch: Math.max(best.end.epoch, voted) }
-    const voter = { key, endpoints, minKRaftVersion: kraftVersions.min, maxKRaftVersion: kraftVersions.max }
-    const copy = writeNewQuorum(disk, { folder: own.folder, voter, image: best.image, after, lost }, wallTime())
-    await terminal.print([
-      `Node ${key.id} is the only voter. Its previous metadata is in ${copy}.`,
-      'Start this node first, and then the others one by one. Make each further controller a voter with',
-      '`ottla cluster add-voter`. Replace the lost nodes with empty disks, or remove them with `ottla cluster remove`.',
-    ])
+    await work()
   } finally {
     lock.release()
   }
+}
+
+async function recover(invocation: Invocation, lost: number[]): Promise<void> {
+  const { disk, node, options, terminal } = invocation
+  const survivor = survivorOf(disk, node, options.from)
+  const { key, own, best } = survivor
+  if (isOnlyVoter(survivor)) {
+    return await terminal.print([`Node ${key.id} is the only voter already.`])
+  }
+  expectLostQuorum(survivor, lost)
+  await expectOthersStopped(invocation, best, lost)
+  const hostName = await advertisedHostName(node, line => terminal.note(line))
+  const endpoints = node.advertisedControllerListeners.map(({ name, host, port }) => {
+    return { name, host: host ?? hostName, port }
+  })
+  if (!(await isConfirmed(terminal, options, `make node ${key.id} the only voter`, planLines(survivor, lost)))) return
+  // A node may have started while the question was open.
+  if (!options.yes) await expectOthersStopped(invocation, best, lost)
+  const voted = disk.exists(own.folder) ? (readQuorumState(disk, own.folder)?.epoch ?? 0) : 0
+  const after = { endOffset: Math.max(own.end.endOffset, best.end.endOffset), epoch: Math.max(best.end.epoch, voted) }
+  const voter = { key, endpoints, minKRaftVersion: kraftVersions.min, maxKRaftVersion: kraftVersions.max }
+  const quorum = { folder: own.folder, voter, image: best.image, spans: best.history.spans, after, lost }
+  const copy = writeNewQuorum(disk, quorum, wallTime())
+  await terminal.print([
+    `Node ${key.id} is the only voter. Its previous metadata is in ${copy}.`,
+    'Start this node first, and then the others one by one. Make each further controller a voter with',
+    '`ottla cluster add-voter`. Replace the lost nodes with empty disks, or remove them with `ottla cluster remove`.',
+    'Writes with acks=all, groups and transactions wait until min.insync.replicas replicas run: see `ottla doctor`.',
+  ])
+}
+
+async function expectOthersStopped({ network, node, options }: Invocation, best: StoredMetadata, lost: number[]) {
+  const running = options.ignoreReachable ? [] : await findRunningNodes(network, node, best, lost)
+  if (running.length === 0) return
+  throw new Failure(
+    `nothing was changed, because these still answer: ${running.join(', ')}. A voter that runs with its data is not ` +
+      'lost: start this node, and check `ottla cluster quorum`. Otherwise stop all nodes first. If only a proxy or ' +
+      'another program answers there, add --ignore-reachable',
+  )
+}
+
+/** Only stores the consent. The node sets its metadata aside when it receives that of the recovery. */
+async function follow({ disk, node, options, terminal }: Invocation): Promise<void> {
+  const survivor = survivorOf(disk, node, undefined)
+  const { key, own } = survivor
+  if (own.end.endOffset === 0) throw new Failure(`node ${key.id} has no metadata, so it needs no --follow`)
+  if (isOnlyVoter(survivor)) {
+    throw new Failure(
+      `node ${key.id} is the only voter of its quorum. It can join another one only with empty log directories`,
+    )
+  }
+  const lines = [
+    ...stateLines(survivor),
+    'The metadata of a recovery on another node will replace this metadata.',
+    '- Topics and records that only this node has are lost to the cluster. The node sets them aside.',
+  ]
+  if (!(await isConfirmed(terminal, options, `let node ${key.id} follow the recovery`, lines))) return
+  writeHistoryFile(disk, own.folder, { spans: committedSpans(own.history), followsRecovery: true })
+  await terminal.print([`Node ${key.id} will follow the recovery. Start it while the recovered quorum runs.`])
+}
+
+function isOnlyVoter({ key, own, best }: Survivor): boolean {
+  return best === own && own.voters?.length === 1 && isVoter(own.voters, key)
 }
 
 function expectLostQuorum(survivor: Survivor, lost: readonly number[]): void {
@@ -172,13 +261,12 @@ function planLines(survivor: Survivor, lost: readonly number[]): string[] {
     '- All changes after its last record are lost: topics, options, users, ACLs, moves and changes of ISRs.',
     '  Records are lost if their topic is newer, or if a replica has fallen behind since.',
     ...(orphaned.length > 0 ? offline : []),
-    '- All nodes must be stopped. A running broker deletes the topics that this metadata does not have.',
+    '- All nodes must be stopped. One that has later metadata exits when it meets this node.',
     '- A lost voter must never start with its old disk. Those voters could form a second quorum.',
   ]
 }
 
-async function isConfirmed(terminal: Terminal, options: RecoverOptions, nodeId: number, lines: readonly string[]) {
-  const action = `make node ${nodeId} the only voter`
+async function isConfirmed(terminal: Terminal, options: RecoverOptions, action: string, lines: readonly string[]) {
   if (options.dryRun) {
     await terminal.print([...lines, `Dry run: would ${action}.`])
     return false

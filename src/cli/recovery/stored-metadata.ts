@@ -16,6 +16,8 @@ import {
   parseSnapshotFileName,
 } from '../../metadata/snapshot-file.js'
 import type { VoterSet } from '../../metadata/voters.js'
+import type { History } from '../../raft/history/history.js'
+import { HistoryReader } from '../../raft/history/history-reader.js'
 import { quorumChangesOf } from '../../raft/wire-calls.js'
 
 /** What the metadata log of a node has, committed or not. */
@@ -32,9 +34,12 @@ export interface StoredMetadata {
   readonly leaderVoters: readonly number[]
   /** Why the log could not be read to its end; null if it could. */
   readonly damage: string | null
+  readonly history: History
 }
 
-type Reading = { -readonly [Key in keyof StoredMetadata]: StoredMetadata[Key] } & { readonly image: MetadataState }
+type Reading = { -readonly [Key in Exclude<keyof StoredMetadata, 'history'>]: StoredMetadata[Key] } & {
+  readonly image: MetadataState
+}
 
 export function metadataFolderOf(logDirectory: string): string {
   return `${logDirectory}/${folderName(METADATA_TOPIC, 0)}`
@@ -53,19 +58,21 @@ export function readStoredMetadata(disk: Disk, logDirectory: string): StoredMeta
   const snapshots = names.map(parseSnapshotFileName).flatMap(file => (file?.state === 'complete' ? [file.id] : []))
   const newest = snapshots.sort(compareSnapshots).at(-1)
   // The snapshot at offset 0 holds the records from formatting, which the log repeats.
-  if (newest !== undefined && newest.endOffset > 0) {
-    const snapshot = openSnapshot(disk, folder, newest)
+  const snapshot = newest !== undefined && newest.endOffset > 0 ? openSnapshot(disk, folder, newest) : null
+  const history = new HistoryReader(disk, folder, snapshot)
+  if (snapshot !== null) {
     for (const records of snapshot.batches()) for (const record of records) image.replay(record)
     Object.assign(read, { end: newest, timestamp: snapshot.lastContainedLogTimestamp, voters: snapshot.voters })
   }
   const segments = names.filter(name => name.endsWith(logSuffix) && offsetOfName(name) >= 0)
   const first = segments.findLastIndex(name => offsetOfName(name) <= read.end.endOffset)
-  for (const name of segments.slice(Math.max(first, 0))) read.damage ??= readSegment(disk, `${folder}/${name}`, read)
-  return read
+  for (const name of segments.slice(Math.max(first, 0)))
+    read.damage ??= readSegment(disk, `${folder}/${name}`, read, history)
+  return { ...read, history: history.finish() }
 }
 
 /** Returns the damage at which the reading has ended; null if there is none. */
-function readSegment(disk: Disk, path: string, read: Reading): string | null {
+function readSegment(disk: Disk, path: string, read: Reading, history: HistoryReader): string | null {
   const batches = batchesOf(disk, path)
   try {
     for (;;) {
@@ -73,11 +80,15 @@ function readSegment(disk: Disk, path: string, read: Reading): string | null {
       if (next === null || typeof next === 'string') return next && `${path}: ${next}`
       const { buffer, position } = next
       const [offset, epoch] = [batch.baseOffset(buffer, position), batch.partitionLeaderEpoch(buffer, position)]
-      if (offset < read.end.endOffset || epoch < read.end.epoch) continue
+      if (offset < read.end.endOffset || epoch < read.end.epoch) {
+        if (history.needsWholeLog && batch.hasValidCrc(buffer, position)) history.add(buffer, position)
+        continue
+      }
       if (offset > read.end.endOffset) return `${path}: the records from offset ${read.end.endOffset} are missing`
       if (!batch.hasValidCrc(buffer, position)) return `${path}: the checksum at offset ${offset} is wrong`
       if (batch.isControl(buffer, position)) readControl(buffer, position, read)
       else for (const record of metadataRecordsOf(buffer, position)) read.image.replay(record)
+      history.add(buffer, position)
       read.end = { endOffset: batch.lastOffset(buffer, position) + 1, epoch }
       read.timestamp = batch.maxTimestamp(buffer, position)
     }

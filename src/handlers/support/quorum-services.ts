@@ -7,6 +7,7 @@ import type { RequestContext } from '../../request/request-context.js'
 export interface QuorumServices {
   readonly clusterId: string
   readonly quorum: {
+    readonly guard: RequestSource['guard']
     /** `onGone` receives a function that cancels the call, in case the client disconnects. */
     asker(onGone?: (giveUp: () => void) => void): Ask
   }
@@ -39,8 +40,8 @@ export function patientAskerOf({ quorum }: QuorumServices, { onClose }: RequestC
   }
 }
 
-export function sourceOf({ clusterId }: QuorumServices, { listenerName }: RequestContext): RequestSource {
-  return { clusterId, listenerName }
+export function sourceOf({ clusterId, quorum }: QuorumServices, { listenerName }: RequestContext): RequestSource {
+  return { clusterId, listenerName, guard: quorum.guard }
 }
 
 /**

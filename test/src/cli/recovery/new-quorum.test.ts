@@ -4,6 +4,8 @@ import { orphanedPartitions, writeNewQuorum } from '#src/cli/recovery/new-quorum
 import { metadataFolderOf, readStoredMetadata } from '#src/cli/recovery/stored-metadata.js'
 import { SnapshotWriter, snapshotFileName } from '#src/metadata/snapshot-file.js'
 import { replicaKey } from '#src/metadata/voters.js'
+import { runJobNow } from '#storage/file-job.js'
+import { listEntries } from '#storage/set-aside/entry.js'
 import { SimDisk } from '../../../support/sim-disk.js'
 import { record } from '../../metadata/examples.js'
 
@@ -40,8 +42,8 @@ function survivor(): SimDisk {
 }
 
 function recover(disk: SimDisk): string {
-  const { image, end } = disk.lookedAt(() => readStoredMetadata(disk, '/data'))
-  return writeNewQuorum(disk, { folder, voter, image, after: end, lost: [2, 3] }, 0)
+  const { image, end, history } = disk.lookedAt(() => readStoredMetadata(disk, '/data'))
+  return writeNewQuorum(disk, { folder, voter, image, spans: history.spans, after: end, lost: [2, 3] }, 0)
 }
 
 test('the lost nodes leave the partitions, and no epoch or producer id is used again', () => {
@@ -70,13 +72,15 @@ test('each crash or error leaves the old state, or the new one with a complete c
         // The next lines check what is left.
       }
       const disk = failing.crashed(at)
-      const { end, voters } = readStoredMetadata(disk, '/data')
+      const { end, voters, history } = readStoredMetadata(disk, '/data')
       if (voters === null) {
-        assert.deepEqual([end, isDone], [id, false])
+        assert.deepEqual([end, isDone, history.spans.length], [id, false, 1])
         recover(disk)
       }
       assert.deepEqual(readStoredMetadata(disk, '/data').voters, [voter], `${fault} at ${at}`)
-      assert.deepEqual(disk.readFile(`${folder}/before-recovery-10003/${name}`), bytes, `${fault} at ${at}`)
+      assert.deepEqual(readStoredMetadata(disk, '/data').history.spans.at(-1)!.lost, [2, 3])
+      const copy = runJobNow(disk, calls => listEntries(calls, '/data')).at(-1)!
+      assert.deepEqual(disk.readFile(`${copy.path}/${name}`), bytes, `${fault} at ${at}`)
     }
   }
 })

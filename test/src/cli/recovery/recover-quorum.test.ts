@@ -40,6 +40,8 @@ test('a survivor becomes the only voter, with the metadata of a broker that know
   await survivor.stop()
   await ok('topics create late -p 3 -r 3 -c min.insync.replicas=1')
   await ok('produce late', { input: numbered(30) })
+  assert.match(await recover(survivor, { lost: '2,3,4', yes: true }), /answer: node 2 .*node 3 .*node 4 .*status 1/s)
+  assert.match(await recover(survivor, { lost: '2,3', dryRun: true, ignoreReachable: true }), /Dry run.*status 0/s)
   for (const node of [second, third, broker]) node.kill()
   await Promise.all([second, third, broker].map(node => node.stop()))
 
@@ -52,8 +54,9 @@ test('a survivor becomes the only voter, with the metadata of a broker that know
   assert.match(await recover(survivor, { ...options, dryRun: true }), /1 topic\n.*Dry run.*status 0/s)
   assert.deepEqual(readdirSync(folder), files)
   const copy = /previous metadata is in (.*)\.\n/.exec(await recover(survivor, { ...options, yes: true }))![1]!
-  assert.deepEqual(readdirSync(copy), files)
+  assert.deepEqual(readdirSync(copy), [...files, 'set-aside.json'])
   assert.equal(await recover(survivor, { ...options, yes: true }), 'Node 1 is the only voter already.\nstatus 0')
+  assert.match(await recover(survivor, { follow: true, yes: true }), /only voter of its quorum.*status 1/s)
 
   await survivor.start()
   await broker.start()

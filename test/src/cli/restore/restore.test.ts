@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { type TestContext, test } from 'node:test'
@@ -155,7 +155,7 @@ test('nodes that restore by themselves write the same logs, and one that was lef
   await expectRestored(ports)
 })
 
-test('the restored metadata replaces that of empty voters which have elected each other', async context => {
+test('a restored node and empty voters which have elected each other all keep their metadata', async context => {
   const { files, ports } = await threeNodes('minority', 'static')
   const clusterId = await restore(['--config', files[0]!, '--brokers', '1,2,3', '--label', 'drill'])
   const empty = files.slice(1).map(file => start(context, ['start', file, '--cluster-id', clusterId]))
@@ -164,11 +164,15 @@ test('the restored metadata replaces that of empty voters which have elected eac
       for (const { output } of empty) assert.match(output(), line)
     }, SETTLE_MS)
   await untilLogged(/ready in/)
-  start(context, ['start', files[0]!])
-  await untilLogged(/installed a metadata snapshot/)
-  // Their registrations were in the metadata that is gone.
-  await Promise.all(empty.map(({ stop }) => stop()))
-  for (const file of files.slice(1)) start(context, ['start', file])
+  const restored = start(context, ['start', files[0]!])
+  await eventually(async () => assert.match(restored.output(), /founded twice.*keeps its metadata/), SETTLE_MS)
+  await untilLogged(/ignoring node 1/)
+  await Promise.all([restored, ...empty].map(({ stop }) => stop()))
+  for (const file of files.slice(1)) {
+    rmSync(/^log\.dirs=(.*)$/m.exec(readFileSync(file, 'utf8'))![1]!, { recursive: true })
+    await restore(['--config', file, '--brokers', '1,2,3', '--label', 'drill'])
+  }
+  for (const file of files) start(context, ['start', file])
   await expectRestored(ports)
 })
 

@@ -310,7 +310,7 @@ export function roundTrip<Out, In>(
 
 // biome-ignore lint/suspicious/noExplicitAny: one function for requests of every shape
 export function answer(node: RaftNode, api: string, version: number, request: any): Promise<unknown> {
-  const source = { listenerName: 'CONTROLLER', clusterId }
+  const source = { listenerName: 'CONTROLLER', clusterId, guard: node.driver.guard }
   const ask = node.driver.asker()
   switch (api) {
     case 'Vote':

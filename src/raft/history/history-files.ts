@@ -1,0 +1,100 @@
+/**
+ * Two files beside the metadata log, which Kafka and earlier versions ignore:
+ *
+ *   quorum-history     the spans up to the newest snapshot, because their records will be deleted
+ *   quorum-committed   committed offsets with their epochs; the last intact entry counts
+ *
+ * Each entry ends with a CRC-32C. A file that is missing or damaged only makes the node know less.
+ */
+import { encodeMessage, messageCodec } from '#protocol/codec.js'
+import { Reader } from '#protocol/reader.js'
+import { readInt64, writeInt64 } from '#protocol/records/batch.js'
+import { crc32c } from '#protocol/records/crc32c.js'
+import { bool, message } from '#protocol/schema.js'
+import type { Disk, File } from '#storage/disk.js'
+import type { EpochEndOffset } from '../log-queries.js'
+import type { History } from './history.js'
+import { Spans } from './history-tag.js'
+
+const HISTORY_NAME = 'quorum-history'
+const COMMITTED_NAME = 'quorum-committed'
+const CRC_BYTES = 4
+/** int64 end offset, int32 epoch, checksum. */
+const ENTRY_BYTES = 16
+const COMMITTED_BYTES_MAX = 64 * 1024
+
+const HistoryFile = message({
+  name: 'HistoryFile',
+  versions: '0',
+  flexible: '0+',
+  fields: { followsRecovery: bool, spans: Spans },
+})
+
+export type SavedHistory = Omit<History, 'committedOffset'>
+
+function withChecksum(content: Buffer): Buffer {
+  const entry = Buffer.concat([content, Buffer.alloc(CRC_BYTES)])
+  entry.writeUInt32BE(crc32c(content, 0, content.length) >>> 0, content.length)
+  return entry
+}
+
+function isIntact(entry: Buffer): boolean {
+  return entry.length > CRC_BYTES && withChecksum(entry.subarray(0, -CRC_BYTES)).equals(entry)
+}
+
+function readIfPresent(disk: Disk, path: string): Buffer {
+  return disk.exists(path) ? disk.readFile(path) : Buffer.alloc(0)
+}
+
+export function readHistoryFile(disk: Disk, folder: string): SavedHistory {
+  const bytes = readIfPresent(disk, `${folder}/${HISTORY_NAME}`)
+  return isIntact(bytes) ? messageCodec(HistoryFile, 0).read(new Reader(bytes)) : { spans: [], followsRecovery: false }
+}
+
+/** Replaces the file durably. */
+export function writeHistoryFile(disk: Disk, folder: string, history: SavedHistory): void {
+  disk.replaceFile(`${folder}/${HISTORY_NAME}`, withChecksum(encodeMessage(HistoryFile, 0, history)))
+}
+
+export function readCommittedFile(disk: Disk, folder: string): EpochEndOffset | null {
+  const bytes = readIfPresent(disk, `${folder}/${COMMITTED_NAME}`)
+  for (let end = bytes.length - (bytes.length % ENTRY_BYTES); end > 0; end -= ENTRY_BYTES) {
+    const entry = bytes.subarray(end - ENTRY_BYTES, end)
+    if (isIntact(entry)) return { endOffset: readInt64(entry, 0), epoch: entry.readInt32BE(8) }
+  }
+  return null
+}
+
+/** Writes `quorum-committed`. It is never synced, so that a commit does not wait for the device a second time. */
+export class CommittedFile {
+  readonly #disk: Disk
+  readonly #path: string
+  #file: File | null
+
+  constructor(disk: Disk, folder: string) {
+    this.#disk = disk
+    this.#path = `${folder}/${COMMITTED_NAME}`
+    this.#file = disk.open(this.#path, { create: true })
+  }
+
+  append({ endOffset, epoch }: EpochEndOffset): void {
+    if (this.#file === null) return
+    const content = Buffer.alloc(ENTRY_BYTES - CRC_BYTES)
+    writeInt64(content, 0, endOffset)
+    content.writeInt32BE(epoch, 8)
+    const { size } = this.#file
+    if (size < COMMITTED_BYTES_MAX && size % ENTRY_BYTES === 0) {
+      this.#file.append([withChecksum(content)])
+      return
+    }
+    this.close()
+    this.#disk.writeFile(this.#path, withChecksum(content))
+    this.#file = this.#disk.open(this.#path)
+  }
+
+  close(): void {
+    const file = this.#file
+    this.#file = null
+    file?.close()
+  }
+}

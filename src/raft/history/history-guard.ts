@@ -1,0 +1,262 @@
+/**
+ * Stands between the raft machine and the network, so that the machine meets only nodes of its own history.
+ *
+ * - A foreign node is one whose committed history contradicts ours. Its messages are dropped, with their epochs and
+ *   votes, so it can neither win nor disturb an election.
+ * - This node stops if so many voters are foreign that no majority is left, if a recovery went on without it, or if its
+ *   leader lacks committed records. It stores nothing about that, so it runs again once the right disks are back.
+ *   Only responses to its own calls can stop it, because a stray cluster may send requests with the same node ids.
+ * - No log wins an election while a voter that runs has committed more. Raft itself ensures that only as long as all
+ *   voters keep their disks.
+ */
+import { ErrorCode } from '#protocol/errors.js'
+import { type Address, replicaKey, sameAddress, type VoterSet } from '../../metadata/voters.js'
+import { OnceLog } from '../../runtime/once-log.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { RaftChannel } from '../channel.js'
+import type { EpochEndOffset } from '../log-queries.js'
+import type { FetchCall, FetchedResult, InboundResult, OutboundCall } from '../raft-calls.js'
+import type { RaftConfig } from '../raft-config.js'
+import { type FetchedRecords, type RequestSender, sendCall, type WireContext } from '../wire-calls.js'
+import {
+  agreesToFollow,
+  boundedSpans,
+  type Conflict,
+  committedSpans,
+  contradict,
+  type EpochSpan,
+  findConflict,
+  findReusedEpoch,
+  type NodeHistory,
+  recoveriesIn,
+  spanOfBatch,
+} from './history.js'
+import { foreignNodesFields, hasHistoryTag, historyFields, readHistoryField, type Tagged } from './history-tag.js'
+import { foreignNodeText, foreignVotersError, incompleteLeaderError, leftOutError } from './other-history.js'
+import type { OwnHistory } from './own-history.js'
+import { PeerHistories } from './peer-histories.js'
+
+export interface HistoryGuardOptions {
+  readonly config: RaftConfig
+  readonly context: WireContext
+  readonly channel: RaftChannel
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly own: OwnHistory
+  readonly raft: { readonly epoch: number; readonly voters: VoterSet }
+  /** Stops the node. */
+  readonly fail: (error: Error) => void
+}
+
+const ANNOUNCE_MS: Millis = 5000
+/** How long a message of a peer counts for decisions. */
+const VALID_FETCH_TIMEOUTS = 5
+
+/** A fetch that changes nothing at its receiver. */
+const PROBE: FetchCall = {
+  api: 'fetch',
+  replica: replicaKey(-1),
+  epoch: 0,
+  fetchOffset: 0,
+  lastFetchedEpoch: 0,
+  highWatermark: -1,
+  waitMsMax: 0,
+  bytesMax: 1024,
+}
+
+export class HistoryGuard {
+  readonly #options: HistoryGuardOptions
+  readonly #peers: PeerHistories
+  /** When a voter last responded with another history at an address from the options. */
+  readonly #foreignAt = new Map<number, Millis>()
+  readonly #errors: OnceLog
+  #told: { readonly of: NodeHistory; readonly history: NodeHistory; readonly fields: Tagged } | null = null
+  #leader: NodeHistory | null = null
+  /** The epoch in which the log of a leader that tells no history was compared; -1 after a failed call. */
+  #probedEpoch = -1
+  #abstainsUntil: Millis | null = null
+  #timer: Timer | null = null
+
+  constructor(options: HistoryGuardOptions) {
+    this.#options = options
+    this.#peers = new PeerHistories(VALID_FETCH_TIMEOUTS * options.config.fetchTimeoutMs)
+    this.#errors = new OnceLog(options.clock, (fields, message) => options.logger.error(fields, message))
+  }
+
+  /** The history in the leader's last response to a fetch; null if it told none. */
+  get leader(): NodeHistory | null {
+    return this.#leader
+  }
+
+  /**
+   * After a recovery, the only voter has no reason to call anybody. It shows its history to the controllers in its
+   * options, so that a second quorum among them does not stay unnoticed.
+   */
+  announceRecovery(): void {
+    const { own, raft, config, clock } = this.#options
+    if (recoveriesIn(own.current.spans).length === 0 || raft.voters.length !== 1 || this.#otherVoters.length > 0) return
+    for (const [index, address] of config.bootstrapServers.entries()) {
+      this.call(-2 - index, address, PROBE, () => false).catch(() => {})
+    }
+    this.#timer = clock.at(clock.now() + ANNOUNCE_MS, () => this.announceRecovery())
+  }
+
+  close(): void {
+    this.#timer?.cancel()
+  }
+
+  // Requests from peers
+
+  admits(request: Tagged): boolean {
+    const peer = readHistoryField(request)
+    return peer === null || this.#meet(peer) === null
+  }
+
+  /** Whether the offset of a fetch refers to other records than ours, so that it must not count for a commit. */
+  hasReusedEpoch(request: Tagged): boolean {
+    return findReusedEpoch(this.#own.history.spans, readHistoryField(request)?.spans ?? []) !== undefined
+  }
+
+  /**
+   * Whether this node withholds its vote. A voter with an empty log may have lost records that the candidate lacks too.
+   * So it first gives the other voters the time of one election to show what they have.
+   */
+  abstains(request: Tagged, candidateEnd: EpochEndOffset): boolean {
+    const { own, clock, config } = this.#options
+    const candidate = own.current.spans.length === 0 ? readHistoryField(request) : null
+    if (candidate === null) return false
+    if (this.#isBehindVoter(candidateEnd)) return true
+    if (candidate.committedOffset === 0 || candidateEnd.endOffset === 0) return false
+    const now = clock.now()
+    this.#abstainsUntil ??= now + config.fetchTimeoutMs + 2 * config.electionTimeoutMs
+    return now < this.#abstainsUntil && this.#otherVoters.some(id => this.#peers.recent(id, now) === null)
+  }
+
+  responseFields(request: Tagged): Tagged {
+    return hasHistoryTag(request) ? this.#own.fields : {}
+  }
+
+  describeFields(request: Tagged): Tagged {
+    return hasHistoryTag(request) ? foreignNodesFields(this.#peers.foreignNodes(this.#options.clock.now())) : {}
+  }
+
+  // Calls to peers
+
+  /** Like `sendCall`, but also rejects if the peer is foreign. `isAwaited`: whether the machine will use the result. */
+  async call(nodeId: number, address: Address, call: OutboundCall, isAwaited: () => boolean): Promise<InboundResult> {
+    const { channel, context, raft } = this.#options
+    const sender = channel.to(nodeId, address, call.api)
+    if (call.api === 'apiVersions') return sendCall(sender, context, call)
+    const { response, peer } = await this.#exchange(nodeId, address, sender, call)
+    if (call.api === 'vote' && response.api === 'vote') {
+      const isBehind = this.#isBehindVoter({ epoch: call.lastEpoch, endOffset: call.lastOffset })
+      return isBehind ? { ...response, granted: false } : response
+    }
+    if (response.api !== 'fetch' || response.error !== ErrorCode.NONE) return response
+    // The leader of an earlier epoch may lack committed records.
+    const isCurrent = (): boolean => isAwaited() && response.epoch >= raft.epoch
+    const spans = peer?.spans ?? (isCurrent() ? await this.#probe(sender, response) : [])
+    if (!isCurrent()) return response
+    this.#leader = peer
+    return peer !== null && agreesToFollow(this.#own.history, peer) ? response : this.#checkLeader(response, spans)
+  }
+
+  async #exchange(nodeId: number, address: Address, sender: RequestSender, call: OutboundCall) {
+    const { context, clock } = this.#options
+    let peer = null as NodeHistory | null
+    const send: RequestSender['send'] = async (api, minVersion, request) => {
+      const response = await sender.send(api, minVersion, { ...request, ...this.#own.fields })
+      peer = readHistoryField(response)
+      const conflict = peer && this.#meet(peer)
+      if (peer === null || conflict === null) return response
+      this.#stopIfExcluded(peer, address, conflict)
+      throw new Error(`node ${peer.nodeId} has another history`)
+    }
+    try {
+      const response = await sendCall({ send }, context, call)
+      if (peer === null && (call.api === 'vote' || call.api === 'fetch')) {
+        this.#peers.note(nodeId, { at: clock.now(), isForeign: false, committed: null })
+      }
+      return { response, peer }
+    } catch (error) {
+      this.#probedEpoch = -1
+      throw error
+    }
+  }
+
+  #stopIfExcluded(peer: NodeHistory, address: Address, conflict: Conflict): void {
+    const { config, clock, raft, fail } = this.#options
+    if (conflict === 'leftOut') fail(leftOutError(this.#own.history, peer))
+    // After a move, an address from the log may belong to another cluster.
+    const listed = [...config.bootstrapServers, ...config.staticVoters.flatMap(({ endpoints }) => endpoints)]
+    const isListed = listed.some(other => sameAddress(other, address))
+    if (!isListed || !this.#otherVoters.includes(peer.nodeId)) return
+    this.#foreignAt.set(peer.nodeId, clock.now())
+    const since = clock.now() - VALID_FETCH_TIMEOUTS * config.fetchTimeoutMs
+    const foreign = this.#otherVoters.filter(id => (this.#foreignAt.get(id) ?? since) > since)
+    if (2 * foreign.length >= raft.voters.length) fail(foreignVotersError(foreign, conflict))
+  }
+
+  /** Kafka and earlier versions tell no history. Reads how our last epoch begins in their log, if it is there. */
+  async #probe(sender: RequestSender, { epoch, diverging, snapshotId }: FetchedResult): Promise<EpochSpan[]> {
+    const last = this.#own.history.spans.at(-1)
+    if (this.#probedEpoch === epoch || diverging !== null || snapshotId !== null || !last?.isFromStart) return []
+    const probe = { ...PROBE, epoch, fetchOffset: last.startOffset, lastFetchedEpoch: last.epoch }
+    const { error, batches, handle } = (await sendCall(sender, this.#options.context, probe)) as FetchedResult
+    if (error !== ErrorCode.NONE) throw new Error(`cannot compare the logs: error ${error}`)
+    // In our log the epoch begins at this offset, so any other batch there is another beginning.
+    const spans = batches
+      .slice(0, 1)
+      .map(() => ({ ...spanOfBatch((handle as FetchedRecords).buffer, 0), isFromStart: true }))
+    if (!contradict([last], spans)) this.#probedEpoch = epoch
+    return spans
+  }
+
+  #checkLeader(response: FetchedResult, leaderSpans: readonly EpochSpan[]): FetchedResult {
+    const { history } = this.#own
+    const committed = committedSpans(history)
+    const [last, cut] = [committed.at(-1), response.diverging ?? response.snapshotId]
+    const cutsCommitted =
+      last !== undefined && cut !== null && (cut.endOffset < last.endOffset || cut.epoch < last.epoch)
+    if (cutsCommitted || contradict(committed, leaderSpans)) {
+      const error = incompleteLeaderError(response.leaderId, history)
+      this.#options.fail(error)
+      throw error
+    }
+    // The leader takes the records of a reused epoch for its own. They are not committed, so truncate them.
+    const reused = cut === null ? findReusedEpoch(history.spans, leaderSpans) : undefined
+    if (reused === undefined) return response
+    return { ...response, batches: [], diverging: { epoch: reused.epoch - 1, endOffset: reused.startOffset } }
+  }
+
+  // Both directions
+
+  /** The history of this node as its peers see it, so that both sides compare the same spans. */
+  get #own(): { readonly history: NodeHistory; readonly fields: Tagged } {
+    const { current } = this.#options.own
+    if (this.#told?.of !== current) {
+      const history = { ...current, spans: boundedSpans(current.spans, current.committedOffset) }
+      this.#told = { of: current, history, fields: historyFields(history) }
+    }
+    return this.#told
+  }
+
+  get #otherVoters(): number[] {
+    const { raft, config } = this.#options
+    return raft.voters.map(({ key }) => key.id).filter(id => id !== config.nodeId)
+  }
+
+  #isBehindVoter(end: EpochEndOffset): boolean {
+    return this.#otherVoters.some(id => this.#peers.isAhead(id, end, this.#options.clock.now()))
+  }
+
+  /** Compares the history in a message with ours, and remembers the result. */
+  #meet(peer: NodeHistory): Conflict | null {
+    const conflict = findConflict(this.#own.history, peer)
+    const committed = committedSpans(peer).at(-1) ?? null
+    this.#peers.note(peer.nodeId, { at: this.#options.clock.now(), isForeign: conflict !== null, committed })
+    if (conflict === null) this.#foreignAt.delete(peer.nodeId)
+    else this.#errors.warn({ peerId: peer.nodeId }, foreignNodeText(peer.nodeId, conflict))
+    return conflict
+  }
+}

@@ -1,0 +1,64 @@
+import * as batch from '#protocol/records/batch.js'
+import type { Disk } from '#storage/disk.js'
+import type { SnapshotContent } from '../../metadata/snapshot-file.js'
+import type { EpochEndOffset } from '../log-queries.js'
+import { boundedSpans, contradict, type EpochSpan, extend, type History, spanOfBatch, spansBelow } from './history.js'
+import { readCommittedFile, readHistoryFile, type SavedHistory } from './history-files.js'
+
+/** A snapshot tells the epoch and the time of its last record. */
+export function spanOfSnapshot({ id, lastContainedLogTimestamp: timeMs }: SnapshotContent): EpochSpan {
+  return { ...id, startOffset: id.endOffset - 1, timeMs, isFromStart: false, lost: null }
+}
+
+/**
+ * Builds the history of a metadata folder. The log and the snapshot are the truth. The files of history-files.ts count
+ * only as far as they agree, because Kafka or an earlier version may have used the folder since they were written.
+ */
+export class HistoryReader {
+  /** Whether `add` also needs the batches before the snapshot, because the saved spans do not reach it. */
+  readonly needsWholeLog: boolean
+  readonly #saved: SavedHistory
+  readonly #committed: EpochEndOffset | null
+  readonly #snapshot: EpochSpan | null
+  readonly #beforeSnapshot: EpochSpan[] = []
+  readonly #afterSnapshot: EpochSpan[] = []
+  /** A controller writes only after the first record of its epoch is committed, so each write proves that commit. */
+  #provenOffset = 0
+
+  constructor(disk: Disk, folder: string, newest: SnapshotContent | null) {
+    const endOffset = newest?.id.endOffset ?? 0
+    const saved = readHistoryFile(disk, folder)
+    this.#saved = { ...saved, spans: spansBelow(saved.spans, endOffset) }
+    this.#committed = readCommittedFile(disk, folder)
+    this.#snapshot = endOffset > 0 ? spanOfSnapshot(newest!) : null
+    this.needsWholeLog = (this.#saved.spans.at(-1)?.endOffset ?? 0) < endOffset
+  }
+
+  /** Takes the next batch of the log. */
+  add(buffer: Buffer, position: number): void {
+    const span = spanOfBatch(buffer, position)
+    const isCovered =
+      this.#snapshot !== null && (span.startOffset < this.#snapshot.endOffset || span.epoch < this.#snapshot.epoch)
+    const spans = isCovered ? this.#beforeSnapshot : this.#afterSnapshot
+    extend(spans, span)
+    const { isFromStart, startOffset } = spans.at(-1)!
+    if (!isCovered && isFromStart && !batch.isControl(buffer, position)) this.#provenOffset = startOffset + 1
+  }
+
+  finish(): History {
+    let spans = this.#afterSnapshot
+    const ofSnapshot = this.#snapshot === null ? [] : [this.#snapshot]
+    for (const earlier of [ofSnapshot, this.needsWholeLog ? this.#beforeSnapshot : [], this.#saved.spans]) {
+      if (contradict(earlier, spans)) continue
+      const later = spans
+      spans = [...earlier]
+      for (const span of later) extend(spans, span)
+    }
+    // A power failure can leave the log shorter than the committed offset.
+    const last = spans.find(({ epoch }) => epoch === this.#committed?.epoch)
+    const stored = last === undefined ? 0 : Math.min(last.endOffset, this.#committed!.endOffset)
+    const committedOffset = Math.max(stored || this.#provenOffset, this.#snapshot?.endOffset ?? 0)
+    const { followsRecovery } = this.#saved
+    return { spans: boundedSpans(spans, committedOffset), committedOffset, followsRecovery }
+  }
+}

@@ -1,0 +1,48 @@
+/** What a node tells its operator when it meets another history. */
+import { nodesText } from '../../base/nodes-text.js'
+import { type Conflict, type History, missedRecoveries, type NodeHistory } from './history.js'
+
+/** The node cannot go on without dropping committed metadata. The message names the cause and the ways out. */
+export class OtherHistoryError extends Error {
+  override readonly name = 'OtherHistoryError'
+}
+
+const KEPT = 'This node keeps its metadata and logs, and stops.'
+const MANUAL = 'See "Another history" in docs/quorum.md.'
+const WAYS_OUT =
+  'If the other voters run without their data, stop them, mount their volumes, and start all nodes. If their data is ' +
+  'gone, stop and empty them, and run `ottla recover-quorum` with the metadata of this node. To give up the data of ' +
+  'this node instead, move its log directories away and start it empty.'
+
+function causeOf(conflict: Conflict): string {
+  return conflict === 'otherFounding'
+    ? 'a cluster with this id was founded twice, as when most voters start with empty disks'
+    : 'the cluster went on in two ways, after a recovery or after voters started with empty or old disks'
+}
+
+export function foreignNodeText(nodeId: number, conflict: Conflict): string {
+  return `ignoring node ${nodeId}, which has another history of the metadata: ${causeOf(conflict)}. ${MANUAL}`
+}
+
+export function foreignVotersError(voters: readonly number[], conflict: Conflict): OtherHistoryError {
+  const cause = `there is another history of the metadata on ${nodesText(voters)}: ${causeOf(conflict)}.`
+  return new OtherHistoryError(`${cause} ${KEPT} ${WAYS_OUT} ${MANUAL}`)
+}
+
+export function incompleteLeaderError(leaderId: number, { committedOffset }: History): OtherHistoryError {
+  const cause =
+    `node ${leaderId} leads another history of the metadata: it lacks committed records below offset ` +
+    `${committedOffset}, so voters with empty or old disks have elected it.`
+  return new OtherHistoryError(`${cause} ${KEPT} ${WAYS_OUT} ${MANUAL}`)
+}
+
+export function leftOutError(own: NodeHistory, peer: NodeHistory): OtherHistoryError {
+  const isLost = missedRecoveries(own, peer).some(({ lost }) => lost!.includes(own.nodeId))
+  const what = isLost ? 'declared this node lost' : 'started from older metadata than this node has'
+  return new OtherHistoryError(
+    `node ${peer.nodeId} has another history of the metadata: \`ottla recover-quorum\` ${what}. ${KEPT} If the ` +
+      'recovery was a mistake, stop the nodes that follow it, move their log directories away, and start the old ' +
+      'voters first. To accept it, and give up what only this node has, run `ottla recover-quorum FILE --follow` ' +
+      `here. ${MANUAL}`,
+  )
+}

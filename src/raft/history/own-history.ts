@@ -1,0 +1,80 @@
+import { strict as assert } from 'node:assert'
+import * as batch from '#protocol/records/batch.js'
+import type { Disk } from '#storage/disk.js'
+import type { CommittedBatch } from '../../metadata/metadata-log.js'
+import type { SnapshotContent } from '../../metadata/snapshot-file.js'
+import {
+  boundedSpans,
+  committedSpans,
+  type EpochSpan,
+  extend,
+  type History,
+  type NodeHistory,
+  spanOfBatch,
+  spansBelow,
+} from './history.js'
+import { CommittedFile, writeHistoryFile } from './history-files.js'
+import { spanOfSnapshot } from './history-reader.js'
+
+/** The history of a running node. It follows each change of the log, and keeps its two files up to date. */
+export class OwnHistory {
+  readonly #disk: Disk
+  readonly #folder: string
+  readonly #committedFile: CommittedFile
+  #current: NodeHistory
+
+  constructor(disk: Disk, folder: string, history: NodeHistory) {
+    this.#disk = disk
+    this.#folder = folder
+    this.#current = history
+    this.#committedFile = new CommittedFile(disk, folder)
+  }
+
+  /** Each change replaces this value. */
+  get current(): NodeHistory {
+    return this.#current
+  }
+
+  appended(buffer: Buffer, end: number): void {
+    const spans = [...this.#current.spans]
+    for (const position of batch.batchPositions(buffer, 0, end)) extend(spans, spanOfBatch(buffer, position))
+    this.#current = { ...this.#current, spans }
+  }
+
+  /** Call before the log is truncated. */
+  truncating(endOffset: number): void {
+    const { spans, committedOffset: committed } = this.#current
+    assert(endOffset >= committed, `committed metadata is kept: truncation to ${endOffset} below ${committed}`)
+    this.#current = { ...this.#current, spans: spansBelow(spans, endOffset) }
+  }
+
+  /** Elections and Kafka's NoOpRecords do not count: losing them changes no metadata, so it must not stop a node. */
+  committed({ lastOffset, epoch, records }: CommittedBatch): void {
+    if (lastOffset < this.#current.committedOffset || records.every(({ type }) => type === 'NoOpRecord')) return
+    this.#current = { ...this.#current, committedOffset: lastOffset + 1 }
+    this.#committedFile.append({ endOffset: lastOffset + 1, epoch })
+  }
+
+  /** Saves the spans that a snapshot covers. Call it before their records are deleted. */
+  snapshotWritten(endOffset: number): void {
+    this.#save(this.#current.spans, Math.max(endOffset, this.#current.committedOffset))
+  }
+
+  /** Call before a snapshot from the leader replaces the log. `leader` is null if it does not tell its history. */
+  installing(snapshot: SnapshotContent, leader: History | null): void {
+    const spans = spansBelow(leader?.spans ?? committedSpans(this.#current), snapshot.id.endOffset)
+    extend(spans, spanOfSnapshot(snapshot))
+    this.#save(spans, snapshot.id.endOffset)
+  }
+
+  close(): void {
+    this.#committedFile.close()
+  }
+
+  #save(all: readonly EpochSpan[], committedOffset: number): void {
+    const open = all.filter(span => span.startOffset >= committedOffset)
+    const closed = boundedSpans(all.slice(0, all.length - open.length), committedOffset)
+    this.#current = { ...this.#current, spans: [...closed, ...open], committedOffset, followsRecovery: false }
+    writeHistoryFile(this.#disk, this.#folder, { spans: committedSpans(this.#current), followsRecovery: false })
+  }
+}
