@@ -94,6 +94,26 @@ groups:
             Search the log of the active controller for "records may be lost", and tell the owners of these topics. Keep
             unclean.leader.election.enable off, and use three replicas with min.insync.replicas=2.
 
+      - alert: OttlaRecordsSetAside
+        expr: ottla_set_aside_bytes{kind="loss"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} had to drop records that may exist nowhere else, and has set them aside.
+          description: >-
+            On that machine, run "ottla set-aside list {{ $labels.directory }}". Export the records before they expire,
+            by default after seven days. Then delete them there, which ends this alert.
+
+      - alert: OttlaSetAsideRecordsDeleted
+        expr: increase(ottla_set_aside_given_up_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has deleted records that it had set aside.
+          description: >-
+            Search its log for "that were set aside", which names the partitions and the limit. Another replica may
+            still have its copy, so export that one now.
+
       - alert: OttlaLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         for: 1m

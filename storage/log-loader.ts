@@ -16,6 +16,7 @@ import { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
 import { Recovery } from './recovery.js'
 import { type LogPlace, Segment } from './segment.js'
+import { setAllAside } from './set-aside/dropped-records.js'
 
 export interface LoadLogOptions {
   readonly environment: LogEnvironment
@@ -133,7 +134,7 @@ function* settle(
   }
   let report: RecoveryReport | null = null
   if (from !== Infinity) {
-    report = yield* new Recovery(state, from, notes, options.isWhole ?? false).run()
+    report = yield* new Recovery(state, from, notes, options.isWhole ?? false, options.nowMs).run()
   } else {
     state.recoveryPoint = state.logEndOffset
     state.checkpointedRecoveryPoint = options.recoveryPoint
@@ -284,9 +285,11 @@ function* rebuildMissingIndexes(
 
 /**
  * The whole log lies below its start offset: somebody changed the files, or the checkpoint belongs to another log.
- * Removes all batches and continues at the start offset.
+ * Sets all batches aside and continues at the start offset.
  */
 function resetToStart(state: LogState, options: LoadLogOptions): void {
+  const reason = `the log ended before its start offset ${options.logStartOffset}`
+  setAllAside(state, { kind: 'precaution', reason, timeMs: options.nowMs }, state.segments[0]!.baseOffset)
   state.noteTruncation(options.logStartOffset)
   for (const segment of state.segments) segment.removeFiles()
   state.removeSnapshots(() => true)

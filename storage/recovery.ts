@@ -16,6 +16,7 @@ import type { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
 import type { ProducerState } from './producer-state.js'
 import type { FoundBatch, Segment } from './segment.js'
+import { setEndAside } from './set-aside/dropped-records.js'
 
 /** How many bytes are read at a time. The buffer grows for larger batches. */
 const chunkBytes = 1_048_576
@@ -47,6 +48,7 @@ export class Recovery {
   readonly #recoveryPoint: number
   readonly #notes: string[]
   readonly #isWhole: boolean
+  readonly #nowMs: number
   readonly #found: FoundBatch = { position: 0, size: 0, baseOffset: 0 }
   #buffer = Buffer.alloc(0)
   /** The epochs from the checkpoint file. */
@@ -58,7 +60,8 @@ export class Recovery {
   #bytesUntilYield = yieldBytes
 
   /** For `isWhole` see LoadLogOptions. */
-  constructor(state: LogState, recoveryPoint: number, notes: string[], isWhole: boolean) {
+  constructor(state: LogState, recoveryPoint: number, notes: string[], isWhole: boolean, nowMs: number) {
+    this.#nowMs = nowMs
     this.#state = state
     this.#recoveryPoint = recoveryPoint
     this.#notes = notes
@@ -81,6 +84,7 @@ export class Recovery {
       if (damage !== null) {
         const at = gap === null ? index : index - 1
         if (this.#isWhole) this.#expectEnd(at, damage)
+        this.#setAside(at, damage)
         truncated = this.#cut(at, damage)
         break
       }
@@ -306,8 +310,8 @@ export class Recovery {
     return baseOffsetAt(segment.file.read(position, headerBytesMax), 0)
   }
 
-  /** Throws LogError if an intact batch follows the damage in segment `index`. */
-  #expectEnd(index: number, { position, reason }: Damage): void {
+  /** Whether no intact batch and no other segment follows the damage in segment `index`. */
+  #isEnd(index: number, position: number): boolean {
     const { segments, logEndOffset } = this.#state
     const segment = segments[index]!
     const rest = segment.file.read(position, Math.min(segment.size - position, searchedBytesMax))
@@ -316,7 +320,26 @@ export class Recovery {
       if (magic(rest, at) !== currentMagic || completeSizeAt(rest, at, rest.length - at) === 0) continue
       isEnd = baseOffsetAt(rest, at) < logEndOffset || !isIntactAt(rest, at)
     }
-    if (isEnd) return
+    return isEnd
+  }
+
+  /** Keeps what follows the damage, unless that is only the torn end which a crash leaves. */
+  #setAside(index: number, { position, reason }: Damage): void {
+    const state = this.#state
+    const { size, file } = state.segments[index]!
+    // A segment that Kafka has preallocated (`log.preallocate`) ends with up to a gigabyte of zeros.
+    const isSearched =
+      size - position <= searchedBytesMax || file.read(size - chunkBytes, chunkBytes).every(byte => byte === 0)
+    const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint
+    if (!wasSynced && isSearched && this.#isEnd(index, position)) return
+    const cut = { index, position, startOffset: state.logEndOffset, endOffset: null }
+    setEndAside(state, cut, { kind: 'loss', reason: `the log was damaged: ${reason}`, timeMs: this.#nowMs })
+  }
+
+  /** Throws LogError if an intact batch follows the damage in segment `index`. */
+  #expectEnd(index: number, { position, reason }: Damage): void {
+    if (this.#isEnd(index, position)) return
+    const segment = this.#state.segments[index]!
     const text =
       `${segment.pathOf(logSuffix)} is damaged at byte ${position} (${reason}), but later batches are intact. ` +
       'The disk has changed the file: a crash damages only the end. Restore the file from a backup. If other nodes ' +

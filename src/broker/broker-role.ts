@@ -194,6 +194,7 @@ export class BrokerRole {
       topicMaker: this.#topicMaker,
       producerIds: this.#producerIds,
       replicas: this.replicas,
+      allDirectories: this.#parts.directories.all,
       watches: this.#parts.watches,
       groups: this.groups,
       consumerGroups: this.#consumerGroups,

@@ -3,6 +3,7 @@ import type { MetadataImage } from '../metadata/image.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
 import type { RaftDriver } from '../raft/driver.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
+import type { SetAsideKeeper } from '../replication/set-aside/keeper.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Network } from '../runtime/ports.js'
@@ -31,6 +32,7 @@ export interface NodeParts {
   readonly publisher: MetadataPublisher
   readonly directories: NodeDirectories
   readonly watches: DirectoryWatches
+  readonly setAside: Pick<SetAsideKeeper, 'lossesGivenUp'>
   readonly quorum: RaftDriver
   /** Null without the role `broker`. */
   readonly broker: BrokerRole | null

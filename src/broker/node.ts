@@ -17,6 +17,7 @@ import { PeerError } from '../peers/peer.js'
 import type { RaftDriver } from '../raft/driver.js'
 import { awaitClose } from '../replication/health/closing-directory.js'
 import { DirectoryWatches } from '../replication/health/directory-watches.js'
+import { SetAsideKeeper } from '../replication/set-aside/keeper.js'
 import type { RequestContext } from '../request/request-context.js'
 import { BufferPool } from '../runtime/buffer-pool.js'
 import { MemoryBudget } from '../runtime/memory-budget.js'
@@ -61,6 +62,7 @@ export class Node {
   readonly #fail: (error: Error) => void
   readonly #directories: NodeDirectories
   readonly #watches: DirectoryWatches
+  readonly #setAside: SetAsideKeeper
   readonly #publisher: MetadataPublisher
   readonly #authorizer: Authorizer | null
   readonly #dynamic: DynamicConfig
@@ -100,6 +102,7 @@ export class Node {
     )
     this.clusterId = this.#directories.clusterId
     this.#watches = this.#makeWatches()
+    this.#setAside = this.#makeSetAside()
     this.#publisher = new MetadataPublisher(fail, { waitsToCatchUp: true })
     this.#authorizer = createAuthorizer(config, this.#publisher, ports)
     this.#dynamic = new DynamicConfig(config, ports.logger, () => this.#onOptions())
@@ -134,6 +137,7 @@ export class Node {
     // Load zstd during the start, so that the first batch does not wait for it. Embedded brokers load it when needed.
     const zstd = areCompressionsAtHand() ? null : loadCompression('zstd').catch(error => this.#warnOfZstd(error))
     this.#watches.start()
+    this.#setAside.start()
     await this.#security.open({ image: this.#image, stored: () => this.#quorum })
     const tiering = this.#broker?.openTiering()
     if (tiering != null) await tiering
@@ -204,6 +208,7 @@ export class Node {
 
   async stop(): Promise<void> {
     const { logger } = this.#ports
+    this.#setAside.close()
     await this.leave()
     if (this.#controller !== null) await waitForOtherBrokers(this.#shutdownParts)
     this.#broker?.closeCoordinators()
@@ -225,6 +230,7 @@ export class Node {
 
   abandon(): void {
     this.#closeOwnRequests()
+    this.#setAside.close()
     this.#watches.close()
     this.#quorum.abandon()
     for (const channel of this.#channels) channel.close()
@@ -291,6 +297,18 @@ export class Node {
       logger: this.#ports.logger.child({ component: 'disks' }),
       stallTimeoutMs: this.#config.get(option),
       onStallChange: () => this.#broker?.replicas.cluster?.handOver?.checkSoon(),
+    })
+  }
+
+  #makeSetAside(): SetAsideKeeper {
+    return new SetAsideKeeper({
+      directories: this.#directories.all,
+      clock: this.#ports.clock,
+      logger: this.#ports.logger.child({ component: 'disks' }),
+      limits: {
+        retentionMs: this.#config.get('log.set.aside.retention.ms'),
+        retentionBytes: this.#config.get('log.set.aside.retention.bytes'),
+      },
     })
   }
 
@@ -473,6 +491,7 @@ export class Node {
       directories: this.#directories,
       watches: this.#watches,
       quorum: this.#quorum,
+      setAside: this.#setAside,
       broker: this.#broker,
       controller: this.#controller,
       budget: this.#budget,

@@ -4,13 +4,15 @@ import { shellWord } from '../kafka-client/shell-word.js'
 import { healthOf, type ToldHealth } from '../replication/health/health-tag.js'
 import { counted } from '../runtime/counted.js'
 import { type Finding, Skipped } from './finding.js'
+import { setAsideFindings } from './set-aside.js'
 
 const MIB = 1048576
 /** A disk is nearly full if its free space is below both of these limits. */
 const FREE_SHARE_MIN = 0.05
 const FREE_BYTES_MIN = 5120 * MIB
 
-export function* diskFindings(nodeId: number, { results }: DescribeLogDirsResponse): Generator<Finding> {
+export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse): Generator<Finding> {
+  const { results } = response
   if (results.length === 0) throw new Skipped('needs the permission Describe on the cluster')
   for (const result of results) {
     const { errorCode, logDir, totalBytes = -1, usableBytes = -1 } = result
@@ -41,6 +43,7 @@ export function* diskFindings(nodeId: number, { results }: DescribeLogDirsRespon
     const health = healthOf(result)
     if (health !== null) yield* healthFindings(subject, health, drain)
   }
+  yield* setAsideFindings(nodeId, response)
 }
 
 function* healthFindings(subject: string, { state, handedOver }: ToldHealth, drain: string): Generator<Finding> {

@@ -36,6 +36,8 @@ export const FINDING_IDS = [
   'disk-full',
   'disk-stalled',
   'disk-slow',
+  'records-set-aside',
+  'stray-logs',
   'store-missing',
   'store-failing',
   'upload-behind',

@@ -7,6 +7,7 @@ import type { DirectoryWatches } from '../replication/health/directory-watches.j
 import { asksForHealth, healthFields } from '../replication/health/health-tag.js'
 import type { Partition } from '../replication/partition.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
+import { summaryFields } from '../replication/set-aside/summary-tag.js'
 import { asksForTier, tierFields } from '../replication/tier-tag.js'
 import { clusterHandler } from '../request/handler.js'
 import { pauseUntil } from '../runtime/pause.js'
@@ -15,6 +16,8 @@ import type { Clock, Millis } from '../runtime/ports.js'
 export interface DescribeLogDirsServices {
   readonly replicas: ReplicaManager
   readonly watches?: Pick<DirectoryWatches, 'stateOf'>
+  /** Including that of the metadata log. */
+  readonly allDirectories?: readonly LogDirectory[]
   readonly clock: Clock
 }
 
@@ -34,6 +37,7 @@ interface DescribedPartition {
  *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory.
  *            On request, a tagged field says whether a directory is slow or stalled, and another one has the
  *            remote size and the upload lag of each tiered partition that this broker leads (not in Kafka).
+ *            A third one sums up the records that are set aside.
  * Needs:     DESCRIBE on the cluster.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
  */
@@ -51,7 +55,10 @@ export const describeLogDirs = clusterHandler(
   },
 )
 
-function responseOf({ replicas, watches }: DescribeLogDirsServices, request: DescribeLogDirsRequest) {
+function responseOf(
+  { replicas, watches, allDirectories = [] }: DescribeLogDirsServices,
+  request: DescribeLogDirsRequest,
+) {
   const isWanted = filterOf(request.topics)
   const results = replicas.directories.map(directory => {
     const result = describe(replicas, directory, isWanted, asksForTier(request))
@@ -59,7 +66,7 @@ function responseOf({ replicas, watches }: DescribeLogDirsServices, request: Des
     const handedOver = replicas.cluster?.handOver?.countIn(directory) ?? 0
     return { ...result, ...healthFields({ state: watches.stateOf(directory), handedOver }) }
   })
-  return { results }
+  return { results, ...(asksForHealth(request) && summaryFields(allDirectories)) }
 }
 
 type Filter = (topic: string, partition: number) => boolean

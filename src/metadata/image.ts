@@ -94,6 +94,8 @@ export interface TopicsImage {
   byId(id: string): TopicImage | undefined
   partition(name: string, partition: number): PartitionImage | undefined
   partitionById(id: string, partition: number): PartitionImage | undefined
+  /** Whether an unclean election is known to have passed over a replica that has not been in the ISR since. */
+  isPassedOver(id: string, partition: number, nodeId: number): boolean
   /** All topics in any order. */
   all(): IterableIterator<TopicImage>
   /**

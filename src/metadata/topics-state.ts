@@ -1,6 +1,7 @@
 import type { TopicChange } from './delta.js'
 import type { PartitionImage, TopicImage, TopicsImage } from './image.js'
 import { changedPartition, NO_PARTITION_CHANGE, partitionOfRecord } from './partition-state.js'
+import { PassedOverReplicas } from './passed-over.js'
 import type { MetadataRecordValues } from './record.js'
 
 interface OwnedTopic extends TopicImage {
@@ -23,6 +24,7 @@ export class TopicsState implements TopicsImage {
   readonly #byName = new Map<string, TopicImage>()
   readonly #byId = new Map<string, TopicImage>()
   #touched = new Map<string, Touched>()
+  readonly #passedOver = new PassedOverReplicas()
   #partitionCount = 0
   #sortedNames: readonly string[] | null = null
   /** Topic names with '.' or '_', grouped by the name with '_' instead of '.'. */
@@ -51,6 +53,10 @@ export class TopicsState implements TopicsImage {
 
   partitionById(id: string, partition: number): PartitionImage | undefined {
     return this.#byId.get(id)?.partitions[partition]
+  }
+
+  isPassedOver(id: string, partition: number, nodeId: number): boolean {
+    return this.#passedOver.has(id, partition, nodeId)
   }
 
   all(): IterableIterator<TopicImage> {
@@ -99,7 +105,9 @@ export class TopicsState implements TopicsImage {
     if (before === undefined) {
       throw new Error(`PartitionChangeRecord for ${touched.topic.name}-${record.partitionId}, which does not exist`)
     }
-    touched.topic.partitions[record.partitionId] = changedPartition(before, record)
+    const after = changedPartition(before, record)
+    touched.topic.partitions[record.partitionId] = after
+    this.#passedOver.noteChange(record.topicId, record.partitionId, before, after)
     if (touched.before !== null) touched.partitions.add(record.partitionId)
   }
 
@@ -111,6 +119,7 @@ export class TopicsState implements TopicsImage {
       this.#touched.set(topicId, { before: topic, topic: { ...topic, partitions: [] }, partitions: new Set() })
     }
     this.#byId.delete(topicId)
+    this.#passedOver.removeTopic(topicId)
     this.#byName.delete(topic.name)
     const similar = this.#similarNames.get(unified(topic.name))
     if (similar?.delete(topic.name) && similar.size === 0) this.#similarNames.delete(unified(topic.name))
@@ -148,7 +157,8 @@ export class TopicsState implements TopicsImage {
     return changes
   }
 
-  copyFrom(other: TopicsImage): void {
+  copyFrom(other: TopicsState): void {
+    this.#passedOver.copyFrom(other.#passedOver)
     this.#byName.clear()
     this.#byId.clear()
     this.#similarNames.clear()

@@ -68,6 +68,8 @@ export const METRICS = {
   ottla_log_directory_state: metric('0 healthy, 1 slow, 2 stalled.', 'directory'),
   ottla_log_directory_stalls_total: metric('Times that the directory stalled.', 'directory'),
   ottla_log_directory_handed_over_replicas: metric('Replicas that left their ISR because of a stall.', 'directory'),
+  ottla_set_aside_bytes: metric('Records that are set aside: loss, precaution, stray.', 'directory', 'kind'),
+  ottla_set_aside_given_up_total: metric('Entries of the kind loss that were deleted at a limit.'),
   ottla_log_directory_queue_operations: metric('Operations that wait or run.', 'directory'),
   ottla_log_directory_queue_bytes: metric('Bytes that are not written yet.', 'directory'),
   ottla_log_directory_io_seconds_bucket: metric(

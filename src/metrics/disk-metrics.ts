@@ -1,4 +1,5 @@
 import type { LogDirectory } from '#storage/log-directory.js'
+import { setAsideKinds } from '#storage/set-aside/entry.js'
 import type { NodeParts } from '../broker/node-parts.js'
 import { DIRECTORY_STATES } from '../replication/health/directory-health.js'
 import { IO_BUCKETS_MS, type IoTimes } from '../replication/health/io-times.js'
@@ -10,9 +11,11 @@ export function reportDisks(parts: NodeParts, report: Report): void {
   const { directories, watches, broker } = parts
   const online = directories.all.filter(({ offline }) => offline === null)
   report('kafka_log_logmanager_offlinelogdirectorycount', directories.all.length - online.length)
+  report('ottla_set_aside_given_up_total', parts.setAside.lossesGivenUp)
   for (const directory of online) {
     const label = labelOf(directory.absolutePath)
     reportSpace(parts, directory, label, report)
+    reportSetAside(directory, label, report)
     const watch = watches.of(directory)
     const { operations, bytes } = directory.io.load
     const handedOver = broker?.replicas.cluster?.handOver?.countIn(directory) ?? 0
@@ -35,6 +38,13 @@ function reportSpace({ ports }: NodeParts, directory: LogDirectory, label: strin
     report('ottla_log_directory_free_bytes', usableBytes, label)
   } catch (error) {
     ports.logger.debug({ err: error, directory: path }, 'cannot read the free space')
+  }
+}
+
+function reportSetAside({ setAside: { entries } }: LogDirectory, label: string, report: Report): void {
+  for (const kind of setAsideKinds) {
+    const bytes = entries.reduce((sum, entry) => sum + (entry.kind === kind ? entry.bytes : 0), 0)
+    report('ottla_set_aside_bytes', bytes, label, kind)
   }
 }
 

@@ -12,6 +12,7 @@ import {
 import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import type { AppendInfo, AppendOptions } from '#storage/log-types.js'
+import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { LocalBeginning } from '#storage/tiering-types.js'
 import type { VerificationGuard } from '#storage/verification-guards.js'
 import { SHARE_TOPIC } from '../controller/internal-topics.js'
@@ -111,6 +112,8 @@ export class Partition {
   isOffline = false
   /** The topic was deleted, or the replica was reassigned to another broker. */
   isRemoved = false
+  /** An unclean election chose another replica, and this one has not been in the ISR since. */
+  isPassedOver = false
 
   /** Whether the partition is in the host's lists for the end of the turn or the next checkpoint. */
   isGathered = false
@@ -388,18 +391,18 @@ export class Partition {
   }
 
   /** Truncates the log to `offset`, where it diverges from the leader's log. Throws LogError. */
-  truncateTo(offset: number): void {
+  truncateTo(offset: number, cause: SetAsideCause | null = null): void {
     expectFollower(this)
-    this.log.truncateTo(offset)
+    this.log.truncateTo(offset, cause)
     this.#alignCopy()
     this.#afterTruncation()
   }
 
   /** Deletes all records; the log continues at an offset, or behind its remote part. Throws LogError. */
-  restartAt(start: number | LocalBeginning): void {
+  restartAt(start: number | LocalBeginning, cause: SetAsideCause | null = null): void {
     expectFollower(this)
-    if (typeof start === 'number') this.log.truncateFullyAndStartAt(start)
-    else this.log.restartAt(start)
+    if (typeof start === 'number') this.log.truncateFullyAndStartAt(start, start, cause)
+    else this.log.restartAt(start, cause)
     this.#alignCopy()
     this.#afterTruncation()
   }

@@ -1,4 +1,5 @@
 import { LogError } from '#storage/log-error.js'
+import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { MetadataDelta, TopicChange } from '../metadata/delta.js'
 import { DirectoryId } from '../metadata/directory-id.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '../metadata/image.js'
@@ -9,6 +10,7 @@ import type { FutureReplicas } from './future-replicas.js'
 import { Partition, type PartitionHost } from './partition.js'
 import type { PartitionConfig } from './partition-config.js'
 import { guard, type ReplicaPlacement } from './replica-placement.js'
+import { removalCause } from './set-aside/causes.js'
 import type { HostedTopic, TopicIndex } from './topic-index.js'
 
 export interface ReplicaUpdaterParts {
@@ -45,6 +47,8 @@ export class ReplicaUpdater {
   readonly #missing: MissingReplica[] = []
   /** The first metadata is being applied: replicas in it that this broker had before the restart have a log already. */
   #isFirst = false
+  /** The metadata that is being applied. */
+  #step: { readonly image: MetadataImage; readonly isFromSnapshot: boolean } | null = null
 
   constructor(parts: ReplicaUpdaterParts) {
     this.#parts = parts
@@ -57,6 +61,7 @@ export class ReplicaUpdater {
   *apply(delta: MetadataDelta, image: MetadataImage, isFirst: boolean): Generator<void, void, void> {
     const { placement } = this.#parts
     this.#isFirst = isFirst
+    this.#step = { image, isFromSnapshot: delta.fromSnapshot }
     if (isFirst) placement.markStrays(image)
     for (const change of delta.topics.values()) {
       if (change.after !== null) continue
@@ -99,11 +104,11 @@ export class ReplicaUpdater {
     if (topic === undefined) return
     topics.remove(topic)
     for (const partition of topic.hosted) {
-      if (partition !== undefined) this.#removeReplica(partition)
+      if (partition !== undefined) this.#removeReplica(partition, null)
     }
   }
 
-  #removeReplica(partition: Partition): void {
+  #removeReplica(partition: Partition, cause: SetAsideCause | null): void {
     const { cluster, deletions, placement, futures, clock, onLeadership } = this.#parts
     const wasLeader = partition.isLeader
     partition.markRemoved()
@@ -114,7 +119,8 @@ export class ReplicaUpdater {
     if (wasLeader) onLeadership(partition, false)
     futures.deleteReplaced(partition)
     for (const { log, directory } of [partition, ...(partition.future === null ? [] : [partition.future])]) {
-      if (directory.offline === null) guard(() => directory.deleteLog(log, clock.wallTime()))
+      if (directory.offline !== null) continue
+      guard(() => directory.deleteLog(log, clock.wallTime(), log === partition.log ? cause : null))
     }
   }
 
@@ -130,17 +136,24 @@ export class ReplicaUpdater {
     const partition = topic.hosted[index]
     if (!image.replicas.includes(this.#parts.host.nodeId)) {
       topic.offline.delete(index)
-      if (partition !== undefined) this.#removeReplica(partition)
+      if (partition === undefined) return
+      const nowMs = this.#parts.clock.wallTime()
+      this.#removeReplica(partition, removalCause(this.#isPassedOver(partition), this.#step!.isFromSnapshot, nowMs))
       return
     }
     if (partition === undefined) this.#missing.push({ topic, index, image })
     else this.#changeReplica(partition, image, false)
   }
 
+  #isPassedOver({ topic, index }: Partition): boolean {
+    return this.#step!.image.topics.isPassedOver(topic.id, index, this.#parts.host.nodeId)
+  }
+
   #changeReplica(partition: Partition, image: PartitionImage, isNew: boolean): void {
     const { cluster, deletions, onLeadership } = this.#parts
     const wasLeader = partition.isLeader
     const epoch = partition.leaderEpoch
+    partition.isPassedOver = this.#isPassedOver(partition)
     guard(() => partition.apply(image))
     if (epoch !== partition.leaderEpoch || isNew) this.#changed.add(partition)
     else deletions.onMoved(partition)

@@ -54,7 +54,7 @@ export interface SetAsideEntry extends Omit<Manifest, 'kind'> {
   readonly bytes: number
 }
 
-const setAsideKinds = ['loss', 'precaution', 'stray'] as const
+export const setAsideKinds = ['loss', 'precaution', 'stray'] as const
 export type SetAsideKind = (typeof setAsideKinds)[number]
 
 export function formatManifest(manifest: Manifest): Buffer {

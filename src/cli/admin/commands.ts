@@ -27,6 +27,7 @@ import { addConsume } from './records/consume-command.js'
 import { addProduce } from './records/produce-command.js'
 import { addSchemas, listSubjects } from './schemas/commands.js'
 import { reportFailure, runSession } from './session.js'
+import { addSetAside } from './set-aside/commands.js'
 import { type Stdio, Terminal } from './terminal.js'
 import * as topics from './topics.js'
 import { addTransactions, listTransactions } from './transactions/commands.js'
@@ -81,6 +82,8 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   // Its subcommands use no cluster, so no profile or variable may apply to them.
   addBackup(backup, run, runIn({ OTTLA_PROFILE: '' }))
   addProfiles(printing(bare('profiles', 'name the clusters that you work with'), host), host)
+  const setAside = program.command('set-aside').description('list, export and delete records that a node had to drop')
+  addSetAside(printing(setAside, host), host)
   addCluster(syntax => connecting(cluster.command(syntax), host), run)
   cluster.hook('preSubcommand', refuseNodeOptions)
   addCompletion(program, host, host.env)

@@ -107,6 +107,9 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'backup list': ['/backups/prod'],
   'backup verify': ['/backups/prod', '/backups/prod --all --json'],
   'backup prune': ['/backups/prod --keep 30d --dry-run'],
+  'set-aside list': ['server.properties', '/var/lib/kafka/data --kind loss'],
+  'set-aside export': ['server.properties --topic orders'],
+  'set-aside delete': ['server.properties --topic orders --dry-run'],
   'profiles list': [''],
   'profiles add': [
     'dev -b localhost:9092 --registry http://localhost:8081 --use',

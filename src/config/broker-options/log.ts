@@ -104,6 +104,17 @@ export const logOptions = {
       'With 0, a stall is only reported. Stalls are not noticed if log.dir.io.mode is inline. Not in Kafka.',
     { rule: atLeast(0), importance: 'MEDIUM', internal: true, acts: true },
   ),
+  'log.set.aside.retention.ms': long(
+    604_800_000,
+    'Time after which records that a replica has set aside are deleted; -1: no limit. Not in Kafka.',
+    { rule: atLeast(-1), importance: 'MEDIUM', internal: true, acts: true },
+  ),
+  'log.set.aside.retention.bytes': long(
+    null,
+    'Size of the records that are set aside in each log directory, above which the oldest are deleted; -1: no ' +
+      'limit. By default half of the file system. They are also deleted when the disk is nearly full. Not in Kafka.',
+    { rule: atLeast(-1), importance: 'MEDIUM', internal: true, acts: true },
+  ),
   'cordoned.log.dirs': list('', 'Directories that receive no new partitions; * means all.', {
     rule: ANY_LIST,
     importance: 'MEDIUM',

@@ -11,6 +11,7 @@ import type { Turn } from '../../runtime/turn.js'
 import type { Partition } from '../partition.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import type { ReplicationQuota } from '../replication-quota.js'
+import { restartCause, truncationCause } from '../set-aside/causes.js'
 import type { Tier } from '../tiered/tier.js'
 import type { TopicIndex } from '../topic-index.js'
 import {
@@ -217,7 +218,7 @@ export class Fetcher {
     const { state } = effect
     if (state.isOver) return
     const { partition } = state.replica as FollowerPartition
-    const { logger } = this.#parts
+    const { logger, nodeId, clock } = this.#parts
     try {
       const obstacle = obstacleOf(effect, partition)
       if (obstacle !== null) {
@@ -234,7 +235,7 @@ export class Fetcher {
             const fields = { partition: partition.name, from: partition.log.logEndOffset, to: effect.offset }
             logger.info(fields, `truncating to offset ${effect.offset}: the leader's log diverges`)
           }
-          partition.truncateTo(effect.offset)
+          partition.truncateTo(effect.offset, truncationCause(partition, nodeId, effect.offset, clock.wallTime()))
           break
         case 'restart': {
           const { start } = effect
@@ -243,7 +244,7 @@ export class Fetcher {
               ? [start, 'the log ends before the log start offset of the leader']
               : [start.offset, 'the log continues behind the records in tiered storage']
           logger.info({ partition: partition.name, offset }, `deleting all records: ${why}`)
-          partition.restartAt(start)
+          partition.restartAt(start, restartCause(partition, clock.wallTime()))
           this.#awaitWritten(state, outcomes)
         }
       }

@@ -1,6 +1,7 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setAsideName } from '#storage/set-aside/entry.js'
 import { freePort, type SpawnedBroker, spawnBroker } from '../../support/spawned-broker.js'
 import { oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
@@ -122,11 +123,22 @@ async function bothWrite(home: string, signal: 'SIGTERM' | 'SIGKILL', how: strin
     await broker?.stop(signal)
   }
 
+  const aside = join(home, 'node-1', 'data', setAsideName)
+  cpSync(join('test/releases/set-aside', setAsideName), aside, { recursive: true })
+  const contentAside = () =>
+    filesIn(aside)
+      .map(file => `${file} ${readFileSync(file, 'hex')}`)
+      .join()
+  const before = contentAside()
   await startKafka(home, port)
   peer = await connect(port)
   expect(`Kafka serves what both wrote, after ${how} of Ottla`, await check(peer, 'Kafka', written, 9))
   await write(peer, 'kafka again', written)
   expect(`Kafka goes on writing, after ${how} of Ottla`, await check(peer, 'Kafka', written, 9))
+  expect(
+    `Kafka leaves records alone that are set aside, after ${how}`,
+    contentAside() === before ? [] : ['they changed'],
+  )
   peer.close()
 }
 

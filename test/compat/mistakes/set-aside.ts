@@ -1,3 +1,91 @@
-import type { Scenario } from './site.js'
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { ErrorCode } from '#protocol/errors.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { askAddress } from '../../support/cluster-client.js'
+import { freePort } from '../../support/spawned-broker.js'
+import { eventually } from '../suite.js'
+import { PATIENCE_MS, type Scenario, type Site } from './site.js'
 
-export const setAsideScenarios: readonly Scenario[] = []
+export const setAsideScenarios: readonly Scenario[] = [
+  {
+    name: 'after an unclean election of an empty replica, all dropped records are exported and imported again',
+    async run(site) {
+      await startWithTopic(site)
+      const values = await site.produce('orders', 1000)
+      const before = await site.ottla('consume orders --json')
+      await site.stop(3)
+      site.node(3).emptyDisk()
+      await electThird(site)
+      assert.equal(await importDropped(site), before)
+      await site.expectRecords('orders', values)
+
+      const { file, properties } = site.node(2)
+      const metrics = async () => (await fetch(`http://${properties['http.listener']}/metrics`)).text()
+      assert.match(await metrics(), /^ottla_set_aside_bytes\{.*kind="loss"\} [1-9]/m)
+      assert.match((await site.attempt('doctor --json')).stdout, /records-set-aside[^}]*Broker 2 [^}]*orders-0/)
+      await site.ottla(['set-aside', 'delete', file, '--yes'])
+      const isOver = async () => assert.match(await metrics(), /^ottla_set_aside_bytes\{.*kind="loss"\} 0/m)
+      await eventually(isOver, PATIENCE_MS)
+    },
+  },
+  {
+    name: 'a replica with a stale high watermark keeps the records that an unclean leader lacks, and says so',
+    isLong: true,
+    async run(site) {
+      await startWithTopic(site)
+      const early = await site.produce('orders', 100, 'early')
+      await site.stop(3)
+      const late = await site.produce('orders', 100, 'late')
+      await electThird(site)
+      await site.kill(2)
+      await importDropped(site)
+      await site.expectRecords('orders', [...early, ...late])
+    },
+  },
+]
+
+/** Node 1 is the only controller, and the topic is on the two others. They never save a high watermark. */
+async function startWithTopic(site: Site): Promise<void> {
+  await site.install(3, { 'min.insync.replicas': '1', 'replica.high.watermark.checkpoint.interval.ms': '3600000' })
+  for (const { id, address, properties } of site.nodes) {
+    properties['controller.quorum.voters'] = `1@${site.node(1).controllerAddress}`
+    if (id > 1) Object.assign(properties, { 'process.roles': 'broker', listeners: `PLAINTEXT://${address}` })
+  }
+  site.node(2).properties['http.listener'] = `127.0.0.1:${await freePort()}`
+  await start(site, 1, 2, 3)
+  const assignments = [{ partitionIndex: 0, brokerIds: [2, 3] }]
+  const topics = [{ name: 'orders', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+  const created = await askAddress(site.node(1).address, CreateTopics, { topics, timeoutMs: PATIENCE_MS })
+  assert.equal(created.topics[0]!.errorCode, ErrorCode.NONE)
+}
+
+async function start(site: Site, ...ids: number[]): Promise<void> {
+  for (const id of ids) site.node(id).launch('--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg')
+  await Promise.all(ids.map(id => site.node(id).serving()))
+}
+
+/** Kills the leader, makes node 3 the leader by force, and lets the old leader return. */
+async function electThird(site: Site): Promise<void> {
+  await site.kill(2)
+  await start(site, 3)
+  const elect = async () => {
+    await site.ottla('cluster elect-leaders --unclean --yes')
+    assert.match(await site.ottla('topics describe orders --json'), /"leader":3/)
+  }
+  await eventually(elect, PATIENCE_MS, 1000)
+  await start(site, 2)
+  await site.node(3).logged(/"isr":\[3,2\].*updated the ISR/)
+}
+
+/** Returns the export. */
+async function importDropped(site: Site): Promise<string> {
+  const node = site.node(2)
+  assert.match(node.output, /orders-0 are set aside.*last copy/)
+  const exported = await site.ottla(['set-aside', 'export', node.file, '--topic', 'orders'])
+  const file = join(site.folder, 'orders.jsonl')
+  writeFileSync(file, exported)
+  await site.ottla(['produce', 'orders', '--file', file])
+  return exported
+}

@@ -22,9 +22,24 @@ const FREE = 'ottla_log_directory_free_bytes{job="ottla",instance="follower",dir
 const DELETIONS = 'kafka_server_brokertopicmetrics_remotedeletelagsegments{job="ottla",instance="leader"}'
 const DELETION_ERRORS = DELETIONS.replace('lagsegments', 'errors_total')
 const overdueOn = (node: string) => `ottla_backup_overdue_timestamp_seconds{job="ottla",instance="${node}",backup="b"}`
+const setAside = (kind: string) => `ottla_set_aside_bytes{job="ottla",instance="a",directory="/data",kind="${kind}"}`
 const FILLS = 'OttlaUploadBacklogFillsDisk'
 
 const STORIES: readonly Story[] = [
+  {
+    name: 'records are set aside as a precaution, and later after a loss, until the operator deletes those',
+    alert: 'OttlaRecordsSetAside',
+    interval: '1m',
+    series: { [setAside('precaution')]: '500x30', [setAside('loss')]: '0x10 900x10 0x10' },
+    fires: { '5m': false, '15m': true, '28m': false },
+  },
+  {
+    name: 'records that were set aside expire',
+    alert: 'OttlaSetAsideRecordsDeleted',
+    interval: '1m',
+    series: { 'ottla_set_aside_given_up_total{job="ottla",instance="follower"}': '0x10 1x80' },
+    fires: { '5m': false, '15m': true, '85m': false },
+  },
   {
     name: 'uploads stop for half an hour',
     alert: 'OttlaUploadBehind',

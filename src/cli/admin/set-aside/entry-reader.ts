@@ -1,0 +1,153 @@
+import { loadCompression } from '#protocol/records/compression.js'
+import { readControlMarker } from '#protocol/records/control.js'
+import { type BatchDescription, describeBatch, readRecords } from '#protocol/records/reader.js'
+import { leaderEpochAt } from '#storage/any-batch.js'
+import type { Disk } from '#storage/disk.js'
+import { offsetOfName } from '#storage/file-names.js'
+import { isSegmentName, type SetAsideEntry } from '#storage/set-aside/entry.js'
+import { groupBy } from '../../../base/lists.js'
+import type { PlacedRecord } from '../../../serde/types.js'
+import { fileBatches } from './file-batches.js'
+
+export interface Isolation {
+  /** Include the records of transactions without a marker. */
+  readonly open?: boolean
+  /** Include those of aborted transactions too. */
+  readonly uncommitted?: boolean
+}
+
+interface EntryBatch {
+  readonly entry: SetAsideEntry
+  readonly bytes: Buffer
+  readonly batch: BatchDescription
+  /** Whether records are missing between the previous batch and this one, or the two belong to different logs. */
+  readonly followsBreak: boolean
+}
+
+/** The offsets [start, end) of one leader epoch. */
+interface Range {
+  readonly start: number
+  end: number
+}
+
+type Uncommitted = 'aborted' | 'open'
+
+/**
+ * Reads the records of the entries of one topic, by partition and offset. It reads the files twice, first for the ends
+ * of transactions, and keeps one batch in memory.
+ *
+ * Entries may overlap: each replica has its own, and a crash makes a replica repeat its truncation. Batches with the
+ * same offset and leader epoch are equal, so only the first of them is read.
+ */
+export class EntryReader {
+  /** Numbers of records. */
+  readonly leftOut: Record<Uncommitted, number> = { aborted: 0, open: 0 }
+  /** The first damage of each file, by its path. */
+  readonly damages = new Map<string, string>()
+  readonly #disk: Disk
+  readonly #isolation: Isolation
+
+  constructor(disk: Disk, isolation: Isolation) {
+    this.#disk = disk
+    this.#isolation = isolation
+  }
+
+  async *batches(entries: readonly SetAsideEntry[]): AsyncGenerator<Iterable<PlacedRecord>> {
+    const ordered = entries.toSorted(
+      (a, b) => a.partition - b.partition || a.startOffset - b.startOffset || a.timeMs - b.timeMs,
+    )
+    // A stray log may belong to an earlier topic of this name, which has used the same offsets and epochs.
+    const logs = groupBy(ordered, ({ topicId, path, partition }) => `${topicId ?? path} ${partition}`)
+    for (const ofLog of logs.values()) yield* this.#visibleBatches(ofLog)
+  }
+
+  async *#visibleBatches(entries: readonly SetAsideEntry[]): AsyncGenerator<Iterable<PlacedRecord>> {
+    const uncommitted = this.#isolation.uncommitted ? null : this.#findUncommitted(entries)
+    const transactions = new TransactionNumbers()
+    for (const found of this.#distinctBatches(entries)) {
+      const state = uncommitted?.get(transactions.next(found))
+      if (found.batch.isControl) continue
+      await loadCompression(found.batch.compressionType)
+      if (state === undefined || (state === 'open' && this.#isolation.open)) yield placedRecords(found)
+      else for (const _ of placedRecords(found)) this.leftOut[state]++
+    }
+  }
+
+  /** By the number of the transaction. */
+  #findUncommitted(entries: readonly SetAsideEntry[]): Map<number, Uncommitted> {
+    const states = new Map<number, Uncommitted>()
+    const transactions = new TransactionNumbers()
+    for (const found of this.#distinctBatches(entries)) {
+      const number = transactions.next(found)
+      if (number === -1) continue
+      if (!found.batch.isControl) states.set(number, 'open')
+      else if (readControlMarker(found.bytes, 0)?.type === 'ABORT') states.set(number, 'aborted')
+      else states.delete(number)
+    }
+    return states
+  }
+
+  *#distinctBatches(entries: readonly SetAsideEntry[]): Generator<EntryBatch> {
+    const seen = new Map<number, Range[]>()
+    let endOffset = -1
+    let lastEpoch = -1
+    for (const entry of entries) {
+      /** The range that the previous batch of this entry has extended. */
+      let range: Range | null = null
+      for (const bytes of this.#entryBatches(entry, () => (range = null))) {
+        const batch = describeBatch(bytes, 0)
+        const { baseOffset, lastOffset } = batch
+        const epoch = leaderEpochAt(bytes, 0)
+        if (lastOffset < entry.startOffset || baseOffset >= (entry.endOffset ?? Infinity)) continue
+        const ranges = seen.get(epoch) ?? []
+        if (ranges.some(({ start, end }) => start <= lastOffset && lastOffset < end)) {
+          range = null
+          continue
+        }
+        const followsBreak = range === null && (baseOffset !== endOffset || epoch < lastEpoch)
+        if (range === null || epoch !== lastEpoch) {
+          range = { start: baseOffset, end: baseOffset }
+          seen.set(epoch, [...ranges, range])
+        }
+        endOffset = lastOffset + 1
+        range.end = endOffset
+        lastEpoch = epoch
+        yield { entry, bytes, batch, followsBreak }
+      }
+    }
+  }
+
+  *#entryBatches(entry: SetAsideEntry, onDamage: () => void): Generator<Buffer> {
+    for (const { name } of this.#disk.list(entry.path).filter(({ name }) => isSegmentName(name))) {
+      const file = this.#disk.open(`${entry.path}/${name}`, { readOnly: true })
+      try {
+        yield* fileBatches(file, offsetOfName(name), position => {
+          if (!this.damages.has(file.path)) this.damages.set(file.path, `${file.path} at byte ${position}`)
+          onDamage()
+        })
+      } finally {
+        file.close()
+      }
+    }
+  }
+}
+
+/** Numbers the transactions in a sequence of batches. A marker behind a break does not end one from before it. */
+class TransactionNumbers {
+  readonly #byProducer = new Map<number, number>()
+  #count = 0
+
+  /** The number of the transaction to which the next batch belongs; -1 if there is none. */
+  next({ batch, followsBreak }: EntryBatch): number {
+    if (followsBreak) this.#byProducer.clear()
+    if (!batch.isTransactional) return -1
+    const number = this.#byProducer.get(batch.producerId) ?? this.#count++
+    if (batch.isControl) this.#byProducer.delete(batch.producerId)
+    else this.#byProducer.set(batch.producerId, number)
+    return number
+  }
+}
+
+function* placedRecords({ entry: { topic, partition, startOffset }, bytes }: EntryBatch): Generator<PlacedRecord> {
+  for (const record of readRecords(bytes, 0)) if (record.offset >= startOffset) yield { ...record, topic, partition }
+}

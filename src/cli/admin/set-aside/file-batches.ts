@@ -1,0 +1,44 @@
+import { currentMagic, magic } from '#protocol/records/batch.js'
+import { baseOffsetAt, completeSizeAt, headerBytesMax, isIntactAt } from '#storage/any-batch.js'
+import type { File } from '#storage/disk.js'
+
+const CHUNK_BYTES = 1024 * 1024
+/** A greater size in a header means damage. */
+const BATCH_BYTES_MAX = 0x1000_0000
+/** A segment has no offset further from its base offset than this. */
+const RELATIVE_OFFSET_MAX = 0x7fff_ffff
+
+/** The intact batches of a segment file. After damage it calls `onDamage`, and searches for the next intact batch. */
+export function* fileBatches(file: File, baseOffset: number, onDamage: (position: number) => void): Generator<Buffer> {
+  let chunk: Buffer = Buffer.alloc(0)
+  let chunkPosition = 0
+  /** Makes the chunk contain these bytes, and returns where they begin in it. */
+  const load = (position: number, length: number): number => {
+    if (Math.min(position + length, file.size) > chunkPosition + chunk.length) {
+      chunk = file.read(position, Math.max(length, CHUNK_BYTES))
+      chunkPosition = position
+    }
+    return position - chunkPosition
+  }
+  // Most random bytes fail this test, which spares the search their checksums.
+  const isPlausible = (at: number): boolean => {
+    const relative = baseOffsetAt(chunk, at) - baseOffset
+    return magic(chunk, at) === currentMagic && relative >= 0 && relative <= RELATIVE_OFFSET_MAX
+  }
+  let isSearching = false
+  for (let position = 0; position < file.size; ) {
+    let at = load(position, headerBytesMax)
+    const size = completeSizeAt(chunk, at, file.size - position)
+    const isCandidate = size > 0 && size <= BATCH_BYTES_MAX && (!isSearching || isPlausible(at))
+    if (isCandidate) at = load(position, size)
+    if (isCandidate && isIntactAt(chunk, at)) {
+      yield chunk.subarray(at, at + size)
+      isSearching = false
+      position += size
+    } else {
+      if (!isSearching) onDamage(position)
+      isSearching = true
+      position++
+    }
+  }
+}

@@ -1,0 +1,135 @@
+import { realpathSync, statSync } from 'node:fs'
+import type { Disk } from '#storage/disk.js'
+import { runJobNow } from '#storage/file-job.js'
+import { metadataTopic } from '#storage/file-names.js'
+import { metaPropertiesName } from '#storage/meta-properties.js'
+import { nodeDisk } from '#storage/node-disk.js'
+import {
+  listEntries,
+  removeEntry,
+  type SetAsideEntry,
+  type SetAsideKind,
+  setAsideName,
+} from '#storage/set-aside/entry.js'
+import { sum, unique } from '../../../base/lists.js'
+import { Failure, usage } from '../../../kafka-client/failure.js'
+import { loadConfig } from '../../load-config.js'
+import { RecordPrinter } from '../records/printer.js'
+import { counted, instantText, sizeText, table } from '../table.js'
+import type { Terminal } from '../terminal.js'
+import { EntryReader, type Isolation } from './entry-reader.js'
+
+interface Options extends Isolation {
+  readonly topic?: string
+  readonly partition?: readonly number[]
+  readonly id?: readonly string[]
+  readonly kind?: SetAsideKind
+  readonly json?: boolean
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+}
+
+export const tasks = { list, exportRecords, remove }
+
+function list(terminal: Terminal, options: Options, paths: readonly string[]): Promise<void> {
+  const entries = selectEntries(nodeDisk(), options, paths)
+  return terminal.print(options.json ? [JSON.stringify(entries)] : entryLines(entries))
+}
+
+async function exportRecords(terminal: Terminal, options: Options, paths: readonly string[]): Promise<void> {
+  const disk = nodeDisk()
+  const entries = selectEntries(disk, options, paths)
+  if (entries.length === 0) throw new Failure('no records are set aside there that match. See `ottla set-aside list`')
+  // `ottla produce` writes all lines of a file to one topic.
+  const topics = unique(entries.map(({ topic }) => topic))
+  if (topics.length > 1) throw usage(`choose one of these topics with --topic: ${topics.join(', ')}`)
+  if (unique(entries.flatMap(({ topicId }) => topicId ?? [])).length > 1) {
+    throw usage(`several topics have had the name ${topics[0]}: choose entries with --id`)
+  }
+  const reader = new EntryReader(disk, options)
+  const printer = new RecordPrinter(terminal, { json: true })
+  let count = 0
+  for await (const records of reader.batches(entries)) {
+    for (const record of records) {
+      printer.add(record, null)
+      count++
+      if (printer.isFull) await printer.flush()
+    }
+    if (terminal.isClosed) return
+  }
+  await printer.flush()
+  terminal.note(`Exported ${counted(count, 'record')} of ${topics[0]}.`)
+  for (const note of exportNotes(entries, reader)) terminal.note(note)
+  const [first] = reader.damages
+  if (first === undefined) return
+  throw new Failure(`skipped damaged bytes in ${counted(reader.damages.size, 'file')}, first in ${first[1]}`)
+}
+
+function* exportNotes(entries: readonly SetAsideEntry[], { leftOut }: EntryReader): Generator<string> {
+  const has = (kind: SetAsideKind): boolean => entries.some(entry => entry.kind === kind)
+  if (leftOut.aborted > 0) yield `Left out ${counted(leftOut.aborted, 'record')} of aborted transactions.`
+  if (leftOut.open > 0) {
+    const records = counted(leftOut.open, 'record')
+    yield `Warning: left out ${records} of transactions whose end is not known. Add --open to include them.`
+  }
+  if (has('precaution')) yield 'Entries of the kind precaution may have records that their producers have sent again.'
+  if (has('stray')) yield 'Stray logs may have records that the topic still has, or those of a deleted topic.'
+  if (entries[0]!.topic === metadataTopic) yield 'The snapshots of the metadata log are not exported.'
+}
+
+async function remove(terminal: Terminal, options: Options, paths: readonly string[]): Promise<void> {
+  const disk = nodeDisk()
+  const entries = selectEntries(disk, options, paths)
+  const show = (lines: readonly string[]) => terminal.print(options.json ? [JSON.stringify(entries)] : lines)
+  const lines = entryLines(entries)
+  if (entries.length === 0) return show(lines)
+  const what = `${counted(entries.length, 'folder')} with ${sizeText(sum(entries.map(({ bytes }) => bytes)))}`
+  if (options.dryRun) return show([...lines, `Dry run: would delete ${what}.`])
+  if (!options.yes) {
+    for (const line of [...lines, 'This may be the last copy of these records.']) terminal.note(line)
+    if (!terminal.stdio.stdin.isTTY) throw usage(`nothing was changed: add --yes to delete ${what}`)
+    const answer = await terminal.ask(`Really delete ${what}? [y/N]`)
+    if (!/^y(es)?$/i.test(answer.trim())) throw new Failure('nothing was changed')
+  }
+  for (const entry of entries) runJobNow(disk, calls => removeEntry(calls, entry))
+  await show([`Deleted ${what}.`])
+}
+
+function entryLines(entries: readonly SetAsideEntry[]): string[] {
+  if (entries.length === 0) return ['Found no records that are set aside.']
+  return table(entries, {
+    ID: ({ id }) => id,
+    KIND: ({ kind }) => kind,
+    OFFSETS: ({ startOffset, endOffset }) =>
+      startOffset === endOffset ? null : `${startOffset}-${endOffset === null ? '?' : endOffset - 1}`,
+    SIZE: ({ bytes }) => sizeText(bytes),
+    TIME: ({ timeMs }) => instantText(timeMs),
+    REASON: ({ reason }) => reason,
+  })
+}
+
+function selectEntries(disk: Disk, { topic, partition, id, kind }: Options, paths: readonly string[]): SetAsideEntry[] {
+  const directories = unique(paths.flatMap(path => logDirectoriesAt(disk, path)))
+  const all = directories.flatMap(directory => runJobNow(disk, calls => listEntries(calls, directory)))
+  const unknown = id?.find(wanted => !all.some(entry => entry.id === wanted))
+  if (unknown !== undefined) throw new Failure(`there is no entry ${unknown} in ${directories.join(', ')}`)
+  return all
+    .filter(entry => (topic ?? entry.topic) === entry.topic && (kind ?? entry.kind) === entry.kind)
+    .filter(entry => partition?.includes(entry.partition) !== false && id?.includes(entry.id) !== false)
+}
+
+/** A wrong path must fail. Otherwise the operator would conclude that nothing is set aside. */
+function logDirectoriesAt(disk: Disk, path: string): string[] {
+  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true
+  return (isFile ? configuredDirectories(path) : [path]).map(directory => {
+    if ([metaPropertiesName, setAsideName].some(name => disk.exists(`${directory}/${name}`)))
+      return realpathSync(directory)
+    throw new Failure(`${directory} is not a log directory: it has no readable ${metaPropertiesName}`)
+  })
+}
+
+function configuredDirectories(file: string): string[] {
+  const loaded = loadConfig(file, { override: {} })
+  if (!loaded.ok) throw new Failure(loaded.lines.join('; '))
+  return [...loaded.config.node.logDirs, loaded.config.node.metadataLogDir]
+}

@@ -1,0 +1,115 @@
+import { isDiskError } from '#storage/disk-error.js'
+import type { LogDirectory } from '#storage/log-directory.js'
+import type { SetAsideEntry } from '#storage/set-aside/entry.js'
+import { OnceLog } from '../../runtime/once-log.js'
+import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+import { type Chore, Housekeeping } from '../housekeeping.js'
+import { entriesToGiveUp, type SetAsideLimits } from './limits.js'
+
+export interface KeeperParts {
+  readonly directories: readonly LogDirectory[]
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly limits: SetAsideLimits
+}
+
+const CHECK_MS: Millis = 5000
+
+/** Logs the records that are set aside in the directories of a node, and deletes them at their limits. */
+export class SetAsideKeeper {
+  /** How many entries of the kind `loss` this process has deleted. */
+  lossesGivenUp = 0
+  readonly #parts: KeeperParts
+  readonly #housekeeping: Housekeeping
+  readonly #failures: OnceLog
+  readonly #announced = new WeakSet<SetAsideEntry>()
+  /** Directories that may have unknown entries. The others are not read while they have no entry. */
+  readonly #unread: Set<LogDirectory>
+  #isClosed = false
+
+  constructor(parts: KeeperParts) {
+    this.#parts = parts
+    this.#housekeeping = new Housekeeping(parts.clock, parts.logger)
+    this.#failures = new OnceLog(parts.clock, (fields, message) => parts.logger.warn(fields, message))
+    this.#unread = new Set(parts.directories)
+  }
+
+  start(): void {
+    for (const directory of this.#parts.directories) {
+      const chore: Chore = {
+        name: 'the check of records that are set aside',
+        initialDelayMs: 0,
+        intervalMs: () => CHECK_MS,
+        run: () => (this.#needsCheck(directory) ? this.#check(directory) : undefined),
+      }
+      this.#housekeeping.add(chore)
+      directory.setAside.onAdded = entry => {
+        if (entry === null) {
+          this.#unread.add(directory)
+          this.#housekeeping.hurry(chore, 0)
+        } else this.#announce(directory, entry)
+      }
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#housekeeping.close()
+  }
+
+  #isUsable(directory: LogDirectory): boolean {
+    return !this.#isClosed && directory.offline === null && !directory.isClosed
+  }
+
+  #needsCheck(directory: LogDirectory): boolean {
+    return this.#isUsable(directory) && (this.#unread.has(directory) || directory.setAside.entries.length > 0)
+  }
+
+  async #check(directory: LogDirectory): Promise<void> {
+    const { setAside, io, path } = directory
+    const { limits, clock } = this.#parts
+    this.#unread.delete(directory)
+    await this.#attempt(directory, async () => {
+      await setAside.refresh()
+      for (const entry of setAside.entries) if (entry.kind === 'loss') this.#announce(directory, entry)
+      if (setAside.entries.length === 0) return
+      await io.measureSpace()
+      for (const { entry, why } of entriesToGiveUp(setAside.entries, limits, io.disk.space(path), clock.wallTime())) {
+        if (this.#isUsable(directory)) await this.#attempt(directory, () => this.#giveUp(directory, entry, why))
+      }
+    })
+  }
+
+  /** A failure here does not take the directory offline, because its logs do not depend on these files. */
+  async #attempt(directory: LogDirectory, work: () => Promise<void>): Promise<void> {
+    try {
+      await work()
+    } catch (error) {
+      if (!this.#isUsable(directory)) return
+      if (!isDiskError(error)) throw error
+      this.#unread.add(directory)
+      this.#failures.warn({}, `cannot read or delete records that are set aside: ${(error as Error).message}`)
+    }
+  }
+
+  async #giveUp(directory: LogDirectory, entry: SetAsideEntry, why: string): Promise<void> {
+    await directory.setAside.remove(entry)
+    if (entry.kind === 'loss') this.lossesGivenUp++
+    const text = `deleted records of ${entry.topic}-${entry.partition} that were set aside: ${why}`
+    this.#parts.logger[entry.kind === 'loss' ? 'warn' : 'info'](logFields(entry), text)
+  }
+
+  #announce({ absolutePath }: LogDirectory, entry: SetAsideEntry): void {
+    if (this.#announced.has(entry)) return
+    this.#announced.add(entry)
+    const { logger } = this.#parts
+    const text = `records of ${entry.topic}-${entry.partition} are set aside: ${entry.reason}`
+    const advice = `This may be their last copy. See \`ottla set-aside list ${absolutePath}\``
+    if (entry.kind === 'loss') logger.warn(logFields(entry), `${text}. ${advice}`)
+    else logger.info(logFields(entry), text)
+  }
+}
+
+function logFields({ path, startOffset, endOffset, bytes }: SetAsideEntry): object {
+  return { folder: path, startOffset, endOffset, bytes }
+}

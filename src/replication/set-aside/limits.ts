@@ -1,0 +1,61 @@
+import type { SetAsideEntry } from '#storage/set-aside/entry.js'
+
+export interface SetAsideLimits {
+  /** -1: no limit. */
+  readonly retentionMs: number
+  /** -1: no limit. Null: half of the file system. */
+  readonly retentionBytes: number | null
+}
+
+/** The space of a file system; both are -1 if it is not known. */
+interface Space {
+  readonly totalBytes: number
+  readonly usableBytes: number
+}
+
+const MIB = 1024 * 1024
+const ENTRIES_MAX = 20_000
+/**
+ * A disk is nearly full below the first two limits. To delete a few records would not help a disk that still has
+ * gigabytes, so the free space must also be below the size of all entries plus the margin.
+ */
+const FREE_SHARE_MIN = 0.05
+const FREE_BYTES_MIN = 5120 * MIB
+const MARGIN_BYTES = 256 * MIB
+
+/**
+ * The entries of one directory that exceed a limit, each with the reason. Precautions go before losses, and older
+ * entries before newer ones. Strays never go.
+ */
+export function entriesToGiveUp(
+  entries: readonly SetAsideEntry[],
+  { retentionMs, retentionBytes }: SetAsideLimits,
+  { totalBytes, usableBytes }: Space,
+  nowMs: number,
+): { readonly entry: SetAsideEntry; readonly why: string }[] {
+  const isOld = ({ timeMs }: SetAsideEntry): boolean => retentionMs >= 0 && nowMs - timeMs > retentionMs
+  const rank = (entry: SetAsideEntry): number => (isOld(entry) ? 0 : entry.kind === 'precaution' ? 1 : 2)
+  const ordered = entries
+    .filter(({ kind }) => kind !== 'stray')
+    .sort((left, right) => rank(left) - rank(right) || left.timeMs - right.timeMs)
+  // Some file systems report a size of 0.
+  const bytesMax = retentionBytes ?? (totalBytes > 0 ? totalBytes / 2 : -1)
+  let bytes = ordered.reduce((sum, entry) => sum + entry.bytes, 0)
+  let freeBytes = totalBytes > 0 ? usableBytes : Infinity
+  const exceededLimit = (entry: SetAsideEntry, count: number): string | null => {
+    if (isOld(entry)) return 'they are older than log.set.aside.retention.ms'
+    if (bytesMax >= 0 && bytes > bytesMax) return 'the directory exceeds log.set.aside.retention.bytes'
+    if (count > ENTRIES_MAX) return `the directory has more than ${ENTRIES_MAX} entries`
+    const freeBytesMin = Math.min(totalBytes * FREE_SHARE_MIN, FREE_BYTES_MIN, bytes + MARGIN_BYTES)
+    return freeBytes < freeBytesMin ? 'the disk is nearly full' : null
+  }
+  const found = []
+  for (const entry of ordered) {
+    const why = exceededLimit(entry, ordered.length - found.length)
+    if (why === null) break
+    found.push({ entry, why })
+    bytes -= entry.bytes
+    freeBytes += entry.bytes
+  }
+  return found
+}
