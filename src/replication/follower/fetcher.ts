@@ -218,7 +218,7 @@ export class Fetcher {
     const { state } = effect
     if (state.isOver) return
     const { partition } = state.replica as FollowerPartition
-    const { logger, nodeId, clock } = this.#parts
+    const { logger, clock } = this.#parts
     try {
       const obstacle = obstacleOf(effect, partition)
       if (obstacle !== null) {
@@ -231,11 +231,7 @@ export class Fetcher {
           this.#append(effect.state, effect.part, outcomes)
           break
         case 'truncate':
-          if (effect.offset < partition.log.logEndOffset) {
-            const fields = { partition: partition.name, from: partition.log.logEndOffset, to: effect.offset }
-            logger.info(fields, `truncating to offset ${effect.offset}: the leader's log diverges`)
-          }
-          partition.truncateTo(effect.offset, truncationCause(partition, nodeId, effect.offset, clock.wallTime()))
+          this.#truncate(state, effect.offset, outcomes)
           break
         case 'restart': {
           const { start } = effect
@@ -269,6 +265,19 @@ export class Fetcher {
       outcomes.syncing.push(state)
       this.#continueAfter(state, log.sync())
     } else if (log.logEndOffset !== endOffset) this.#awaitWritten(state, outcomes)
+  }
+
+  #truncate(state: FollowerFetchState, offset: number, outcomes: Outcomes): void {
+    const { logger, nodeId, clock } = this.#parts
+    const { partition } = state.replica as FollowerPartition
+    if (offset < partition.log.logEndOffset) {
+      const fields = { partition: partition.name, from: partition.log.logEndOffset, to: offset }
+      logger.info(fields, `truncating to offset ${offset}: the leader's log diverges`)
+    }
+    const cause = truncationCause(partition, nodeId, offset, clock.wallTime())
+    partition.truncateTo(offset, cause)
+    // Setting records aside may take long or fail. The follower must not join the ISR while its files still have them.
+    if (cause !== null) this.#awaitWritten(state, outcomes)
   }
 
   /** The next fetch reports the new log end offset, so it waits until the files have it. */

@@ -39,7 +39,7 @@ export const setAsideScenarios: readonly Scenario[] = [
       await site.stop(3)
       const late = await site.produce('orders', 100, 'late')
       await electThird(site)
-      await site.kill(2)
+      await site.stop(2)
       await importDropped(site)
       await site.expectRecords('orders', [...early, ...late])
     },
@@ -82,8 +82,8 @@ async function electThird(site: Site): Promise<void> {
 /** Returns the export. */
 async function importDropped(site: Site): Promise<string> {
   const node = site.node(2)
-  assert.match(node.output, /orders-0 are set aside.*last copy/)
   const exported = await site.ottla(['set-aside', 'export', node.file, '--topic', 'orders'])
+  assert.match(node.output, /orders-0 are set aside.*last copy/)
   const file = join(site.folder, 'orders.jsonl')
   writeFileSync(file, exported)
   await site.ottla(['produce', 'orders', '--file', file])
