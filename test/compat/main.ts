@@ -5,6 +5,7 @@ import { assignorsMain } from './assignors/main.js'
 import { backupMain } from './backup/main.js'
 import { attachToBroker, type StartedBroker, startKafka, startOttla } from './broker.js'
 import { cacheDirectory } from './cache.js'
+import { chainsMain } from './chains/main.js'
 import { chartMain } from './chart/main.js'
 import { cliMain } from './cli/main.js'
 import { clusterMain } from './cluster/main.js'
@@ -75,6 +76,7 @@ npm run compat -- lifecycle   upgrades, grows, repairs and shrinks a cluster und
 npm run compat -- backup      backs up a cluster under load, loses it and restores it; also one of Apache Kafka
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
+npm run compat -- chains      compares the verdicts on generated certificate chains with Java's
 npm run compat -- mistakes    makes the mistakes of operators, and checks that no committed record is lost
 npm run compat -- mixed       tests clusters with nodes of Ottla and Apache Kafka
 npm run compat -- registry    compares the schema registry with others, and tests it with serializers
@@ -233,6 +235,7 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   memory: memoryMain,
   groups: groupsMain,
   install: installMain,
+  chains: chainsMain,
   mistakes: mistakesMain,
   mixed: mixedMain,
   telemetry: telemetryMain,

@@ -2,8 +2,9 @@ import { createHash } from 'node:crypto'
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
 import type { TlsSettings } from '../ports.js'
 import { printable } from '../printable.js'
-import { type Certificate, nameOf, parsedOf, readCertificate } from '../x509/certificate.js'
+import { type Certificate, isSelfIssued, nameOf, parsedOf, readCertificate } from '../x509/certificate.js'
 import { coversHost } from '../x509/host-name.js'
+import { checkCertificate } from '../x509/path-rules.js'
 import { checkPurposes, type Role } from '../x509/purposes.js'
 import { CertificateRefusal } from '../x509/refusal.js'
 import { CHAIN_LENGTH_MAX, NO_ISSUER, TrustStore } from '../x509/trust-store.js'
@@ -24,7 +25,7 @@ const NAMES_LENGTH_MAX = 500
 export class PeerVerifier {
   readonly #settings: TlsSettings
   #store: TrustStore | null = null
-  /** The digests of certificates whose path was valid. While OpenSSL accepts them too, the search is not repeated. */
+  /** The digests of chains that had a valid path. While OpenSSL accepts them too, the search is not repeated. */
   readonly #known = new Set<string>()
 
   constructor(settings: TlsSettings) {
@@ -58,33 +59,35 @@ export class PeerVerifier {
     const { trusted } = this.#settings
     if (trusted === null) {
       if (verdict !== null) throw verdict
+      checkCertificate(certificate, isSelfIssued(certificate), wallTime())
     } else {
       this.#store ??= new TrustStore(trusted)
-      const digest = createHash('sha256').update(certificate.raw).digest('base64')
-      if (verdict !== null || !this.#known.has(digest)) {
-        verifyChain(this.#store, socket, certificate, verdict)
-      }
-      if (this.#known.size >= KNOWN_PEERS_MAX) this.#known.clear()
-      this.#known.add(digest)
+      this.#verifyChain(this.#store, socket, certificate, verdict)
       // Java allows every purpose for a certificate that is itself in the trust store.
       if (this.#store.has(certificate)) return
     }
     checkPurposes(certificate, role)
   }
-}
 
-function verifyChain(store: TrustStore, socket: TLSSocket, certificate: Certificate, verdict: Error | null): void {
-  let isDecided: boolean
-  try {
-    isDecided = store.verify(linkedChainOf(socket, certificate), wallTime())
-  } catch (error) {
-    if (verdict !== null || !(error instanceof CertificateRefusal) || error.code !== NO_ISSUER) throw error
-    // OpenSSL has found a path, so Node.js has left out a part of the chain. In a `tls.Server`, some of its versions
-    // show nothing but the first certificate. Then the verdict of OpenSSL is all there is.
-    const chain = sentChainOf(socket, certificate)
-    isDecided = chain.length > 1 && store.verify(chain, wallTime())
+  #verifyChain(store: TrustStore, socket: TLSSocket, certificate: Certificate, verdict: Error | null): void {
+    const linked = linkedChainOf(socket, certificate)
+    const digest = createHash('sha256')
+      .update(Buffer.concat(linked.map(({ raw }) => raw)))
+      .digest('base64')
+    if (verdict === null && this.#known.has(digest)) return
+    try {
+      if (!store.verify(linked, wallTime()) && verdict !== null) throw verdict
+      if (this.#known.size >= KNOWN_PEERS_MAX) this.#known.clear()
+      this.#known.add(digest)
+    } catch (error) {
+      if (verdict !== null || !(error instanceof CertificateRefusal) || error.code !== NO_ISSUER) throw error
+      // OpenSSL has found a path, so Node.js may have left out a part of the chain. In a `tls.Server`, some of its
+      // versions show no issuer at all. Only then is the verdict of OpenSSL on the authorities all there is.
+      const sent = sentChainOf(socket, certificate)
+      if (sent.length > 1 || linked.length > 1 || isSelfIssued(certificate)) store.verify(sent, wallTime())
+      else checkCertificate(certificate, false, wallTime())
+    }
   }
-  if (!isDecided && verdict !== null) throw verdict
 }
 
 /** OpenSSL's objection to the peer of a socket of `tls.connect` or `tls.Server`, or null. */

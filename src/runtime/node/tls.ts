@@ -106,7 +106,7 @@ function serverHandshake(
 }
 
 /** Node.js completes the handshake with any client certificate, and keeps OpenSSL's verdict for this call. */
-function verifyError(socket: tls.TLSSocket): Error | null {
+export function verifyError(socket: tls.TLSSocket): Error | null {
   const { ssl } = socket as unknown as { ssl?: { verifyError?(): Error | string | null | undefined } }
   if (ssl?.verifyError === undefined)
     return new Error('this version of Node.js does not say whether it trusts the client')

@@ -57,11 +57,12 @@ export interface Extension {
 export interface Certificate {
   readonly raw: Buffer
   /** Versions 1 and 2 have no extensions. */
-  readonly isVersion3: boolean
+  readonly version: number
   readonly serialNumber: Buffer
   readonly signatureAlgorithm: Element
   readonly issuer: Element
   readonly subject: Element
+  readonly keyAlgorithm: Element
   readonly extensions: ReadonlyMap<string, Extension>
 }
 
@@ -77,11 +78,12 @@ export function readCertificate(raw: Buffer): Certificate {
   }
   return {
     raw,
-    isVersion3: version.tag === TAG.explicit && integerOf(childOf(version, 0)) >= 2,
+    version: version.tag === TAG.explicit ? integerOf(childOf(version, 0)) + 1 : 1,
     serialNumber: fields[0]!.content,
     signatureAlgorithm: fields[1]!,
     issuer: fields[2]!,
     subject: fields[4]!,
+    keyAlgorithm: childOf(fields[5], 0),
     extensions,
   }
 }

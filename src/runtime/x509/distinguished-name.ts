@@ -41,12 +41,17 @@ function attributeText(attribute: Element): string {
 
 /** Equal for names that Java regards as the same: letter case, spaces and the two usual string types do not matter. */
 export function canonicalName(name: Element): string {
-  return JSON.stringify(childrenOf(name).map(part => childrenOf(part).map(canonicalAttribute).sort()))
+  return canonicalParts(name).join()
+}
+
+/** The parts of `canonicalName`, the most general one first. */
+export function canonicalParts(name: Element): string[] {
+  return childrenOf(name).map(part => JSON.stringify(childrenOf(part).map(canonicalAttribute).sort()))
 }
 
 function canonicalAttribute(attribute: Element): string {
   const oid = oidOf(childOf(attribute, 0))
   const { tag, content, encoded } = childOf(attribute, 1)
   if (!KEYWORDS.has(oid) || (tag !== TAG.utf8 && tag !== TAG.printable)) return `${oid}#${encoded.toString('hex')}`
-  return `${oid}=${content.toString().replace(/ +/g, ' ').trim().toLowerCase().normalize('NFKD')}`
+  return `${oid}=${content.toString().replace(/ +/g, ' ').replace(/^ | $/g, '').toUpperCase().toLowerCase().normalize('NFKD')}`
 }

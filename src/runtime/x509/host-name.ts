@@ -1,5 +1,6 @@
 import { type Certificate, EXTENSION, entriesOf } from './certificate.js'
-import { childOf, childrenOf, oidOf, TAG } from './der.js'
+import { childOf, childrenOf, oidOf } from './der.js'
+import { isMalformed, NAME } from './form.js'
 
 /*
  * Java's rules for the host in a server's certificate. Those of Node.js differ: it wants two labels after a wildcard,
@@ -7,8 +8,8 @@ import { childOf, childrenOf, oidOf, TAG } from './der.js'
  */
 
 const COMMON_NAME = '2.5.4.3'
-export const DNS_NAME = TAG.implicit + 2
-export const IP_ADDRESS = TAG.implicit + 7
+const UNIVERSAL_STRING = 0x1c
+const BMP_STRING = 0x1e
 /** Java refuses underscores. They are allowed here, because the names of containers often have them. */
 const LABEL = /^(?!-)[\w*-]{1,63}(?<!-)$/
 
@@ -28,18 +29,32 @@ export function addressBytes(host: string): Buffer | null {
 export function coversHost(certificate: Certificate, host: string): boolean {
   const name = host.replace(/^\[(.*)\]$/, '$1').replace(/\.$/, '')
   const address = addressBytes(name)
+  // Java ignores all alternative names if one of them is malformed, so then the common name must match too.
+  if (
+    isMalformed(certificate, EXTENSION.alternativeNames) &&
+    (address !== null || !matches(name, commonNameOf(certificate)))
+  )
+    return false
   if (address === null) return hostNamesOf(certificate).some(pattern => matches(name, pattern))
-  return alternativeNames(certificate, IP_ADDRESS).some(bytes => bytes.equals(address))
+  return alternativeNames(certificate, NAME.ip).some(bytes => bytes.equals(address))
 }
 
 /** The DNS names of a certificate, or else its most specific common name. */
-export function hostNamesOf(certificate: Certificate): string[] {
-  const names = alternativeNames(certificate, DNS_NAME)
-  if (names.length > 0) return names.map(bytes => bytes.toString('latin1'))
+function hostNamesOf(certificate: Certificate): string[] {
+  const names = alternativeNames(certificate, NAME.dns)
+  return names.length > 0 ? names.map(bytes => bytes.toString('latin1')) : [commonNameOf(certificate)]
+}
+
+/** The most specific common name; empty if there is none. */
+export function commonNameOf(certificate: Certificate): string {
   const commonName = childrenOf(certificate.subject)
     .map(part => childrenOf(part).find(attribute => oidOf(childOf(attribute, 0)) === COMMON_NAME))
     .findLast(attribute => attribute !== undefined)
-  return commonName === undefined ? [] : [childOf(commonName, 1).content.toString('latin1')]
+  if (commonName === undefined) return ''
+  const { tag, content } = childOf(commonName, 1)
+  const width = tag === UNIVERSAL_STRING ? 4 : tag === BMP_STRING ? 2 : 1
+  const codes = Array.from({ length: content.length / width }, (_, at) => content.readUIntBE(at * width, width))
+  return codes.map(code => String.fromCharCode(Math.min(code, 0xffff))).join('')
 }
 
 function alternativeNames(certificate: Certificate, kind: number): Buffer[] {

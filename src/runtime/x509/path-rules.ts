@@ -9,8 +9,9 @@ import {
   parsedOf,
   validityOf,
 } from './certificate.js'
-import { childOf, childrenOf, integerOf, isTrue, TAG } from './der.js'
-import { DNS_NAME, hostNamesOf } from './host-name.js'
+import { integerOf, isTrue } from './der.js'
+import { checkForm } from './form.js'
+import { checkNameConstraints } from './name-constraints.js'
 import { satisfiesPolicies } from './policies.js'
 import { KEY_USAGE } from './purposes.js'
 import { CertificateRefusal } from './refusal.js'
@@ -31,7 +32,7 @@ const UNDERSTOOD: readonly string[] = [
 
 /**
  * Checks a path whose signatures are verified. It starts with the peer's certificate and ends with a trusted one.
- * Throws a CertificateRefusal if a rule is broken. Returns false if the path has something that only OpenSSL can judge:
+ * Throws a CertificateRefusal if a rule is broken. Returns false if the path has something that OpenSSL must judge too:
  * name constraints, or an algorithm that is neither weak nor known to be strong.
  *
  * The rules are Java's, with one exception. Java takes only the name and the key from a trusted certificate. Here its
@@ -41,21 +42,26 @@ export function checkPath(path: readonly Certificate[], now: Millis): boolean {
   let isDecided = true
   for (const [index, certificate] of path.entries()) {
     const isTrusted = index === path.length - 1
-    checkDates(certificate, isTrusted, now)
-    if (!checkKeyStrength(certificate, parsedOf(certificate).publicKey)) isDecided = false
-    if (!isTrusted) {
-      if (!checkSignatureStrength(certificate)) isDecided = false
-      checkCriticalExtensions(certificate)
-    }
+    if (!checkCertificate(certificate, isTrusted, now)) isDecided = false
     if (index === 0) continue
     checkAuthority(certificate, isTrusted, path.slice(1, index))
     if (!certificate.extensions.has(EXTENSION.nameConstraints)) continue
     isDecided = false
-    if (!isTrusted) checkShortName(path[0]!, certificate)
+    if (!isTrusted) checkNameConstraints(certificate, path.slice(0, index))
   }
   if (satisfiesPolicies(path.slice(0, -1).reverse())) return isDecided
   const problem = `the certificate ${nameOf(path[0]!)} does not satisfy the certificate policies of its chain`
   throw new CertificateRefusal('NO_EXPLICIT_POLICY', problem)
+}
+
+/** The part of `checkPath` that needs no other certificate. */
+export function checkCertificate(certificate: Certificate, isTrusted: boolean, now: Millis): boolean {
+  checkForm(certificate)
+  checkDates(certificate, isTrusted, now)
+  const hasStrongKey = checkKeyStrength(certificate, parsedOf(certificate).publicKey)
+  if (isTrusted) return hasStrongKey
+  checkCriticalExtensions(certificate)
+  return checkSignatureStrength(certificate) && hasStrongKey
 }
 
 function checkDates(certificate: Certificate, isTrusted: boolean, now: Millis): void {
@@ -84,7 +90,7 @@ function checkAuthority(authority: Certificate, isTrusted: boolean, below: reado
   const [isAuthority, lengthMax] = entriesOf(authority, EXTENSION.basicConstraints)
   // A certificate before version 3 has no extensions, so it may issue others only if it is a trusted root. Any other
   // such certificate may be that of a client.
-  const mayIssue = authority.isVersion3 ? isTrue(isAuthority) : isTrusted && isSelfIssued(authority)
+  const mayIssue = authority.version === 3 ? isTrue(isAuthority) : isTrusted && isSelfIssued(authority)
   if (!mayIssue) refuse('INVALID_CA', 'is not a certificate authority: its basic constraints lack CA:TRUE')
   if (!allowsBit(authority, EXTENSION.keyUsage, KEY_USAGE.keyCertSign)) {
     refuse('INVALID_CA', 'must not sign certificates: its key usage lacks keyCertSign')
@@ -92,17 +98,4 @@ function checkAuthority(authority: Certificate, isTrusted: boolean, below: reado
   if (lengthMax !== undefined && below.filter(one => !isSelfIssued(one)).length > integerOf(lengthMax)) {
     refuse('PATH_LENGTH_EXCEEDED', `allows only ${integerOf(lengthMax)} authorities below itself`)
   }
-}
-
-/** Java applies the permitted DNS names to a common name such as `alice`. OpenSSL skips common names without a dot. */
-function checkShortName(peer: Certificate, authority: Certificate): void {
-  const subtrees = entriesOf(authority, EXTENSION.nameConstraints).find(({ tag }) => tag === TAG.explicit)
-  const permitted = (subtrees === undefined ? [] : childrenOf(subtrees))
-    .map(subtree => childOf(subtree, 0))
-    .filter(({ tag }) => tag === DNS_NAME)
-    .map(({ content }) => content.toString('latin1').toLowerCase())
-  const isOutside = (name: string) => /^[a-z\d][a-z\d-]*$/i.test(name) && !permitted.includes(name.toLowerCase())
-  if (permitted.length === 0 || permitted.includes('') || !hostNamesOf(peer).some(isOutside)) return
-  const problem = `the name constraints of ${nameOf(authority)} do not permit the certificate ${nameOf(peer)}`
-  throw new CertificateRefusal('PERMITTED_VIOLATION', problem)
 }

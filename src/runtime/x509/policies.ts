@@ -23,7 +23,9 @@ export function satisfiesPolicies(path: readonly Certificate[]): boolean {
     // Java refuses a critical policy with a qualifier, such as a notice for the user, because nobody would read it.
     const isCritical = certificate.extensions.get(EXTENSION.policies)?.isCritical === true
     if (isCritical && expected.size > 0 && entries.some(entry => entry.length > 1)) return false
-    expected = mapped(new Set(common), certificate, withMappings > 0)
+    const mappings = isLast ? [] : entriesOf(certificate, EXTENSION.policyMappings).flatMap(childrenOf)
+    if (mappings.some(id => oidOf(id) === ANY_POLICY)) return false
+    expected = isLast ? new Set(common) : mapped(new Set(common), certificate, withMappings > 0)
     const step = counts ? 1 : 0
     // Java ignores this extension unless it is critical, as the RFC demands.
     const inhibits = certificate.extensions.get(EXTENSION.inhibitAnyPolicy)?.isCritical === true
@@ -43,7 +45,7 @@ function mapped(policies: ReadonlySet<string>, certificate: Certificate, isAllow
     to: oidOf(childOf(pair, 1)),
   }))
   for (const { from } of pairs) result.delete(from)
-  for (const { from, to } of pairs) if (isAllowed && policies.has(from) && to !== ANY_POLICY) result.add(to)
+  for (const { from, to } of pairs) if (isAllowed && policies.has(from)) result.add(to)
   return result
 }
 

@@ -4,8 +4,8 @@ import { childOf, childrenOf, oidOf, TAG } from './der.js'
 import { CertificateRefusal } from './refusal.js'
 
 /*
- * Signatures and keys are weak, strong, or in between. For those in between, such as RSA with 1024 bits or a rare
- * curve, the security level of OpenSSL decides, which depends on the version of Node.js.
+ * Signatures and keys are weak, strong, or in between. For those in between, such as RSA with 1024 bits or SHA-224, the
+ * security level of OpenSSL decides, which depends on the version of Node.js. What Java does not support is refused.
  */
 
 const RSA_PSS = '1.2.840.113549.1.1.10'
@@ -30,7 +30,16 @@ const STRONG_SIGNATURES = new Set([
   '1.3.101.112',
   '1.3.101.113',
 ])
-const STRONG_CURVES = ['prime256v1', 'secp384r1', 'secp521r1']
+/** RSA and ECDSA with SHA-224, and DSA with SHA-224 and SHA-256. */
+const RARE_SIGNATURES = [
+  '1.2.840.113549.1.1.14',
+  '1.2.840.10045.4.3.1',
+  '2.16.840.1.101.3.4.3.1',
+  '2.16.840.1.101.3.4.3.2',
+]
+const EC_KEY = '1.2.840.10045.2.1'
+/** P-256, P-384 and P-521. */
+const CURVES = ['1.2.840.10045.3.1.7', '1.3.132.0.34', '1.3.132.0.35']
 const WEAK_BELOW_BITS = { modulus: 1024, curve: 224 }
 const STRONG_MODULUS_BITS = 2048
 
@@ -45,8 +54,9 @@ function signatureIdOf({ signatureAlgorithm }: Certificate): string {
 export function checkSignatureStrength(certificate: Certificate): boolean {
   const id = signatureIdOf(certificate)
   const digest = WEAK_DIGESTS.get(id)
-  if (digest === undefined) return STRONG_SIGNATURES.has(id)
-  const problem = `the certificate ${nameOf(certificate)} is signed with ${digest}, which can be forged`
+  if (STRONG_SIGNATURES.has(id) || RARE_SIGNATURES.includes(id)) return STRONG_SIGNATURES.has(id)
+  const cause = digest === undefined ? `${id}, which is not supported` : `${digest}, which can be forged`
+  const problem = `the certificate ${nameOf(certificate)} is signed with ${cause}`
   throw new CertificateRefusal('CA_MD_TOO_WEAK', `${problem}; issue it again with SHA-256`)
 }
 
@@ -60,5 +70,11 @@ export function checkKeyStrength(certificate: Certificate, key: KeyObject): bool
   }
   const type = key.asymmetricKeyType ?? ''
   if (type.startsWith('rsa')) return (modulusLength ?? 0) >= STRONG_MODULUS_BITS
-  return type === 'ed25519' || type === 'ed448' || STRONG_CURVES.includes(namedCurve)
+  if (type === 'dsa') return false
+  if (type === 'ed25519' || type === 'ed448') return true
+  // The key object also has a name for a curve that the certificate spells out, which Java refuses.
+  const [algorithm, curve] = childrenOf(certificate.keyAlgorithm)
+  if (oidOf(algorithm) === EC_KEY && curve?.tag === TAG.oid && CURVES.includes(oidOf(curve))) return true
+  const problem = `the kind of key in the certificate ${nameOf(certificate)} is not supported`
+  throw new CertificateRefusal('CERT_REJECTED', `${problem}; use RSA with 2048 bits or the named curve P-256`)
 }

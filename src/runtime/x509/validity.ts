@@ -28,7 +28,7 @@ export function encodeTime(time: Millis): Buffer {
 export function timeOf({ tag, content }: Element): Millis {
   const text = content.toString('latin1')
   const century = tag !== TAG.utcTime ? '' : text < '50' ? '20' : '19'
-  const match = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(century + text)
+  const match = /^(\d{4})(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])([01]\d|2[0-3])([0-5]\d)([0-5]\d)Z$/.exec(century + text)
   if (match === null) throw new Error('a certificate has an invalid time')
   const [year, month, day, hour, minute, second] = match.slice(1).map(Number)
   return monthStart(year!, month!) + (day! - 1) * DAY_MS + ((hour! * 60 + minute!) * 60 + second!) * 1000

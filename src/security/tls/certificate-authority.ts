@@ -2,7 +2,8 @@ import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } fr
 import type { Millis } from '../../runtime/ports.js'
 import { EXTENSION, extensionOf, readCertificate, subjectOf, validityOf } from '../../runtime/x509/certificate.js'
 import { encode, encodeOid, sequence, TAG } from '../../runtime/x509/der.js'
-import { addressBytes, DNS_NAME, IP_ADDRESS } from '../../runtime/x509/host-name.js'
+import { NAME } from '../../runtime/x509/form.js'
+import { addressBytes } from '../../runtime/x509/host-name.js'
 import { CLIENT_AUTH, SERVER_AUTH } from '../../runtime/x509/purposes.js'
 import { DAY_MS, encodeTime } from '../../runtime/x509/validity.js'
 import { keyText, pemText, readPemCertificates, readPemKey } from './pem.js'
@@ -132,9 +133,9 @@ function encodeName(name: string): Buffer {
 
 function encodeHost(host: string): Buffer {
   const address = addressBytes(host.replace(/^\[(.*)\]$/, '$1'))
-  if (address !== null) return encode(IP_ADDRESS, address)
+  if (address !== null) return encode(NAME.ip, address)
   if (!HOST_NAME.test(host)) throw new Error(`'${host}' is not a host name or an IP address`)
-  return encode(DNS_NAME, Buffer.from(host))
+  return encode(NAME.dns, Buffer.from(host))
 }
 
 function extension(oid: string, value: Buffer, isCritical = false): Buffer {

@@ -42,7 +42,8 @@ test('chains, purposes and host names are judged as Kafka judges them', () => {
   assert.ok(setups.length > 200)
   for (const setup of setups) {
     const differs = explained.some(({ name }) => name.test(setup.name))
-    const expected = / a name that /.test(setup.name) ? null : (setup.kafka !== 'fails') !== differs
+    const needsOpenSsl = / a name that (an intermediate permits|the root forbids)/.test(setup.name)
+    const expected = needsOpenSsl ? null : (setup.kafka !== 'fails') !== differs
     assert.equal(accepts(setup), expected, setup.name)
   }
 })

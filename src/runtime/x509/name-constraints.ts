@@ -1,0 +1,90 @@
+/**
+ * Name constraints by Java's rules. OpenSSL must approve them too, but that alone is not enough: it skips most common
+ * names, and its verdict may be about another path.
+ */
+import { type Certificate, EXTENSION, entriesOf, isSelfIssued, nameOf } from './certificate.js'
+import { childOf, childrenOf, type Element, oidOf, readElement, TAG } from './der.js'
+import { canonicalParts } from './distinguished-name.js'
+import { isMalformed, NAME } from './form.js'
+import { addressBytes, commonNameOf } from './host-name.js'
+import { CertificateRefusal } from './refusal.js'
+
+type Name = Pick<Element, 'tag' | 'content'>
+
+const MAIL_ADDRESS = '1.2.840.113549.1.9.1'
+const HOST_NAME = /^[a-z\d][a-z\d-]*(\.[a-z\d][a-z\d-]*)*$/i
+/** Bounds the time for one certificate below one authority. */
+const COMPARISONS_MAX = 20_000
+
+/** Throws a CertificateRefusal unless the authority permits all names in `below`, which starts with the peer. */
+export function checkNameConstraints(authority: Certificate, below: readonly Certificate[]): void {
+  const [permitted, excluded] = [readSubtrees(authority, 0), readSubtrees(authority, 1)]
+  const isAllowed = (name: Name): boolean => {
+    const compare = (bases: readonly Name[]) =>
+      bases.filter(({ tag }) => tag === name.tag).map(base => isWithin(name, base))
+    const [inside, outside] = [compare(permitted), compare(excluded)]
+    return (
+      outside.every(one => one === false) && !inside.includes(null) && (inside.length === 0 || inside.includes(true))
+    )
+  }
+  for (const certificate of below) {
+    if (certificate !== below[0] && isSelfIssued(certificate)) continue
+    const names = isMalformed(certificate, EXTENSION.alternativeNames) ? null : readNames(certificate)
+    if (
+      names !== null &&
+      names.length * (permitted.length + excluded.length) <= COMPARISONS_MAX &&
+      names.every(isAllowed)
+    )
+      continue
+    const problem = `the name constraints of ${nameOf(authority)} do not permit the certificate ${nameOf(certificate)}`
+    throw new CertificateRefusal('PERMITTED_VIOLATION', problem)
+  }
+}
+
+/** `field` is 0 for the permitted subtrees, and 1 for the excluded ones. */
+function readSubtrees(authority: Certificate, field: number): Name[] {
+  return entriesOf(authority, EXTENSION.nameConstraints)
+    .filter(({ tag }) => tag === TAG.explicit + field)
+    .flatMap(childrenOf)
+    .map(subtree => childOf(subtree, 0))
+}
+
+/** The common name counts as an address or a DNS name if it looks like one, and no alternative name is of that kind. */
+function readNames(certificate: Certificate): Name[] {
+  const { subject } = certificate
+  const names: Name[] = entriesOf(certificate, EXTENSION.alternativeNames)
+  for (const attribute of names.length > 0 ? [] : childrenOf(subject).flatMap(childrenOf)) {
+    if (oidOf(childOf(attribute, 0)) === MAIL_ADDRESS) names.push({ ...childOf(attribute, 1), tag: NAME.mail })
+  }
+  const commonName = commonNameOf(certificate)
+  const address = addressBytes(commonName)
+  const implied = { tag: address === null ? NAME.dns : NAME.ip, content: address ?? Buffer.from(commonName) }
+  if ((address !== null || HOST_NAME.test(commonName)) && !names.some(({ tag }) => tag === implied.tag))
+    names.push(implied)
+  return subject.content.length === 0 ? names : [...names, { tag: NAME.directory, content: subject.encoded }]
+}
+
+/** Compares two names of one kind. Returns null if Java cannot compare them. */
+function isWithin({ tag, content: name }: Name, { content: base }: Name): boolean | null {
+  const [text = '', end = ''] = [name, base].map(bytes => bytes.toString('latin1').toLowerCase())
+  if (text === '' || end === '') return null
+  switch (tag) {
+    case NAME.dns:
+      return text === end || text.endsWith(end.startsWith('.') ? end : `.${end}`)
+    case NAME.mail:
+      return text === end || (!end.includes('@') && text.endsWith(end.startsWith('.') ? end : `@${end}`))
+    case NAME.uri: {
+      const host = /^[^:]+:\/\/(?:[^/?#@]*@)?([^/?#:]+)(?::\d*)?(?:[/?#]|$)/.exec(text)?.[1] ?? ''
+      return HOST_NAME.test(host) ? host === end || (end.startsWith('.') && host.endsWith(end)) : null
+    }
+    case NAME.ip:
+      if (name.length !== 4 && name.length !== 16) return null
+      return base.length === 2 * name.length && name.every((byte, at) => (byte & base[name.length + at]!) === base[at])
+    case NAME.directory: {
+      const parts = canonicalParts(readElement(name))
+      return canonicalParts(readElement(base)).every((part, at) => part === parts[at])
+    }
+    default:
+      return null
+  }
+}
