@@ -9,6 +9,7 @@ import type { ObjectStore } from '../object-store/object-store.js'
 import { startTimer } from '../runtime/node/real-time.js'
 import { type BackupName, leaseKey, manifestKey, sequenceOf } from './format/keys.js'
 import { encodeManifest, findBackup, type Manifest } from './format/manifest.js'
+import { expectWrittenBy } from './invariants.js'
 
 /** A lease that was not written for so long belongs to a backup that has died. */
 export const LEASE_MS = 6 * 3_600_000
@@ -74,9 +75,10 @@ export class Lease {
     this.#cancelRenewal()
     // A manifest whose upload has failed may still appear, so its objects stay, and the lease protects them.
     if (this.#state === 'completing') return
+    const garbage = this.#state === 'running' ? this.#keys : []
+    for (const key of garbage) expectWrittenBy(this.id, key)
     const limit = new AbortController()
     const cancel = startTimer(CLEANUP_MS, () => limit.abort())
-    const garbage = this.#state === 'running' ? this.#keys : []
     await this.store.delete([leaseKey(this.id), ...garbage], limit.signal).catch(() => {})
     cancel()
   }

@@ -17,6 +17,7 @@ import { type DataObject, type IndexReference, neededPart, objectsOf, readPage }
 import { type BackupName, DATA, INDEX, MANIFESTS, RUNNING, sequenceOf, writerOf } from './format/keys.js'
 import { listBackups, readManifest } from './format/manifest.js'
 import { ahead, neededObjects, startOffsetsOf } from './format/read-batches.js'
+import { expectPrunable, type InUse } from './invariants.js'
 import { LEASE_MS } from './lease.js'
 
 const KEYS_PER_CALL = 1000
@@ -28,6 +29,7 @@ export interface PrunePlan {
   readonly objects: readonly StoredObject[]
   readonly bytes: number
   readonly uploads: readonly UnfinishedUpload[]
+  readonly inUse: InUse
 }
 
 /**
@@ -74,10 +76,16 @@ export async function planPrune(
     objects: garbage,
     bytes: sum(garbage.map(({ size }) => size)),
     uploads: uploads.filter(({ key, startedMs }) => !running.has(writerOf(key)!) && startedMs < deadBeforeMs),
+    inUse: {
+      newestSequence: candidates.reduce((most, { id }) => Math.max(most, sequenceOf(id)), 0),
+      keys: new Set([...kept.map(({ key }) => key), ...needed.keys()]),
+      running,
+    },
   }
 }
 
 export async function prune(store: ObjectStore, plan: PrunePlan, signal: AbortSignal): Promise<void> {
+  for (const { key } of [...plan.expired, ...plan.objects]) expectPrunable(key, plan.inUse)
   for (const some of [plan.expired, plan.objects]) {
     const keys = some.map(({ key }) => key)
     for (const batch of batches(keys, KEYS_PER_CALL)) await store.delete(batch, signal)

@@ -4,6 +4,7 @@ import type { Client } from '../kafka-client/client.js'
 import { Failure, refusal, Status } from '../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../kafka-client/partitions.js'
 import { reassign } from '../kafka-client/reassignments.js'
+import { expectSafeCancellation } from '../planner/invariants.js'
 import { endsBelowMinIsr } from '../planner/safety.js'
 import { INSTANT_MOVES_MAX } from '../planner/schedule.js'
 import { removeThrottles, settleClaim, unlessDenied } from './claim.js'
@@ -42,6 +43,7 @@ export async function cancelMoves(client: Client, partitions: readonly ClusterPa
   const errors = new Map(moving.filter(needsItsMove).map(one => [nameOf(one), unsafe]))
   const reassigning = moving.filter(one => isReassigning(one) && !errors.has(nameOf(one)))
   for (const batch of batches(reassigning, INSTANT_MOVES_MAX)) {
+    for (const state of batch) expectSafeCancellation(nameOf(state), state)
     const changes = batch.map(({ topic, partition }) => ({ topic, partition, replicas: null }))
     for (const [name, outcome] of await client.retrying(() => reassign(client, changes).catch(asRepeatable))) {
       if (!ENDED.includes(outcome.errorCode)) errors.set(name, refusal(outcome, 'the controller').message)

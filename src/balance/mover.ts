@@ -6,6 +6,7 @@ import { Failure, isTemporary, refusal, Status } from '../kafka-client/failure.j
 import { nameOf, type TopicPartition } from '../kafka-client/partitions.js'
 import { reassign } from '../kafka-client/reassignments.js'
 import type { Move } from '../planner/goal.js'
+import { expectSafeMove } from '../planner/invariants.js'
 import { copiedBytes } from '../planner/outcome.js'
 import { schedule } from '../planner/schedule.js'
 import { pause } from '../runtime/node/pause.js'
@@ -201,6 +202,7 @@ export class Mover {
 
   /** Directories come first, so that new replicas are created in them. They are repeated until the nodes comply. */
   async #launch(starting: readonly Flight[]): Promise<void> {
+    for (const { move, state } of starting) expectSafeMove(move, state)
     const steered = [...this.#flights.values()].filter(one => one.origin !== 'found' && !one.hadFuture)
     const destinations = steered.flatMap(({ move, state, blockedSince, missingSince }) =>
       blockedSince === null && missingSince === null ? destinationsOf(move, state) : [],

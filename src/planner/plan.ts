@@ -5,6 +5,7 @@ import { evenDirectories } from './even-directories.js'
 import { evenLeaders, tradeLeaders } from './even-leaders.js'
 import { evenReplicas } from './even-replicas.js'
 import type { Goal, Move, Obstacle, Plan } from './goal.js'
+import { expectSafeMove } from './invariants.js'
 import type { Layout, PartitionLayout } from './layout.js'
 import { applying } from './outcome.js'
 import { directoryOf, type Item, type Placement } from './placement.js'
@@ -44,7 +45,10 @@ export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
   for (let at = 0; at < layout.partitions.length; at++) {
     const [before, after] = [layout.partitions[at]!, result.partitions[at]!]
     const move = before === after ? null : moveBetween(before, after, haveChoice)
-    if (move !== null) moves.push(move)
+    if (move !== null) {
+      expectSafeMove(move, before)
+      moves.push(move)
+    }
     if (isPause(at)) yield
   }
   return { moves, obstacles }

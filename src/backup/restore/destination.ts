@@ -21,6 +21,7 @@ import { parseFolderName } from '#storage/file-names.js'
 import { lockName } from '#storage/log-directory.js'
 import { markRestoring, metaPropertiesName, readMetaProperties, restoringClusterId } from '#storage/meta-properties.js'
 import { Failure } from '../../kafka-client/failure.js'
+import { expectUnfinishedRestore } from '../invariants.js'
 import { RESTORED_BROKER_EPOCH } from './metadata.js'
 
 /** The folder of a cluster, which has the directories of its nodes. */
@@ -154,7 +155,9 @@ export class Destination {
 
   #empty(path: string): void {
     const disk = this.#real
-    for (const { name, isDirectory } of this.#entriesOf(path)) {
+    const entries = this.#entriesOf(path)
+    if (entries.length > 0) expectUnfinishedRestore(disk, path)
+    for (const { name, isDirectory } of entries) {
       const entry = join(path, name)
       if (isDirectory) {
         // The rest of a node's directory must not look like the data of a node if this process is killed.

@@ -1,4 +1,5 @@
 /** Writes the directories of the nodes on this machine. */
+
 import type { Disk } from '#storage/disk.js'
 import { folderName } from '#storage/file-names.js'
 import { defaultLogConfig } from '#storage/log-config.js'
@@ -21,6 +22,7 @@ import { formatOptionsOf } from '../../metadata/node-format.js'
 import { writeHistoryFile } from '../../raft/history/history-files.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import type { SavedBatches } from '../format/read-batches.js'
+import { expectNewLog } from '../invariants.js'
 import type { Destination } from './destination.js'
 import { configForRestoring, LogWriter } from './log-writer.js'
 import { RESTORED_BROKER_EPOCH } from './metadata.js'
@@ -94,6 +96,7 @@ function openNode(plan: RestorePlan, node: LocalNode, disk: Disk, opened: LogDir
     if (path === metadataLogDir && hasMetadata(node)) {
       const names = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID }
       const { log } = directory.openMetadataLog({ ...names, config: defaultLogConfig, nowMs: plan.timeMs })
+      expectNewLog(log)
       log.truncateFullyAndStartAt(SNAPSHOT_ID.endOffset)
       // A restore is a founding: no node that has other metadata may take it for the continuation of its own.
       const founding = { ...SNAPSHOT_ID, startOffset: 0, timeMs: plan.timeMs, isFromStart: false, lost: null }

@@ -4,6 +4,7 @@ import type { ConfigMap } from '../../config/layers.js'
 import { type MetadataImage, NO_LEADER, ResourceType, type TopicImage } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { HEADROOM_PERCENT, type Move } from '../../planner/goal.js'
+import { expectIsrKept, expectSafeMove } from '../../planner/invariants.js'
 import type { DirectoryLayout, NodeLayout } from '../../planner/layout.js'
 import { copiesOf, kindOfMove, schedule } from '../../planner/schedule.js'
 import { listChanges, rateChanges } from '../../planner/throttles.js'
@@ -137,6 +138,7 @@ function reassign(context: ControllerContext, move: Move, records: MetadataRecor
   const { from, to } = move
   const topic = context.image.topics.byName(move.topic)!
   if (topic.partitions[move.partition]!.leader === NO_LEADER) return false
+  expectSafeMove(move, topic.partitions[move.partition]!)
   const [addingReplicas, removingReplicas] = [without(to, from), without(from, to)]
   const target = { replicas: [...to, ...removingReplicas], addingReplicas, removingReplicas }
   change(context, topic, move.partition, target, records)
@@ -150,6 +152,7 @@ function change(
   target: PartitionTarget,
   records: MetadataRecord[],
 ): void {
+  expectIsrKept(`${topic.name}-${partition}`, topic.partitions[partition]!, target)
   const record = partitionChanger(context)(topic, partition, { target, election: 'online' })
   if (record !== null) records.push(record)
 }

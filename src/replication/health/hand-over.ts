@@ -5,6 +5,7 @@ import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { Partition } from '../partition.js'
 import { isAwaited, isMarked, mayLeave, mustReturn, type ReplicaView } from './hand-over-rules.js'
+import { expectDispensable } from './invariants.js'
 import type { Standings } from './standings.js'
 
 /** What HandOver does to the replicas and tells the controller. */
@@ -157,7 +158,7 @@ export class HandOver {
       id => id !== nodeId && isActiveBroker(metadata.cluster, id),
     )
     // The controller has confirmed for every replica that it is not the last one, so fencing takes nothing away.
-    this.#setWithdrawn(standings.cannotServe && round.staying === 0 && hasOthers)
+    this.#setWithdrawn(standings.cannotServe && round.staying === 0 && hasOthers, metadata)
   }
 
   #checkOne(partition: Partition, view: ReplicaView, round: Round): void {
@@ -184,6 +185,7 @@ export class HandOver {
   }
 
   #leave(partition: Partition, { image, nodeId }: ReplicaView, round: Round): void {
+    expectDispensable(partition.name, nodeId, image)
     const absence = this.#absences.get(partition) ?? newAbsence('back')
     this.#absences.set(partition, absence)
     absence.stage = 'leaving'
@@ -235,10 +237,14 @@ export class HandOver {
     this.#parts.actions.resign(partition)
   }
 
-  #setWithdrawn(isWithdrawn: boolean): void {
+  #setWithdrawn(isWithdrawn: boolean, { topics }: MetadataImage): void {
     if (isWithdrawn === this.#isWithdrawn) return
     this.#isWithdrawn = isWithdrawn
-    const { logger, actions } = this.#parts
+    const { logger, actions, nodeId, partitions } = this.#parts
+    for (const partition of isWithdrawn ? partitions() : []) {
+      const image = topics.partitionById(partition.topic.id, partition.index)
+      if (image !== undefined && !this.isAway(partition)) expectDispensable(partition.name, nodeId, image)
+    }
     if (isWithdrawn) logger.warn({}, 'this broker cannot serve with its stalled directories: asking to be fenced')
     actions.withdraw(isWithdrawn)
   }
