@@ -1,4 +1,6 @@
 import type { PartitionLog } from '#storage/log.js'
+import type { SetAsideCause } from '#storage/set-aside/entry.js'
+import { expectCopy } from './move-invariants.js'
 import { truncationTarget } from './truncation-target.js'
 
 /**
@@ -10,28 +12,34 @@ import { truncationTarget } from './truncation-target.js'
  *
  * The log may get other records at those offsets later. Throws LogError.
  */
-export function alignCopy(copy: PartitionLog, { logStartOffset, logEndOffset }: PartitionLog): void {
+export function alignCopy(
+  copy: PartitionLog,
+  { logStartOffset, logEndOffset }: PartitionLog,
+  cause?: SetAsideCause,
+): void {
+  expectCopy(copy)
   if (copy.logEndOffset < logStartOffset) copy.truncateFullyAndStartAt(logStartOffset)
-  else if (copy.logEndOffset > logEndOffset) copy.truncateTo(logEndOffset)
+  else if (copy.logEndOffset > logEndOffset) copy.truncateTo(logEndOffset, cause)
   copy.advanceStart(logStartOffset)
 }
 
 /**
  * Aligns a copy that missed truncations of the log, because its directory was offline or the broker restarted. Compares
- * the leader epochs, as a follower does with its leader. Throws LogError.
+ * the leader epochs, as a follower does with its leader. The dropped records are set aside, because the log may have
+ * lost them in a crash. Throws LogError.
  *
  *   log    {1@0 .. 40} {3@40 .. 90}
  *   copy   {1@0 .. 50} {2@50 .. 70}     is truncated to 40
  */
-export function alignLeftCopy(copy: PartitionLog, log: PartitionLog): void {
-  alignCopy(copy, log)
+export function alignLeftCopy(copy: PartitionLog, log: PartitionLog, cause: SetAsideCause): void {
+  alignCopy(copy, log, cause)
   while (copy.logEndOffset > copy.logStartOffset && copy.latestEpoch >= 0) {
     const { logEndOffset, logStartOffset: highWatermark, latestEpoch } = copy
     const endOffsetOf = (epoch: number) => copy.endOffsetOf(epoch)
     const said = log.endOffsetOf(Math.min(latestEpoch, log.latestEpoch))
     const offset = truncationTarget({ logEndOffset, highWatermark, endOffsetOf }, said)
     if (offset >= logEndOffset) break
-    copy.truncateTo(offset)
+    copy.truncateTo(offset, cause)
   }
   alignCopy(copy, log)
 }

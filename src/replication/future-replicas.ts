@@ -1,11 +1,14 @@
 import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
+import { readGeneration, writeGeneration } from '#storage/log-generation.js'
 import type { ReadResult } from '#storage/log-types.js'
+import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { LocalBeginning } from '#storage/tiering-types.js'
 import { readRecordsOf } from '#storage/unblocked-read.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import { alignCopy, alignLeftCopy, missesRemotePart } from './copied-log.js'
+import { expectCompleteCopy, expectSpareLog } from './move-invariants.js'
 import type { Partition } from './partition.js'
 import { guard } from './replica-placement.js'
 
@@ -95,7 +98,8 @@ export class FutureReplicas {
    * directory of the copy was offline. Throws LogError.
    */
   resume(partition: Partition, directory: LogDirectory, log: PartitionLog): void {
-    alignLeftCopy(log, partition.log)
+    alignLeftCopy(log, partition.log, this.#leftCopyCause())
+    writeGeneration(log, { number: readGeneration(partition.log).number + 1, isCopy: true })
     partition.future = { log, directory }
     this.#queue.push(partition)
     this.#run()
@@ -110,9 +114,21 @@ export class FutureReplicas {
       const log = directory.getFuture(partition.topic.name, partition.index)
       if (log === undefined) continue
       if (directory === partition.directory || log.topicId !== partition.topic.id || partition.future !== null) {
-        guard(() => directory.deleteLog(log, this.#options.clock.wallTime()))
+        const cause = log.logEndOffset > partition.log.logEndOffset ? this.#leftCopyCause() : null
+        guard(() => this.#delete(partition, { log, directory }, cause))
       } else guard(() => this.resume(partition, directory, log))
     }
+  }
+
+  #leftCopyCause(): SetAsideCause {
+    const reason = 'the copy of an interrupted move had records that the log lacks'
+    return { kind: 'precaution', reason, timeMs: this.#options.clock.wallTime() }
+  }
+
+  #delete(partition: Partition, { log, directory }: Future, cause: SetAsideCause | null = null): void {
+    if (directory.offline !== null) return
+    expectSpareLog(partition, log)
+    directory.deleteLog(log, this.#options.clock.wallTime(), cause)
   }
 
   /** Cancels a move and deletes the copy. */
@@ -122,7 +138,7 @@ export class FutureReplicas {
     partition.future = null
     // We announced the new directory, so announce the old one again.
     if (this.#announced.has(future)) this.#options.announce(partition, partition.directory, () => {})
-    if (future.directory.offline === null) future.directory.deleteLog(future.log, this.#options.clock.wallTime())
+    this.#delete(partition, future)
   }
 
   /**
@@ -149,7 +165,7 @@ export class FutureReplicas {
     if (old === undefined) return
     this.#replaced.delete(partition)
     // The move is complete, even if the old log cannot be deleted.
-    if (old.directory.offline === null) guard(() => old.directory.deleteLog(old.log, this.#options.clock.wallTime()))
+    guard(() => this.#delete(partition, old))
     if (old.directory.offline === null) void this.#syncDeletion(partition, old.log)
     else this.#run()
   }
@@ -371,6 +387,7 @@ export class FutureReplicas {
   #promote(partition: Partition, future: Future): void {
     const { log: old, directory: from } = partition
     const nowMs = this.#options.clock.wallTime()
+    expectCompleteCopy(future.log, old)
     if (future.log.logStartOffset < old.logStartOffset) future.log.advanceStart(old.logStartOffset)
     future.directory.promoteFuture(future.log, nowMs)
     partition.replaceLog(future.log, future.directory)

@@ -1,10 +1,12 @@
 import type { PartitionLog } from '#storage/log.js'
 import type { LogDirectory } from '#storage/log-directory.js'
 import { LogError } from '#storage/log-error.js'
-import { DirectoryId } from '../metadata/directory-id.js'
+import { readGeneration, writeGeneration } from '#storage/log-generation.js'
+import { DirectoryId, isReservedDirectoryId } from '../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import type { Clock, Logger } from '../runtime/ports.js'
 import type { DirectoryWatches } from './health/directory-watches.js'
+import { chooseLog } from './log-choice.js'
 
 export interface PlacementParts {
   readonly nodeId: number
@@ -23,6 +25,7 @@ export interface PlacedReplica {
   readonly topic: string
   readonly topicId: string
   readonly index: number
+  readonly partitionEpoch: number
   /** The directory according to the metadata. */
   readonly assigned: string
   /** The cluster relies on the records that this broker had before its restart. */
@@ -35,6 +38,8 @@ export class ReplicaPlacement {
   readonly #counts = new Map<LogDirectory, number>()
   /** The directories that AlterReplicaLogDirs has named for replicas that this broker does not have yet. */
   readonly #wishes = new Map<string, LogDirectory>()
+  /** The ids of the missing directories that the log has warned of. */
+  readonly #missed = new Set<string>()
 
   constructor(parts: PlacementParts) {
     this.#parts = parts
@@ -123,26 +128,21 @@ export class ReplicaPlacement {
 
   /**
    * Returns the directory that has the log, otherwise the one that the metadata names, otherwise the one that was
-   * wished for or has the fewest replicas, if possible one that is neither stalled nor cordoned. Returns null if that
-   * directory is offline. Returns null too if an offline directory may have the log, because an empty log must not
-   * replace it. Throws LogError.
+   * wished for or has the fewest replicas, if possible one that is neither stalled nor cordoned. Returns null if the
+   * replica must stay offline. Throws LogError.
    */
   directoryFor(replica: PlacedReplica): LogDirectory | null {
     const { topic, index, assigned } = replica
     const wished = this.#wishes.get(`${topic}-${index}`)
     this.#wishes.delete(`${topic}-${index}`)
     const online = this.online()
-    const holders = online.filter(directory => directory.get(topic, index) !== undefined)
-    if (holders.length > 0) return this.#keepAssigned(holders, replica)
-    const wanted = this.#parts.directories.find(({ metaProperties }) => metaProperties?.directoryId === assigned)
-    if (wanted !== undefined) {
-      if (wanted.offline !== null) return null
-      this.#takeFuture(wanted, replica)
-      return wanted
-    }
-    // A replica that was handed over has no folder if the broker ended before its stalled directory created one.
-    const mayExist = replica.isExpected || assigned === DirectoryId.LOST
-    if (mayExist && online.length < this.#parts.directories.length) return null
+    const holders = this.#findHolders(replica)
+    if (this.#mustWait(replica, holders.length > 0)) return null
+    const wanted = online.find(({ metaProperties }) => metaProperties?.directoryId === assigned)
+    if (holders.length > 0) return this.#keepOne(holders, wanted, replica)
+    this.#settleCopies(wanted, replica)
+    if (wanted !== undefined) return wanted
+    this.#warnIfMissing(assigned)
     const working = online.filter(directory => this.#parts.watches?.stateOf(directory) !== 'stalled')
     const open = working.filter(directory => !this.isCordoned(directory))
     if (wished !== undefined && open.includes(wished)) return wished
@@ -153,40 +153,93 @@ export class ReplicaPlacement {
     return best
   }
 
-  /** The controller knows that the move is complete, but the old directory is gone. So the copy becomes the log. */
-  #takeFuture(directory: LogDirectory, { topic, topicId, index }: PlacedReplica): void {
-    const future = directory.getFuture(topic, index)
-    if (future?.topicId === topicId) directory.promoteFuture(future, this.#parts.clock.wallTime())
+  /** Gives the log a new generation if a missing directory may return with an older one. Throws LogError. */
+  succeedMissingLog(directory: LogDirectory, log: PartitionLog, replica: PlacedReplica): void {
+    const isKnown = directory.metaProperties?.directoryId === replica.assigned && log.logEndOffset > 0
+    if (this.#isMissing(replica.assigned) || (this.#isAnyOffline && !isKnown)) this.#succeed(log, replica)
+  }
+
+  /** Each change of the directory raises the partition epoch, so no earlier log has a generation above that. */
+  #succeed(log: PartitionLog, { partitionEpoch }: PlacedReplica): void {
+    writeGeneration(log, { number: Math.max(readGeneration(log).number, partitionEpoch + 1), isCopy: false })
+  }
+
+  get #isAnyOffline(): boolean {
+    return this.#parts.directories.some(({ offline }) => offline !== null)
+  }
+
+  /** Whether the id names a directory that is offline, replaced, not mounted, or left out of `log.dirs`. */
+  #isMissing(id: string): boolean {
+    return !this.online().some(({ metaProperties }) => metaProperties?.directoryId === id) && !isReservedDirectoryId(id)
   }
 
   /**
-   * A crash or a failed directory at the end of a move leaves two logs. Keeps the one that the metadata names. It names
-   * neither if the replica was handed over or has begun another move since. Then the one with the newest records stays.
+   * Whether the records may be in an offline directory, so that neither an empty nor an older log may take their place.
+   * A directory that is gone is different, because it may have been replaced. Its replicas are created again, and the
+   * controller does not elect them before they have caught up.
    */
-  #keepAssigned(holders: readonly LogDirectory[], { topic, index, assigned }: PlacedReplica): LogDirectory {
-    const { logger, clock } = this.#parts
-    const kept =
-      holders.find(({ metaProperties }) => metaProperties?.directoryId === assigned) ??
-      holders.reduce((best, other) => (isAhead(other.get(topic, index)!, best.get(topic, index)!) ? other : best))
-    for (const directory of holders) {
-      if (directory === kept) continue
-      const log = directory.get(topic, index)!
-      logger.warn({ folder: log.directoryPath }, 'found a stray log: another directory has the log of this partition')
-      guard(() => directory.markStray(log, clock.wallTime()))
-    }
-    return kept
+  #mustWait({ assigned, isExpected }: PlacedReplica, hasLog: boolean): boolean {
+    if (!this.#isAnyOffline) return false
+    const isMissing = this.#isMissing(assigned)
+    if (hasLog) return isMissing && isExpected
+    // A replica that was handed over does not say in which directory it is.
+    return isMissing || isExpected || assigned === DirectoryId.LOST
   }
-}
 
-function isAhead(log: PartitionLog, other: PartitionLog): boolean {
-  const [epoch, otherEpoch] = [log, other].map(lastBatchEpoch)
-  if (epoch !== undefined && otherEpoch !== undefined && epoch !== otherEpoch) return epoch > otherEpoch
-  return log.logEndOffset > other.logEndOffset
-}
+  #warnIfMissing(directoryId: string): void {
+    if (this.#missed.has(directoryId) || !this.#isMissing(directoryId)) return
+    this.#missed.add(directoryId)
+    const remedy = 'Unless its disk was replaced, mount it, check log.dirs, and restart this node'
+    this.#parts.logger.warn({ directoryId }, `a log directory is gone, so its replicas begin empty. ${remedy}`)
+  }
 
-/** Undefined for an empty log. `latestEpoch` would not do, because a leader notes its epoch before it has a record. */
-function lastBatchEpoch(log: PartitionLog): number | undefined {
-  return log.epochEntries().findLast(([, startOffset]) => startOffset < log.logEndOffset)?.[0]
+  /** The online directories with a log of the replica. */
+  #findHolders({ topic, topicId, index }: PlacedReplica): LogDirectory[] {
+    return this.online().filter(directory => {
+      const log = directory.get(topic, index)
+      if (log === undefined || (log.topicId ?? topicId) === topicId) return log !== undefined
+      // The topic was deleted and created again while its replica was offline.
+      this.#markStray(directory, log, 'it belongs to an earlier topic of this name')
+      return false
+    })
+  }
+
+  /**
+   * The log is gone, so the copy of an interrupted move has the last records on this broker. It becomes the log if the
+   * controller knows that it is complete. Otherwise it becomes stray, because the move would truncate it.
+   */
+  #settleCopies(wanted: LogDirectory | undefined, replica: PlacedReplica): void {
+    for (const directory of this.online()) {
+      const copy = directory.getFuture(replica.topic, replica.index)
+      if (copy?.topicId !== replica.topicId) continue
+      if (directory === wanted) {
+        // The log may have got further records, and may return.
+        this.#succeed(copy, replica)
+        directory.promoteFuture(copy, this.#parts.clock.wallTime())
+      } else if (copy.size > 0) this.#markStray(directory, copy, 'it is the copy of a log that is gone')
+    }
+  }
+
+  /** The logs that are not chosen stay on the disk as strays, because they may have records that no other log has. */
+  #keepOne(
+    holders: readonly LogDirectory[],
+    wanted: LogDirectory | undefined,
+    { topic, index }: PlacedReplica,
+  ): LogDirectory {
+    if (holders.length === 1) return holders[0]!
+    const logs = holders.map(directory => directory.get(topic, index)!)
+    const kept = chooseLog(logs, wanted?.get(topic, index))
+    for (const [at, log] of logs.entries()) {
+      if (log !== kept) this.#markStray(holders[at]!, log, 'another directory has the log of this partition')
+    }
+    return holders[logs.indexOf(kept)]!
+  }
+
+  #markStray(directory: LogDirectory, log: PartitionLog, reason: string): void {
+    const { logger, clock } = this.#parts
+    logger.warn({ folder: log.directoryPath }, `found a stray log: ${reason}`)
+    guard(() => directory.markStray(log, clock.wallTime()))
+  }
 }
 
 /** Ignores LogError. The log directory is offline then, and its failure is logged already. */

@@ -174,16 +174,19 @@ export class ReplicaUpdater {
     const config = configOf(topic.name)
     const assigned = image.directories[image.replicas.indexOf(host.nodeId)] ?? DirectoryId.UNASSIGNED
     try {
-      const isExpected = this.#isFirst && placement.isReliedOn(image)
-      const place = { topic: topic.name, topicId: topic.id, index, assigned, isExpected }
+      const isExpected = (this.#isFirst || topic.offline.has(index)) && placement.isReliedOn(image)
+      const { partitionEpoch } = image
+      const place = { topic: topic.name, topicId: topic.id, index, partitionEpoch, assigned, isExpected }
       const directory = placement.directoryFor(place)
       if (directory === null) return null
       const nowMs = clock.wallTime()
       const log = directory.create({ topic: topic.name, partition: index, topicId: topic.id, config, nowMs })
+      placement.succeedMissingLog(directory, log, place)
       if (log.config !== config) log.updateConfig(config)
       const highWatermark = directory.checkpointedHighWatermarks.get(`${topic.name}-${index}`) ?? 0
       const partition = new Partition(host, topic, index, { log, directory, highWatermark }, config)
       topic.hosted[index] = partition
+      topic.offline.delete(index)
       placement.count(directory, 1)
       futures.resumeIn(placement.online(), partition)
       // The controller may not know the directory of the replica, or may have another one on record.

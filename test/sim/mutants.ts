@@ -37,8 +37,14 @@ export interface Mutant {
   readonly focus?: readonly string[]
 }
 
-/** The assertions in these files would find bugs of groups before the checkers, which the mutants are meant to test. */
-const SILENCED = ['src/coordinator/group/invariants.js', 'src/share-delivery/partition/invariants.js']
+/** The assertions in these files would find bugs before the checkers, which the mutants are meant to test. */
+const SILENCED = [
+  'src/coordinator/group/invariants.js',
+  'src/share-delivery/partition/invariants.js',
+  'src/planner/invariants.js',
+  'src/replication/health/invariants.js',
+  'src/replication/move-invariants.js',
+]
 
 const LATE = 'late markers and verifications'
 const TRANSACTIONS = ['--transactions', 'yes']

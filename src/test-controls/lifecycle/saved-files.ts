@@ -7,6 +7,7 @@ import {
 import type { Disk } from '#storage/disk.js'
 import { epochCheckpointName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
 import type { LogDirectory } from '#storage/log-directory.js'
+import { generationName } from '#storage/log-generation.js'
 import { metaPropertiesName } from '#storage/meta-properties.js'
 import { RefusedError } from '../../base/errors.js'
 
@@ -107,7 +108,8 @@ function listOwn(disk: Reads, directories: readonly string[], { withDeleted }: {
   for (const folder of folders) {
     for (const { name, isDirectory } of disk.list(folder)) {
       const plain = name.replace(CHANGE_SUFFIXES, '')
-      if (!isDirectory && (PARTITION_FILES.has(plain) || NUMBERED_FILE.test(plain))) paths.push(`${folder}/${name}`)
+      if (!isDirectory && (PARTITION_FILES.has(plain) || NUMBERED_FILE.test(plain) || generationName.test(plain)))
+        paths.push(`${folder}/${name}`)
     }
   }
   return { folders, paths }

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Produce } from '#protocol/messages/produce.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
+import { alignCopy } from '#src/replication/copied-log.js'
+import { expectCompleteCopy, expectSpareLog } from '#src/replication/move-invariants.js'
 import type { PartitionConfig } from '#src/replication/partition-config.js'
 import type { PartitionLog } from '#storage/log.js'
-import { append as appendTo, put, batchOf as storedBatchOf } from '../../storage/support.js'
+import { append as appendTo, put, batchOf as storedBatchOf, values } from '../../storage/support.js'
 import { tiered } from '../../storage/tiered-support.js'
 import { SeededRandom } from '../../support/random.js'
 import { SimDisk } from '../../support/sim-disk.js'
@@ -97,6 +99,7 @@ const CHANGES_AFTER_MOVE: Record<string, (log: PartitionLog) => unknown> = {
     log.truncateTo(0)
     put(log, ['other'], {}, 7)
   },
+  'was truncated': log => log.truncateTo(0),
   'has deleted all its records': log => log.truncateFullyAndStartAt(2),
 }
 
@@ -117,6 +120,54 @@ for (const [how, change] of Object.entries(CHANGES_AFTER_MOVE)) {
     }
   })
 }
+
+test('a log that is truncated after its move wins over the old one, after a crash at any point', async () => {
+  let choices = 0
+  for (let steps = 0, isOver = false; !isOver; steps++) {
+    const { broker, clock, disk, stalling, move, partition } = await queuedBroker(0)
+    for (const epoch of [0, 3]) put(partition.log, ['old'], {}, epoch)
+    await Promise.all([partition.log.sync(), clock.settle()])
+    stalling.stall()
+    move(0, '/two')
+    // The old directory completes nothing, so it keeps its log.
+    for (let step = 0; step < steps && !isOver; step++) {
+      await clock.settle()
+      if (partition.directory.path === '/two' && partition.log.latestEpoch === 3) {
+        partition.log.truncateTo(1)
+        put(partition.log, ['new'], {}, 2)
+        partition.log.syncInBackground()
+        await clock.settle()
+      }
+      const at = stalling.waiting.findIndex(({ path }) => path.startsWith('/two'))
+      if (at === -1) isOver = true
+      else stalling.waiting.splice(at, 1)[0]!.run()
+    }
+    await clock.settle()
+    const topic = { id: broker.topicIds.get('t')!, directories: [DirectoryId.LOST], leaderEpoch: 4 }
+    for (const left of [disk.crashed(steps), disk.killed()]) {
+      const isMoved = left.exists('/two/t-0')
+      const next = await replicaSetting({ logDirs, disk: left, prepare: it => it.createTopic('t', 1, topic) })
+      const { directory, log } = next.broker.replicas.partitionOf('t', 0)
+      if (!isMoved || isOver) assert.deepEqual(values(log), ['old', isOver ? 'new' : 'old'], `after ${steps} steps`)
+      if (!isMoved) continue
+      choices++
+      assert.deepEqual([directory.path, values(log)[0]], ['/two', 'old'], `after ${steps} steps`)
+      assert(left.list('/one').some(({ name }) => /^t-0\..*-stray$/.test(name)))
+    }
+  }
+  assert(choices > 4)
+})
+
+test('a move refuses to truncate or delete the replica, and to promote an incomplete copy', async () => {
+  const { move, partition, other } = await queuedBroker(1)
+  move(0, '/three')
+  const copy = partition.future!.log
+  assert.throws(() => alignCopy(partition.log, copy), /moves complete: .* not a copy/)
+  for (const log of [copy, other.log]) assert.throws(() => expectCompleteCopy(log, partition.log), /moves complete/)
+  assert.throws(() => expectSpareLog(partition, partition.log), /moves complete: .* last log/)
+  partition.directory.markStray(partition.log, 0)
+  assert.throws(() => move(0, '/two'), /moves complete: .* last log/)
+})
 
 /** Moves t-0 while a producer writes, and crashes after `steps` disk operations. Returns false if none was left. */
 async function crashAfter(steps: number, seed: number, isPowerLoss: boolean): Promise<boolean> {

@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { readGeneration } from '#storage/log-generation.js'
+import { restarted, rig } from '../storage/support.js'
+
+/** The files are empty, so their names are the whole sample. */
+const SAMPLES = {
+  'generation-3.copied': { number: 3, isCopy: true },
+  'generation-12.created': { number: 12, isCopy: false },
+}
+
+test('the stored generations of logs keep their meaning', async () => {
+  for (const [name, generation] of Object.entries(SAMPLES)) {
+    const old = rig()
+    old.disk.writeFile(`${old.log.directoryPath}/${name}`, Buffer.alloc(0))
+    assert.deepEqual(readGeneration((await restarted(old)).log), generation)
+  }
+})
