@@ -85,6 +85,11 @@ export function openLogDirectory(options: LogDirectoryOptions): LogDirectory {
   }
 }
 
+/** A directory that could not be opened. It is offline from the start, has no id, and never touches its files. */
+export function offlineLogDirectory(options: Pick<LogDirectoryOptions, 'disk' | 'path'>, failure: Error): LogDirectory {
+  return new LogDirectory({ disk: options.disk, path: options.path }, { release: () => {} }, failure)
+}
+
 /** Whether the file system of an open log directory ignores the case of names, as is usual on Windows and macOS. */
 export function ignoresCase(disk: Disk, path: string): boolean {
   return disk.exists(`${path}/${lockName.toUpperCase()}`)
@@ -117,19 +122,20 @@ export class LogDirectory {
   #isClosed = false
   readonly #cleanShutdown: CleanShutdown | null
 
-  constructor(options: LogDirectoryOptions, lock: Lock) {
+  constructor(options: LogDirectoryOptions, lock: Lock, failure: Error | null = null) {
     this.path = options.path
     this.absolutePath = options.disk.absolute(options.path)
-    this.#metaProperties = readMetaProperties(options.disk, options.path)
-    this.#cleanShutdown = readCleanShutdown(options.disk, options.path)
+    this.#metaProperties = failure === null ? readMetaProperties(options.disk, options.path) : null
+    this.#cleanShutdown = failure === null ? readCleanShutdown(options.disk, options.path) : null
     this.#lock = lock
-    this.#ignoresCase = ignoresCase(options.disk, options.path)
+    this.#ignoresCase = failure === null && ignoresCase(options.disk, options.path)
     this.io = this.#openIo(options)
     this.#disk = this.io.disk
     this.#system = options.disk
     this.#checkpoints = new DirectoryCheckpoints(this.#disk, options.path)
     this.#environment = new LogEnvironment({
       io: this.io,
+      failure,
       path: options.path,
       recentBytesMax: options.recentBytesMax ?? recentBytesDefault,
       onFailure: error => options.onFailure?.(this, error),

@@ -16,6 +16,8 @@ export interface LogEnvironmentOptions {
   readonly path: string
   /** See LogDirectoryOptions. */
   readonly recentBytesMax: number
+  /** Why the directory is offline from the start, if it is. */
+  readonly failure?: Error | null
   readonly onFailure: (error: Error) => void
   /** See LogDirectoryOptions. */
   readonly onRestored: (path: string, why: string) => void
@@ -57,7 +59,7 @@ export class LogEnvironment {
   /** Counts changes of folder names, and those that are on the device. */
   #nameChanges = 0
   #nameChangesSynced = 0
-  #failure: Error | null = null
+  #failure: Error | null
   readonly #onFailure: (error: Error) => void
   #folderSync: Promise<void> | null = null
 
@@ -67,6 +69,7 @@ export class LogEnvironment {
     this.path = options.path
     this.setAside = new SetAsideStore(options.io, options.path)
     this.recentBytesMax = options.recentBytesMax
+    this.#failure = options.failure ?? null
     this.#onFailure = options.onFailure
     this.onRestored = options.onRestored
     this.checkpointRecoveryPoints = options.checkpointRecoveryPoints

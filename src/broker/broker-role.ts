@@ -42,7 +42,7 @@ import { LiveReplicationConfig } from './replication-config.js'
 import { ShareDelivery } from './share-delivery.js'
 import { ShareState } from './share-state.js'
 import { StreamsTopics } from './streams-topics.js'
-import { directoryIdOf, previousBrokerEpoch, topicLookup } from './support.js'
+import { directoryIds, previousBrokerEpoch, topicLookup } from './support.js'
 import { Telemetry } from './telemetry.js'
 import { TieringSwitch } from './tiering-switch.js'
 import { TopicRequests } from './topic-requests.js'
@@ -272,7 +272,7 @@ export class BrokerRole {
   onDirectoryFailure(failed: LogDirectory, error: Error): void {
     const { data } = this.#parts.directories
     this.replicas.onDirectoryFailure(failed, error)
-    this.lifecycle.setOfflineDirectories(data.filter(directory => directory.offline !== null).map(directoryIdOf))
+    this.lifecycle.setOfflineDirectories(directoryIds(data.filter(directory => directory.offline !== null)))
   }
 
   readonly #isCordoned = ({ path }: LogDirectory): boolean => {
@@ -281,7 +281,7 @@ export class BrokerRole {
   }
 
   #reportCordons(): void {
-    const ids = this.#parts.directories.data.filter(this.#isCordoned).map(directoryIdOf)
+    const ids = directoryIds(this.#parts.directories.data.filter(this.#isCordoned))
     if (ids.join() === this.#cordonedIds.join()) return
     this.#cordonedIds = ids
     this.lifecycle.setCordonedDirectories(ids)
@@ -413,10 +413,7 @@ export class BrokerRole {
       features: [...registeredFeatures(), ...registryFeatures(config), reporting],
       rack: node.rack,
       isMigratingZkBroker: false,
-      logDirs: data
-        .filter(({ offline }) => offline === null)
-        .map(directoryIdOf)
-        .sort(),
+      logDirs: directoryIds(data.filter(({ offline }) => offline === null)).sort(),
       previousBrokerEpoch: previousBrokerEpoch(data),
     })
     return new BrokerLifecycle({

@@ -36,6 +36,7 @@ export class DirectoryLoader implements MetadataSubscriber {
 
   async #load(): Promise<void> {
     for (const directory of this.#directories) {
+      if (directory.offline !== null) continue
       try {
         await this.#loadOne(directory)
       } catch (error) {

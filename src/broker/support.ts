@@ -35,11 +35,9 @@ export function snapshotOf(publisher: MetadataPublisher): SnapshotImage | null {
   return { offset: image.offset, epoch: image.epoch, records: imageToRecords(image) }
 }
 
-/** The `directory.id` of a directory. Throws if it has none. */
-export function directoryIdOf(directory: LogDirectory): string {
-  const id = directory.metaProperties?.directoryId ?? null
-  if (id === null) throw new Error(`${directory.path} has no directory.id`)
-  return id
+/** The `directory.id` of each directory, except of those that could not be opened. */
+export function directoryIds(directories: readonly LogDirectory[]): string[] {
+  return directories.flatMap(({ metaProperties }) => metaProperties?.directoryId ?? [])
 }
 
 /** The broker epoch of the last clean shutdown; -1 if it was not clean or the directories disagree. */

@@ -23,7 +23,8 @@ export interface FirstFormat {
  */
 export function formatNewNode(config: BrokerConfig, clusterId: string, disk: Disk = nodeDisk()): FirstFormat {
   const { node } = config
-  const paths = [...new Set([...node.logDirs, node.metadataLogDir])]
+  // The metadata directory comes first: if it is formatted, the node starts although another one cannot be read.
+  const paths = [...new Set([node.metadataLogDir, ...node.logDirs])]
   for (const path of paths) {
     const properties = disk.exists(path) ? readMetaProperties(disk, path) : null
     if (properties !== null) return { lines: [], clusterIdThere: properties.clusterId }

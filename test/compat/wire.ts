@@ -11,12 +11,6 @@ import { connect as connectTls } from 'node:tls'
  * correlation id.
  */
 function ask(bootstrap: string, apiKey: number, version: number, body: Uint8Array, ca?: Buffer): Promise<Buffer> {
-  const header = Buffer.alloc(4 + 2 + 2 + 4 + 2)
-  header.writeInt32BE(header.length - 4 + body.length, 0)
-  header.writeInt16BE(apiKey, 4)
-  header.writeInt16BE(version, 6)
-  header.writeInt32BE(1, 8)
-  header.writeInt16BE(-1, 12) // no client id
   const { host, port } = addressOf(bootstrap)
   return new Promise((resolve, reject) => {
     const socket: Socket = ca === undefined ? connect({ host, port }) : connectTls({ host, port, ca })
@@ -24,7 +18,7 @@ function ask(bootstrap: string, apiKey: number, version: number, body: Uint8Arra
     socket.setTimeout(5_000, () => socket.destroy(new Error('no response within 5 s')))
     socket.on('error', reject)
     socket.on('close', () => reject(new Error('the broker closed the connection')))
-    socket.on('connect', () => socket.write(Buffer.concat([header, body])))
+    socket.on('connect', () => socket.write(frameOf(apiKey, version, body)))
     socket.on('data', chunk => {
       chunks.push(chunk)
       const whole = Buffer.concat(chunks)
@@ -33,6 +27,16 @@ function ask(bootstrap: string, apiKey: number, version: number, body: Uint8Arra
       socket.destroy()
     })
   })
+}
+
+export function frameOf(apiKey: number, version: number, body: Uint8Array): Buffer {
+  const header = Buffer.alloc(4 + 2 + 2 + 4 + 2)
+  header.writeInt32BE(header.length - 4 + body.length, 0)
+  header.writeInt16BE(apiKey, 4)
+  header.writeInt16BE(version, 6)
+  header.writeInt32BE(1, 8)
+  header.writeInt16BE(-1, 12) // no client id
+  return Buffer.concat([header, body])
 }
 
 /** Splits `host:port`. Takes the first one of several addresses. */
@@ -100,13 +104,13 @@ async function hasLeaders(bootstrap: string, name: Buffer): Promise<boolean> {
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 export type Codec = (typeof codecs)[number]
 
-/** Returns the codec of the first batch in a partition, from the attributes in a response to Fetch version 4. */
-export async function codecOfFirstBatch(bootstrap: string, topic: string, partition: number): Promise<Codec> {
+/** A consumer's Fetch of version 4, from offset 0. */
+export function fetchBody(topic: string, partition: number, bytesMax: number): Buffer {
   const body = Buffer.alloc(4 * 4 + 1 + 4 + 2 + Buffer.byteLength(topic) + 4 + 4 + 8 + 4)
   let at = body.writeInt32BE(-1, 0) // no replica
   at = body.writeInt32BE(1_000, at) // longest wait
   at = body.writeInt32BE(1, at)
-  at = body.writeInt32BE(1 << 20, at)
+  at = body.writeInt32BE(bytesMax, at)
   at = body.writeInt8(0, at)
   at = body.writeInt32BE(1, at)
   at = body.writeInt16BE(Buffer.byteLength(topic), at)
@@ -114,8 +118,13 @@ export async function codecOfFirstBatch(bootstrap: string, topic: string, partit
   at = body.writeInt32BE(1, at)
   at = body.writeInt32BE(partition, at)
   at = body.writeBigInt64BE(0n, at)
-  body.writeInt32BE(1 << 20, at)
-  const response = await ask(bootstrap, 1, 4, body)
+  body.writeInt32BE(bytesMax, at)
+  return body
+}
+
+/** Returns the codec of the first batch in a partition, from the attributes in a response to Fetch version 4. */
+export async function codecOfFirstBatch(bootstrap: string, topic: string, partition: number): Promise<Codec> {
+  const response = await ask(bootstrap, 1, 4, fetchBody(topic, partition, 1 << 20))
   // throttle, one topic, its name, one partition: index, error, high watermark, last stable offset, aborted, records
   let read = 4 + 4 + 2 + Buffer.byteLength(topic) + 4 + 4
   const errorCode = response.readInt16BE(read)
