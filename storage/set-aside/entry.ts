@@ -130,8 +130,7 @@ function* readEntry(calls: FileCalls, path: string): Steps<SetAsideEntry | null>
   }
   if (manifest !== null) return { ...manifest, id, path, bytes }
   const { topic, partition, state } = folder
-  const reason =
-    state === 'stray' ? 'the metadata did not assign this log to the node' : `${manifestName} is unreadable`
+  const reason = state === 'stray' ? 'the cluster does not use this log' : `${manifestName} is unreadable`
   const offsets = { startOffset: Math.max(0, offsetOfName(files[0] ?? '')), endOffset: null }
   return { topic, partition, topicId: null, ...offsets, kind: 'stray', reason, timeMs, id, path, bytes }
 }

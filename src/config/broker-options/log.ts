@@ -112,7 +112,8 @@ export const logOptions = {
   'log.set.aside.retention.bytes': long(
     null,
     'Size of the records that are set aside in each log directory, above which the oldest are deleted; -1: no ' +
-      'limit. By default half of the file system. They are also deleted when the disk is nearly full. Not in Kafka.',
+      'limit. By default half of the file system, and only for those that are kept as a precaution. All are ' +
+      'deleted when the disk is nearly full. Not in Kafka.',
     { rule: atLeast(-1), importance: 'MEDIUM', internal: true, acts: true },
   ),
   'cordoned.log.dirs': list('', 'Directories that receive no new partitions; * means all.', {

@@ -3,7 +3,7 @@ import type { SetAsideEntry } from '#storage/set-aside/entry.js'
 export interface SetAsideLimits {
   /** -1: no limit. */
   readonly retentionMs: number
-  /** -1: no limit. Null: half of the file system. */
+  /** -1: no limit. Null: half of the file system, but a loss goes only when its space is needed. */
   readonly retentionBytes: number | null
 }
 
@@ -44,7 +44,8 @@ export function entriesToGiveUp(
   let freeBytes = totalBytes > 0 ? usableBytes : Infinity
   const exceededLimit = (entry: SetAsideEntry, count: number): string | null => {
     if (isOld(entry)) return 'they are older than log.set.aside.retention.ms'
-    if (bytesMax >= 0 && bytes > bytesMax) return 'the directory exceeds log.set.aside.retention.bytes'
+    const hasSizeLimit = bytesMax >= 0 && (retentionBytes !== null || entry.kind === 'precaution')
+    if (hasSizeLimit && bytes > bytesMax) return 'the directory exceeds log.set.aside.retention.bytes'
     if (count > ENTRIES_MAX) return `the directory has more than ${ENTRIES_MAX} entries`
     const freeBytesMin = Math.min(totalBytes * FREE_SHARE_MIN, FREE_BYTES_MIN, bytes + MARGIN_BYTES)
     return freeBytes < freeBytesMin ? 'the disk is nearly full' : null

@@ -23,6 +23,7 @@ test('entries expire, but strays never do', () => {
 test('above the size or the number, precautions go first, and then the oldest losses', () => {
   assert.deepEqual(givenUp({ retentionBytes: GIB }), [3, 1])
   assert.deepEqual(givenUp({}, 5, 1), [3])
+  assert.deepEqual(givenUp({}, 100, 40, [entry('loss', 1, 60 * GIB)]), [])
   assert.deepEqual(givenUp({ retentionBytes: -1 }, 5, 1), [])
   assert.deepEqual(givenUp({}, 100, 50, [...Array(20_000).fill(entry('loss', 1, 1)), entry('precaution', 3, 1)]), [3])
 })
