@@ -16,8 +16,8 @@ import type { EpochEndOffset } from '../log-queries.js'
 import type { History } from './history.js'
 import { Spans } from './history-tag.js'
 
-const HISTORY_NAME = 'quorum-history'
-const COMMITTED_NAME = 'quorum-committed'
+export const HISTORY_NAME = 'quorum-history'
+export const COMMITTED_NAME = 'quorum-committed'
 const CRC_BYTES = 4
 /** int64 end offset, int32 epoch, checksum. */
 const ENTRY_BYTES = 16

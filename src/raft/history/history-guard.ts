@@ -32,7 +32,7 @@ import {
   spanOfBatch,
 } from './history.js'
 import { foreignNodesFields, hasHistoryTag, historyFields, readHistoryField, type Tagged } from './history-tag.js'
-import { foreignNodeText, foreignVotersError, incompleteLeaderError, leftOutError } from './other-history.js'
+import { foreignNodeText, foreignVotersError, incompleteLeaderError, leftOutError, NOT_FOUNDING_TEXT } from './other-history.js'
 import type { OwnHistory } from './own-history.js'
 import { PeerHistories } from './peer-histories.js'
 
@@ -70,6 +70,7 @@ export class HistoryGuard {
   /** When a voter last responded with another history at an address from the options. */
   readonly #foreignAt = new Map<number, Millis>()
   readonly #errors: OnceLog
+  readonly #notes: OnceLog
   #told: { readonly of: NodeHistory; readonly history: NodeHistory; readonly fields: Tagged } | null = null
   #leader: NodeHistory | null = null
   /** The epoch in which the log of a leader that tells no history was compared; -1 after a failed call. */
@@ -80,6 +81,7 @@ export class HistoryGuard {
   constructor(options: HistoryGuardOptions) {
     this.#options = options
     this.#peers = new PeerHistories(VALID_FETCH_TIMEOUTS * options.config.fetchTimeoutMs)
+    this.#notes = new OnceLog(options.clock, (fields, message) => options.logger.info(fields, message))
     this.#errors = new OnceLog(options.clock, (fields, message) => options.logger.error(fields, message))
   }
 
@@ -125,7 +127,10 @@ export class HistoryGuard {
     const { own, clock, config } = this.#options
     const candidate = own.current.spans.length === 0 ? readHistoryField(request) : null
     if (candidate === null) return false
-    if (this.#isBehindVoter(candidateEnd)) return true
+    if (this.#isBehindVoter(candidateEnd)) {
+      if (candidate.spans.length === 0) this.#notes.warn({}, NOT_FOUNDING_TEXT)
+      return true
+    }
     if (candidate.committedOffset === 0 || candidateEnd.endOffset === 0) return false
     const now = clock.now()
     this.#abstainsUntil ??= now + config.fetchTimeoutMs + 2 * config.electionTimeoutMs

@@ -14,6 +14,10 @@ const WAYS_OUT =
   'gone, stop and empty them, and run `ottla recover-quorum` with the metadata of this node. To give up the data of ' +
   'this node instead, move its log directories away and start it empty.'
 
+export const NOT_FOUNDING_TEXT =
+  'this voter and another one are empty, but a third has metadata, so they found no new cluster. If no leader is ' +
+  `elected, mount their volumes or recover the quorum. ${MANUAL}`
+
 function causeOf(conflict: Conflict): string {
   return conflict === 'otherFounding'
     ? 'a cluster with this id was founded twice, as when most voters start with empty disks'

@@ -10,6 +10,7 @@ import type { LogDirectory } from '#storage/log-directory.js'
 import { generationName } from '#storage/log-generation.js'
 import { metaPropertiesName } from '#storage/meta-properties.js'
 import { RefusedError } from '../../base/errors.js'
+import { COMMITTED_NAME, HISTORY_NAME } from '../../raft/history/history-files.js'
 
 const MIB = 1048576
 const SNAPSHOT_BYTES_MAX = 512 * MIB
@@ -24,7 +25,13 @@ const DIRECTORY_FILES = new Set([
   logStartCheckpointName,
   recoveryPointCheckpointName,
 ])
-const PARTITION_FILES = new Set([epochCheckpointName, partitionMetadataName, 'quorum-state'])
+const PARTITION_FILES = new Set([
+  epochCheckpointName,
+  partitionMetadataName,
+  'quorum-state',
+  HISTORY_NAME,
+  COMMITTED_NAME,
+])
 const NUMBERED_FILE = /^\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)$/
 const CHANGE_SUFFIXES = /(\.(deleted|cleaned|swap|part|async|tmp))+$/
 /**

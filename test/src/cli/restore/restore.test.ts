@@ -169,7 +169,8 @@ test('a restored node and empty voters which have elected each other all keep th
   await untilLogged(/ignoring node 1/)
   await Promise.all([restored, ...empty].map(({ stop }) => stop()))
   for (const file of files.slice(1)) {
-    rmSync(/^log\.dirs=(.*)$/m.exec(readFileSync(file, 'utf8'))![1]!, { recursive: true })
+    const directories = /^log\.dirs=(.*)$/m.exec(readFileSync(file, 'utf8'))![1]!.split(',')
+    for (const directory of directories) rmSync(directory, { recursive: true })
     await restore(['--config', file, '--brokers', '1,2,3', '--label', 'drill'])
   }
   for (const file of files) start(context, ['start', file])

@@ -4,7 +4,7 @@ import { writeNewQuorum } from '#src/cli/recovery/new-quorum.js'
 import { readStoredMetadata } from '#src/cli/recovery/stored-metadata.js'
 import { MetadataState } from '#src/metadata/metadata-state.js'
 import { replicaKey } from '#src/metadata/voters.js'
-import type { RaftChannel } from '#src/raft/channel.js'
+import { noChannel, type RaftChannel } from '#src/raft/channel.js'
 import { committedSpans } from '#src/raft/history/history.js'
 import { writeHistoryFile } from '#src/raft/history/history-files.js'
 import { foreignNodesFields, readForeignNodes } from '#src/raft/history/history-tag.js'
@@ -208,6 +208,17 @@ test('two empty voters join a third that runs', async () => {
   site.unmount(1, 2)
   await site.start(1, 2)
   site.expectTopics('old')
+})
+
+test('two empty voters found no cluster while they hear a third that cannot win', async () => {
+  const site = await siteWithTopic()
+  site.kill(...VOTERS)
+  site.unmount(1, 2)
+  site.launch(3, { channel: noChannel })
+  await site.start(1)
+  await site.start(2)
+  assert.deepEqual([site.node(1).log.logEndOffset, site.node(2).log.logEndOffset], [0, 0])
+  assert.match(site.node(1).logger.lines.join(), /found no new cluster/)
 })
 
 /** Node 1 lacks a committed topic, node 2 is empty, and node 3 is complete. */
