@@ -32,7 +32,13 @@ import {
   spanOfBatch,
 } from './history.js'
 import { foreignNodesFields, hasHistoryTag, historyFields, readHistoryField, type Tagged } from './history-tag.js'
-import { foreignNodeText, foreignVotersError, incompleteLeaderError, leftOutError, NOT_FOUNDING_TEXT } from './other-history.js'
+import {
+  foreignNodeText,
+  foreignVotersError,
+  incompleteLeaderError,
+  leftOutError,
+  NOT_FOUNDING_TEXT,
+} from './other-history.js'
 import type { OwnHistory } from './own-history.js'
 import { PeerHistories } from './peer-histories.js'
 
@@ -199,7 +205,7 @@ export class HistoryGuard {
     this.#foreignAt.set(peer.nodeId, clock.now())
     const since = clock.now() - VALID_FETCH_TIMEOUTS * config.fetchTimeoutMs
     const foreign = this.#otherVoters.filter(id => (this.#foreignAt.get(id) ?? since) > since)
-    if (2 * foreign.length >= raft.voters.length) fail(foreignVotersError(foreign, conflict))
+    if (2 * foreign.length >= raft.voters.length) fail(foreignVotersError(foreign, conflict, this.#own.history, peer))
   }
 
   /** Kafka and earlier versions tell no history. Reads how our last epoch begins in their log, if it is there. */

@@ -28,9 +28,16 @@ export function foreignNodeText(nodeId: number, conflict: Conflict): string {
   return `ignoring node ${nodeId}, which has another history of the metadata: ${causeOf(conflict)}. ${MANUAL}`
 }
 
-export function foreignVotersError(voters: readonly number[], conflict: Conflict): OtherHistoryError {
+export function foreignVotersError(
+  voters: readonly number[],
+  conflict: Conflict,
+  own: History,
+  peer: History,
+): OtherHistoryError {
   const cause = `there is another history of the metadata on ${nodesText(voters)}: ${causeOf(conflict)}.`
-  return new OtherHistoryError(`${cause} ${KEPT} ${WAYS_OUT} ${MANUAL}`)
+  const isYounger = conflict === 'otherFounding' && own.spans[0]!.timeMs > peer.spans[0]!.timeMs
+  const hint = isYounger ? ' Its cluster is the younger one, so first check that its own volume is mounted.' : ''
+  return new OtherHistoryError(`${cause} ${KEPT}${hint} ${WAYS_OUT} ${MANUAL}`)
 }
 
 export function incompleteLeaderError(leaderId: number, { committedOffset }: History): OtherHistoryError {

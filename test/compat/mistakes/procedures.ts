@@ -1,13 +1,19 @@
 import { disasterProcedures } from './procedures/disasters.js'
-import { otherHistoryProcedure } from './procedures/other-history.js'
 import { maintenanceProcedures } from './procedures/maintenance.js'
 import { migrationProcedures } from './procedures/migrations.js'
+import { otherHistoryProcedure } from './procedures/other-history.js'
 import { podProcedures } from './procedures/pods.js'
 import { survivorScenario } from './procedures/survivor.js'
 import type { Scenario } from './site.js'
 
 /** The procedures of the manual that destroy or replace something. */
-export const procedures = [...maintenanceProcedures, ...disasterProcedures, otherHistoryProcedure, ...migrationProcedures, ...podProcedures]
+export const procedures = [
+  ...maintenanceProcedures,
+  ...disasterProcedures,
+  otherHistoryProcedure,
+  ...migrationProcedures,
+  ...podProcedures,
+]
 
 export const procedureScenarios: readonly Scenario[] = [
   survivorScenario,

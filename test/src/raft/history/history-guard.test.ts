@@ -202,6 +202,19 @@ test('a founding that was never committed is truncated, even if its epoch was us
   assert.deepEqual(logOf(1), logOf(2))
 })
 
+test('the last node of a second founding stops when most disks are back, and suspects its own', async () => {
+  const site = await siteWithTopic()
+  site.kill(...VOTERS)
+  const mount = site.unmount(1, 2)
+  await site.start(1, 2)
+  await site.append('new')
+  site.kill(1)
+  mount()
+  await site.start(1, 3)
+  site.expectStopped(2, /the younger one/, ['new'])
+  site.expectTopics('old')
+})
+
 test('two empty voters join a third that runs', async () => {
   const site = await siteWithTopic()
   site.kill(1, 2)
