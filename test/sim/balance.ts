@@ -120,12 +120,11 @@ export class BalanceRun {
     }
   }
 
-  /** If only the node that has gone is known to have all records of a partition, nothing can replace it. */
+  /** If the node that has gone may have the most records of a partition, nothing can replace it. */
   #recallIfNeeded(): void {
     const { doomedNode } = this.#plan
     const isNeeded = this.#checker.partitions.some(
-      ({ leader, isr, elr, lastKnownElr }) =>
-        leader === NO_LEADER && [...isr, ...elr, ...lastKnownElr].includes(doomedNode),
+      ({ leader, replicas }) => leader === NO_LEADER && replicas.includes(doomedNode),
     )
     const others = this.#world.nodes.filter(({ isAway }) => !isAway)
     const areOthersUp = others.every(({ id }) => this.#world.truth.image.cluster.broker(id)?.fenced === false)

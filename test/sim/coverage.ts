@@ -1,9 +1,11 @@
 import { GROUP_KINDS } from './group-plan.js'
 import { IO_FAULTS } from './io-plan.js'
+import { MISTAKES } from './operator/mistakes.js'
 import { TIERED_FAULTS } from './tiered-plan.js'
 
 /** Faults and rare paths that must occur when many seeds are run. */
 const WANTED: readonly string[] = [
+  ...MISTAKES.map(({ name }) => `mistake: ${name}`),
   'fault: kill',
   'fault: kill at an effect',
   'fault: power',
@@ -61,8 +63,8 @@ const WANTED: readonly string[] = [
   'leader elected again',
   'leader elected uncleanly',
   'leader elected from the ELR',
-  'unclean election requested after the loss of a disk',
-  'last known leader elected',
+  'unclean election requested with all replicas back',
+  'leader elected without ISR and ELR',
   'partition without a leader',
   'broker fenced',
   'ISR shrunk',
@@ -70,7 +72,9 @@ const WANTED: readonly string[] = [
   'replica moved from the ISR to the ELR',
   'reassignment started',
   'reassignment completed',
-  'disaster: unsynced records may be lost',
+  'disaster: every copy destroyed',
+  'disaster: loss accepted',
+  'dropped records were set aside',
   'consumer redirected to a follower',
   'records read from a follower',
   'transactions checked',

@@ -2,6 +2,7 @@ import { AddPartitionsToTxn } from '#protocol/messages/add-partitions-to-txn.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { SeededRandom } from '../support/random.js'
+import { SimDisk } from '../support/sim-disk.js'
 import type { SimConnection } from './connection.js'
 import { IoFaults } from './io-faults.js'
 import { IO_FAULTS } from './io-plan.js'
@@ -248,7 +249,7 @@ export class FaultInjector {
     if (this.#hasReplacedDisk || plan.nodes < 3 || truth.voterCount < 3 || !node.isPowered) return false
     this.#hasReplacedDisk = true
     node.powerOff()
-    node.replaceDisk()
+    node.replaceDisk(new SimDisk())
     node.format(CLUSTER_ID, { kind: 'noInitialControllers' })
     return true
   }

@@ -48,10 +48,10 @@ export class GroupRun {
   constructor(world: World, plan: GroupPlan) {
     this.#world = world
     this.#plan = plan
-    world.onDisaster = partition => this.#weaken(partition)
+    world.onDisaster = partition => this.#excuseLoss(partition)
   }
 
-  #weaken(partition: string): void {
+  #excuseLoss(partition: string): void {
     const topic = topicOf(partition)
     if (topic === DEAD_LETTER_TOPIC) this.#areDeadLettersLost = true
     if (topic === QUEUE_TOPIC) this.#deliveriesOf(indexOf(partition)).isVoid = true

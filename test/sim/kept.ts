@@ -14,6 +14,7 @@ export interface KeptRun {
   readonly drill: boolean | null
   readonly balance: boolean | null
   readonly tiered: boolean | null
+  readonly mistake: string | null
 }
 
 /** The runs in seeds.txt. */
@@ -23,7 +24,7 @@ export function keptRuns(): KeptRun[] {
     .map(line => line.replace(/#.*/, '').trim())
     .filter(line => line !== '')
     .map(line => {
-      const [seed, nodes, faults, directories, transactions, groups, io, drill, balance, tiered] = line
+      const [seed, nodes, faults, directories, transactions, groups, io, drill, balance, tiered, mistake] = line
         .split(';')
         .map(part => part.trim())
       return {
@@ -38,6 +39,7 @@ export function keptRuns(): KeptRun[] {
         drill: drill === 'drill',
         balance: balance === 'balance',
         tiered: tiered === 'tiered',
+        mistake: mistake || 'no',
       }
     })
 }

@@ -1,7 +1,7 @@
 /**
  * npm run sim -- [--seed S] [--runs N] [--nodes N] [--faults A,B] [--fault-ms N] [--dirs N] [--transactions yes|no]
  *   [--groups KIND,KIND|no] [--io MODE|no] [--drill yes|no] [--balance yes|no] [--tiered yes|no] [--first] [--twice]
- *   [--trace] [--debug] [--until TEXT] [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
+ *   [--mistake NAME|no] [--trace] [--debug] [--until TEXT] [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
  * Runs clusters with simulated clocks, networks and disks. Each seed is one deterministic run. See docs/simulator.md.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -35,6 +35,7 @@ const { values: options } = parseArgs({
     drill: { type: 'string' },
     balance: { type: 'string' },
     tiered: { type: 'string' },
+    mistake: { type: 'string' },
     'fault-ms': { type: 'string' },
     mutants: { type: 'boolean', default: false },
     only: { type: 'string' },
@@ -68,6 +69,7 @@ function narrowed(run: KeptRun): string {
   if (run.drill !== null) parts.push(` --drill ${run.drill ? 'yes' : 'no'}`)
   if (run.balance !== null) parts.push(` --balance ${run.balance ? 'yes' : 'no'}`)
   if (run.tiered !== null) parts.push(` --tiered ${run.tiered ? 'yes' : 'no'}`)
+  if (run.mistake !== null) parts.push(` --mistake ${run.mistake}`)
   if (options['fault-ms'] !== undefined) parts.push(` --fault-ms ${options['fault-ms']}`)
   return parts.join('')
 }
@@ -96,6 +98,7 @@ const drawn = Array.from({ length: Number(options.runs ?? 1) }, (_, i) => ({
   drill: options.drill === undefined ? null : options.drill === 'yes',
   balance: options.balance === undefined ? null : options.balance === 'yes',
   tiered: options.tiered === undefined ? null : options.tiered === 'yes',
+  mistake: options.mistake ?? null,
 }))
 const runs: readonly KeptRun[] = options.kept ? keptRuns() : drawn
 /** With this many runs, report expected events that never occurred. */

@@ -33,6 +33,8 @@ export interface Mutant {
   readonly balance?: boolean
   /** Whether the runs have tiered storage. By default none has. */
   readonly tiered?: boolean
+  /** The operator's mistake; none by default. */
+  readonly mistake?: string
   /** Simulator options that make the bug visible sooner. */
   readonly focus?: readonly string[]
 }
@@ -344,7 +346,7 @@ function tryOne(folder: string, mutant: Mutant, seed: string, runs: string): str
   )
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
-  const cluster = [...many, '--groups', groups, '--io', io, ...features, ...focus]
+  const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
   const options = ['--seed', seed, '--runs', runs, '--brief', '--until', breaks, ...cluster]
   const run = spawnSync(process.execPath, ['dist/test/sim/main.js', ...options], { cwd: folder, encoding: 'utf8' })
   writeFileSync(path, text)

@@ -58,6 +58,7 @@ export class SimNetwork {
   readonly #connections = new Set<SimConnection>()
   /** Lanes that wait for their link to be restored. */
   readonly #stuck = new Map<Lane, Way>()
+  #admitted: readonly string[] | null = null
   #nextPort = 30_000
 
   constructor(scheduler: Scheduler, random: SeededRandom, coverage: Coverage) {
@@ -68,6 +69,11 @@ export class SimNetwork {
 
   addHost(name: string): void {
     this.#hosts.set(name, { name, isUp: true, listeners: new Map() })
+  }
+
+  /** Refuses new connections from all other machines, as a firewall does. Null admits all. */
+  admitOnly(hosts: readonly string[] | null): void {
+    this.#admitted = hosts
   }
 
   host(name: string): Host | undefined {
@@ -212,7 +218,7 @@ export class SimNetwork {
         const host = this.#hosts.get(to)
         if (host === undefined || !host.isUp || isOver || process.isDead) return
         const listening = host.listeners.get(port)
-        if (listening === undefined || listening.process.isDead) {
+        if (listening === undefined || listening.process.isDead || this.#admitted?.includes(hostName) === false) {
           this.travel(back, newLane(), 'refused', () => {
             scheduler.at(scheduler.now, process, 'refused', () => {
               this.coverage.count('connection refused')

@@ -1,5 +1,6 @@
 import { type Broker, createBroker } from '#src/broker/create-broker.js'
 import type { BrokerPorts } from '#src/broker/ports.js'
+import { type ClusterIdChoice, Membership } from '#src/cli/membership.js'
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import type { InitialQuorum } from '#src/metadata/bootstrap.js'
@@ -49,7 +50,16 @@ export class SimNode {
   readonly clock: MachineClock
   readonly mood: DiskMood = { ...MOOD }
   readonly storeMood: StoreMood = { ...CALM_STORE }
-  readonly config: BrokerConfig
+  /** Whether this process only poses as the node with its id. The checkers ignore its disk. */
+  readonly isStandIn: boolean
+  properties!: ReadonlyMap<string, string>
+  config!: BrokerConfig
+  /** If it is set, the node formats its directories and checks its cluster id as `ottla start` does. */
+  clusterIdChoice: ClusterIdChoice | null = null
+  /** While it is set, the process may end by itself. It gets the reason. */
+  onRefusal: ((message: string) => void) | null = null
+  /** The operator has stopped the node, so no process starts. */
+  isHeld = false
   readonly ioMode: IoMode
   /** By the path of their directory. */
   readonly devices = new Map<string, Device>()
@@ -86,16 +96,15 @@ export class SimNode {
   /** A restart because of a failed directory is scheduled. */
   #hasOperator = false
 
-  constructor(world: World, id: number, properties: ReadonlyMap<string, string>) {
+  constructor(world: World, id: number, properties: ReadonlyMap<string, string>, standInHost?: string) {
     this.#world = world
     this.id = id
-    this.hostName = `node${id}`
-    this.#random = world.randomOf(`node ${id}`)
+    this.isStandIn = standInHost !== undefined
+    this.hostName = standInHost ?? `node${id}`
+    this.#random = world.randomOf(`${this.isStandIn ? 'stand-in' : 'node'} ${id}`)
     this.#operatorRandom = world.randomOf(`operator ${id}`)
     this.clock = machineClock(this.#random)
-    const loaded = brokerConfigFrom({ properties })
-    if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
-    this.config = loaded.config
+    this.configure(properties)
     const io = world.plan.io?.nodes[id - 1]
     this.ioMode = io?.mode ?? 'inline'
     this.#tellsCached = io?.tellsCached ?? false
@@ -103,7 +112,29 @@ export class SimNode {
     for (const path of [...this.config.node.logDirs, this.config.node.metadataLogDir]) {
       this.devices.set(path, new Device(world.scheduler, world.randomOf(`device ${id} ${path}`)))
     }
-    world.network.addHost(this.hostName)
+    if (world.network.host(this.hostName) === undefined) world.network.addHost(this.hostName)
+  }
+
+  /** Sets the options for the next start. */
+  configure(properties: ReadonlyMap<string, string>): void {
+    const loaded = brokerConfigFrom({ properties })
+    if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
+    this.properties = properties
+    this.config = loaded.config
+  }
+
+  /** A node with the same options but another disk, on this machine or on a new one. */
+  standIn(disk: SimDisk, hostName = this.hostName): SimNode {
+    const listeners = this.properties.get('listeners')!.replaceAll(this.hostName, hostName)
+    const node = new SimNode(this.#world, this.id, new Map([...this.properties, ['listeners', listeners]]), hostName)
+    node.disk = disk
+    node.clusterIdChoice = this.clusterIdChoice
+    return node
+  }
+
+  /** Whether the node serves, and needs no restart because of a disk fault. */
+  get isHealthy(): boolean {
+    return this.state === 'up' && !this.#hasOperator && this.failedDirectories.size === 0
   }
 
   /** Whether disk faults allow the process to end. */
@@ -132,13 +163,19 @@ export class SimNode {
       uuid: () => this.#random.uuid(),
     }
     format(formatOptionsOf(this.config, { clusterId, quorum, ignoreFormatted: true }), ports)
+    this.#readDirectoryIds()
+  }
+
+  #readDirectoryIds(): void {
     const { metadataLogDir, logDirs } = this.config.node
     this.directoryId = this.#idOf(metadataLogDir)
     for (const path of logDirs) this.#pathById.set(this.#idOf(path), path)
   }
 
   #idOf(directory: string): string {
-    const properties = this.disk.readFile(`${directory}/meta.properties`).toString()
+    const { disk } = this
+    const path = ['', '.provisional'].map(end => `${directory}/meta.properties${end}`).find(one => disk.exists(one))
+    const properties = path === undefined ? '' : disk.lookedAt(() => disk.readFile(path)).toString()
     return /^directory\.id=(.*)$/m.exec(properties)?.[1] ?? ''
   }
 
@@ -149,7 +186,7 @@ export class SimNode {
 
   /** Starts a process. */
   start(): void {
-    if (this.process !== null || !this.isPowered || this.isAway) return
+    if (this.process !== null || !this.isPowered || this.isAway || this.isHeld) return
     const { scheduler, network } = this.#world
     const process: SimProcess = new SimProcess(`n${this.id}`, () => this.#die(process, AT_EFFECT))
     this.process = process
@@ -172,9 +209,7 @@ export class SimNode {
     const ports = this.#ports(process)
     let broker: Broker
     try {
-      broker = createBroker(this.config, ports)
-      this.broker = broker
-      await broker.start()
+      broker = await this.#startBroker(ports)
     } catch (error) {
       // A node that was stopped during its start ends after it has stopped.
       if (process.isDead || this.state === 'stopping') return
@@ -190,6 +225,23 @@ export class SimNode {
     broker.abandon()
     world.onExit(this, `failed: ${describe(error)}`)
     this.#die(process, 'exit')
+  }
+
+  async #startBroker(ports: BrokerPorts, joinId?: string): Promise<Broker> {
+    const { config, clusterIdChoice } = this
+    const membership = clusterIdChoice && new Membership(config, clusterIdChoice, ports.disk, ports.logger)
+    const broker = createBroker(config, { ...ports, disk: membership?.disk ?? ports.disk })
+    this.broker = broker
+    if (membership === null) return broker.start().then(() => broker)
+    membership.format(joinId)
+    this.#readDirectoryIds()
+    const started = broker.start().then(() => membership.started())
+    const other = await Promise.race([started, membership.watch(() => broker, ports.clock)])
+    membership.close()
+    if (other === undefined) return broker
+    if ('problem' in other) throw new Error(other.problem)
+    await broker.stop()
+    return this.#startBroker(ports, other.joinId)
   }
 
   /** SIGTERM. Resolves when the process has ended. */
@@ -239,7 +291,6 @@ export class SimNode {
     const { process } = this
     this.isPowered = false
     this.#world.network.machineDied(this.hostName)
-    this.#world.beforePowerLoss(this)
     if (process !== null) {
       process.isDead = true
       this.process = null
@@ -251,7 +302,7 @@ export class SimNode {
     this.#world.coverage.count('file lost its unsynced data', this.disk.crash.lost)
     this.#world.coverage.count('torn write', this.disk.crash.torn)
     this.#world.note(`n${this.id}`, 'power failure')
-    this.#world.afterPowerLoss(this)
+    this.#world.onDiskFault(this, 'power')
     this.#world.onProcessGone(this)
   }
 
@@ -265,11 +316,23 @@ export class SimNode {
     this.isPowered = true
   }
 
-  /** Replaces the disk by an empty one. */
-  replaceDisk(): void {
-    this.#world.beforePowerLoss(this, true)
-    this.disk = new SimDisk()
-    this.#world.afterPowerLoss(this)
+  /** Destroys the disk of a stopped node, and gives it another one. */
+  replaceDisk(disk: SimDisk): void {
+    this.#changeDisk(disk, 'disk')
+  }
+
+  /** Leaves a stopped node with an empty disk, and returns the previous one. */
+  unmountDisk(): SimDisk {
+    const { disk } = this
+    this.#changeDisk(new SimDisk(), 'unmount')
+    return disk
+  }
+
+  #changeDisk(disk: SimDisk, fault: 'disk' | 'unmount'): void {
+    this.#world.note(`n${this.id}`, `the disk is ${fault === 'disk' ? 'replaced' : 'unmounted'}`)
+    this.disk = disk
+    this.#world.onDiskFault(this, fault)
+    this.#readDirectoryIds()
   }
 
   #attach(process: SimProcess): void {

@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
-import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { loadBalancer } from '#src/broker/balancer-switch.js'
 import { loadTiering } from '#src/broker/tiering-switch.js'
 import { PeerError } from '#src/peers/peer.js'
@@ -17,11 +16,15 @@ import { SimProducer } from './client/producer.js'
 import { readAll, SimReader } from './client/reader.js'
 import { VoterKeeper } from './client/voters.js'
 import type { Coverage } from './coverage.js'
+import { listFiles } from './disk-files.js'
 import { FaultInjector } from './faults.js'
 import { DEAD_LETTER_TOPIC, type GroupKind } from './group-plan.js'
 import { GroupRun } from './groups.js'
 import type { IoChoice } from './io-plan.js'
 import { CLUSTER_ID, SimNode } from './node.js'
+import { simulateTimeAndRandomness } from './operator/ambient.js'
+import { drawMistake, type Mistake } from './operator/mistakes.js'
+import { Operator } from './operator/operator.js'
 import { drawPlan, type TopicPlan } from './plan.js'
 import { StallDrill } from './stall-drill.js'
 import { TieredRun } from './tiered.js'
@@ -51,6 +54,8 @@ export interface RunOptions {
   readonly balance?: boolean | null
   /** Whether the topics are tiered. By default, a quarter of the seeds have that. */
   readonly tiered?: boolean | null
+  /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
+  readonly mistake?: string | null
   /** Duration of the fault phase instead of the seed's, ms. */
   readonly safetyMs?: number
 }
@@ -85,7 +90,10 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
   const { io = 'mixed', drill = null, balance = null, tiered = null } = options
   const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill, balance, tiered })
-  const plan = options.safetyMs === undefined ? drawn : { ...drawn, safetyMs: options.safetyMs }
+  const mistake = drawMistake(seed, drawn, options.mistake ?? null)
+  // A shorter time of faults makes up for a mistake that follows them.
+  const safetyMs = mistake === null || mistake.isDuringFaults ? drawn.safetyMs : Math.floor(drawn.safetyMs * 0.6)
+  const plan = { ...drawn, safetyMs: options.safetyMs ?? safetyMs }
   // Nodes load it at first use, which would take real time.
   if (plan.assignedGroups !== null) await import('re2js')
   if (plan.balance !== null) await loadBalancer()
@@ -93,9 +101,10 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const world = new World(seed, plan, options.debug === true)
   if (options.echo !== undefined) world.scheduler.echo = options.echo
   worldNow = world
+  const restorers = [simulateTimeAndRandomness(world), world.losses.watchLeaders()]
   try {
     let isDone = false
-    const phases = new Phases(world)
+    const phases = new Phases(world, mistake)
     world.scheduler.at(0, null, 'begin', () => {
       phases.run().then(
         () => {
@@ -114,6 +123,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   // Let pending work finish before the next run.
   await new Promise<void>(resolve => setImmediate(resolve))
   await new Promise<void>(resolve => setImmediate(resolve))
+  for (const restore of restorers) restore()
   worldNow = null
   const { scheduler, coverage, history } = world
   return {
@@ -132,13 +142,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
 
 function dumpDisks(world: World, dump: (path: string, content: Buffer) => void): void {
   for (const { disk, hostName } of world.nodes) {
-    const visit = (path: string): void => {
-      for (const { name, isDirectory } of disk.list(path)) {
-        if (isDirectory) visit(`${path}/${name}`)
-        else dump(`${hostName}${path}/${name}`, disk.readFile(`${path}/${name}`))
-      }
-    }
-    disk.lookedAt(() => visit(''))
+    for (const [path, content] of listFiles(disk)) dump(`${hostName}${path}`, content)
   }
 }
 
@@ -151,13 +155,16 @@ class Phases {
   readonly #transactions: TransactionRun | null
   readonly #groups: GroupRun | null
   readonly #balance: BalanceRun | null
+  #operator!: Operator
+  readonly #mistake: Mistake | null
   #tiered: TieredRun | null = null
   #director!: ClusterClient
   #admin: SimAdmin | null = null
   #areClientsOver = false
 
-  constructor(world: World) {
+  constructor(world: World, mistake: Mistake | null) {
     this.#world = world
+    this.#mistake = mistake
     const { transactions, assignedGroups, balance } = world.plan
     this.#balance = balance === null ? null : new BalanceRun(world, balance)
     this.#groups = assignedGroups === null ? null : new GroupRun(world, assignedGroups)
@@ -170,6 +177,7 @@ class Phases {
     this.#begin()
     const director = world.client('director')
     this.#director = director
+    this.#operator = new Operator(world)
     const whole = world.spawn(director.process, async () => {
       for (const topic of plan.topics) await this.#createTopic(topic)
       if (plan.assignedGroups?.hasDeadLetters) {
@@ -183,13 +191,17 @@ class Phases {
       world.note('sim', `faults for ${plan.safetyMs} ms`)
       faults.start()
       this.#balance?.start()
+      const mistake = this.#mistakeDuringFaults()
       await director.clock.sleep(plan.safetyMs)
       faults.heal()
       world.isHealed = true
       world.note('sim', 'the faults have ended')
+      await mistake
+      void world.spawn(director.process, () => this.#operator.electMissingLeaders())
       await this.#balance?.settle(director)
       await this.#liveness()
       await this.#balance?.finish(director)
+      await this.#mistakeAfterFaults()
       this.#areClientsOver = true
       await Promise.all(this.#running)
       world.note('sim', 'final checks')
@@ -198,6 +210,31 @@ class Phases {
       director.close()
     })
     await whole
+  }
+
+  async #mistakeDuringFaults(): Promise<void> {
+    if (!this.#mistake?.isDuringFaults) return
+    await this.#operator.pause(this.#world.plan.safetyMs / 3)
+    await this.#make(this.#mistake).catch(error => this.#world.fail(error))
+  }
+
+  async #mistakeAfterFaults(): Promise<void> {
+    if (this.#mistake === null || this.#mistake.isDuringFaults) return
+    const operator = this.#operator
+    this.#world.isOperatorAtWork = true
+    await operator.waitUntil('the administrator has paused', () => !this.#admin?.isBusy)
+    await operator.repair()
+    await this.#make(this.#mistake)
+    await operator.repair()
+    await this.#liveness()
+  }
+
+  async #make({ name, make }: Mistake): Promise<void> {
+    this.#world.note('operator', `mistake: ${name}`)
+    this.#world.coverage.count(`mistake: ${name}`)
+    this.#operator.isMistaken = true
+    await make(this.#operator)
+    this.#operator.isMistaken = false
   }
 
   #begin(): void {
@@ -232,8 +269,10 @@ class Phases {
         ]),
       )
       world.nodes.push(node)
-      if (plan.initialVoters === null) node.format(CLUSTER_ID, { kind: 'static' })
-      else if (id > plan.initialVoters) node.format(CLUSTER_ID, { kind: 'noInitialControllers' })
+      if (this.#mistake !== null) node.clusterIdChoice = { [world.seed % 3 === 0 ? 'assumed' : 'given']: CLUSTER_ID }
+      if (plan.initialVoters === null) {
+        if (node.clusterIdChoice === null) node.format(CLUSTER_ID, { kind: 'static' })
+      } else if (id > plan.initialVoters) node.format(CLUSTER_ID, { kind: 'noInitialControllers' })
       else node.format(CLUSTER_ID, { kind: 'initialControllers', voters: initial.join(',') })
       node.isAway = plan.balance?.lateNodes.includes(id) ?? false
       node.start()
@@ -339,8 +378,6 @@ class Phases {
     while (waiting().length > 0) {
       if (clock.now() > deadline)
         throw new Violation(`no progress within ${LIVENESS_MS} ms after the faults had ended: ${waiting()}`)
-      // The partition with the group's offsets may have no leader.
-      await this.#requestUncleanElections()
       await clock.sleep(200)
     }
   }
@@ -368,6 +405,7 @@ class Phases {
       await this.#groups.check(this.#director)
       await this.#expectEqualReplicas()
     }
+    this.#world.losses.expectSetAside()
     await this.#transactions?.check(this.#director, LIVENESS_MS)
     await this.#tiered?.check(this.#director)
   }
@@ -377,29 +415,6 @@ class Phases {
     const nodes = world.nodes.filter(({ ioMode }) => ioMode !== 'inline')
     if (world.plan.io?.hasDrill !== true || nodes.length === 0) return
     await new StallDrill(world, this.#director, world.randomOf('stalling node').pick(nodes)).run()
-  }
-
-  /**
-   * If the last leader of a partition lost its disk, the partition has no leader, as in Kafka. An administrator must
-   * request an unclean election. Do so only when all replicas are available, because one of them may have more records.
-   */
-  async #requestUncleanElections(): Promise<void> {
-    const { truth, replicas, coverage, plan } = this.#world
-    if (!plan.faults.has('replace a disk')) return
-    for (const { name, partitions } of truth.image.topics.all()) {
-      for (const [partition, { leader, isr, elr, replicas: all }] of partitions.entries()) {
-        if (leader >= 0 || isr.length > 0 || elr.length > 0) continue
-        if (all.some(nodeId => truth.image.cluster.broker(nodeId)?.fenced !== false)) continue
-        replicas.allowsUnclean = true
-        coverage.count('unclean election requested after the loss of a disk')
-        try {
-          const topicPartitions = [{ topic: name, partitions: [partition] }]
-          await this.#director.ask(-1, ElectLeaders, 2, { electionType: 1, topicPartitions, timeoutMs: 5000 })
-        } catch (error) {
-          if (!(error instanceof PeerError)) throw error
-        }
-      }
-    }
   }
 
   /** Compares the metadata of all nodes. */
@@ -422,7 +437,6 @@ class Phases {
     for (;;) {
       const problem = this.#world.replicas.expectSameLogs() ?? (await this.#compareMetadata())
       if (problem === null) return
-      await this.#requestUncleanElections()
       const limitMs = LIVENESS_MS + (problem.startsWith('moves complete') ? movesMs : 0)
       if (clock.now() > startedAt + limitMs) throw new Violation(`${limitMs} ms after the faults had ended, ${problem}`)
       await clock.sleep(200)

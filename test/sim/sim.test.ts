@@ -43,6 +43,15 @@ test('tiered topics keep their invariants under faults, and the run is determini
   assert.equal((await runSeed(3, options)).hash, first.hash)
 })
 
+test('an operator runs real commands, and the run is deterministic', async () => {
+  const features = { groups: [], transactions: false, tiered: false, balance: false, drill: false }
+  const options = { ...features, nodes: 3, safetyMs: 0, mistake: 'hasty-election' }
+  const first = await runSeed(3, options)
+  assert.equal(first.failure, null)
+  assert.ok(first.coverage.counts.has('dropped records were set aside'))
+  assert.equal((await runSeed(3, options)).hash, first.hash)
+})
+
 test('different seeds give different runs', async () => {
   const options = { nodes: 1, safetyMs: 500, tiered: false }
   const one = await runSeed(11, options)

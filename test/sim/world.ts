@@ -5,7 +5,8 @@ import type { DiskChange } from '../support/sim-disk.js'
 import { SimBucket } from './bucket.js'
 import { FencingChecker } from './checkers/fencing.js'
 import { History, type PartitionHistory, Violation } from './checkers/history.js'
-import { LogWatcher } from './checkers/logs.js'
+import { LogWatcher, splitPartition } from './checkers/logs.js'
+import { LossChecker } from './checkers/losses.js'
 import { METADATA_PARTITION, MetadataTruth } from './checkers/metadata.js'
 import { PromiseChecker } from './checkers/promises.js'
 import { SegmentTruth } from './checkers/remote-segments.js'
@@ -24,11 +25,6 @@ import { SEGMENTS_TOPIC } from './tiered-plan.js'
 /** Exactly-once processing needs the records of these topics. */
 const TRANSACTION_TOPICS = ['__consumer_offsets', '__transaction_state', INPUT_TOPIC, OUTPUT_TOPIC]
 
-function splitPartition(name: string): [topic: string, index: number] {
-  const at = name.lastIndexOf('-')
-  return [name.slice(0, at), Number(name.slice(at + 1))]
-}
-
 /** The state of one run. */
 export class World {
   readonly seed: number
@@ -42,6 +38,7 @@ export class World {
   readonly logs = new LogWatcher()
   readonly truth: MetadataTruth
   readonly replicas = new ReplicaChecker(this)
+  readonly losses = new LossChecker(this)
   /** Null in runs without tiered storage. */
   readonly bucket: SimBucket | null
   readonly segments = new SegmentTruth(this)
@@ -53,6 +50,10 @@ export class World {
   failure: Error | null = null
   /** The faults have ended: processes must not end by themselves any more. */
   isHealed = false
+  /** A node has lost power or its disk, so partitions may need an operator. */
+  hasLostWrites = false
+  /** The operator is making or repairing a mistake. The administrator changes nothing meanwhile. */
+  isOperatorAtWork = false
   /** The run is over: do not restart nodes. */
   isOver = false
   /** Called when records of a partition may be lost. */
@@ -83,6 +84,7 @@ export class World {
     this.logs.directoryOf = (nodeId, partition) => this.#directoryOf(nodeId, partition)
     this.logs.events = {
       written: (nodeId, partition, found, bytes, position) => {
+        this.losses.written(nodeId, partition)
         if (partition === METADATA_PARTITION) this.truth.written(nodeId, found, bytes, position)
         else if (partition.startsWith(SEGMENTS_TOPIC))
           this.segments.written(splitPartition(partition)[1], found, bytes, position)
@@ -96,6 +98,7 @@ export class World {
       synced: (_nodeId, partition) => {
         if (partition === METADATA_PARTITION) this.truth.synced()
       },
+      pruned: (nodeId, partition, offset) => this.losses.pruned(nodeId, partition, offset),
       promoted: () => this.coverage.count('replica moved to another directory'),
     }
   }
@@ -180,6 +183,7 @@ export class World {
   }
 
   onDiskChange(node: SimNode, change: DiskChange): void {
+    if (node.isStandIn) return
     try {
       node.disk.lookedAt(() => this.#mindDiskChange(node, change))
     } catch (error) {
@@ -208,7 +212,8 @@ export class World {
   onExit(node: SimNode, why: string): void {
     this.note(`n${node.id}`, why)
     this.coverage.count('process ended by itself')
-    if (!node.mayEnd) this.fail(new Violation(`node ${node.id} ${why}`))
+    if (node.onRefusal !== null) node.onRefusal(why)
+    else if (!node.mayEnd && !node.isStandIn) this.fail(new Violation(`node ${node.id} ${why}`))
   }
 
   onErrorLine(who: string, message: string, fields: object): void {
@@ -224,7 +229,7 @@ export class World {
   }
 
   onProcessGone(node: SimNode): void {
-    if (this.isOver) return
+    if (this.isOver || node.isStandIn) return
     const random = this.randomOf(`restart ${node.id} ${node.incarnation}`)
     const delay: Millis = random.below(4) === 0 ? random.below(8000) : random.below(500)
     this.scheduler.after(Math.max(delay, node.restartAt - this.scheduler.now), null, 'restart', () => {
@@ -234,36 +239,39 @@ export class World {
     })
   }
 
-  beforePowerLoss(node: SimNode, isDiskGone = false): void {
-    this.replicas.powerLost(node.id, isDiskGone)
-    if (isDiskGone) this.truth.forget(node.id)
-    else this.truth.powerLost(node.id)
-  }
-
-  afterPowerLoss(node: SimNode): void {
+  /** A node has lost power, or has got another disk. A disk that is only unmounted still has its records. */
+  onDiskFault(node: SimNode, fault: 'power' | 'disk' | 'unmount'): void {
     const { logDirs, metadataLogDir } = node.config.node
-    this.logs.rescan(node.id, node.disk, [...new Set([...logDirs, metadataLogDir])])
+    this.replicas.powerLost(node.id, fault !== 'power')
+    this.truth.powerLost(node.id)
+    this.hasLostWrites = true
+    if (fault !== 'power') {
+      this.losses.diskRemoved(node.id)
+      this.truth.diskChanged(node.id, node.disk, metadataLogDir)
+    }
+    const rescan = () => this.logs.rescan(node.id, node.disk, [...new Set([...logDirs, metadataLogDir])])
+    if (fault === 'unmount') rescan()
+    else this.losses.damaged(node.id, fault, rescan)
   }
 
-  /** Unsynced records of a partition may be lost with the new leader of this epoch. */
-  weaken(partition: string, offset: number, leaderEpoch: number): void {
-    this.coverage.count('disaster: unsynced records may be lost')
+  /** Tells all checkers that records are lost with the leader of this epoch. Only the LossChecker may decide that. */
+  excuseLoss(partition: string, offset: number, leaderEpoch: number): void {
     this.note('sim', `records of ${partition} from offset ${offset} on may be lost`)
     const [topic] = splitPartition(partition)
     this.onDisaster(partition)
-    if (TRANSACTION_TOPICS.includes(topic)) this.transactions.weaken()
+    if (TRANSACTION_TOPICS.includes(topic)) this.transactions.excuseLoss()
     if (topic === SEGMENTS_TOPIC) this.#loseSegments()
     if (topic === '__consumer_offsets') {
-      for (const group of this.history.groups.values()) group.weaken()
+      for (const group of this.history.groups.values()) group.excuseLoss()
       return
     }
-    this.history.partitions.get(partition)?.weaken(offset, leaderEpoch)
+    this.history.partitions.get(partition)?.excuseLoss(offset, leaderEpoch)
   }
 
   /** Without their records in `__remote_log_metadata`, remote segments cannot be found. */
   #loseSegments(): void {
     this.segments.isVoid = true
-    this.transactions.weaken()
+    this.transactions.excuseLoss()
     for (const history of this.history.partitions.values()) history.willDelete(Infinity)
   }
 

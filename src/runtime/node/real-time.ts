@@ -16,13 +16,13 @@ const TIMER_MS_MAX: Millis = 0x7fffffff
 const clocks = process.versions.bun === undefined ? nodeClocks() : bunClocks()
 
 /** Monotonic time in milliseconds, with fractions. */
-export const now = clocks.now
+export let now = clocks.now
 
 /** Milliseconds since 1970-01-01 UTC. */
-export const wallTime = clocks.wallTime
+export let wallTime = clocks.wallTime
 
 /** Calls `wake` after `delayMs`. Does not keep the process alive. Returns a function that cancels the call. */
-export const startTimer: (delayMs: Millis, wake: () => void) => () => void = isFakeAtLoad
+export let startTimer: (delayMs: Millis, wake: () => void) => () => void = isFakeAtLoad
   ? startSocketTimer
   : (delayMs, wake) => {
       const timer = setTimeout(wake, delayMs).unref()
@@ -30,15 +30,28 @@ export const startTimer: (delayMs: Millis, wake: () => void) => () => void = isF
     }
 
 /** Calls `task` after the events that wait in the event loop now, in the order of the calls. */
-export const soon: (task: () => void) => void = isFakeAtLoad ? startMessageTask : task => void setImmediate(task)
+export let soon: (task: () => void) => void = isFakeAtLoad ? startMessageTask : task => void setImmediate(task)
 
 /** Keeps the process alive until the returned function is called. */
-export const keepProcessAlive: () => () => void = isFakeAtLoad
+export let keepProcessAlive: () => () => void = isFakeAtLoad
   ? keepAliveByPort
   : () => {
       const timer = setInterval(() => {}, TIMER_MS_MAX)
       return () => clearInterval(timer)
     }
+
+interface Time extends Clocks {
+  readonly startTimer: typeof startTimer
+  readonly soon: typeof soon
+  readonly keepProcessAlive: typeof keepProcessAlive
+}
+
+/** Lets the simulator run commands, which have no clock port, in its own time. Returns a function that undoes it. */
+export function replaceTime(time: Time): () => void {
+  const before = { now, wallTime, startTimer, soon, keepProcessAlive }
+  ;({ now, wallTime, startTimer, soon, keepProcessAlive } = time)
+  return () => void replaceTime(before)
+}
 
 interface Clocks {
   readonly now: () => Millis

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
 import { SimDisk } from '../../support/sim-disk.js'
+import { CommittedLog } from './committed-log.js'
 import { LogWatcher } from './logs.js'
 
 const disk = new SimDisk()
@@ -31,7 +32,9 @@ const epochsOf = (watcher: LogWatcher, nodeId: number) =>
 
 test('tiered logs part at an offset that neither has locally', () => {
   const watcher = partedLogs()
-  assert.equal(watcher.log(1, 'topic-0')!.partsFrom(watcher.log(2, 'topic-0')!), 1)
+  const committed = new CommittedLog()
+  committed.commit(watcher.log(1, 'topic-0')!, 0, 0, 3)
+  assert.equal(committed.heldEnd(watcher.log(2, 'topic-0')!), 1)
 })
 
 test('a follower that copies only the local part has the history of its leader', () => {

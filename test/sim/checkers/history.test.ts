@@ -54,14 +54,14 @@ test('a changed record is found', () => {
 test('after a disaster only the end of the log may be lost', () => {
   const history = partition()
   for (const [offset, value] of whole) history.seen(offset, value)
-  history.weaken(2, 5)
+  history.excuseLoss(2, 5)
   history.checkAll(new Map([...whole].slice(0, 2)), 0)
   assert.throws(() => history.checkAll(new Map([...whole].slice(0, 1)), 0), /should have w-1 at offset 1/)
 })
 
 test('an acknowledgement from before a disaster is ignored', () => {
   const history = partition()
-  history.weaken(0, 5)
+  history.excuseLoss(0, 5)
   history.acknowledged(history.sent.get('w-0')!, 0, true, 0)
   history.checkAll(new Map(), 0)
 })
@@ -69,7 +69,7 @@ test('an acknowledgement from before a disaster is ignored', () => {
 test('responses of a leader from before a disaster are recognised', () => {
   const history = partition()
   assert.equal(history.isOutdated(4), false)
-  history.weaken(2, 5)
+  history.excuseLoss(2, 5)
   assert.equal(history.isOutdated(4), true)
   assert.equal(history.isOutdated(5), false)
 })

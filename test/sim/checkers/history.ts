@@ -1,15 +1,13 @@
 /*
  * What clients know about records, and what must follow from it.
  *
- * Without unclean elections, these promises hold:
+ * These promises hold:
  *
  * - A record that a consumer has read, or that was acknowledged with acks=all, stays at its offset while processes are
  *   killed, paused or disconnected. A killed process leaves its writes in the page cache.
- * - A power failure loses records that were not synced. Such a record survives if one of the replicas that may lead
- *   (ISR or ELR) still has it and becomes leader. If all of them were down and one of them lost power, unsynced records
- *   may be lost. The history calls this a disaster; see `weaken`. With `log.flush.interval.messages=1`, acknowledged
- *   records are synced and survive it. An old leader that has not heard of a disaster may still serve the lost records,
- *   so its responses do not count.
+ * - Such a record may be lost only if faults have destroyed every copy, or if an operator has accepted the loss;
+ *   losses.ts decides that. The history calls it a disaster. An old leader that has not heard of a disaster may still
+ *   serve the lost records, so its responses do not count.
  * - acks=1 promises the same while the leader does not change. acks=0 promises nothing.
  *
  * Even after a disaster, the records of an idempotent producer are neither duplicated nor reordered: the leader
@@ -123,7 +121,7 @@ export class PartitionHistory {
   }
 
   /** A disaster: with the new leader of this epoch, records from `offset` on may be lost. */
-  weaken(offset: number, leaderEpoch: number): void {
+  excuseLoss(offset: number, leaderEpoch: number): void {
     this.disasters++
     this.#soundEpoch = leaderEpoch
     this.visibleEnd = Math.min(this.visibleEnd, offset)
@@ -225,7 +223,7 @@ export class GroupHistory {
   }
 
   /** A disaster may have removed commits. */
-  weaken(): void {
+  excuseLoss(): void {
     this.disasters++
     this.#acknowledged.clear()
   }

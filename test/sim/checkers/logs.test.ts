@@ -44,17 +44,6 @@ test('two leaders in one epoch are found', () => {
   })
 })
 
-test('logs diverge at the first different epoch', () => {
-  const watcher = new LogWatcher()
-  for (const node of [1, 2]) write(watcher, node, 0, 5)
-  write(watcher, 1, 1, 5)
-  write(watcher, 2, 1, 6)
-  write(watcher, 2, 2, 6)
-  const [own, other] = [1, 2].map(node => watcher.log(node, 'topic-0')!)
-  assert.equal(own!.partsFrom(other!), 1)
-  assert.equal(own!.partsFrom(own!), Infinity)
-})
-
 /** A node writes a batch of one record to a folder. */
 function writeTo(watcher: LogWatcher, folder: string, baseOffset: number): string {
   const records = [{ timestamp: 0, key: null, value: Buffer.from('a') }]

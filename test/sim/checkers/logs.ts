@@ -80,16 +80,6 @@ export class NodeLog {
     }
   }
 
-  /** The first offset at which the other log has a different epoch; Infinity if there is none. */
-  partsFrom(other: NodeLog): number {
-    const epochs = new Map(other.history().map(({ baseOffset, leaderEpoch }) => [baseOffset, leaderEpoch]))
-    const { start, end } = other
-    const parted = this.history().find(
-      each => each.baseOffset >= start && each.baseOffset < end && epochs.get(each.baseOffset) !== each.leaderEpoch,
-    )
-    return parted?.baseOffset ?? Infinity
-  }
-
   /** All local batches in order. */
   batches(): LoggedBatch[] {
     return this.inOrder().flatMap(file => file.batches)
@@ -168,6 +158,8 @@ export interface LogEvents {
   cutOff(nodeId: number, partition: string, batches: readonly LoggedBatch[]): void
   /** A node synced a part of a log. */
   synced(nodeId: number, partition: string): void
+  /** A node removed the first of several segments, so that its log begins at this offset. */
+  pruned?(nodeId: number, partition: string, offset: number): void
   /** A future replica replaced the current one. */
   promoted(): void
 }
@@ -458,7 +450,10 @@ export class LogWatcher {
   #removed(nodeId: number, path: string): void {
     const place = placeOf(path)
     if (place !== null) {
-      this.#held(nodeId, place).get(place.directory)?.files.delete(place.baseOffset)
+      const log = this.#held(nodeId, place).get(place.directory)
+      log?.files.delete(place.baseOffset)
+      const start = log?.inOrder()[0]?.baseOffset ?? 0
+      if (start > place.baseOffset && !place.isFuture) this.events.pruned?.(nodeId, place.partition, start)
       return
     }
     const folder = folderOf(path)
@@ -483,6 +478,11 @@ export function batchAt(bytes: Buffer, at: number, end: number): LoggedBatch {
 
 function thinnedKey(partition: string, { baseOffset, leaderEpoch, crc }: LoggedBatch): string {
   return `${partition} ${baseOffset} ${leaderEpoch} ${crc}`
+}
+
+export function splitPartition(name: string): [topic: string, index: number] {
+  const at = name.lastIndexOf('-')
+  return [name.slice(0, at), Number(name.slice(at + 1))]
 }
 
 export function isCompacted(partition: string): boolean {

@@ -2,8 +2,10 @@ import { messageCodec } from '#protocol/codec.js'
 import { LeaderChangeMessage, VotersRecord } from '#protocol/internal/raft-records.js'
 import { Reader } from '#protocol/reader.js'
 import { isControl } from '#protocol/records/batch.js'
+import { readStoredMetadata } from '#src/cli/recovery/stored-metadata.js'
 import { isEmptyDelta, type MetadataDelta } from '#src/metadata/delta.js'
 import { imageDifference } from '#src/metadata/image-difference.js'
+import { imageToRecords } from '#src/metadata/image-to-records.js'
 import { MetadataState } from '#src/metadata/metadata-state.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import {
@@ -44,7 +46,7 @@ interface VotersBatch extends LoggedBatch {
  */
 export class MetadataTruth {
   /** The image of all committed records. */
-  readonly image = new MetadataState()
+  image = new MetadataState()
   committedEnd = 0
   readonly #logs: LogWatcher
   readonly #coverage: Coverage
@@ -78,6 +80,26 @@ export class MetadataTruth {
   /** Sets the initial voters. */
   setVoters(voters: readonly VoterKey[]): void {
     this.#committedVoters = voters.map(({ id, directoryId }) => ({ id, directoryId }))
+  }
+
+  isVoter({ id, directoryId }: VoterKey): boolean {
+    return this.#committedVoters.some(voter => voter.id === id && ['', directoryId].includes(voter.directoryId))
+  }
+
+  /** An operator has run recover-quorum in this log directory. The metadata continues from the new snapshot. */
+  recovered(voter: VoterKey, disk: SimDisk, directory: string): void {
+    const { image, end } = readStoredMetadata(disk, directory)
+    const missing = [...this.image.topics.all()].find(({ id }) => image.topics.byId(id) === undefined)
+    if (missing !== undefined) throw new Violation(`committed metadata is kept: the recovery loses ${missing.name}`)
+    const records = [...imageToRecords(image)]
+    const position = { baseOffset: end.endOffset - 1, lastOffset: end.endOffset - 1, leaderEpoch: end.epoch }
+    this.#committed.splice(0, Infinity, { ...this.#committed.at(-1)!, ...position, records })
+    this.image = new MetadataState()
+    for (const record of records) this.image.replay(record)
+    this.image.takeDelta()
+    this.committedEnd = end.endOffset
+    this.#snapshots.set(voter.id, end)
+    this.setVoters([voter])
   }
 
   get voterCount(): number {
@@ -287,9 +309,12 @@ export class MetadataTruth {
     if (last !== undefined) this.#had.set(this.#directoryOf(nodeId), last)
   }
 
-  /** The disk of a node was replaced. */
-  forget(nodeId: number): void {
-    this.#snapshots.delete(nodeId)
+  /** A node has got another disk, which may have an older state of its metadata in this log directory. */
+  diskChanged(nodeId: number, disk: SimDisk, directory: string): void {
+    const folder = `${directory}/${METADATA_PARTITION}`
+    const files = disk.exists(folder) ? disk.list(folder).map(({ name }) => parseSnapshotFileName(name)) : []
+    this.#snapshots.set(nodeId, files.findLast(file => file?.state === 'complete')?.id ?? { endOffset: 0, epoch: 0 })
+    for (const key of this.#votes.keys()) if (key.startsWith(`${nodeId}/`)) this.#votes.delete(key)
     this.#epochs.delete(nodeId)
   }
 }

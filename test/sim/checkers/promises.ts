@@ -76,8 +76,9 @@ export class PromiseChecker {
       if (sender !== undefined) this.#fetching(sender, bodyOf(Fetch, version, frame))
       asked.set(correlationId, (node, bytes) => this.#fetched(node, decodeResponse(Fetch, version, bytes).response))
     } else if (key === Vote.key && sender !== undefined) {
-      const candidate = (bodyOf(Vote, version, frame) as VoteRequest).topics[0]!.partitions[0]!
-      if (candidate.preVote) return
+      const candidate = (bodyOf(Vote, version, frame) as VoteRequest).topics[0]?.partitions[0]
+      // A request without a partition only asks for the cluster id.
+      if (candidate === undefined || candidate.preVote) return
       this.#expectVote(sender, candidate.replicaEpoch, candidate.replicaId)
       asked.set(correlationId, (node, bytes) => {
         const isGranted = decodeResponse(Vote, version, bytes).response.topics[0]?.partitions[0]?.voteGranted

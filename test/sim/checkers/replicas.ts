@@ -14,8 +14,6 @@ const PRUNED_TOPICS = ['__share_group_state', RECREATED_TOPIC]
 interface Doubt {
   /** The epoch of the broker process that lost power. */
   readonly brokerEpoch: number
-  /** Records from this offset on were not synced. */
-  readonly from: number
 }
 
 /**
@@ -25,7 +23,10 @@ interface Doubt {
  *   acks=all.
  * - So has a leader elected from the ISR, or from the ELR if the ISR is empty.
  * - A replica that lost power may have lost the end of its log. It leads only if there is no other eligible replica.
- * - Other replicas lead only if the topic allows unclean elections, or if ISR and ELR are empty.
+ * - Other replicas lead only if an operator has allowed it, if ISR and ELR are empty, or if the partition had no
+ *   leader, so that the controller could compare the logs.
+ *
+ * No election excuses a loss; see losses.ts.
  */
 export class ReplicaChecker {
   readonly #world: World
@@ -36,8 +37,6 @@ export class ReplicaChecker {
    * stopped cleanly, so these replicas are no longer eligible.
    */
   readonly #newProcesses = new Set<number>()
-  /** An unclean election was requested. */
-  allowsUnclean = false
 
   constructor(world: World) {
     this.#world = world
@@ -50,9 +49,7 @@ export class ReplicaChecker {
       const isFlushed = plan.isFlushed || partition.startsWith(SEGMENTS_TOPIC)
       if (!isDiskGone && (log.syncedEnd === log.end || isFlushed)) continue
       coverage.count('power failure with unsynced records')
-      const doubtful = this.#doubtfulOf(partition)
-      const from = Math.min(doubtful.get(nodeId)?.from ?? Infinity, isDiskGone ? 0 : log.syncedEnd)
-      doubtful.set(nodeId, { brokerEpoch: this.#brokerEpoch(nodeId), from })
+      this.#doubtfulOf(partition).set(nodeId, { brokerEpoch: this.#brokerEpoch(nodeId) })
     }
   }
 
@@ -123,14 +120,12 @@ export class ReplicaChecker {
   }
 
   #elected(name: string, before: PartitionImage, after: PartitionImage): void {
-    const { coverage, logs } = this.#world
+    const { coverage, logs, losses } = this.#world
     const { leader } = after
     const doubtful = this.#doubtfulOf(name)
     const end = logs.log(leader, name)?.end ?? 0
     // The controller has not noticed the power failure yet. This process is dead and will not lead.
     if (doubtful.get(leader)?.brokerEpoch === this.#brokerEpoch(leader)) return
-    // Truncated records that were never synced may have reappeared in place of newer ones.
-    const soundEnd = Math.min(end, doubtful.get(leader)?.from ?? Infinity)
     const eligible = [...before.isr, ...before.elr].filter(nodeId => !this.#newProcesses.has(nodeId))
     const others = eligible.filter(nodeId => {
       return nodeId !== leader && !doubtful.has(nodeId) && this.#isThere(nodeId, before)
@@ -145,30 +140,21 @@ export class ReplicaChecker {
     if ((isReassigned || isJoined) && !before.isr.includes(leader)) doubtful.delete(leader)
     coverage.count(leader === before.leader ? 'leader elected again' : 'leader elected')
     if (fromElr) coverage.count('leader elected from the ELR')
-    const isLastKnown = eligible.length === 0 && before.lastKnownElr.includes(leader)
-    if (isLastKnown) coverage.count('last known leader elected')
-    // The last known leader has all its records unless it lost power.
-    if (!isClean && !(isLastKnown && !doubtful.has(leader))) {
-      coverage.count('leader elected uncleanly')
-      if (eligible.length > 0 && !this.#allowsUnclean(name)) {
-        const change = JSON.stringify([before, after])
-        throw new Violation(
-          `the ISR has all committed records: node ${leader} leads ${name} but was not eligible: ${change}`,
-        )
-      }
-      this.#world.weaken(name, Math.min(soundEnd, this.#partsFrom(name, leader, before)), after.leaderEpoch)
-    } else if (doubtful.has(leader)) {
-      if (others.length > 0) {
-        const text = `node ${leader} leads ${name} after a power failure, although ${others} were available`
-        throw new Violation(`the ISR has all committed records: ${text}`)
-      }
-      this.#world.weaken(name, soundEnd, after.leaderEpoch)
-    } else {
-      const history = this.#world.history.partitions.get(name)
-      if (history !== undefined && end < history.firmEnd) {
-        const text = `node ${leader} leads ${name} with only ${end} of ${history.firmEnd} records`
-        throw new Violation(`the ISR has all committed records: ${text}`)
-      }
+    if (!isClean)
+      coverage.count(eligible.length > 0 ? 'leader elected uncleanly' : 'leader elected without ISR and ELR')
+    if (!isClean && before.leader >= 0 && eligible.length > 0 && !losses.isAccepted(name)) {
+      const text = `node ${leader} leads ${name} but was not eligible: ${JSON.stringify([before, after])}`
+      throw new Violation(`the ISR has all committed records: ${text}`)
+    }
+    if (isClean && doubtful.has(leader) && others.length > 0) {
+      const text = `node ${leader} leads ${name} after a power failure, although ${others} were available`
+      throw new Violation(`the ISR has all committed records: ${text}`)
+    }
+    losses.elected(name, after, isClean && !doubtful.has(leader))
+    const firmEnd = this.#world.history.partitions.get(name)?.firmEnd ?? 0
+    if (end < firmEnd) {
+      const text = `node ${leader} leads ${name} with only ${end} of ${firmEnd} records`
+      throw new Violation(`the ISR has all committed records: ${text}`)
     }
     doubtful.delete(leader)
   }
@@ -179,27 +165,6 @@ export class ReplicaChecker {
     if (broker?.fenced !== false) return false
     const directory = directories[replicas.indexOf(nodeId)]
     return directory === undefined || isOnlineDirectory(directory, broker.directories)
-  }
-
-  /** The first offset at which an ineligible leader differs from the replicas that were eligible. */
-  #partsFrom(name: string, leader: number, { isr, elr, lastKnownElr, replicas }: PartitionImage): number {
-    const { logs } = this.#world
-    const eligible = [...isr, ...elr, ...lastKnownElr].filter(nodeId => nodeId !== leader)
-    const own = logs.log(leader, name)
-    const ends = (eligible.length > 0 ? eligible : replicas).map(nodeId => {
-      const other = logs.log(nodeId, name)
-      const parted = own === undefined || other === undefined ? Infinity : own.partsFrom(other)
-      // The records that a fault has destroyed on an eligible replica cannot be compared.
-      const destroyed = eligible.includes(nodeId) ? this.#doubtfulOf(name).get(nodeId)?.from : undefined
-      return Math.min(parted, destroyed ?? Infinity)
-    })
-    return Math.min(...ends)
-  }
-
-  #allowsUnclean(name: string): boolean {
-    const topic = name.slice(0, name.lastIndexOf('-'))
-    const { plan } = this.#world
-    return this.allowsUnclean || plan.topics.find(each => each.name === topic)?.allowsUnclean === true
   }
 
   /** A client knows that everything below `end` is committed. */

@@ -101,7 +101,7 @@ test('the stable position of a group must belong to a committed transaction', ()
 test('after a disaster nothing is checked', () => {
   const history = new TransactionHistory()
   commit(history, 'a', ['i0'])
-  history.weaken()
+  history.excuseLoss()
   history.checkAll(outputs([], []), inputs('i0'))
   history.add({ e: 'stable', partition: 'output-0', from: 0, to: 1, records: [[0, 'x/0 i0']] })
   assert.ok(history.isVoid)

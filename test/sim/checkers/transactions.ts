@@ -141,7 +141,7 @@ export class TransactionHistory {
   }
 
   /** A disaster: see the comment at the top. */
-  weaken(): void {
+  excuseLoss(): void {
     this.isVoid = true
   }
 

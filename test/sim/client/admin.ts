@@ -28,6 +28,8 @@ const REFUSALS = new Set<number>([
 
 /** An administrator who changes the cluster while it is in use. */
 export class SimAdmin {
+  /** A change is under way. */
+  isBusy = false
   readonly #world: World
   readonly #client: ClusterClient
   #made = 0
@@ -44,12 +46,15 @@ export class SimAdmin {
     const { random } = this.#client
     while (!isOver()) {
       await this.#client.pause(random.pick([300, 2000]))
+      if (this.#world.isOperatorAtWork) continue
+      this.isBusy = true
       try {
         await this.#one()
       } catch (error) {
         if (!(error instanceof PeerError)) throw error
         await this.#client.pause(100)
       }
+      this.isBusy = false
     }
   }
 

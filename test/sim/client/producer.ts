@@ -84,6 +84,8 @@ export class SimProducer {
       if (isIdempotent && this.#producerId < 0 && !(await this.#initialize())) continue
       await this.#sendWindow(isOver)
       if (pauseMs > 0) await this.#client.pause(pauseMs)
+      // Repairs take many seconds, in which a few records show as much as many.
+      if (pauseMs > 0 && this.#world.isOperatorAtWork) await this.#client.pause(400)
     }
     // An idempotent producer completes its pending batches, so that their results are known.
     const { process } = this.#client

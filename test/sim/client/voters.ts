@@ -72,7 +72,13 @@ export class VoterKeeper {
       timeoutMs: 5000,
       voterId: id,
       voterDirectoryId: directoryId,
-      listeners: [{ name: 'CONTROLLER', host: `node${id}`, port: 9093 }],
+      listeners: [
+        {
+          name: 'CONTROLLER',
+          host: `node${id}`,
+          port: this.#world.nodes[id - 1]!.config.node.advertisedControllerListeners[0]!.port,
+        },
+      ],
     })
     this.#mind('voter added', answer.errorCode)
   }

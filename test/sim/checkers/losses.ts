@@ -1,0 +1,172 @@
+import { entryOf } from '#src/base/lists.js'
+import type { PartitionImage } from '#src/metadata/image.js'
+import { Partition } from '#src/replication/partition.js'
+import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
+import type { World } from '../world.js'
+import { CommittedLog } from './committed-log.js'
+import { Violation } from './history.js'
+import { type NodeLog, splitPartition } from './logs.js'
+import { SetAsideChecker } from './set-aside.js'
+
+/**
+ * Decides whether committed records may be missing. There are two excuses, and the nodes can bring about neither:
+ *
+ * - Faults of the plan have destroyed every copy. The disks of all replicas are compared right after each such fault.
+ * - An operator has accepted the loss: by confirming an unclean election of this partition, or by creating its topic
+ *   with `unclean.leader.election.enable`.
+ *
+ * A record is committed once it is below the high watermark of a leader. That includes the internal topics, whose
+ * offsets no client learns. What clients were told is checked in addition; see history.ts.
+ */
+export class LossChecker {
+  readonly #world: World
+  readonly #setAside: SetAsideChecker
+  readonly #committed = new Map<string, CommittedLog>()
+  /** The partitions for which an operator has confirmed an unclean election. */
+  readonly #accepted = new Set<string>()
+  /** The partitions of which a fault has hit a copy that no sync had to protect. */
+  readonly #exposed = new Set<string>()
+  /** Where a power failure has torn a log, by node and partition. Later segments may exist, but recovery drops them. */
+  readonly #tornAt = new Map<string, number>()
+
+  constructor(world: World) {
+    this.#world = world
+    this.#setAside = new SetAsideChecker(world)
+  }
+
+  /** Observes the high watermarks of all leaders until the returned function is called. */
+  watchLeaders(): () => void {
+    const { advanceHighWatermark } = Partition.prototype
+    const advanced = (partition: Partition): void => this.#advanced(partition)
+    Partition.prototype.advanceHighWatermark = function () {
+      advanceHighWatermark.call(this)
+      if (this.isLeader) advanced(this)
+    }
+    return () => {
+      Partition.prototype.advanceHighWatermark = advanceHighWatermark
+    }
+  }
+
+  #advanced({ name, topic, leaderId, leaderEpoch, highWatermark, log: { logStartOffset } }: Partition): void {
+    const { logs, nodes } = this.#world
+    // The files of the recreated topic do not tell which of the topics with its name they belong to.
+    if (topic.name === RECREATED_TOPIC || !nodes[leaderId - 1]?.isRunning) return
+    const log = logs.log(leaderId, name)
+    if (log !== undefined) this.committedLog(name).commit(log, leaderEpoch, logStartOffset, highWatermark)
+  }
+
+  committedLog(partition: string): CommittedLog {
+    return entryOf(this.#committed, partition, () => new CommittedLog())
+  }
+
+  /** A node has appended to a log, so it has recovered that log. */
+  written(nodeId: number, partition: string): void {
+    if (this.#tornAt.size > 0) this.#tornAt.delete(`${nodeId} ${partition}`)
+  }
+
+  /** A fault has changed the disk of a node. `rescan` makes the log watcher read that disk again. */
+  damaged(nodeId: number, fault: 'power' | 'disk', rescan: () => void): void {
+    const { logs, plan } = this.#world
+    const before = [...logs.partitionsOf(nodeId)]
+      .filter(([name]) => this.#committed.has(name))
+      .map(([name, log]) => ({ name, log, heldEnd: this.#heldEnd(nodeId, name) }))
+    const tornBefore = new Map(this.#tornAt)
+    rescan()
+    for (const { name, log, heldEnd } of before) {
+      const key = `${nodeId} ${name}`
+      const tornAt = Math.min(tornBefore.get(key) ?? Infinity, findTear(log, logs.log(nodeId, name)))
+      if (fault === 'power' && tornAt !== Infinity) this.#tornAt.set(key, tornAt)
+      this.#setAside.release(nodeId, (partition, { baseOffset, leaderEpoch }) => {
+        return partition === name && baseOffset >= tornAt && log.find(baseOffset)?.leaderEpoch === leaderEpoch
+      })
+      const isFlushed = plan.isFlushed || name.startsWith(SEGMENTS_TOPIC)
+      if (fault === 'disk' || (!isFlushed && log.syncedEnd < log.end)) this.#exposed.add(name)
+      const survivingEnd = Math.max(0, ...this.#replicas(name).map(id => this.#heldEnd(id, name)))
+      if (survivingEnd >= heldEnd || !this.#exposed.has(name)) continue
+      const committed = this.committedLog(name)
+      committed.destroyedFrom = Math.min(committed.destroyedFrom, survivingEnd)
+      this.#world.note('sim', `no copy of ${name} is left from offset ${survivingEnd} on`)
+    }
+  }
+
+  diskRemoved(nodeId: number): void {
+    this.#setAside.release(nodeId, () => true)
+  }
+
+  /** A node has deleted the segments below this offset, at the start of a log. */
+  pruned(nodeId: number, name: string, offset: number): void {
+    const { history, plan } = this.#world
+    const isTiered = plan.tiered?.topics.some(topic => topic.name === splitPartition(name)[0])
+    const end = Math.min(offset, isTiered ? Infinity : (history.partitions.get(name)?.deletedEnd ?? Infinity))
+    this.#setAside.release(nodeId, (partition, { lastOffset }) => partition === name && lastOffset < end)
+  }
+
+  /** Call when all replicas are in sync. */
+  expectSetAside(): void {
+    this.#setAside.check((partition, found) => this.committedLog(partition).has(found))
+  }
+
+  #replicas(partition: string): readonly number[] {
+    return this.#world.truth.image.topics.partition(...splitPartition(partition))?.replicas ?? []
+  }
+
+  #heldEnd(nodeId: number, partition: string): number {
+    const end = this.committedLog(partition).heldEnd(this.#world.logs.log(nodeId, partition))
+    return Math.min(end, this.#tornAt.get(`${nodeId} ${partition}`) ?? Infinity)
+  }
+
+  /** An operator was told that the next election of this partition loses records, and has agreed. */
+  accept(partition: string): void {
+    this.#accepted.add(partition)
+  }
+
+  /** The commands have ended, so a later election needs a new question. */
+  withdrawConsent(): void {
+    this.#accepted.clear()
+  }
+
+  isAccepted(partition: string): boolean {
+    const [topic] = splitPartition(partition)
+    return this.#accepted.has(partition) || this.#world.plan.topics.some(one => one.name === topic && one.allowsUnclean)
+  }
+
+  /** A node is about to lead. `isClean`: it counts as complete, so the consent to unclean elections does not apply. */
+  elected(name: string, { leader, leaderEpoch, replicas }: PartitionImage, isClean: boolean): void {
+    const world = this.#world
+    const committed = this.committedLog(name)
+    const log = world.logs.log(leader, name)
+    const heldEnd = committed.heldEnd(log)
+    const isAccepted = !isClean && this.isAccepted(name)
+    this.#accepted.delete(name)
+    if (heldEnd < committed.requiredEnd && !isAccepted) {
+      const copies = replicas.map(id => `node ${id} has ${this.#heldEnd(id, name)}`).join(', ')
+      const text = `node ${leader} leads ${name} with ${heldEnd} of ${committed.requiredEnd} committed records`
+      throw new Violation(`the last copy is kept: ${text} that no fault has destroyed (${copies})`)
+    }
+    // Even if nothing is missing yet, a leader that was replaced uncleanly may go on committing records for a while.
+    if (!isAccepted && committed.destroyedFrom === Infinity) return
+    if (committed.destroyedFrom !== Infinity) world.coverage.count('disaster: every copy destroyed')
+    if (heldEnd < committed.requiredEnd) world.coverage.count('disaster: loss accepted')
+    const from = Math.min(committed.heldEnd(log, 0), committed.destroyedFrom)
+    for (const id of replicas) {
+      const end = this.#heldEnd(id, name)
+      const batches = [...(world.logs.log(id, name)?.batchesFrom(Math.max(heldEnd, committed.start)) ?? [])]
+      this.#setAside.givenUp(
+        id,
+        name,
+        batches.filter(({ lastOffset }) => lastOffset < end),
+      )
+    }
+    committed.giveUp(from, leaderEpoch)
+    world.excuseLoss(name, from, leaderEpoch)
+  }
+}
+
+/** The offset of the first unsynced batch that has not survived a power failure; Infinity if all have. */
+function findTear(before: NodeLog, after: NodeLog | undefined): number {
+  const epochs = new Map(after?.batches().map(({ baseOffset, leaderEpoch }) => [baseOffset, leaderEpoch]))
+  for (const { baseOffset, leaderEpoch } of before.batchesFrom(before.syncedEnd)) {
+    if (epochs.get(baseOffset) !== leaderEpoch) return baseOffset
+  }
+  return Infinity
+}

@@ -1,0 +1,68 @@
+import * as batch from '#protocol/records/batch.js'
+import { listFiles } from '../disk-files.js'
+import type { World } from '../world.js'
+import { Violation } from './history.js'
+import { batchAt, isCompacted, type LoggedBatch } from './logs.js'
+
+interface GivenUp {
+  readonly nodeId: number
+  readonly partition: string
+  batches: readonly LoggedBatch[]
+}
+
+/** Committed records whose loss an operator has accepted stay on each disk that had them: in the log, or set aside. */
+export class SetAsideChecker {
+  readonly #world: World
+  readonly #givenUp: GivenUp[] = []
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  /** A node has these committed batches, but the new leader does not. */
+  givenUp(nodeId: number, partition: string, batches: readonly LoggedBatch[]): void {
+    if (batches.length > 0 && !isCompacted(partition)) this.#givenUp.push({ nodeId, partition, batches })
+  }
+
+  /** A fault, or the deletion of old records, has taken these batches from a node. */
+  release(nodeId: number, isGone: (partition: string, found: LoggedBatch) => boolean): void {
+    for (const one of this.#givenUp) {
+      if (one.nodeId === nodeId) one.batches = one.batches.filter(found => !isGone(one.partition, found))
+    }
+  }
+
+  /** Call at the end. `isCommitted` tells the batches that a later election has brought back. */
+  check(isCommitted: (partition: string, found: LoggedBatch) => boolean): void {
+    for (const { nodeId, partition, batches } of this.#givenUp) {
+      const dropped = batches.filter(found => !isCommitted(partition, found))
+      if (dropped.length === 0) continue
+      const stored = this.#storedBatches(nodeId, partition)
+      const missing = dropped.find(found => !stored.has(identify(found)))
+      if (missing !== undefined) {
+        const text = `node ${nodeId} has destroyed offset ${missing.baseOffset} of ${partition}`
+        throw new Violation(`dropped records are set aside: ${text}, of epoch ${missing.leaderEpoch}`)
+      }
+      this.#world.coverage.count('dropped records were set aside')
+    }
+  }
+
+  /** The intact batches in all folders of a partition that are neither incomplete nor about to be deleted. */
+  #storedBatches(nodeId: number, partition: string): Set<string> {
+    const stored = new Set<string>()
+    for (const [path, bytes] of listFiles(this.#world.nodes[nodeId - 1]!.disk)) {
+      const folder = path.split('/').at(-2)!
+      if (!path.endsWith('.log') || folder.split('.')[0] !== partition || /(\.part|-delete)$/.test(folder)) continue
+      for (let at = 0; at + batch.batchHeaderBytes <= bytes.length; ) {
+        const size = batch.sizeInBytes(bytes, at)
+        if (size < batch.batchHeaderBytes || at + size > bytes.length || !batch.hasValidCrc(bytes, at)) break
+        stored.add(identify(batchAt(bytes, at, 0)))
+        at += size
+      }
+    }
+    return stored
+  }
+}
+
+function identify({ baseOffset, leaderEpoch, crc }: LoggedBatch): string {
+  return `${baseOffset} ${leaderEpoch} ${crc}`
+}
