@@ -106,6 +106,29 @@ async function missingDirectory(site: Site): Promise<void> {
   }
 }
 
+async function damagedFirstDirectory(site: Site): Promise<void> {
+  await site.install()
+  const node = site.node(1)
+  const path = `${node.data}-first`
+  Object.assign(node.properties, { 'log.dirs': `${path},${node.data}`, 'metadata.log.dir': node.data })
+  await site.start()
+  await site.ottla('topics create t -p 1')
+  const before = await site.produce('t', 10, 'before')
+  await site.stop(1)
+  const file = join(path, 'meta.properties')
+  const content = readFileSync(file)
+  writeFileSync(file, 'garbled')
+  await site.start(1)
+  const during = await site.produce('t', 10, 'during')
+  await site.stop(1)
+  assert(!existsSync(join(node.data, 't-0')))
+  writeFileSync(file, content)
+  await site.start(1)
+  const segment = join(path, 't-0', '00000000000000000000.log')
+  await eventually(async () => assert(readFileSync(segment).includes('during-9'), 'node 1 is behind'), PATIENCE_MS)
+  await site.expectRecords('t', [...before, ...during])
+}
+
 export const fileScenarios: readonly Scenario[] = [
   { name: 'a consumer that stalls during compactions gets no bytes of another file', run: stalledConsumer },
   {
@@ -130,5 +153,10 @@ export const fileScenarios: readonly Scenario[] = [
     name: 'all records are back after a directory was left out of log.dirs, or not mounted',
     isLong: true,
     run: missingDirectory,
+  },
+  {
+    name: 'a voter starts without its first directory, and catches up later',
+    isLong: true,
+    run: damagedFirstDirectory,
   },
 ]
