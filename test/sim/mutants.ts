@@ -21,6 +21,8 @@ export interface Mutant {
   readonly file: string
   readonly find: string
   readonly put: string
+  /** A change that turns off a second protection, which would hide the bug. */
+  readonly unguarded?: Pick<Mutant, 'file' | 'find' | 'put'>
   /** The number of nodes that shows the bug soonest; null to let the seed decide. */
   readonly nodes: number | null
   /** The invariant whose check must find the bug. By default, any failure counts. */
@@ -118,6 +120,11 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/raft/vote-calls.js',
     find: '        isUpToDate,',
     put: '        isUpToDate: true,',
+    unguarded: {
+      file: 'src/raft/history/peer-histories.js',
+      find: 'committed, end) > 0',
+      put: 'committed, end) > Infinity',
+    },
     nodes: 3,
     focus: ['--faults', 'isolate,partition,kill,cut one way between nodes'],
   },
@@ -336,20 +343,23 @@ function silence(path: string): void {
 }
 
 function tryOne(folder: string, mutant: Mutant, seed: string, runs: string): string | null {
-  const { name, file, find, put, nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
-  const path = join(folder, 'dist', file)
-  const text = readFileSync(path, 'utf8')
-  if (text.split(find).length !== 2) throw new Error(`${name}: the text to replace must occur exactly once: ${find}`)
-  writeFileSync(
-    path,
-    text.replace(find, () => put),
-  )
+  const { name, nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
+  const originals = [mutant, mutant.unguarded ?? []].flat().map(({ file, find, put }) => {
+    const path = join(folder, 'dist', file)
+    const text = readFileSync(path, 'utf8')
+    if (text.split(find).length !== 2) throw new Error(`${name}: the text to replace must occur exactly once: ${find}`)
+    writeFileSync(
+      path,
+      text.replace(find, () => put),
+    )
+    return { path, text }
+  })
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
   const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
   const options = ['--seed', seed, '--runs', runs, '--brief', '--until', breaks, ...cluster]
   const run = spawnSync(process.execPath, ['dist/test/sim/main.js', ...options], { cwd: folder, encoding: 'utf8' })
-  writeFileSync(path, text)
+  for (const { path, text } of originals) writeFileSync(path, text)
   const failures: readonly string[] = run.stdout.match(/seed \d+ FAILED .*/g) ?? []
   return failures.find(line => line.includes(breaks))?.slice(0, 200) ?? null
 }
