@@ -4,6 +4,7 @@ import { expectOrderedBounds } from './invariants.js'
 import type { LogState } from './log-state.js'
 import type { DeletedSegment } from './log-types.js'
 import type { Segment } from './segment.js'
+import { expectCopied } from './tiering-invariants.js'
 
 type Reason = DeletedSegment['reason']
 
@@ -99,6 +100,7 @@ function isCopying({ config }: LogState): boolean {
 function removeFirst(state: LogState, count: number, nowMs: number, reason: Reason): DeletedSegment[] {
   const first = state.segments[count]!.baseOffset
   if (first > state.logStartOffset && !isCopying(state)) moveStart(state, first)
+  expectCopied(state, state.segments[count]!)
   // Segments below the start may have no copy. With an older start after a crash, the log would have a gap there.
   const givesUpRecords = count > 0 && state.segments[0]!.baseOffset < state.logStartOffset
   if (givesUpRecords && state.isTiered && state.hasPlainName) state.environment.checkpointLogStarts()

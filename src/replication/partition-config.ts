@@ -8,6 +8,7 @@ import type { ThrottledReplicas } from './replication-quota.js'
 export interface PartitionConfig extends LogConfig {
   readonly minInsyncReplicas: number
   readonly uncleanLeaderElectionEnable?: boolean
+  readonly remoteLogDeleteOnDisable?: boolean
   readonly schemaValidation?: SchemaValidation | null
   /** `leader.replication.throttled.replicas` and `follower.…`; null or missing if there are none. */
   readonly leaderThrottledReplicas?: ThrottledReplicas | null

@@ -45,6 +45,8 @@ export interface Mutant {
 const SILENCED = [
   'src/coordinator/group/invariants.js',
   'src/share-delivery/partition/invariants.js',
+  'src/replication/tiered/invariants.js',
+  'storage/tiering-invariants.js',
   'src/planner/invariants.js',
   'src/replication/health/invariants.js',
   'src/replication/move-invariants.js',

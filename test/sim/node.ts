@@ -1,3 +1,4 @@
+import { AssertionError } from 'node:assert'
 import { type Broker, createBroker } from '#src/broker/create-broker.js'
 import type { BrokerPorts } from '#src/broker/ports.js'
 import { type ClusterIdChoice, Membership } from '#src/cli/membership.js'
@@ -466,6 +467,8 @@ function simLogger(world: World, process: SimProcess): Logger {
   const at = (level: LogLevel) => (fields: object, message: string) => {
     if (process.isDead) return
     world.scheduler.note(process.name, `${level}: ${message} ${fieldsText(fields)}`)
+    // Background tasks survive their errors, even a broken invariant.
+    if ('err' in fields && fields.err instanceof AssertionError) world.fail(fields.err)
     if (level === 'error' || level === 'fatal') world.onErrorLine(process.name, message, fields)
   }
   const ignore = (): void => {}

@@ -27,6 +27,7 @@ export class TieredRun {
   readonly #tiers: TierChecker
   readonly #objects: ObjectChecker
   readonly #partitions: readonly PartitionHistory[]
+  #isGivingUp = false
 
   /** The topics must exist. */
   constructor(world: World, plan: TieredPlan, bucket: SimBucket) {
@@ -45,6 +46,7 @@ export class TieredRun {
       if (previous !== undefined && previous !== node) this.#tiers.check(previous)
       if (node !== undefined) this.#tiers.check(node)
       previous = node
+      if (segments.isVoid && !this.#isGivingUp) this.#giveUpLostSegments()
     }
     segments.onCopied = segment => {
       coverage.count('tiered: segment copied')
@@ -56,6 +58,13 @@ export class TieredRun {
       const segment = segments.byKey(key)
       if (segment !== undefined) this.#tiers.removed(segment)
     }
+  }
+
+  #giveUpLostSegments(): void {
+    const world = this.#world
+    this.#isGivingUp = true
+    const client = world.client('loss admin')
+    void world.spawn(client.process, () => new TierAdmin(world, client, this.#plan).truncateAsAdvised())
   }
 
   /** Adds the clients. */

@@ -20,6 +20,7 @@ import { decodeSnapshot, encodeSnapshot } from '#storage/snapshot.js'
 import type { LocalBeginning } from '#storage/tiering-types.js'
 import type { RemoteTarget } from '../follower/reset.js'
 import type { Lineage } from './catalog.js'
+import { expectBeginningWithin } from './invariants.js'
 import { damaged } from './objects/damage.js'
 import { openLogObject } from './objects/log-object.js'
 import type { RemoteSegment, TieredPartitionId } from './remote-segment.js'
@@ -64,10 +65,14 @@ export class Beginnings {
       return await this.#permits.run(async () => {
         if (isOver()) return null
         const segment = lookUp()
-        if (segment !== undefined) return this.#read(segment, target)
-        throw new Error(
-          `__remote_log_metadata has no segment with offset ${target.offset - 1} in epoch ${target.epoch}`,
-        )
+        if (segment === undefined) {
+          throw new Error(
+            `__remote_log_metadata has no segment with offset ${target.offset - 1} in epoch ${target.epoch}`,
+          )
+        }
+        const beginning = await this.#read(segment, target)
+        expectBeginningWithin(segment, target, beginning)
+        return beginning
       })
     } catch (error) {
       parts.count(of.topic, 'restartErrors')

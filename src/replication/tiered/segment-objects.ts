@@ -57,6 +57,11 @@ export function parseKey(key: string): SegmentName | null {
   return { of: { topic: match[1]!, topicId: match[2]!, partition: Number(match[3]) }, startOffset, id: match[5]! }
 }
 
+/** The manifest is the last object of an upload. A copy without one was never finished. */
+export function isManifest(key: string): boolean {
+  return key.endsWith('.rsm-manifest')
+}
+
 /** After a failure, some of the objects may exist, or appear later. */
 export async function uploadSegment(
   store: ObjectStore,

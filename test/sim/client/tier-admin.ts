@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { PeerError } from '#src/peers/peer.js'
@@ -40,6 +41,25 @@ export class TierAdmin {
         else await this.#switch(topic, random.pick(modes))
       } catch (error) {
         if (!(error instanceof PeerError)) throw error
+      }
+    }
+  }
+
+  /** After `__remote_log_metadata` has lost records, follows the advice of each leader until the run ends. */
+  async truncateAsAdvised(): Promise<void> {
+    for (; ; await this.#client.pause(1000)) {
+      for (const { broker, hostName } of this.#world.nodes) {
+        const replicas = broker?.parts?.broker?.replicas
+        for (const partition of [...(replicas?.onlinePartitions() ?? [])]) {
+          const advice = / --before (\d+)$/.exec(replicas!.tier?.statusOf(partition)?.failure ?? '')
+          if (advice === null) continue
+          const partitions = [{ partitionIndex: partition.index, offset: Number(advice[1]) }]
+          const request = { topics: [{ name: partition.topic.name, partitions }], timeoutMs: 2000 }
+          this.#world.coverage.count('tiered: forgotten segments given up')
+          await this.#client.askAt({ host: hostName, port: 9092 }, DeleteRecords, 2, request).catch(error => {
+            if (!(error instanceof PeerError)) throw error
+          })
+        }
       }
     }
   }

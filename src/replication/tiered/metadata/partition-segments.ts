@@ -12,6 +12,9 @@ const NEXT_STATES: Readonly<Record<SegmentState, readonly SegmentState[]>> = {
   [SegmentState.DELETE_FINISHED]: [],
 }
 
+/** An upload completes late only soon after it was given up, so the ids of the latest ones are enough. */
+const ABANDONED_IDS_MAX = 100
+
 /** A finished segment in a history. It has the history's records from `fromOffset` to `endOffset`, inclusive. */
 export interface Piece {
   readonly segment: RemoteSegment
@@ -32,6 +35,10 @@ export class PartitionSegments {
   readonly #highestByEpoch = new Map<number, number>()
   #lowestStartOffset = Infinity
   #deletedEndOffset = -1
+  /** The last offset of the finished segments that were deleted while they were the oldest. */
+  #expiredEndOffset = -1
+  /** The latest copies that were deleted before they had finished. */
+  readonly #abandonedIds: string[] = []
 
   constructor(of: TieredPartitionId) {
     this.of = of
@@ -65,6 +72,11 @@ export class PartitionSegments {
     if (this.#finishedById.delete(known.id)) {
       this.finished.remove(known)
       this.finishedBytes -= known.size
+      const wasOldest = (this.finished.first?.startOffset ?? Infinity) > known.startOffset
+      if (wasOldest) this.#expiredEndOffset = Math.max(this.#expiredEndOffset, known.endOffset)
+    } else if (state === SegmentState.DELETE_STARTED) {
+      this.#abandonedIds.push(known.id)
+      if (this.#abandonedIds.length > ABANDONED_IDS_MAX) this.#abandonedIds.shift()
     }
     if (state === SegmentState.DELETE_STARTED) {
       this.unsettled.set(segment.id, segment)
@@ -146,6 +158,16 @@ export class PartitionSegments {
     const at = epochs.findLastIndex(([epoch]) => this.#highestByEpoch.has(epoch))
     if (at === -1) return -1
     return Math.min(covered, this.#highestByEpoch.get(epochs[at]![0])!, (epochs[at + 1]?.[1] ?? logEndOffset) - 1)
+  }
+
+  /** Whether a leader has moved the log start offset beyond this offset, and has deleted segments for that reason. */
+  hasExpired(offset: number): boolean {
+    return offset <= this.#expiredEndOffset
+  }
+
+  /** Whether this copy was deleted before it had finished, so that no replica has ever relied on it. */
+  isAbandoned(id: string): boolean {
+    return this.#abandonedIds.includes(id)
   }
 
   /**

@@ -1,4 +1,5 @@
 import { allFinished } from '../../../base/concurrency.js'
+import { expectDeletionStarted } from '../invariants.js'
 import type { SegmentRecord } from '../metadata/records.js'
 import { type RemoteSegment, SegmentState } from '../remote-segment.js'
 import { deleteSegment } from '../segment-objects.js'
@@ -29,6 +30,7 @@ export async function deleteSegments(
   const deleteOne = async (segment: RemoteSegment): Promise<void> => {
     // A store that hangs would otherwise take its whole timeout for each of the waiting segments.
     if (hasFailed) return
+    expectDeletionStarted(metadata.segmentsOf(segment.of), segment)
     count(segment.of.topic, 'deleteRequests')
     try {
       await deleteSegment(store, segment, signal)

@@ -1,6 +1,6 @@
 /** Which remote segments the leader of a partition deletes. */
 import type { Lineage } from '../catalog.js'
-import { lastEpochOf } from '../metadata/lineage.js'
+import { lastEpochOf, sharedEndOf } from '../metadata/lineage.js'
 import type { PartitionSegments, Piece } from '../metadata/partition-segments.js'
 import { type RemoteSegment, SegmentState } from '../remote-segment.js'
 
@@ -53,6 +53,8 @@ export interface Leadership {
   readonly failedIds: ReadonlySet<string>
   /** Finished segments that are not below the log start are deleted if their last change is older than this. */
   readonly settledBeforeMs: number
+  /** Records that are older than this are past `retention.ms`. */
+  readonly expiredBeforeMs: number
 }
 
 /**
@@ -80,7 +82,8 @@ export function uselessSegments(segments: PartitionSegments, lineage: Lineage, l
 
 /**
  * Finished segments that the history does not use: copies that overlap others completely, and those of a history that
- * an unclean election has given up. This takes time for each segment of the partition.
+ * an unclean election has given up. No replica could set the records of those aside, so they stay for `retention.ms`.
+ * This takes time for each segment of the partition.
  */
 export function unusedSegments(segments: PartitionSegments, lineage: Lineage, leader: Leadership): RemoteSegment[] {
   if (!leader.areAllInSync) return []
@@ -91,5 +94,12 @@ export function unusedSegments(segments: PartitionSegments, lineage: Lineage, le
   // A replica that has lost its oldest epochs cannot tell the histories apart there.
   const knownFrom = lineage.epochs[0]?.[1] ?? Infinity
   if (knownFrom > lineage.logStartOffset) return []
-  return [...segments.finished].filter(segment => !used.has(segment) && isSettled(segment))
+  const mayGo = (segment: RemoteSegment): boolean =>
+    !isOfOtherHistory(segment, lineage) || segment.maxTimestampMs < leader.expiredBeforeMs
+  return [...segments.finished].filter(segment => !used.has(segment) && isSettled(segment) && mayGo(segment))
+}
+
+/** Whether the segment has records above the log start that this history lacks. */
+export function isOfOtherHistory(segment: RemoteSegment, lineage: Lineage): boolean {
+  return sharedEndOf(segment, lineage, Math.max(segment.startOffset, lineage.logStartOffset)) < segment.endOffset
 }

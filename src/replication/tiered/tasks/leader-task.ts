@@ -1,17 +1,20 @@
+import { AssertionError } from 'node:assert'
 import type { PartitionLog } from '#storage/log.js'
 import type { ClosedSegment } from '#storage/tiering-types.js'
 import { batches, sum, unique } from '../../../base/lists.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Partition } from '../../partition.js'
+import { expectDispensable, expectExpired } from '../invariants.js'
 import { epochsBetween } from '../metadata/lineage.js'
-import type { PartitionSegments } from '../metadata/partition-segments.js'
+import { PartitionSegments } from '../metadata/partition-segments.js'
 import { type RemoteSegment, SegmentState, type TieredPartitionId } from '../remote-segment.js'
-import { uploadSegment } from '../segment-objects.js'
+import { folderOf, uploadSegment } from '../segment-objects.js'
 import type { TierStatus } from '../tier.js'
 import { CopyBacklog } from './copy-backlog.js'
 import { dueSegments } from './copy-rules.js'
 import { DELETED_TOGETHER_MAX, deleteSegments, updateOf } from './deletion.js'
-import { retainedStart, unusedSegments, uselessSegments } from './expiry-rules.js'
+import { isOfOtherHistory, retainedStart, unusedSegments, uselessSegments } from './expiry-rules.js'
+import { findForgottenCopy } from './forgotten-copies.js'
 import { idOf, lineageOf, noteRemoteOffset, restoreLostEpochs } from './replica-view.js'
 import type { TaskContext } from './task-context.js'
 
@@ -42,6 +45,8 @@ export class LeaderTask {
   #deleting: readonly RemoteSegment[] = []
   #copyFailure: string | null = null
   #deleteFailure: string | null = null
+  /** Why remote records are kept although they cannot be read. An operator has to decide about them. */
+  #holdReason: string | null = null
 
   constructor(context: TaskContext, partition: Partition) {
     this.#context = context
@@ -71,7 +76,7 @@ export class LeaderTask {
       copyLagMs: this.#backlog.waitedMs(this.#context.clock.now()),
       deleteLagBytes: sum(deleting.map(({ size }) => size)),
       deleteLagSegments: deleting.length,
-      failure: this.#copyFailure ?? this.#deleteFailure,
+      failure: this.#copyFailure ?? this.#deleteFailure ?? this.#holdReason,
     }
   }
 
@@ -116,6 +121,7 @@ export class LeaderTask {
     } catch (error) {
       const { message } = error as Error
       const { name } = this.#partition
+      if (error instanceof AssertionError) this.#context.logger.error({ err: error }, `cannot ${what} of ${name}`)
       // The reason has the key of an object, so it would make each warning a new one.
       if (this.isCurrent) this.#context.warnings.warn({ reason: message }, `cannot ${what} of ${name}`)
       return message
@@ -139,6 +145,19 @@ export class LeaderTask {
     await metadata.catchUp(this.#of)
     await this.#withLog(() => restoreLostEpochs(this.#context, this.#partition))
     this.#isCaughtUp = true
+    await this.#withLog(() => this.#reportOtherHistory())
+  }
+
+  /** An unclean leader lacks the latest records, so it is enough to look from the end of its previous epoch on. */
+  #reportOtherHistory(): void {
+    const lineage = lineageOf(this.#log)
+    const finished = this.#segments?.finished
+    const offset = this.#partition.leaderEpochStartOffset
+    const latest = [...(finished?.holding(offset) ?? []), finished?.after(offset)]
+    if (!this.#log.isTiered || !latest.some(segment => segment !== undefined && isOfOtherHistory(segment, lineage)))
+      return
+    const text = `the store has records of ${this.#partition.name} that this leader lacks: they stay until they expire`
+    this.#context.warnings.warn({ folder: folderOf(this.#of), offset }, text)
   }
 
   /** Updates the highest remote offset and the backlog, and returns the segments that are due. */
@@ -235,14 +254,17 @@ export class LeaderTask {
     const { confirmMetadata, metadata, clock, safeAgeMs } = this.#context
     for (const id of this.#failedIds) if (this.#segments?.byId(id) === undefined) this.#failedIds.delete(id)
     const seeksUnused = clock.now() - this.#unusedSoughtAt >= safeAgeMs
-    const hasWork = () => this.#wantedStart() > this.#log.logStartOffset || this.#useless(seeksUnused).length > 0
+    const hasWork = () =>
+      Math.max(this.#retainedStart(), this.#listedStart()) > this.#log.logStartOffset ||
+      this.#useless(seeksUnused).length > 0
     this.#deleting = []
     if (await this.#withLog(hasWork)) {
       await confirmMetadata()
       await metadata.catchUp(this.#of)
-      this.#moveStart(await this.#withLog(() => this.#checkedStart()))
+      this.#moveStart(await this.#withLog(() => this.#retainedStart()))
+      await this.#skipMissingRecords()
       this.#deleting = await this.#withLog(() => this.#useless(seeksUnused))
-    }
+    } else this.#holdReason = null
     const { isTiered } = this.#log
     // After a crash, the log must not start in records that were deleted.
     if (this.#deleting.length > 0) await this.#partition.directory.checkpointLogStartOffsets()
@@ -254,42 +276,60 @@ export class LeaderTask {
     if (seeksUnused) this.#unusedSoughtAt = clock.now()
   }
 
-  /** The first offset that either tier has. An earlier leader may have deleted more than this replica has heard of. */
-  #storedStart(): number {
+  /** The first offset that is local or in a listed segment. */
+  #listedStart(): number {
     const log = this.#log
-    if (!this.#context.metadata.isComplete) return log.logStartOffset
+    if (!log.isTiered || !this.#context.metadata.isComplete) return log.logStartOffset
     const first = this.#segments?.piecesFrom(lineageOf(log), 0).next().value
     return Math.min(first?.fromOffset ?? Infinity, log.localStartOffset, this.#partition.highWatermark)
   }
 
-  #wantedStart(): number {
+  #retainedStart(): number {
     const log = this.#log
     const segments = this.#segments
-    if (!log.isTiered) return log.logStartOffset
     const { retentionMs, retentionBytes, cleanupPolicy } = log.config
-    if (segments === undefined || !cleanupPolicy.delete) return this.#storedStart()
+    if (!log.isTiered || segments === undefined || !cleanupPolicy.delete) return log.logStartOffset
     noteRemoteOffset(this.#context, this.#partition)
     const onlyLocal = log.state.segments.filter(({ baseOffset }) => baseOffset > log.highestRemoteOffset)
-    const retained = retainedStart(segments, lineageOf(log), {
+    const lineage = lineageOf(log)
+    const nowMs = this.#context.replicas.wallTime()
+    const start = retainedStart(segments, lineage, {
       retentionMs,
       retentionBytes,
       onlyLocalBytes: sum(onlyLocal.map(({ size }) => size)),
       highWatermark: this.#partition.highWatermark,
-      nowMs: this.#context.replicas.wallTime(),
+      nowMs,
     })
-    return Math.max(retained, this.#storedStart())
+    expectExpired(segments, lineage, start, log.config, nowMs)
+    return start
   }
 
-  /** `#wantedStart`, with a warning if records have vanished without a deletion. */
-  #checkedStart(): number {
-    const start = this.#wantedStart()
+  /**
+   * Moves the log start over records that neither tier has. An earlier leader may have deleted more than this replica
+   * has heard of. But the metadata may also have lost records, so the store is asked too: all segments below the new
+   * start would be deleted, even if the metadata were repaired.
+   */
+  async #skipMissingRecords(): Promise<void> {
+    const { store, logger, warnings } = this.#context
+    const { name, topic, index } = this.#partition
+    const to = await this.#withLog(() => this.#listedStart())
     const from = this.#log.logStartOffset
-    const to = this.#log.isTiered ? this.#storedStart() : from
-    if (to > from && this.#segments?.accountsFor(from) !== true) {
-      const fields = { partition: this.#partition.name, from, to }
-      this.#context.logger.warn(fields, 'the log start offset moves over records that neither tier has')
+    const segments = this.#segments ?? new PartitionSegments(this.#of)
+    const key = to > from ? await findForgottenCopy(store, segments, { from, to }, this.#stop.signal) : null
+    if (key !== null) {
+      this.#holdReason =
+        `${name} cannot be read before offset ${to}: the store has segments that __remote_log_metadata has lost. ` +
+        `Restore that topic, or give them up: ottla topics truncate ${topic.name} --partition ${index} --before ${to}`
+      warnings.warn({ key }, this.#holdReason)
+      return
     }
-    return start
+    this.#holdReason = null
+    // The metadata may have changed during the listing.
+    if (to <= from || (await this.#withLog(() => this.#listedStart())) < to) return
+    if (!segments.accountsFor(from)) {
+      logger.warn({ partition: name, from, to }, 'the log start offset moves over records that neither tier has')
+    }
+    this.#moveStart(to)
   }
 
   #moveStart(offset: number): void {
@@ -300,17 +340,37 @@ export class LeaderTask {
   }
 
   #useless(seeksUnused: boolean): RemoteSegment[] {
-    const { clock, safeAgeMs } = this.#context
+    const { clock, safeAgeMs, replicas } = this.#context
     const segments = this.#segments
     if (segments === undefined) return []
-    if (!this.#log.isTiered) return [...segments.finished, ...segments.unsettled.values()]
+    if (!this.#log.isTiered) return this.#untiered(segments)
     const lineage = lineageOf(this.#log)
     // The time as leader counts too: another unclean election may soon bring back the history before.
     const isSettled = clock.now() - this.#startedAt >= safeAgeMs
     const settledBeforeMs = isSettled ? clock.wallTime() - safeAgeMs : -Infinity
     const areAllInSync = this.#partition.isr.length === this.#partition.replicas.length
-    const leadership = { leaderEpoch: this.#leaderEpoch, areAllInSync, failedIds: this.#failedIds, settledBeforeMs }
+    const { retentionMs, cleanupPolicy } = this.#log.config
+    const expiredBeforeMs = retentionMs >= 0 && cleanupPolicy.delete ? replicas.wallTime() - retentionMs : -Infinity
+    const leadership = {
+      leaderEpoch: this.#leaderEpoch,
+      areAllInSync,
+      failedIds: this.#failedIds,
+      settledBeforeMs,
+      expiredBeforeMs,
+    }
     const unused = seeksUnused ? unusedSegments(segments, lineage, leadership) : []
-    return unique([...uselessSegments(segments, lineage, leadership), ...unused])
+    const useless = unique([...uselessSegments(segments, lineage, leadership), ...unused])
+    expectDispensable(segments, lineage, useless)
+    return useless
+  }
+
+  /** A topic is also not tiered if the cluster has gone back to older metadata. Then nobody has agreed to a deletion. */
+  #untiered(segments: PartitionSegments): RemoteSegment[] {
+    const { config, name } = this.#partition
+    const all = [...segments.finished, ...segments.unsettled.values()]
+    if (all.length === 0 || config.remoteLogDeleteOnDisable === true) return all
+    const text = `kept the remote segments of ${name}, which is not tiered. Set remote.log.delete.on.disable=true to delete them`
+    this.#context.warnings.warn({ folder: folderOf(this.#of), segments: all.length }, text)
+    return []
   }
 }

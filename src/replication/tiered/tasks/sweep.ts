@@ -1,16 +1,21 @@
+import { AssertionError } from 'node:assert'
 import { batches, unique } from '../../../base/lists.js'
 import type { MetadataImage } from '../../../metadata/image.js'
 import type { UnfinishedUpload } from '../../../object-store/object-store.js'
 import type { Millis } from '../../../runtime/ports.js'
+import { expectOrphans } from '../invariants.js'
 import type { PartitionSegments } from '../metadata/partition-segments.js'
 import type { Shard } from '../metadata/shard.js'
 import { type RemoteSegment, SegmentState } from '../remote-segment.js'
-import { folderOf, keysOf, parseKey } from '../segment-objects.js'
+import { folderOf, isManifest, keysOf, parseKey } from '../segment-objects.js'
 import { DELETED_TOGETHER_MAX, deleteSegments } from './deletion.js'
 import type { TaskContext } from './task-context.js'
 
 /** A leader that has not heard of the deletion may still upload, so a short safe age must not end the watch. */
 const GRAVE_MS_MIN: Millis = 600_000
+/** A broker remembers the ids of this many deleted topics. */
+const DELETED_IDS_MAX = 10_000
+const REMOVED_TOGETHER_MAX = 1000
 
 export interface SweepParts {
   readonly image: () => MetadataImage
@@ -39,12 +44,20 @@ export class Sweep {
   readonly #parts: SweepParts
   readonly #graves = new WeakMap<PartitionSegments, Grave>()
   readonly #running = new Set<'deleted' | 'live'>()
+  /** The topics whose deletion this process has seen. */
+  readonly #deletedIds = new Set<string>()
   #sweptAt: Millis
 
   constructor(context: TaskContext, parts: SweepParts) {
     this.#context = context
     this.#parts = parts
     this.#sweptAt = context.clock.now()
+  }
+
+  noteDeletion(topicId: string): void {
+    const ids = this.#deletedIds
+    ids.add(topicId)
+    if (ids.size > DELETED_IDS_MAX) ids.delete(ids.values().next().value!)
   }
 
   /** Starts what is due and not in progress. */
@@ -70,6 +83,7 @@ export class Sweep {
       try {
         await work(segments, shard)
       } catch (error) {
+        if (error instanceof AssertionError) this.#context.logger.error({ err: error }, 'cannot sweep the store')
         const fields = { folder: folderOf(segments.of), reason: (error as Error).message }
         const what = kind === 'deleted' ? 'delete the remote segments of deleted topics' : 'sweep the store'
         if (!this.#parts.signal.aborted) warnings.warn(fields, `cannot ${what}`)
@@ -82,6 +96,22 @@ export class Sweep {
     return this.#parts.image().topics.byId(of.topicId) === undefined
   }
 
+  /**
+   * A topic that the metadata lacks may have been deleted while this broker was down. But the cluster may also have gone
+   * back to older metadata, or have got the list of another cluster's segments. So an operator gets the safe age to
+   * save the objects, or any time if the sweep is off.
+   */
+  #isInDoubt({ of, finished }: PartitionSegments, { foundAt }: Grave): boolean {
+    const { clock, safeAgeMs, warnings } = this.#context
+    if (finished.size === 0 || this.#deletedIds.has(of.topicId)) return false
+    if (this.#parts.intervalMs !== Infinity && clock.now() - foundAt >= safeAgeMs) return false
+    const text =
+      `the store has segments of an unknown topic ${of.topic}, which the sweep deletes after ` +
+      'remote.log.sweep.min.age.ms. If nobody has deleted the topic, copy them, or set remote.log.sweep.interval.ms=-1'
+    warnings.warn({ folder: folderOf(of) }, text)
+    return true
+  }
+
   /** Nobody can read a deleted topic, and its id is never used again. So its objects need not wait for the safe age. */
   async #bury(segments: PartitionSegments, shard: Shard): Promise<void> {
     const { clock, metadata, store, confirmMetadata, safeAgeMs, intervalMs } = this.#context
@@ -89,11 +119,13 @@ export class Sweep {
     const { of } = segments
     const grave = this.#graves.get(segments) ?? { foundAt: clock.now(), dueAt: 0 }
     if (segments.size === 0 && clock.now() < grave.dueAt) return
+    if (this.#graves.has(segments) && this.#isInDoubt(segments, grave)) return
     // The topic may be so new that this broker has not heard of it.
     await confirmMetadata()
     if (!this.#isDeleted(segments)) return
     this.#graves.set(segments, grave)
     await metadata.catchUp(of)
+    if (this.#isInDoubt(segments, grave)) return
     for (const some of batches([...segments.finished, ...segments.unsettled.values()], DELETED_TOGETHER_MAX)) {
       await deleteSegments(this.#context, some, signal)
     }
@@ -111,19 +143,29 @@ export class Sweep {
     const { signal } = this.#parts
     const folder = folderOf(segments.of)
     const oldBeforeMs = clock.wallTime() - safeAgeMs
+    /** The unlisted segments that have a manifest. Replicas may have relied on them, unless they were abandoned. */
+    const completeIds = new Set<string>()
     const isOrphan = ({ key }: { readonly key: string }): boolean => {
       const name = parseKey(key)
       if (name === null || segments.byId(name.id) !== undefined) return false
-      if (segments.accountsFor(name.startOffset)) return true
+      if (segments.isAbandoned(name.id)) return true
+      if (!completeIds.has(name.id) && segments.accountsFor(name.startOffset)) return true
       const text = `kept objects in ${folder} that the metadata does not list: they may be the only copy of records`
       warnings.warn({ key }, text)
       return false
     }
     const unseen = expectedObjects(segments)
+    const unlisted: { readonly key: string }[] = []
     for await (const page of store.list(folder, signal)) {
-      for (const { key } of page) unseen.delete(key)
-      const old = page.filter(({ key, modifiedMs }) => modifiedMs < oldBeforeMs && isUnlisted(segments, key))
-      if (old.length > 0 && (await this.#isUpToDate(segments))) await this.#remove(segments, old.filter(isOrphan), [])
+      for (const { key, modifiedMs } of page) {
+        unseen.delete(key)
+        if (!isUnlisted(segments, key)) continue
+        if (isManifest(key)) completeIds.add(parseKey(key)!.id)
+        if (modifiedMs < oldBeforeMs) unlisted.push({ key })
+      }
+    }
+    for (const some of batches(unlisted, REMOVED_TOGETHER_MAX)) {
+      if (await this.#isUpToDate(segments)) await this.#remove(segments, some.filter(isOrphan), [])
     }
     if (unseen.size > 0 && (await this.#isUpToDate(segments))) this.#reportLost(segments, unseen)
     const isGivenUp = ({ key }: UnfinishedUpload): boolean => {
@@ -160,7 +202,7 @@ export class Sweep {
   }
 
   async #remove(
-    { of }: PartitionSegments,
+    segments: PartitionSegments,
     objects: readonly { readonly key: string }[],
     uploads: readonly UnfinishedUpload[],
   ): Promise<void> {
@@ -168,6 +210,8 @@ export class Sweep {
     const { signal } = this.#parts
     const keys = objects.map(({ key }) => key)
     if (keys.length + uploads.length === 0) return
+    const { of } = segments
+    expectOrphans(segments, keys, this.#isDeleted(segments))
     if (keys.length > 0) await store.delete(keys, signal)
     for (const upload of uploads) await store.abortUnfinished(upload, signal)
     count(of.topic, 'sweptObjects', keys.length + uploads.length)

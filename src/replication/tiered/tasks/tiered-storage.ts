@@ -135,6 +135,7 @@ export class TieredStorage implements MetadataSubscriber {
   }
 
   onMetadata({ topics, configs }: MetadataDelta): void {
+    for (const { id, after } of topics.values()) if (after === null) this.#sweep.noteDeletion(id)
     if (this.#startedAt === null || topics.size + configs.length === 0) return
     const configured = new Set(configs.flatMap(({ type, name }) => (type === ResourceType.TOPIC ? [name] : [])))
     this.#dropOldTasks()

@@ -5,7 +5,13 @@ import { retainedStart, unusedSegments, uselessSegments } from '#src/replication
 import { finished, lineageOf, replay, segmentOf } from '../segments.js'
 
 const KEEP = { retentionMs: -1, retentionBytes: -1, onlyLocalBytes: 5, highWatermark: 35, nowMs: 100 }
-const LEADER = { leaderEpoch: 1, areAllInSync: true, failedIds: new Set<string>(), settledBeforeMs: -Infinity }
+const LEADER = {
+  leaderEpoch: 1,
+  areAllInSync: true,
+  failedIds: new Set<string>(),
+  settledBeforeMs: -Infinity,
+  expiredBeforeMs: Infinity,
+}
 const three = () => [segmentOf('a', 0, 9), segmentOf('b', 10, 19), segmentOf('c', 20, 29)]
 const idsOf = (segments: readonly RemoteSegment[]) => segments.map(({ id }) => id).join(' ')
 
@@ -61,4 +67,13 @@ test('a history that was given up goes after the safe age, except for the part t
   assert.equal(idsOf(unusedSegments(segments, lineageOf('1@15', 35), settled)), '', 'the oldest epochs are lost')
   const oneAway = { ...settled, areAllInSync: false }
   assert.equal(idsOf(unusedSegments(segments, lineageOf('0@0 1@15', 35), oneAway)), '', 'a replica may still have it')
+})
+
+test('the records that an unclean leader lacks stay for their retention, and second copies do not', () => {
+  const segments = finished(...three(), segmentOf('again', 2, 8))
+  const unused = (epochs: string, end: number, expiredBeforeMs: number) =>
+    idsOf(unusedSegments(segments, lineageOf(epochs, end), { ...LEADER, settledBeforeMs: 2000, expiredBeforeMs }))
+  assert.equal(unused('1@0', 0, -Infinity), '')
+  assert.equal(unused('0@0 1@10', 35, -Infinity), 'again')
+  assert.equal(unused('0@0 1@10', 35, 20), 'again b')
 })

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { StoreFailure } from '#src/object-store/store-failure.js'
+import { idOf } from '#src/replication/tiered/tasks/replica-view.js'
 import { eventually, RECORD_BYTES, TieredNode } from './tiered-node.js'
 
 const never = () => new Promise(() => {})
@@ -139,4 +140,20 @@ test('the log start offset is in its checkpoint before a remote segment is delet
   node.partition.deleteRecords(2)
   await eventually('the deletion', () => checkpoints.length > 0)
   assert.match(checkpoints[0]!, /^orders 0 2$/m)
+})
+
+test('the segments of a topic that is not tiered stay until its options allow their deletion', async t => {
+  const node = await TieredNode.start(t, {}, { 'remote.storage.enable': false })
+  await node.listForeignSegment(idOf(node.partition))
+  await eventually('the warning', () => /Set remote.log.delete.on.disable=true/.test(node.messages('warn')))
+  assert.deepEqual(node.storedOffsets, [0])
+  await node.alter({ 'remote.log.delete.on.disable': true })
+  await eventually('the deletion', () => node.bucket.objects.size === 0)
+})
+
+test('a new leader reports remote records that its log lacks', async t => {
+  const node = await TieredNode.start(t)
+  await node.listForeignSegment(idOf(node.partition))
+  await node.crashAndStart()
+  await eventually('the warning', () => /records of orders-0 that this leader lacks/.test(node.messages('warn')))
 })

@@ -94,10 +94,44 @@ test('objects stay if their records were deleted from the metadata topic before 
   await node.moved()
   await node.broker.stop()
   await node.start(SWEEPING)
-  await eventually('the start moves to the listed segment', () => node.partition.log.logStartOffset === 2)
+  const failure = () => node.tier.statusOf(node.partition)?.failure
+  await eventually('the advice', () => /ottla topics truncate orders --partition 0 --before 2$/.test(failure() ?? ''))
   await swept(node)
-  assert.deepEqual(node.storedOffsets, [0, 1, 2])
-  assert.match(node.messages('warn'), /were deleted: remote segments may be missing.*records that neither tier has/s)
+  assert.deepEqual([node.storedOffsets, node.partition.log.logStartOffset], [[0, 1, 2], 0])
+  assert.match(node.messages('warn'), /were deleted: remote segments may be missing/)
+  node.partition.deleteRecords(2)
+  await eventually('the advice is withdrawn', () => failure() === null)
+})
+
+test('the log start moves over records that neither the metadata nor the store has', async t => {
+  const node = await TieredNode.start(t)
+  await node.fill(2)
+  await node.moved()
+  node.bucket.objects.clear()
+  await node.deleteTopic('__remote_log_metadata')
+  await eventually('the new start', () => node.partition.log.logStartOffset === 2)
+  assert.match(node.messages('warn'), /records that neither tier has/)
+})
+
+test('a complete segment that was never listed stays, even if a listed one has its first offset', async t => {
+  const node = await TieredNode.start(t, SWEEPING)
+  node.bucket.pageSize = 1
+  await node.fill(2)
+  await node.moved()
+  const key = keyOf(node, 1, 'C')
+  for (const each of [key, key.replace('.log', '.rsm-manifest')]) plant(node, each, 2 * HOUR_MS)
+  await eventually('the warning', () => /they may be the only copy/.test(node.messages('warn')))
+  await swept(node)
+  assert.deepEqual(node.storedOffsets, [0, 1, 1])
+})
+
+test('the segments of a topic that nobody was seen to delete stay for the safe age', async t => {
+  const node = await TieredNode.start(t, SWEEPING)
+  await node.listForeignSegment({ topic: 'lost', topicId: 'lZ6vvmajTWKDBUTV6SQAtQ', partition: 0 })
+  await eventually('the warning', () => /unknown topic lost/.test(node.messages('warn')))
+  assert.deepEqual(node.storedOffsets, [0])
+  await node.crashAndStart({ 'remote.log.sweep.min.age.ms': 1 })
+  await eventually('the deletion', () => node.bucket.objects.size === 0)
 })
 
 test('a deleted topic leaves nothing, although the node crashes and an upload completes late', async t => {
@@ -110,7 +144,7 @@ test('a deleted topic leaves nothing, although the node crashes and an upload co
   await node.deleteTopic()
   node.broker.abandon()
   node.bucket.before = () => {}
-  await node.start()
+  await node.start({ 'remote.log.sweep.min.age.ms': 1 })
   await eventually('the deletion', () => node.bucket.objects.size === 1)
   plant(node, late, 0)
   await eventually('the late upload', () => node.bucket.objects.size + node.bucket.unfinished.size === 2)

@@ -14,11 +14,15 @@ import { singleNodeOptions } from '#src/config/single-node.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import { ResourceType } from '#src/metadata/image.js'
 import type { Partition } from '#src/replication/partition.js'
+import type { MetadataTopic } from '#src/replication/tiered/metadata/metadata-topic.js'
+import { SegmentState, type TieredPartitionId } from '#src/replication/tiered/remote-segment.js'
+import { keysOf } from '#src/replication/tiered/segment-objects.js'
 import type { Tier } from '#src/replication/tiered/tier.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import { MemoryBucket, MemoryStore } from '../../../../support/memory-store.js'
 import { keepingLogger } from '../../../../support/quiet-logger.js'
+import { segmentOf } from '../segments.js'
 
 type Options = Readonly<Record<string, string | number | boolean>>
 
@@ -105,6 +109,16 @@ export class TieredNode {
       assert.equal(response.responses[0]!.partitionResponses[0]!.errorCode, ErrorCode.NONE)
       this.partition.log.roll(Date.now())
     }
+  }
+
+  /** Lists and stores a segment that this cluster's metadata knows nothing of, as if that had lost its end. */
+  async listForeignSegment(of: TieredPartitionId): Promise<void> {
+    const segment = { ...segmentOf('A'.repeat(22), 0, 9), of }
+    this.bucket.objects.set(keysOf(segment).log, { bytes: Buffer.alloc(1), modifiedMs: 0 })
+    await (this.tier.catalog as MetadataTopic).write([
+      { type: 'segment', segment },
+      { type: 'update', segment: { ...segment, state: SegmentState.COPY_FINISHED } },
+    ])
   }
 
   /** Waits until all records are only remote. */

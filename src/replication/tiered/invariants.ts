@@ -1,0 +1,80 @@
+/**
+ * Invariants of tiered storage, which are checked before anything is deleted. They look at the outcome of a decision,
+ * and not at the rules that have made it. A violation is a bug: the task stops before the deletion, and reports it.
+ */
+import { strict as assert } from 'node:assert'
+import type { LocalBeginning } from '#storage/tiering-types.js'
+import type { RemoteTarget } from '../follower/reset.js'
+import type { Lineage } from './catalog.js'
+import { sharedEndOf } from './metadata/lineage.js'
+import type { PartitionSegments } from './metadata/partition-segments.js'
+import { type RemoteSegment, SegmentState } from './remote-segment.js'
+import { folderOf, parseKey } from './segment-objects.js'
+
+/** Call this before a leader deletes segments. Others must have all records that its log has in the finished ones. */
+export function expectDispensable(
+  segments: PartitionSegments,
+  lineage: Lineage,
+  doomed: readonly RemoteSegment[],
+): void {
+  const ids = new Set(doomed.map(({ id }) => id))
+  for (const segment of doomed.filter(({ state }) => state === SegmentState.COPY_FINISHED)) {
+    let offset = Math.max(segment.startOffset, lineage.logStartOffset)
+    for (const end = sharedEndOf(segment, lineage, offset); offset <= end; ) {
+      const others = segments.finished.holding(offset).filter(({ id }) => !ids.has(id))
+      const reached = Math.max(...others.map(other => sharedEndOf(other, lineage, offset)))
+      if (reached < offset) {
+        const text = `segment ${segment.id} in ${folderOf(segments.of)} is the only one with offset ${offset}`
+        assert.fail(`records within retention are readable: ${text}`)
+        return
+      }
+      offset = reached + 1
+    }
+  }
+}
+
+/** Call this before a leader moves the log start by itself. Without a limit of size, only old records may go. */
+export function expectExpired(
+  segments: PartitionSegments,
+  lineage: Lineage,
+  startOffset: number,
+  { retentionMs, retentionBytes }: { readonly retentionMs: number; readonly retentionBytes: number },
+  nowMs: number,
+): void {
+  if (retentionBytes >= 0) return
+  for (const { segment, fromOffset } of segments.piecesFrom(lineage, 0)) {
+    if (fromOffset >= startOffset) return
+    if (retentionMs >= 0 && nowMs - segment.maxTimestampMs >= retentionMs) continue
+    assert.fail(
+      `records within retention are readable: offset ${fromOffset} in ${folderOf(segments.of)} has not expired`,
+    )
+  }
+}
+
+/** Call this before the objects of a segment are deleted. Readers must have been told first. */
+export function expectDeletionStarted(segments: PartitionSegments | undefined, { id, of }: RemoteSegment): void {
+  const state = segments?.byId(id)?.state
+  if (state === undefined || state === SegmentState.DELETE_STARTED) return
+  assert.fail(`live objects stay: segment ${id} in ${folderOf(of)} is not marked for deletion`)
+}
+
+/** Call this before the sweep removes objects. They must be this partition's, and unlisted while its topic exists. */
+export function expectOrphans(segments: PartitionSegments, keys: readonly string[], isTopicDeleted: boolean): void {
+  const folder = folderOf(segments.of)
+  for (const key of keys) {
+    const name = key.startsWith(folder) ? parseKey(key) : null
+    if (name !== null && (isTopicDeleted || segments.byId(name.id) === undefined)) continue
+    assert.fail(`live objects stay: ${key} is no orphan of ${folder}`)
+  }
+}
+
+/** Call this before a follower drops its log. It must continue within the segment, and within the leader's history. */
+export function expectBeginningWithin(
+  segment: RemoteSegment,
+  target: RemoteTarget,
+  { offset }: Pick<LocalBeginning, 'offset'>,
+): void {
+  const isCopied = segment.state === SegmentState.COPY_FINISHED && offset <= segment.endOffset + 1
+  if (isCopied && target.offset <= offset && offset <= Math.max(target.offset, target.epochEndOffset)) return
+  assert.fail(`local segments wait for their copy: segment ${segment.id} does not lead up to offset ${offset}`)
+}
