@@ -3,6 +3,7 @@ import type { Millis } from '#src/runtime/ports.js'
 import { SeededRandom } from '../support/random.js'
 import type { DiskChange } from '../support/sim-disk.js'
 import { SimBucket } from './bucket.js'
+import { isReplacedCoordinator } from './checkers/coordinators.js'
 import { FencingChecker } from './checkers/fencing.js'
 import { History, type PartitionHistory, Violation } from './checkers/history.js'
 import { LogWatcher, splitPartition } from './checkers/logs.js'
@@ -273,6 +274,10 @@ export class World {
     this.segments.isVoid = true
     this.transactions.excuseLoss()
     for (const history of this.history.partitions.values()) history.willDelete(Infinity)
+  }
+
+  isReplacedCoordinator(host: string, group: string): boolean {
+    return isReplacedCoordinator(this, host, group)
   }
 
   describeError(error: unknown): string {

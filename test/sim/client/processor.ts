@@ -142,12 +142,18 @@ class ProcessorClient {
     this.#positions = new Map()
     if (partitions.length === 0) return true
     for (;;) {
+      const isReplaced = this.#world.isReplacedCoordinator?.(membership.coordinator.host, PROCESSOR_GROUP)
       const answer = await this.#client.askAt(membership.coordinator, OffsetFetch, 7, {
         groupId: PROCESSOR_GROUP,
         topics: [{ name: INPUT_TOPIC, partitionIndexes: [...partitions] }],
         requireStable: true,
       })
       membership.mind('OffsetFetch', answer.errorCode)
+      if (isReplaced) {
+        this.#world.coverage.count('offsets of a replaced coordinator ignored')
+        membership.forgetCoordinator()
+        throw new Rejoin()
+      }
       const found = answer.topics[0]!.partitions
       const isUnstable = found.some(({ errorCode }) => errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT)
       if (!isUnstable) {

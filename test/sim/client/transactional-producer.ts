@@ -55,6 +55,8 @@ export interface ProcessorWorld {
   readonly logsDebug: boolean
   /** Apache Kafka fails with UNKNOWN_SERVER_ERROR if a commit arrives while it fences the producer. Ottla must not. */
   readonly isKafka?: boolean
+  /** Only the simulator knows this; see checkers/coordinators.ts. */
+  isReplacedCoordinator?(host: string, group: string): boolean
   note(who: string, text: string): void
   /** A new client on the machine `host`. */
   client(name: string, host: string): ClusterClient
