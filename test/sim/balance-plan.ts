@@ -18,6 +18,8 @@ export interface BalancePlan {
   readonly crowdingMs: Millis
   /** The mean pause of the administrator; Infinity if there is none. */
   readonly adminMs: Millis
+  /** The run does not wait to see whether a converged cluster stays calm, and does not kill the last controller. */
+  readonly isBrief: boolean
   readonly options: ReadonlyMap<string, string>
 }
 
@@ -33,6 +35,7 @@ export function drawBalance(seed: number): BalancePlan {
     lateNodes: random.below(2) === 0 ? [5, 6] : [4, 5, 6],
     crowdingMs: random.pick([3000, 3000, 15_000, Infinity]),
     adminMs: random.pick([2000, 6000, Infinity]),
+    isBrief: false,
     options: new Map([
       ['auto.balance.enable', 'true'],
       ['auto.balance.check.interval.ms', String(CHECK_INTERVAL_MS)],

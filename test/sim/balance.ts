@@ -42,7 +42,7 @@ export class BalanceRun {
     const { doomedNode, lastNode, lateNodes, adminMs } = this.#plan
     const sometime = (share: number, act: () => void) =>
       world.scheduler.after(this.#random.next() * share * world.plan.safetyMs, null, 'balance', act)
-    for (const id of lateNodes) if (id !== lastNode) sometime(0.6, () => this.#join(id))
+    for (const id of lateNodes) if (id !== lastNode || id === doomedNode) sometime(0.6, () => this.#join(id))
     if (!lateNodes.includes(doomedNode)) sometime(0.9, () => this.#leave(doomedNode))
     else {
       let moves = 1 + this.#random.below(3)
@@ -71,7 +71,7 @@ export class BalanceRun {
     const { nodes, scheduler, truth } = this.#world
     const { doomedNode, lastNode } = this.#plan
     this.#checker.isSettled = false
-    let isKillDue = true
+    let isKillDue = !this.#plan.isBrief
     this.#checker.onStart = ({ to }) => {
       if (!isKillDue || !to.includes(lastNode)) return
       isKillDue = false
@@ -79,8 +79,10 @@ export class BalanceRun {
       scheduler.after(0, null, 'balance', () => leader?.kill())
     }
     for (const node of nodes) node.crowdedDirectory = null
+    // A node that had to return early may have kept its replicas, and is not new then.
+    const filled = this.#node(lastNode).isAway ? lastNode : null
     for (const id of [doomedNode, lastNode]) this.#join(id)
-    await this.#converge(client, lastNode)
+    await this.#converge(client, filled)
     await this.#insist(client, ENABLE, 'false')
     await this.#until(client, () => {
       const left = storedStateText(truth.image) === null ? this.#checker.findThrottle() : 'its state'
@@ -97,6 +99,7 @@ export class BalanceRun {
       const work = this.#checker.findWork(filled)
       return work && `balancing converges: ${work}`
     }
+    if (this.#plan.isBrief) return this.#until(client, findWork)
     // A node that has just ended may not be fenced yet, and a replica may not have reported its directory.
     for (let starts = -1; starts !== this.#world.starts || (await findWork()) !== null; ) {
       starts = this.#world.starts

@@ -3,9 +3,20 @@ import { IO_FAULTS } from './io-plan.js'
 import { MISTAKES } from './operator/mistakes.js'
 import { TIERED_FAULTS } from './tiered-plan.js'
 
+const COMBINED = 'runs in which all features met'
+/** Such a run has an event of each of these kinds. */
+const COMBINED_EVENTS = [
+  /^tiered: remote read/,
+  /^replica moved to another directory/,
+  /^balancing: tiered replica arrived/,
+  /^transaction committed/,
+  /^drill: .* stalled$/,
+]
+
 /** Faults and rare paths that must occur when many seeds are run. */
 const WANTED: readonly string[] = [
   ...MISTAKES.map(({ name }) => `mistake: ${name}`),
+  COMBINED,
   'fault: kill',
   'fault: kill at an effect',
   'fault: power',
@@ -151,6 +162,12 @@ export class Coverage {
   count(what: string, times = 1): void {
     if (times === 0) return
     this.counts.set(what, (this.counts.get(what) ?? 0) + times)
+  }
+
+  /** Call at the end of a run with queued disks. */
+  countCombination(): void {
+    const events = [...this.counts.keys()]
+    if (COMBINED_EVENTS.every(kind => events.some(event => kind.test(event)))) this.count(COMBINED)
   }
 
   add(other: Coverage): void {

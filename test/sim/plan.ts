@@ -4,6 +4,7 @@ import { SeededRandom } from '../support/random.js'
 import { type BalancePlan, drawBalance } from './balance-plan.js'
 import type { ProcessorOptions } from './client/processor.js'
 import type { ProducerOptions } from './client/producer.js'
+import { combine, combinedChoices, isCombined } from './combined-plan.js'
 import { drawGroups, type GroupKind, type GroupPlan, QUEUE_TOPIC, SIDE_TOPIC } from './group-plan.js'
 import { drawIo, type IoChoice, type IoPlan } from './io-plan.js'
 import { drawTiered, type TieredPlan } from './tiered-plan.js'
@@ -107,9 +108,12 @@ export interface Wanted {
   readonly drill: boolean | null
   readonly balance: boolean | null
   readonly tiered: boolean | null
+  /** Transactions have one input and one output partition, and wait for no session of a group and no long timeout. */
+  readonly isSmall?: boolean
 }
 
 export function drawPlan(seed: number, wanted: Wanted): Plan {
+  if (isCombined(seed, wanted)) return combine(seed, drawPlan(seed, combinedChoices(seed, wanted)), wanted)
   // Choices by hand that balancing does not go with keep their meaning.
   const isFree = (wanted.nodes ?? 3) === 3 && wanted.transactions !== true && !wanted.groups?.length && !wanted.drill
   const balance = (wanted.balance ?? (isFree && !wanted.tiered && seed % 8 === 7)) ? drawBalance(seed) : null
@@ -274,7 +278,8 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
     }
     if (isFailing && faultsWanted === null) faults.set('directory fails', 1 + third.below(4))
   }
-  const transactions = (wanted.transactions ?? seed % 2 === 0) ? drawTransactions(seed, nodes) : null
+  const transactions =
+    (wanted.transactions ?? seed % 2 === 0) ? drawTransactions(seed, nodes, wanted.isSmall === true) : null
   if (transactions !== null) {
     const { inputPartitions, outputPartitions } = transactions
     const common = {
@@ -319,11 +324,11 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
   }
 }
 
-function drawTransactions(seed: number, nodes: number): TransactionPlan {
+function drawTransactions(seed: number, nodes: number, isSmall: boolean): TransactionPlan {
   const random = new SeededRandom(Math.imul(seed + 17, 0x165667b1) >>> 0)
-  const inputPartitions = 1 + random.below(2)
-  const outputPartitions = 1 + random.below(3)
-  const isGroup = random.below(2) === 0
+  const inputPartitions = isSmall ? 1 : 1 + random.below(2)
+  const outputPartitions = isSmall ? 1 : 1 + random.below(3)
+  const isGroup = !isSmall && random.below(2) === 0
   const count = isGroup ? 1 + random.below(2) : inputPartitions
   const processors = Array.from({ length: count }, (_, index): ProcessorOptions => {
     return {
@@ -331,7 +336,7 @@ function drawTransactions(seed: number, nodes: number): TransactionPlan {
       partition: isGroup ? null : index,
       outputPartitions,
       transactionVersion: random.pick([0, 2, 2]),
-      timeoutMs: random.pick([2000, 5000, 10_000]),
+      timeoutMs: isSmall ? 2000 : random.pick([2000, 5000, 10_000]),
       recordsMax: random.pick([1, 10, 50]),
       abortOneIn: random.pick([3, 10, Infinity]),
       crashOneIn: random.pick([15, 60, 300]),

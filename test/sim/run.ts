@@ -207,6 +207,7 @@ class Phases {
       world.note('sim', 'final checks')
       await this.#finalChecks()
       await this.#drill()
+      if (world.nodes.some(({ ioMode }) => ioMode === 'queued')) world.coverage.countCombination()
       director.close()
     })
     await whole
@@ -335,7 +336,7 @@ class Phases {
         return () => admin.run(isOver)
       })
     }
-    if (plan.directories.length > 1 && plan.balance === null) {
+    if (plan.directories.length > 1 && (plan.balance === null || plan.tiered !== null)) {
       add('mover', client => {
         const mover = new SimMover(world, client)
         return () => mover.run(() => world.isHealed || isOver())

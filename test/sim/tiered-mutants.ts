@@ -63,9 +63,9 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
     ...tiered(1),
     name: 'tiered: the sweep does not recognize listed segments',
     seed: 101,
-    file: `${FOLDER}/segment-objects.js`,
-    find: 'id: match[5]',
-    put: 'id: match[2]',
+    file: `${FOLDER}/tasks/sweep.js`,
+    find: 'unseen.delete(key);',
+    put: 'if (unseen.delete(key) && modifiedMs < oldBeforeMs) await this.#remove(segments, [{ key }], []);',
     breaks: LIVE,
   },
   {

@@ -18,6 +18,8 @@ function listsOf({ replicas, addingReplicas, removingReplicas }: PartitionImage)
   return [replicas, addingReplicas, removingReplicas].join(' ')
 }
 
+type NamedPartition = PartitionImage & { readonly topic: string; readonly partition: number }
+
 /** Checks each committed batch of metadata. The state that the controller stores tells which moves are its own. */
 export class BalancingChecker {
   /** When the administrator first asked to reassign a partition, by number, and to set each claim. */
@@ -38,7 +40,7 @@ export class BalancingChecker {
   /** When a replica of each partition arrived on another node under the current controller. */
   readonly #arrivedAt = new Map<string, Millis>()
   /** As of the last look for work. Their first record is a reason to move them. */
-  readonly #emptyOnFullDisks = new Set<number>()
+  readonly #emptyOnFullDisks = new Set<string>()
 
   constructor(world: World, plan: BalancePlan) {
     this.#world = world
@@ -46,8 +48,22 @@ export class BalancingChecker {
     this.#image = world.truth.image
   }
 
-  get partitions(): readonly PartitionImage[] {
-    return this.#image.topics.byName(this.#plan.topic)?.partitions ?? []
+  /** Those of all topics. */
+  get partitions(): readonly NamedPartition[] {
+    return [...this.#image.topics.all()].flatMap(({ name, partitions }) =>
+      partitions.map((one, partition) => ({ ...one, topic: name, partition })),
+    )
+  }
+
+  #isTiered(topic: string): boolean {
+    return this.#image.configs.of(ResourceType.TOPIC, topic).get('remote.storage.enable') === 'true'
+  }
+
+  /** Retention may empty the local log of any topic of a tiered run, so only internal ones are sure to take space. */
+  #takesSpace({ topic, partition }: NamedPartition, nodeId: number): boolean {
+    const { plan, history, logs } = this.#world
+    if (plan.tiered === null) return history.partition(this.#plan.topic, partition).visibleEnd > 0
+    return topic.startsWith('__') && (logs.log(nodeId, `${topic}-${partition}`)?.end ?? 0) > 0
   }
 
   committed(delta: MetadataDelta): void {
@@ -62,16 +78,19 @@ export class BalancingChecker {
     const isAmong = (moves: readonly OwnMove[], move: OwnMove) =>
       moves.some(one => JSON.stringify(one) === JSON.stringify(move))
     // Only the balancer changes options and replicas at once. The log may put a change of an ISR into the same batch.
-    const isOwn = delta.configs.length > 0
+    const isOwn = delta.configs.some(({ type }) => type === ResourceType.BROKER)
     for (const change of delta.topics.values()) {
+      // A new topic with the same name has not moved yet. Such topics have one partition.
+      if (change.after === null) this.#arrivedAt.delete(keyOf({ topic: change.name, partition: 0 }))
       for (const partition of change.partitions) {
         const { before: old, after } = partitionChange(change, partition)
         if (old === null || after === null) continue
-        const move = before.find(one => one.partition === partition)
+        const move = before.find(one => one.topicId === change.id && one.partition === partition)
         const isEnding = move !== undefined && isReassigning(old) && !isReassigning(after)
         const isArriving = isEnding && after.replicas.join() === move.to.join()
         const isMoved = isOwn && !isArriving && listsOf(old) !== listsOf(after)
         if (isMoved || isArriving) this.#expectInSync(`${change.name}-${partition}`, old, after, isMoved)
+        if (isArriving && this.#isTiered(change.name)) coverage.count('balancing: tiered replica arrived')
         if (isArriving) this.#arrivedAt.set(keyOf(move), scheduler.now)
         else if (isOwn && isEnding) coverage.count('balancing: move cancelled')
         else if (!isOwn && !isReassigning(old) && isReassigning(after)) {
@@ -101,16 +120,14 @@ export class BalancingChecker {
     const what = `the ${move.reason} of ${keyOf(move)} from ${move.from} to ${move.to} starts`
     coverage.count(`balancing: ${move.reason} started`)
     if (move.directories.some(Boolean)) coverage.count('balancing: move between directories started')
-    const others = this.partitions.findIndex(
-      (one, at) => isReassigning(one) && !this.moves.some(own => own.partition === at),
-    )
-    if (others >= 0) throw new Violation(`balancing yields: ${what} during the reassignment of partition ${others}`)
+    const other = this.partitions.find(one => isReassigning(one) && !this.moves.some(own => keyOf(own) === keyOf(one)))
+    if (other !== undefined) throw new Violation(`balancing yields: ${what} during the reassignment of ${keyOf(other)}`)
     if (now - this.#byHandAt < CALM_MS) throw new Violation(`balancing yields: ${what} just after a reassignment`)
     const claim = claimOf(this.#image.configs.of(ResourceType.BROKER, ''))
     if (claim !== null && now - this.askedAt.get(claim)! < CLAIM_MS) {
       throw new Violation(`balancing yields: ${what} while a command runs`)
     }
-    const hasGrown = move.reason === 'relief' && this.#emptyOnFullDisks.has(move.partition)
+    const hasGrown = move.reason === 'relief' && this.#emptyOnFullDisks.has(keyOf(move))
     if (this.isSettled && !hasGrown) {
       throw new Violation(`balancing does not oscillate: ${what} although nothing has changed`)
     }
@@ -137,11 +154,11 @@ export class BalancingChecker {
 
   #expectThrottles(): void {
     const { configs } = this.#image
-    const followers = configs.of(ResourceType.TOPIC, this.#plan.topic).get('follower.replication.throttled.replicas')
-    for (const { partition, from, to } of this.moves) {
+    for (const { topic, partition, from, to } of this.moves) {
+      const followers = configs.of(ResourceType.TOPIC, topic).get('follower.replication.throttled.replicas')
       const free = to.find(id => !from.includes(id) && !followers?.split(',').includes(`${partition}:${id}`))
       if (free === undefined) continue
-      throw new Violation(`throttles last as long as their moves: partition ${partition} goes to ${free} without one`)
+      throw new Violation(`throttles last as long as their moves: ${topic}-${partition} goes to ${free} without one`)
     }
     const left = this.moves.length === 0 ? this.findThrottle() : null
     if (left !== null) throw new Violation(`throttles last as long as their moves: ${left} is left`)
@@ -166,23 +183,25 @@ export class BalancingChecker {
     this.#emptyOnFullDisks.clear()
     const down = present.find(({ id }) => !isActiveBroker(this.#image.cluster, id))
     if (down !== undefined) return `node ${down.id} is down`
-    if (this.moves.length > 0 || this.partitions.some(isReassigning)) return 'replicas are moving'
+    const { partitions } = this
+    if (this.moves.length > 0 || partitions.some(isReassigning)) return 'replicas are moving'
     const settled = storedState(this.#image)?.settled ?? []
     const fresh = present.find(({ id }) => !settled.includes(id))
     if (fresh !== undefined) return `node ${fresh.id} still counts as new`
-    const countOf = (id: number) => this.partitions.filter(({ replicas }) => replicas.includes(id)).length
-    for (const [partition, { replicas, directories }] of this.partitions.entries()) {
+    const countOf = (id: number) => partitions.filter(({ replicas }) => replicas.includes(id)).length
+    for (const partition of partitions) {
+      const { replicas, directories } = partition
       for (const [at, id] of replicas.entries()) {
         const node = nodes[id - 1]!
-        const what = `partition ${partition} is on node ${id}`
+        const what = `${keyOf(partition)} is on node ${id}`
         const canGoTo = (other: number) =>
           !replicas.includes(other) && this.#racksOf(replicas.with(at, other)) >= this.#racksOf(replicas)
         if (node.isAway) return `${what}, which is gone`
         const isCrowded = node.crowdedDirectory === node.pathOf(directories[at]!)
         const hasPlace = node.config.node.logDirs.length > 1 || present.some(other => canGoTo(other.id))
-        const hasRecords = this.#world.history.partition(this.#plan.topic, partition).visibleEnd > 0
+        const hasRecords = this.#takesSpace(partition, id)
         if (isCrowded && hasPlace && hasRecords) return `${what}, on a full disk`
-        if (isCrowded && !hasRecords) this.#emptyOnFullDisks.add(partition)
+        if (isCrowded && !hasRecords) this.#emptyOnFullDisks.add(keyOf(partition))
         if (filled !== null && canGoTo(filled) && countOf(id) >= countOf(filled) + 2) {
           return `${what}, which has ${countOf(id)} replicas, but the new node ${filled} has ${countOf(filled)}`
         }

@@ -21,7 +21,8 @@ export class SimMover {
 
   async run(isOver: () => boolean): Promise<void> {
     const { random } = this.#client
-    const pauseMs = random.pick([50, 300, 1500])
+    // The balancer pauses after each move by hand.
+    const pauseMs = this.#world.plan.balance === null ? random.pick([50, 300, 1500]) : 2000
     while (!isOver()) {
       await this.#client.pause(pauseMs)
       try {
@@ -37,7 +38,7 @@ export class SimMover {
   async #move(): Promise<void> {
     const { random } = this.#client
     const { nodes, plan, truth, coverage } = this.#world
-    const node = random.pick(nodes)
+    const node = random.pick(plan.balance === null ? nodes : nodes.filter(({ isAway }) => !isAway))
     const here = [...truth.image.topics.all()].flatMap(({ name, partitions }) =>
       partitions.flatMap(({ replicas }, index) => (replicas.includes(node.id) ? [{ name, index }] : [])),
     )
