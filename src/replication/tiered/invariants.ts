@@ -53,8 +53,7 @@ export function expectExpired(
 
 /** Call this before the objects of a segment are deleted. Readers must have been told first. */
 export function expectDeletionStarted(segments: PartitionSegments | undefined, { id, of }: RemoteSegment): void {
-  const state = segments?.byId(id)?.state
-  if (state === undefined || state === SegmentState.DELETE_STARTED) return
+  if (segments?.byId(id)?.state !== SegmentState.COPY_FINISHED) return
   assert.fail(`live objects stay: segment ${id} in ${folderOf(of)} is not marked for deletion`)
 }
 

@@ -23,6 +23,8 @@ export async function deleteSegments(
 ): Promise<void> {
   const { metadata, store, deleters, count } = context
   const listed = segments.filter(({ state }) => state !== SegmentState.DELETE_STARTED)
+  const { of } = segments[0]!
+  const known = metadata.segmentsOf(of)
   signal.throwIfAborted()
   if (listed.length > 0) await metadata.write(listed.map(one => updateOf(context, one, SegmentState.DELETE_STARTED)))
   const deleted: RemoteSegment[] = []
@@ -30,7 +32,8 @@ export async function deleteSegments(
   const deleteOne = async (segment: RemoteSegment): Promise<void> => {
     // A store that hangs would otherwise take its whole timeout for each of the waiting segments.
     if (hasFailed) return
-    expectDeletionStarted(metadata.segmentsOf(segment.of), segment)
+    if (metadata.segmentsOf(of) !== known) throw new Error('the list of segments has lost records during a deletion')
+    expectDeletionStarted(known, segment)
     count(segment.of.topic, 'deleteRequests')
     try {
       await deleteSegment(store, segment, signal)

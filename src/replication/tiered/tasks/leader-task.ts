@@ -364,7 +364,7 @@ export class LeaderTask {
     return useless
   }
 
-  /** A topic is also not tiered if the cluster has gone back to older metadata. Then nobody has agreed to a deletion. */
+  /** A topic is also not tiered if the cluster has gone back to older metadata. Then nobody agreed to a deletion. */
   #untiered(segments: PartitionSegments): RemoteSegment[] {
     const { config, name } = this.#partition
     const all = [...segments.finished, ...segments.unsettled.values()]

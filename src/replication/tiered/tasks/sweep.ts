@@ -97,7 +97,7 @@ export class Sweep {
   }
 
   /**
-   * A topic that the metadata lacks may have been deleted while this broker was down. But the cluster may also have gone
+   * A topic that the metadata lacks may have been deleted while this broker was down. Or the cluster may have gone
    * back to older metadata, or have got the list of another cluster's segments. So an operator gets the safe age to
    * save the objects, or any time if the sweep is off.
    */
