@@ -11,6 +11,7 @@ import { BALANCE_MUTANTS } from './balance-mutants.js'
 import { GROUP_MUTANTS } from './group-mutants.js'
 import { IO_MUTANTS } from './io-mutants.js'
 import type { IoChoice } from './io-plan.js'
+import { OPERATOR_MUTANTS } from './operator/mutants.js'
 import { TIERED_MUTANTS } from './tiered-mutants.js'
 
 export interface Mutant {
@@ -312,6 +313,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...IO_MUTANTS,
   ...BALANCE_MUTANTS,
   ...TIERED_MUTANTS,
+  ...OPERATOR_MUTANTS,
 ]
 
 const RUNS = '60'

@@ -1,6 +1,7 @@
 /** Mistakes with commands: they run twice, at the wrong time or against the wrong node. */
 import { SimDisk } from '../../support/sim-disk.js'
 import { Violation } from '../checkers/history.js'
+import { copyDisk } from '../disk-files.js'
 import type { SimNode } from '../node.js'
 import { type Operator, PROBE_TOPIC } from './operator.js'
 
@@ -45,6 +46,31 @@ export async function needlessRecovery(operator: Operator): Promise<void> {
     throw new Violation(`harmful steps are refused: recover-quorum succeeds on node ${node.id} while the others run`)
   }
   await operator.start([node])
+}
+
+/**
+ * Declares voters lost that are only stopped, on a node that is behind. They return, and must keep their records. As
+ * their message says, the operator then moves the directories of the recovered node away, and starts them first.
+ */
+export async function prematureRecovery(operator: Operator): Promise<void> {
+  const { world } = operator
+  const [node, ...others] = operator.pickControllers()
+  await operator.stop([node], false)
+  await operator.createProbe(others.slice(0, 2))
+  await operator.stop(world.nodes, true)
+  const recovered = node.standIn(copyDisk(node.disk))
+  if (!(await operator.commands.recoverQuorum(recovered, others))) {
+    throw new Violation(`a mistake can be repaired: recover-quorum fails on node ${node.id}`)
+  }
+  world.network.admitOnly(world.nodes.map(({ hostName }) => hostName))
+  await operator.tryStart(recovered, 1000)
+  await Promise.all(others.map(other => operator.tryStart(other, 4000).then(() => operator.stop([other], true))))
+  await operator.stop([recovered])
+  world.network.admitOnly(null)
+  node.replaceDisk(new SimDisk())
+  await operator.start(world.nodes.filter(other => other !== node))
+  await operator.waitUntil('the old voters run', () => others.every(({ state }) => state === 'up'))
+  await operator.startEmpty(node)
 }
 
 /** All voters but one lose their disks. The operator follows the manual, but recovers twice. */
