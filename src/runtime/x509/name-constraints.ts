@@ -41,6 +41,37 @@ export function checkNameConstraints(authority: Certificate, below: readonly Cer
   }
 }
 
+/**
+ * Java merges the constraints of a path. That fails if it cannot compare two subtrees, or if the permitted subtrees of
+ * one kind have nothing in common, even if no certificate has a name of that kind. `path` lacks the trusted one.
+ */
+export function checkConstraintsAgree(path: readonly Certificate[]): void {
+  const permitted = path.map(one => readSubtrees(one, 0))
+  const excluded = path.flatMap(one => readSubtrees(one, 1))
+  const agree = (kind: number): boolean => {
+    const select = (bases: readonly Name[]) => bases.filter(({ tag }) => tag === kind)
+    const lists = permitted.map(select).filter(bases => bases.length > 0)
+    const all = [...lists.flat(), ...select(excluded)]
+    if (all.length > 1 && !all.every(base => isSubtree(base, base))) return false
+    if (lists.length < 2) return true
+    const isCommon = (base: Name): boolean =>
+      lists.every(bases => bases.some(outer => isSubtree(base, outer))) &&
+      !select(excluded).some(outer => isSubtree(base, outer))
+    return all.length ** 2 <= COMPARISONS_MAX && all.some(isCommon)
+  }
+  if (Object.values(NAME).every(agree)) return
+  const problem = `the name constraints in the chain of the certificate ${nameOf(path[0]!)} cannot be combined`
+  throw new CertificateRefusal('PERMITTED_VIOLATION', problem)
+}
+
+function isSubtree({ tag, content }: Name, outer: Name): boolean {
+  // The subtrees of URIs are hosts and domains, like those of mail addresses.
+  if (tag !== NAME.ip) return isWithin({ tag: tag === NAME.uri ? NAME.mail : tag, content }, outer) === true
+  const half = content.length / 2
+  const hasLongerMask = outer.content.every((byte, at) => at < half || (byte & content[at]!) === byte)
+  return hasLongerMask && isWithin({ tag, content: content.subarray(0, half) }, outer) === true
+}
+
 /** `field` is 0 for the permitted subtrees, and 1 for the excluded ones. */
 function readSubtrees(authority: Certificate, field: number): Name[] {
   return entriesOf(authority, EXTENSION.nameConstraints)

@@ -11,7 +11,7 @@ import {
 } from './certificate.js'
 import { integerOf, isTrue } from './der.js'
 import { checkForm } from './form.js'
-import { checkNameConstraints } from './name-constraints.js'
+import { checkConstraintsAgree, checkNameConstraints } from './name-constraints.js'
 import { satisfiesPolicies } from './policies.js'
 import { KEY_USAGE } from './purposes.js'
 import { CertificateRefusal } from './refusal.js'
@@ -49,6 +49,7 @@ export function checkPath(path: readonly Certificate[], now: Millis): boolean {
     isDecided = false
     if (!isTrusted) checkNameConstraints(certificate, path.slice(0, index))
   }
+  checkConstraintsAgree(path.slice(0, -1))
   if (satisfiesPolicies(path.slice(0, -1).reverse())) return isDecided
   const problem = `the certificate ${nameOf(path[0]!)} does not satisfy the certificate policies of its chain`
   throw new CertificateRefusal('NO_EXPLICIT_POLICY', problem)

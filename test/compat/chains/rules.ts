@@ -43,6 +43,8 @@ const RULES: readonly (readonly [refused: string, accepted: string])[] = [
     '1 excludes uri=a.test, 0 has the names uri=https://al@a.test:1/',
     '1 permits uri=.test, 0 has the names uri=spiffe://a.test/x',
   ],
+  ['2 permits dns=b.test, 1 permits dns=alice, 0 is called *.a.test', '2 permits dns=TEST, 1 permits dns=a.test'],
+  ['2 permits other=x, 1 permits other=x', '2 permits ip=0.0.0.0/0.0.0.0, 1 permits ip=10.0.0.0/255.0.0.0'],
   ['1 has a maximum distance', '1 excludes org=bank'],
   ['2 has the policies 1, 2 maps any>1', '2 has the policies 1, 2 maps 1>2'],
   ['2 demands a policy after 2', '2 demands a policy after 3'],
