@@ -11,6 +11,7 @@ import { Operator, Refusal } from './operator.js'
 
 /** After a mistake, a node may never become ready. An operator who gives up too early only skips the further steps. */
 const PATIENCE_AFTER_MISTAKE_MS = 25_000
+const JUDGE_PAUSE_MS = 3000
 
 type Mistake<Step> = ({ readonly leftOut: Step } | { readonly swapped: readonly [Step, Step] }) & {
   /** Also runs in the short form. */
@@ -95,7 +96,7 @@ async function follow<Setting, Step extends string>(
   }
   operator.patienceMs = PATIENCE_MS
   await table.resume(setting)
-  const judge = (timeoutMs: number) => eventually(() => operator.ledger.judge(operator.questions), timeoutMs, 1000)
+  const judge = (timeoutMs: number) => eventually(() => operator.ledger.judge(operator.questions), timeoutMs, JUDGE_PAUSE_MS)
   if (mistake !== null && table.lastResort !== undefined) {
     const verdict = await judge(PATIENCE_AFTER_MISTAKE_MS).catch((error: Error) => error)
     if (typeof verdict === 'string') return void note(verdict)
