@@ -1,7 +1,8 @@
 /** The procedures that bring a cluster on machines back after the loss of most disks. */
 import { cpSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Operator } from './operator.js'
+import type { IsStated } from './ledger.js'
+import { type Operator, statedByElection } from './operator.js'
 import { type Procedure, procedure } from './procedure.js'
 import {
   electUnclean,
@@ -62,8 +63,10 @@ export const disasterProcedures: readonly Procedure[] = [
     async prepare(operator: Operator) {
       await startCluster(operator, site => installFourth(site, 'broker'))
       await operator.site.stop(1)
-      const isStated = (questions: string) =>
-        /; 1 topic\n/.test(questions) && /Records are lost if their topic is newer/.test(questions)
+      // Node 1 misses this topic, so some of its partitions have records only on the lost nodes.
+      const isStated: IsStated = (questions, partition, offset) =>
+        statedByElection('late')(questions, partition, offset) ||
+        (/; 1 topic\n/.test(questions) && /Records are lost if their topic is newer/.test(questions))
       await operator.ledger.create('late', 3, 3, isStated)
       await operator.destroy(2, 3)
       return operator
@@ -88,7 +91,15 @@ export const disasterProcedures: readonly Procedure[] = [
       { swapped: ['start the broker', 'elect'] },
     ],
     resume: operator => operator.launch(1, 4),
-    lastResort: operator => recoverLostQuorum(operator, '--from', operator.site.node(4).data),
+    async lastResort(operator) {
+      const { site } = operator
+      if (!operator.questions.includes('the only voter'))
+        return recoverLostQuorum(operator, '--from', site.node(4).data)
+      await site.kill(4)
+      await operator.confirm('recover-quorum --follow', site.node(4).file)
+      await operator.start(4)
+      await electUnclean(operator)
+    },
   }),
 
   procedure({

@@ -5,7 +5,7 @@ import { describeEnd, type Finished } from '../../process.js'
 import { eventually } from '../../suite.js'
 import { responds } from '../../wire.js'
 import { PATIENCE_MS, type Site } from '../site.js'
-import { Ledger, type RunClient } from './ledger.js'
+import { type IsStated, Ledger, type RunClient } from './ledger.js'
 
 const USAGE = 2
 const POLL_MS = 500
@@ -58,8 +58,8 @@ export class Operator {
     const { code, stderr } = await this.runCommand([...line.split(' '), ...paths])
     if (code === 0) return
     if (!stderr.includes('add --yes')) throw new Refusal(`ottla ${line}: ${stderr}`)
-    await this.ottla(`${line} --yes`, ...paths)
     this.questions += stderr
+    await this.ottla(`${line} --yes`, ...paths)
   }
 
   /** Like `systemctl start`: it does not wait, and leaves a running node alone. */
@@ -108,12 +108,14 @@ export class Operator {
 
   /** Creates the topic `solo`, which has one replica of each partition. Only an unclean election may give it up. */
   createSolo(partitions: number): Promise<void> {
-    return this.ledger.create('solo', partitions, 1, (questions, partition, offset) => {
-      const statement = new RegExp(
-        `^solo-${partition}: .*\\n(?:  .*\\n)*?  All records from offset (\\d+) on are lost`,
-        'm',
-      )
-      return offset >= Number(statement.exec(questions)?.[1] ?? Infinity)
-    })
+    return this.ledger.create('solo', partitions, 1, statedByElection('solo'))
+  }
+}
+
+/** The question of an unclean election gives up a partition from the offset that it names. */
+export function statedByElection(topic: string): IsStated {
+  return (questions, partition, offset) => {
+    const statement = `^${topic}-${partition}: .*\\n(?:  .*\\n)*?  All records from offset (\\d+) on are lost`
+    return offset >= Number(new RegExp(statement, 'm').exec(questions)?.[1] ?? Infinity)
   }
 }

@@ -96,7 +96,8 @@ async function follow<Setting, Step extends string>(
   }
   operator.patienceMs = PATIENCE_MS
   await table.resume(setting)
-  const judge = (timeoutMs: number) => eventually(() => operator.ledger.judge(operator.questions), timeoutMs, JUDGE_PAUSE_MS)
+  const judge = (timeoutMs: number) =>
+    eventually(() => operator.ledger.judge(operator.questions), timeoutMs, JUDGE_PAUSE_MS)
   if (mistake !== null && table.lastResort !== undefined) {
     const verdict = await judge(PATIENCE_AFTER_MISTAKE_MS).catch((error: Error) => error)
     if (typeof verdict === 'string') return void note(verdict)
