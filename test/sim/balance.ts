@@ -88,6 +88,8 @@ export class BalanceRun {
       const left = storedStateText(truth.image) === null ? this.#checker.findThrottle() : 'its state'
       return left && `throttles last as long as their moves: ${left} is left after balancing was switched off`
     })
+    // Later moves and throttles are those of the operator's commands.
+    this.#world.onCommitted = () => {}
   }
 
   async #converge(client: ClusterClient, filled: number | null): Promise<void> {
