@@ -189,6 +189,11 @@ export class Partition {
     return this.leader !== null
   }
 
+  /** This broker leads, and may show its records. */
+  get isServing(): boolean {
+    return this.leader !== null && this.#storing === null
+  }
+
   updateConfig(config: PartitionConfig): void {
     this.config = config
     this.policy = appendPolicyOf(config)

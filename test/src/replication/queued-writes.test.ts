@@ -130,7 +130,7 @@ for (const [what, change, waits] of [
     change(partition)
     cluster.change('t', 0, { leader: 2, isr: [2] })
     await cluster.clock.advance(100)
-    assert.deepEqual([partition.isLeader, partition.log.isWritten], [true, false])
+    assert.deepEqual([partition.isLeader, partition.log.isWritten, partition.isServing], [true, false, !waits])
     const admitConsumer = () => partition.requireEpoch(-1, false)
     if (waits) assert.throws(admitConsumer, { code: ErrorCode.NOT_LEADER_OR_FOLLOWER })
     else admitConsumer()
