@@ -73,19 +73,19 @@ export class Operator {
     for (const id of ids) await this.waitForNode(id, () => responds(this.site.node(id).address))
   }
 
-  async waitForNode(id: number, isReady: () => Promise<boolean>): Promise<void> {
+  async waitForNode(id: number, isReady: () => Promise<boolean>, timeoutMs = this.patienceMs): Promise<void> {
     const node = this.site.node(id)
-    await this.waitFor(`node ${id} to be ready`, async () => !node.isRunning || (await isReady()))
+    await this.waitFor(`node ${id} to be ready`, async () => !node.isRunning || (await isReady()), timeoutMs)
     if (node.isRunning) return
     await node.exited()
     throw new Refusal(`node ${id} has ended: ${node.output.trimEnd().split('\n').at(-1)}`)
   }
 
-  waitFor(what: string, isDone: () => Promise<boolean>): Promise<void> {
+  waitFor(what: string, isDone: () => Promise<boolean>, timeoutMs = this.patienceMs): Promise<void> {
     const check = async () => {
       if (!(await isDone())) throw new Refusal(`waited in vain for ${what}`)
     }
-    return eventually(check, this.patienceMs, POLL_MS)
+    return eventually(check, timeoutMs, POLL_MS)
   }
 
   waitUntilInSync(): Promise<void> {

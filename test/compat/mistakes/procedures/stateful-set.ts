@@ -7,7 +7,7 @@ import { CertificateAuthority } from '#src/security/tls/certificate-authority.js
 import { mount, NOWHERE, POD_SETTINGS } from '../../../support/pod-files.js'
 import { freePort } from '../../../support/spawned-broker.js'
 import { describeEnd, type Finished, run } from '../../process.js'
-import { SiteNode } from '../site.js'
+import { PATIENCE_MS, SiteNode } from '../site.js'
 import { type Operator, Refusal } from './operator.js'
 
 const POD_PROCESS = fileURLToPath(new URL('pod-process.js', import.meta.url))
@@ -96,7 +96,10 @@ export class StatefulSet {
       node.command = ['env', ...variables, process.execPath, POD_PROCESS, 'pod', 'start']
       node.launch()
     }
-    for (const { id } of created) await this.operator.waitForNode(id, async () => (await this.#probe(id)) !== null)
+    // A container answers its probes after any mistake, so only a slow machine makes this wait long.
+    for (const { id } of created) {
+      await this.operator.waitForNode(id, async () => (await this.#probe(id)) !== null, PATIENCE_MS)
+    }
   }
 
   /** `kubectl delete pod`. The StatefulSet creates the pods again. */
