@@ -133,9 +133,9 @@ export class SimNode {
     return node
   }
 
-  /** Whether the node serves, and needs no restart because of a disk fault. */
+  /** Whether the node serves, and no restart because of a disk fault is due. */
   get isHealthy(): boolean {
-    return this.state === 'up' && !this.#hasOperator && this.failedDirectories.size === 0
+    return this.state === 'up' && !this.#hasOperator
   }
 
   /** Whether disk faults allow the process to end. */

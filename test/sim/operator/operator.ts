@@ -116,6 +116,8 @@ export class Operator {
   async repair(): Promise<void> {
     const { nodes, truth, plan } = this.world
     const isUp = (node: SimNode) => node.isHealthy && truth.image.cluster.broker(node.id)?.fenced === false
+    // A node may not have noticed a failed directory yet, which works again only after a restart.
+    for (const node of nodes) if (node.failedDirectories.size > 0) node.kill()
     await this.waitUntil('all nodes run', () => nodes.every(isUp))
     for (const node of nodes.slice(0, plan.nodes)) {
       await this.waitUntil(`node ${node.id} votes`, () => truth.isVoter(node) || this.commands.addVoter(node))
