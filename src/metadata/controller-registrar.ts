@@ -26,6 +26,8 @@ const retryMsMin: Millis = 100
 const retryMsMax: Millis = 120_000
 /** How often a controller that was unregistered checks whether it has become a voter again. */
 const unregisteredCheckMs: Millis = 1000
+/** Two processes with one node id replace each other's registration. Without a pause, they would flood the log. */
+const contestPauseMs: Millis = 10_000
 
 /**
  * Registers a controller whenever the metadata does not contain its current process. A process that was unregistered
@@ -40,6 +42,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
   #wasRegistered = false
   #timer: Timer | null = null
   #retryMs = retryMsMin
+  #nextContestAt: Millis = -Infinity
   #closed = false
 
   constructor(parts: ControllerRegistrarParts) {
@@ -75,6 +78,16 @@ export class ControllerRegistrar implements MetadataSubscriber {
     if (this.#wasRegistered && !image.cluster.controllers.has(controllerId) && !this.#parts.isVoter()) {
       this.#timer = clock.at(clock.now() + unregisteredCheckMs, () => this.#check())
       return
+    }
+    const rival = this.#wasRegistered ? image.cluster.controllers.get(controllerId) : undefined
+    if (rival !== undefined) {
+      if (clock.now() < this.#nextContestAt) {
+        this.#timer = clock.at(this.#nextContestAt, () => this.#check())
+        return
+      }
+      this.#nextContestAt = clock.now() + contestPauseMs
+      const message = `another process has registered as controller ${controllerId}: check that node.id is unique`
+      this.#parts.logger.warn({ incarnationId: rival.incarnationId }, message)
     }
     this.#inFlight = true
     this.#register().then(registered => {

@@ -1,4 +1,11 @@
-import { describeReplica, matchesVoter, type RaftEndpoint, type ReplicaKey, type VoterSet } from '../metadata/voters.js'
+import {
+  describeReplica,
+  hasDirectory,
+  matchesVoter,
+  type RaftEndpoint,
+  type ReplicaKey,
+  type VoterSet,
+} from '../metadata/voters.js'
 import type { Millis } from '../runtime/ports.js'
 import type { ReplicaView } from './raft-calls.js'
 
@@ -15,6 +22,8 @@ interface Replica {
   /** Everything below this offset is on the replica's disk; -1 if unknown. */
   endOffset: number
   lastFetchTime: Millis
+  /** The directory id in the last fetch; null if that had none. */
+  fetchingDirectoryId: string | null
   /** The leader's log end offset at the replica's last fetch. */
   leaderEndAtFetch: number
   lastCaughtUpTime: Millis
@@ -99,6 +108,8 @@ export class LeaderProgress {
   /** A replica fetches from `fetchOffset`, so it has everything below. `leaderEnd` is the leader's log end offset. */
   recordFetch(key: ReplicaKey, fetchOffset: number, leaderEnd: number, now: Millis): void {
     const replica = this.#replicaOf(key, now)
+    if (this.#isDuplicate(replica, key, now)) return
+    replica.fetchingDirectoryId = hasDirectory(key) ? key.directoryId : null
     if (fetchOffset >= leaderEnd) {
       replica.lastCaughtUpTime = Math.max(replica.lastCaughtUpTime, now)
     } else if (replica.leaderEndAtFetch > 0 && fetchOffset >= replica.leaderEndAtFetch) {
@@ -113,7 +124,7 @@ export class LeaderProgress {
   /** A fetch of records or of a snapshot shows that the replica is alive and accepts this leader. */
   recordContact(key: ReplicaKey, now: Millis): void {
     const replica = this.#voters.get(key.id)
-    if (replica === undefined || !matchesVoter(replica.key, key)) return
+    if (replica === undefined || !matchesVoter(replica.key, key) || this.#isDuplicate(replica, key, now)) return
     replica.beginDueAt = now + this.#fetchTimeoutMs / 2
     this.#fetchedVoters.add(key.id)
     const majority = Math.floor(this.#voters.size / 2) + 1
@@ -186,6 +197,15 @@ export class LeaderProgress {
     return { voters: [...this.#voters.values()].map(show), observers: [...this.#observers.values()].map(show) }
   }
 
+  /**
+   * A static voter has no directory id, so a second process with its node id matches it too. Nobody asks that process
+   * for its vote, so its log must not count for a commit. A new disk counts once the previous one has fallen silent.
+   */
+  #isDuplicate({ fetchingDirectoryId, lastFetchTime }: Replica, key: ReplicaKey, now: Millis): boolean {
+    const isOtherDisk = fetchingDirectoryId !== null && hasDirectory(key) && key.directoryId !== fetchingDirectoryId
+    return isOtherDisk && now < lastFetchTime + this.#fetchTimeoutMs
+  }
+
   #isVoter(key: ReplicaKey): boolean {
     const replica = this.#voters.get(key.id)
     return replica !== undefined && matchesVoter(replica.key, key)
@@ -229,6 +249,7 @@ function newReplica(key: ReplicaKey, now: Millis): Replica {
     endpoints: [],
     endOffset: -1,
     lastFetchTime: -1,
+    fetchingDirectoryId: null,
     leaderEndAtFetch: -1,
     lastCaughtUpTime: -1,
     beginDueAt: now,

@@ -77,6 +77,18 @@ test('the registration of another process is replaced', async () => {
   assert.equal(sent.length, 1)
 })
 
+test('two processes with one node id take turns slowly, and warn', async () => {
+  const { sent, publish, state, clock, logger } = begin()
+  for (const incarnationId of ['mine', 'twin', 'mine', 'twin']) {
+    state.replay(registered(incarnationId))
+    await publish()
+  }
+  assert.equal(sent.length, 1)
+  assert.match(logger.lines[0]!.message, /node.id is unique/)
+  await clock.advance(10_000)
+  assert.equal(sent.length, 2)
+})
+
 test('a failed registration is retried with increasing delays, and immediately with a new controller', async () => {
   const { sent, publish, clock, world, registrar } = begin()
   world.isRefused = true
