@@ -133,9 +133,13 @@ export class DriverSimulation {
     if (!this.#isAtRest) this.#fail('somebody does not have everything')
     const kept = new Set(this.#ledger.names)
     for (const name of this.#acknowledged) assert(kept.has(name), `${name} was acknowledged and is gone`)
-    this.#network.asked.clear()
-    await this.#clock.advance(1000)
-    this.#check()
+    // A node may still join the voters, and the leader checks its address with a pre-vote. So look again after that.
+    let joinsLeft = this.#hosts.length
+    do {
+      this.#network.asked.clear()
+      await this.#clock.advance(1000)
+      this.#check()
+    } while (this.#network.asked.has('AddRaftVoter') && joinsLeft-- > 0)
     for (const api of ['FetchSnapshot', 'Vote', 'EndQuorumEpoch']) {
       if (this.#network.asked.has(api)) this.#fail(`${api} goes on`)
     }
