@@ -1,3 +1,4 @@
+import { isOnlineDirectory } from '../metadata/directory-id.js'
 import type { MetadataImage } from '../metadata/image.js'
 
 /** What a partition leader needs to know about other brokers. */
@@ -6,6 +7,8 @@ export interface BrokerView {
   liveEpochOf(brokerId: number): number
   /** Whether the broker may join an ISR: it is unfenced and not in controlled shutdown. */
   isActive(brokerId: number): boolean
+  /** Whether a replica in this log directory of the broker can be online. */
+  hasDirectory(brokerId: number, directoryId: string): boolean
 }
 
 /** Reads the latest metadata at each call. `image` returns null before the first metadata. */
@@ -19,5 +22,7 @@ export function brokerViewOf(image: () => MetadataImage | null): BrokerView {
       const broker = image()?.cluster.broker(brokerId)
       return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
     },
+    hasDirectory: (brokerId, directoryId) =>
+      isOnlineDirectory(directoryId, image()?.cluster.broker(brokerId)?.directories ?? []),
   }
 }

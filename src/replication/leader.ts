@@ -197,11 +197,19 @@ export class LeaderState {
     }
     for (const [id, state] of this.#followers) {
       if (state.logEndOffset >= lowest) continue
-      if (this.isr.mayHave(id) || (this.#isCaughtUp(state, leaderEnd, now) && this.#isEligible(id, state))) {
-        lowest = state.logEndOffset
-      }
+      if (this.isr.mayHave(id) || this.#isAboutToJoin(id, state, leaderEnd, now)) lowest = state.logEndOffset
     }
     return Math.max(current, lowest)
+  }
+
+  /**
+   * Whether records wait for a follower outside the ISR, which could otherwise never reach the high watermark. That can
+   * end without any event of this partition, so the high watermark is also recalculated when a broker changes, and at
+   * each check for lagging followers.
+   */
+  #isAboutToJoin(id: number, state: FollowerState, leaderEnd: number, now: Millis): boolean {
+    if (!this.#isCaughtUp(state, leaderEnd, now) || !this.#isEligible(id, state)) return false
+    return this.#brokers.hasDirectory(id, this.#directories?.[this.#replicas.indexOf(id)] ?? DirectoryId.UNASSIGNED)
   }
 
   /** Whether the follower has all records, or had them within `replica.lag.time.max.ms`. */

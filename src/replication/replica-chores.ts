@@ -122,6 +122,8 @@ export function* checkInSync(replicas: ReplicaManager): Generator<void, void, vo
   for (const partition of [...replicas.partitions()]) {
     if (!partition.isLeader) continue
     isrs.maybeShrink(partition)
+    // Records may also wait for a lagging follower that is not in the ISR.
+    partition.advanceHighWatermark()
     yield
   }
 }

@@ -92,10 +92,11 @@ export class ReplicaUpdater {
 
   #changeBrokers({ brokers }: MetadataDelta, image: MetadataImage): void {
     if (brokers.size === 0) return
-    const { cluster, deletions } = this.#parts
+    const { cluster, deletions, topics } = this.#parts
     cluster?.fetchers.brokersChanged(image)
-    // DeleteRecords does not wait for a broker that is fenced now.
+    // Neither DeleteRecords nor Produce waits for a broker that is fenced now.
     deletions.onAllMoved()
+    for (const { hosted } of topics.all()) for (const partition of hosted) partition?.advanceHighWatermark()
   }
 
   #removeTopic(change: TopicChange): void {

@@ -5,6 +5,7 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
+import { registrationChange } from '#src/controller/broker-changes.js'
 import type { Partition } from '#src/replication/partition.js'
 import { checkInSync } from '#src/replication/replica-chores.js'
 import { ThrottledReplicas } from '#src/replication/replication-quota.js'
@@ -483,5 +484,40 @@ test("a follower's fetch reads only changed partitions, and misses none", async 
   for (const id of [2, 3]) assert.equal(cluster.replica(id, 't', 7).log.logStartOffset, 1)
   send(client, ['c'], { partition: 9 })
   await cluster.clock.advance(100)
+  assert.equal(answerOf(client).error, 'NONE')
+})
+
+/** Follower 3 has just left the ISR. It was caught up and may join again, so a record waits for it. */
+async function waitForFormerMember(): Promise<{ cluster: ReplicaCluster; client: WireClient }> {
+  const cluster = await ReplicaCluster.start({ config: { replicaLagMsMax: 10_000 } })
+  cluster.createTopic('t', [1, 2, 3])
+  await cluster.clock.advance(100)
+  cluster.stopSilently(3)
+  cluster.change('t', 0, { isr: [1, 2] })
+  const client = cluster.client(1)
+  send(client, ['a'], { timeoutMs: 60_000 })
+  await cluster.clock.advance(2000)
+  assert.throws(() => answerOf(client), /no answer/)
+  return { cluster, client }
+}
+
+test('a record stops waiting for a follower outside the ISR when that is fenced', async () => {
+  const { cluster, client } = await waitForFormerMember()
+  cluster.fence(3)
+  await cluster.clock.advance(20)
+  assert.equal(answerOf(client).error, 'NONE')
+})
+
+test('a record stops waiting for a follower outside the ISR when its log directory fails', async () => {
+  const { cluster, client } = await waitForFormerMember()
+  const { brokerEpoch } = cluster.node(3)
+  cluster.write(registrationChange(2, { brokerId: 3, brokerEpoch, logDirs: [cluster.random.uuid()] }))
+  await cluster.clock.advance(20)
+  assert.equal(answerOf(client).error, 'NONE')
+})
+
+test('a record stops waiting for a follower outside the ISR when that has lagged for too long', async () => {
+  const { cluster, client } = await waitForFormerMember()
+  await cluster.clock.advance(14_000)
   assert.equal(answerOf(client).error, 'NONE')
 })

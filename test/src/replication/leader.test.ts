@@ -8,7 +8,11 @@ const fetch = (fetchOffset: number, logStartOffset = 0) => ({ fetchOffset, logSt
 
 /** Brokers from 2 on are unfenced with broker epoch 7, unless the test changes that. */
 function brokersBut(...fenced: number[]): BrokerView {
-  return { liveEpochOf: id => (fenced.includes(id) ? -1 : 7), isActive: id => !fenced.includes(id) }
+  return {
+    liveEpochOf: id => (fenced.includes(id) ? -1 : 7),
+    isActive: id => !fenced.includes(id),
+    hasDirectory: () => true,
+  }
 }
 
 let partitionEpoch = 0
