@@ -16,6 +16,8 @@ export interface PartitionState {
   /** The replicas, except those that a reassignment is adding. */
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
+  /** The replicas whose broker or log directory is missing. */
+  readonly away?: readonly number[]
   /** The topic's min.insync.replicas, or 1 if the user may not read it. */
   readonly minIsr: number
 }
@@ -38,12 +40,12 @@ export async function readPlacement(link: Link): Promise<Placement> {
   const isAnyBehind = topics.some(topic => topic.partitions.some(one => one.isrNodes.length < one.replicaNodes.length))
   const adding = isAnyBehind ? await addedReplicas(link) : null
   const partitions = topics.flatMap(({ name: topicName, partitions: ofTopic }) =>
-    ofTopic.map(({ partitionIndex, leaderId, replicaNodes, isrNodes: isr }) => {
+    ofTopic.map(({ partitionIndex, leaderId, replicaNodes, isrNodes: isr, offlineReplicas: away }) => {
       const topic = topicName ?? ''
       const name = `${topic}-${partitionIndex}`
       const replicas = replicaNodes.filter(id => !adding?.get(name)?.includes(id))
       for (const id of replicaNodes) known.add(id)
-      return { topic, name, hasLeader: leaderId >= 0, replicas, isr, minIsr: minIsr.get(topic) ?? 1 }
+      return { topic, name, hasLeader: leaderId >= 0, replicas, isr, away, minIsr: minIsr.get(topic) ?? 1 }
     }),
   )
   for (const { nodeId } of brokers) known.delete(nodeId)
@@ -94,7 +96,7 @@ export function* partitionFindings(placement: Placement): Generator<Finding> {
       severity: 'error',
       problem: `Reads and writes fail in ${partitionsText(offline, 'without a leader')}.`,
       fix:
-        `Bring back ${brokersText(offline.flatMap(({ replicas }) => replicas))}, each with its previous disk. ` +
+        `Bring back ${brokersText(offline.flatMap(({ away, replicas }) => (away?.length ? away : replicas)))}, each with its previous disk. ` +
         'As a last resort, elect replicas that are out of sync, which loses records. To see what would be lost:',
       commands: ['ottla cluster elect-leaders --unclean --dry-run'],
     }
