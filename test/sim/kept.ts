@@ -17,6 +17,20 @@ export interface KeptRun {
   readonly mistake: string | null
 }
 
+/** The options of a run whose seed decides everything. */
+const DRAWN: Omit<KeptRun, 'seed'> = {
+  nodes: null,
+  faults: null,
+  directories: null,
+  transactions: null,
+  groups: null,
+  io: 'mixed',
+  drill: null,
+  balance: null,
+  tiered: null,
+  mistake: null,
+}
+
 /** The runs in seeds.txt. */
 export function keptRuns(): KeptRun[] {
   const lines = readFileSync('test/sim/seeds.txt', 'utf8').split('\n')
@@ -24,6 +38,7 @@ export function keptRuns(): KeptRun[] {
     .map(line => line.replace(/#.*/, '').trim())
     .filter(line => line !== '')
     .map(line => {
+      if (line.endsWith('; drawn')) return { ...DRAWN, seed: Number.parseInt(line, 10) }
       const [seed, nodes, faults, directories, transactions, groups, io, drill, balance, tiered, mistake] = line
         .split(';')
         .map(part => part.trim())

@@ -91,6 +91,7 @@ export class World {
           this.segments.written(splitPartition(partition)[1], found, bytes, position)
         else if (plan.transactions !== null) this.fencing.written(partition, found, bytes, position)
       },
+      copied: (partition, found, bytes, position) => this.fencing.written(partition, found, bytes, position),
       served: () => this.coverage.count('batch sent before it was written'),
       cutOff: (nodeId, partition, batches) => {
         if (partition !== METADATA_PARTITION) return this.coverage.count('log truncated')

@@ -156,6 +156,8 @@ export interface LogEvents {
   served(): void
   /** A node truncated these batches. */
   cutOff(nodeId: number, partition: string, batches: readonly LoggedBatch[]): void
+  /** A node wrote a batch to a future replica. If the log's directory is stalled, no other file has it yet. */
+  copied?(partition: string, found: LoggedBatch, bytes: Buffer, position: number): void
   /** A node synced a part of a log. */
   synced(nodeId: number, partition: string): void
   /** A node removed the first of several segments, so that its log begins at this offset. */
@@ -382,6 +384,7 @@ export class LogWatcher {
       else this.#thinned.add(thinnedKey(partition, found))
       // A future replica may replace a log in a stalled directory, which then never writes its last batches.
       if (!isFuture || partition.startsWith(SEGMENTS_TOPIC)) this.events.written(nodeId, partition, found, all, at)
+      else this.events.copied?.(partition, found, all, at)
       at += size
     }
     file.rest = Buffer.from(all.subarray(at))
