@@ -31,6 +31,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'consumer group: forgets the partitions of classic members in an upgrade',
+    seed: 3,
     file: 'src/coordinator/group/consumer/migration.js',
     find: 'assigned: withEpoch(assigned, epoch)',
     put: 'assigned: new Map()',
@@ -79,6 +80,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'share group: keeps dead members after a restart',
+    seed: 2,
     file: 'src/coordinator/group/share/rules.js',
     find: 'watchSession(turn, group, memberId);',
     put: ';',

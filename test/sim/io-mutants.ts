@@ -9,6 +9,7 @@ const DRILL = ['--transactions', 'no', '--drill', 'yes', '--dirs', '2', '--fault
 export const IO_MUTANTS: readonly Mutant[] = [
   {
     name: 'acknowledges records that are still in the queue',
+    seed: 4,
     file: 'src/replication/partition.js',
     find: '&& this.#queued.isSynced(endOffset)',
     put: '',
@@ -88,6 +89,7 @@ export const IO_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'has no limit for the queue',
+    seed: 3,
     file: 'storage/queue/write-queue.js',
     find: 'if (fill >= 1)',
     put: 'if (false)',

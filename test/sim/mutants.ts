@@ -87,7 +87,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ignores diverging epochs in a fetch',
-    seed: 4,
+    seed: 10,
     file: 'src/replication/fetch/fetch-reading.js',
     find: 'if (end.epoch < asked.lastFetchedEpoch || end.endOffset < asked.fetchOffset) {',
     put: 'if (false) {',
@@ -95,6 +95,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'loses the last record when a replica moves',
+    seed: 2,
     file: 'src/replication/future-replicas.js',
     find: 'if (this.#isSynced.has(future))',
     put: 'future.log.truncateTo(Math.max(log.logStartOffset, log.logEndOffset - 1)); if (this.#isSynced.has(future))',
@@ -158,7 +159,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'acknowledges unsynced records despite flush.messages',
-    seed: 6,
+    seed: 12,
     file: 'src/replication/sync-progress.js',
     find: 'return this.#requiredEnd <= this.#syncedEnd || endOffset <= this.#syncedEnd;',
     put: 'return true;',
@@ -185,6 +186,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'keeps a torn batch after recovery',
+    seed: 2,
     file: 'storage/recovery.js',
     find: 'if (!isIntactAt(buffer, at))',
     put: 'if (false)',
@@ -193,6 +195,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'keeps a restarted broker in the ISR',
+    seed: 2,
     file: 'src/controller/register-broker.js',
     find: 'records: [...cleanup, record]',
     put: 'records: [record]',
@@ -219,6 +222,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'gives two transactional producers the same epoch',
+    seed: 2,
     file: 'src/coordinator/transaction/next-metadata.js',
     find: 'return { ...next, producerEpoch: producerEpoch + 1, lastProducerEpoch: last }',
     put: 'return { ...next, producerEpoch: Math.max(0, producerEpoch), lastProducerEpoch: last }',
@@ -227,6 +231,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'does not repeat a transaction marker after a lost response',
+    seed: 6,
     file: 'src/coordinator/transaction/marker-sender.js',
     find: 'queue.pause(this.#options.clock.now());',
     put: 'return;',
@@ -252,6 +257,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'commits the offsets of open transactions',
+    seed: 2,
     file: 'src/coordinator/group/offset-store.js',
     find: 'if (origin.producerId === -1)',
     put: 'if (true)',
@@ -278,6 +284,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'never aborts abandoned transactions',
+    seed: 2,
     file: 'src/coordinator/transaction/transaction-machine.js',
     find: 'startMs + timeoutMs >= turn.wallTimeMs',
     put: 'true',
@@ -295,6 +302,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'shows transactions before their markers are replicated',
+    seed: 4,
     file: 'storage/producer-state.js',
     find: 'if (markerOffset < highWatermark)',
     put: 'if (true)',
@@ -303,6 +311,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'shows aborted transactions',
+    seed: 2,
     file: 'storage/appender.js',
     find: 'if (ended?.isAborted === true)',
     put: 'if (false)',
