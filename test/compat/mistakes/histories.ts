@@ -5,8 +5,9 @@ import { eventually } from '../suite.js'
 import { responds } from '../wire.js'
 import { PATIENCE_MS, type Scenario, type Site, type SiteNode } from './site.js'
 
-async function startWithRecords(site: Site): Promise<string[]> {
+async function startWithRecords(site: Site, flags: readonly string[] = []): Promise<string[]> {
   await site.install()
+  for (const node of site.nodes) node.flags = flags
   await site.start()
   await site.ottla('topics create orders --partitions 1')
   return site.produce('orders', 100)
@@ -46,6 +47,19 @@ function recoverOn(node: SiteNode, ...flags: string[]): string[] {
   return ['recover-quorum', node.file, '--yes', ...flags]
 }
 
+async function foundTwice(site: Site, flags: readonly string[]): Promise<void> {
+  const values = await startWithRecords(site, flags)
+  await site.stop()
+  const mount = unmount(site, 1, 2)
+  await site.start(1, 2)
+  await expectRefusal(site.node(3), /keeps its metadata and logs.*mount their volumes/)
+  assert.match((await site.attempt('doctor --json')).stdout, /"other-history"/)
+  await site.kill(1, 2)
+  mount()
+  await site.start()
+  await site.expectRecords('orders', values)
+}
+
 export const historyScenarios: readonly Scenario[] = [
   {
     name: 'recover-quorum is run although the lost voters answer, and again while they are down',
@@ -70,18 +84,12 @@ export const historyScenarios: readonly Scenario[] = [
   },
   {
     name: 'two voters start without their volumes and found the cluster again',
-    async run(site) {
-      const values = await startWithRecords(site)
-      await site.stop()
-      const mount = unmount(site, 1, 2)
-      await site.start(1, 2)
-      await expectRefusal(site.node(3), /keeps its metadata and logs.*mount their volumes/)
-      assert.match((await site.attempt('doctor --json')).stdout, /"other-history"/)
-      await site.kill(1, 2)
-      mount()
-      await site.start()
-      await site.expectRecords('orders', values)
-    },
+    run: site => foundTwice(site, []),
+  },
+  {
+    name: 'two voters found the cluster again with its fixed id',
+    isLong: true,
+    run: site => foundTwice(site, ['--cluster-id', 'b3R0bGEtbWlzdGFrZXMtMQ']),
   },
   {
     name: 'two voters start without their volumes while the third runs',

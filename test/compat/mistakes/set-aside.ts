@@ -62,8 +62,8 @@ async function startWithTopic(site: Site): Promise<void> {
 }
 
 async function start(site: Site, ...ids: number[]): Promise<void> {
-  for (const id of ids) site.node(id).launch('--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg')
-  await Promise.all(ids.map(id => site.node(id).serving()))
+  for (const id of ids) site.node(id).flags = ['--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg']
+  await site.start(...ids)
 }
 
 /** Kills the leader, makes node 3 the leader by force, and lets the old leader return. */

@@ -35,6 +35,8 @@ export class SiteNode {
   script: string
   /** A command line that runs instead of `ottla start`. */
   command: readonly string[] | null = null
+  /** Flags of each `ottla start`. */
+  flags: readonly string[] = []
   /** The port for clients. The next one is that of the controller. */
   port: number
   /** What all its processes have printed. */
@@ -68,11 +70,11 @@ export class SiteNode {
   }
 
   /** Starts the process, without waiting for it. */
-  launch(...flags: string[]): void {
+  launch(): void {
     assert(!this.isRunning, `node ${this.id} runs already`)
     this.writeFile()
     const [program, ...args] = this.command ?? [process.execPath, this.script, 'start', this.file]
-    const child = spawn(program!, [...args, ...flags], { stdio: 'pipe' })
+    const child = spawn(program!, [...args, ...this.flags], { stdio: 'pipe' })
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', text => {
         this.output += text
