@@ -20,12 +20,19 @@ export interface FirstFormat {
 /**
  * Formats the log directories of a new node. Does nothing if one of them is formatted: then the start of the node
  * checks them. Throws FormatError, LogError and file system errors.
+ *
+ * `isProvisional`: only an earlier start can have formatted a directory. If it was interrupted, its work is completed.
  */
-export function formatNewNode(config: BrokerConfig, clusterId: string, disk: Disk = nodeDisk()): FirstFormat {
+export function formatNewNode(
+  config: BrokerConfig,
+  clusterId: string,
+  disk: Disk = nodeDisk(),
+  isProvisional = false,
+): FirstFormat {
   const { node } = config
   // The metadata directory comes first: if it is formatted, the node starts although another one cannot be read.
   const paths = [...new Set([node.metadataLogDir, ...node.logDirs])]
-  for (const path of paths) {
+  for (const path of isProvisional ? [node.metadataLogDir] : paths) {
     const properties = disk.exists(path) ? readMetaProperties(disk, path) : null
     if (properties !== null) return { lines: [], clusterIdThere: properties.clusterId }
   }
@@ -37,7 +44,7 @@ export function formatNewNode(config: BrokerConfig, clusterId: string, disk: Dis
         '--no-initial-controllers.',
     )
   }
-  const choices: FormatChoices = { clusterId, quorum: { kind: 'static' }, ignoreFormatted: false }
+  const choices: FormatChoices = { clusterId, quorum: { kind: 'static' }, ignoreFormatted: isProvisional }
   const ports = { disk, wallTime: createNodeClock().wallTime, uuid: createNodeRandom().uuid }
   return { lines: format(formatOptionsOf(config, choices), ports).lines, clusterIdThere: null }
 }

@@ -60,7 +60,7 @@ export class Membership {
     const clusterId = given ?? joinId ?? earlier ?? assumed ?? derived
     if (clusterId === null) return
     if (earlier !== null && earlier !== clusterId) provisional?.discard()
-    const { lines, clusterIdThere } = formatNewNode(this.#config, clusterId, this.disk)
+    const { lines, clusterIdThere } = formatNewNode(this.#config, clusterId, this.disk, this.#isNew)
     for (const line of lines) this.#logger.debug({ clusterId }, line)
     if (given !== undefined && clusterIdThere !== null && clusterIdThere !== given) {
       this.#logger.warn({}, `ignoring the cluster id ${given}: the data directory belongs to cluster ${clusterIdThere}`)

@@ -5,8 +5,11 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { clusterIdOfVoters, formatNewNode } from '#src/cli/first-format.js'
 import { loadConfig } from '#src/cli/load-config.js'
+import { Membership } from '#src/cli/membership.js'
 import { readMetaProperties } from '#storage/meta-properties.js'
 import { nodeDisk } from '#storage/node-disk.js'
+import { keepingLogger } from '../../support/quiet-logger.js'
+import { SimDisk } from '../../support/sim-disk.js'
 
 const files = [1, 2, 3].map(node => `config/broker-${node}.properties`)
 
@@ -78,4 +81,25 @@ test('the three files of config make one cluster on one machine', () => {
     assert.equal(node.advertisedListeners[0]?.port, node.brokerListeners[0]?.port)
   }
   assert.equal(new Set(configs.flatMap(({ node }) => node.logDirs)).size, 3)
+})
+
+test('the next start completes a first formatting that a crash has interrupted at any operation', () => {
+  const { config } = configOf(files[1]!, { 'log.dirs': '/one,/two', 'metadata.log.dir': '/meta' })
+  const start = (disk: SimDisk): Membership => {
+    const membership = new Membership(config, {}, disk, keepingLogger())
+    membership.format(undefined)
+    return membership
+  }
+  const whole = new SimDisk()
+  start(whole)
+  const clusterId = clusterIdOfVoters(config.node.quorumVoters)
+  for (let operation = 1; operation <= whole.ioCount; operation++) {
+    const disk = new SimDisk()
+    disk.failAt(operation, 'crash')
+    assert.throws(() => start(disk))
+    const next = start(disk.crashed(operation))
+    for (const path of ['/one', '/two', '/meta']) {
+      assert.equal(readMetaProperties(next.disk, path)?.clusterId, clusterId, `${path} after operation ${operation}`)
+    }
+  }
 })
