@@ -203,6 +203,8 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (!this.#settings.isEnabled) return this.journal.waits(null)
     this.#updateSettled(census)
     const { reports, failures } = yield* describe(this.#upNodes, [])
+    // Balancing was switched off or on meanwhile. A repair could not record now that its node must be filled again.
+    if (this.#settled === null) return
     this.#isBlind = failures.size > 0 && [...reports.keys()].every(id => id === this.#nodeId)
     this.journal.unanswered(failures, this.#isBlind)
     const tasks = REASONS.map(reason => this.#taskOf(reason, census, reports)).filter(({ nodes }) => nodes.length > 0)

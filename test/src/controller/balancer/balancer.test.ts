@@ -484,3 +484,20 @@ test('if no broker reports its disks, it says why and balances by the number of 
     /^cannot .* 1, 2, 3 and 4: this node needs DESCRIBE on the cluster.* no disks$/,
   )
 })
+
+test('a repaired node is filled when it returns, although balancing was switched off and on during a check', async () => {
+  const cluster = await calm(3, 2, { 'auto.balance.node.timeout.ms': '-1' })
+  cluster.fence(3)
+  await cluster.pass(20)
+  cluster.onDescribe = () => {
+    cluster.onDescribe = () => {}
+    for (const value of ['false', 'true']) cluster.set('auto.balance.enable', value)
+    cluster.set('auto.balance.node.timeout.ms', '10000')
+    cluster.set('auto.balance.parallel.moves', '100')
+  }
+  await cluster.pass(20)
+  assert.deepEqual(cluster.counts, [12, 12, 0])
+  cluster.unfence(3)
+  await cluster.pass(30)
+  assert.deepEqual(cluster.counts, [8, 8, 8])
+})
