@@ -20,7 +20,7 @@ export interface ColdWaitTerms {
 /**
  * Decides how long a fetch waits for its loads:
  *
- *   no records          until `maxWaitMs` is over, but at least EMPTY_WAIT_MS
+ *   no records          until `maxWaitMs` is over, but a consumer at least EMPTY_WAIT_MS
  *   too few records     until `maxWaitMs` is over
  *   enough records      a consumer waits for moving loads, at most LINGER_MS; a follower does not wait
  *
@@ -80,8 +80,9 @@ export class ColdWait {
   }
 
   #emptyUntilFor(load: Load): Millis {
-    const { startedAt, waitsUntil } = this.#terms
-    if (!load.isRemote) return startedAt + EMPTY_WAIT_MS
+    const { startedAt, waitsUntil, isFollower } = this.#terms
+    // A follower asks for a short wait while it stores other records, and producers wait for its next fetch.
+    if (!load.isRemote) return isFollower && waitsUntil > startedAt ? waitsUntil : startedAt + EMPTY_WAIT_MS
     // A client without a wait of its own would repeat its fetch without a pause.
     const since = waitsUntil > startedAt ? Math.min(startedAt, load.askedAt!) : startedAt
     return since + load.request.partition.remote.fetchWaitMs

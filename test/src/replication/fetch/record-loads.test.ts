@@ -323,3 +323,11 @@ test('one turn locates a limited number of partitions, and the others follow', a
   await clock.settle()
   assert.equal(receive(client).lines.filter(line => line.endsWith('[0]')).length, count)
 })
+
+test("a stalled directory does not prolong a follower's short wait", async () => {
+  const { client, clock, cold } = await restarted({ replicas: [1, 2] })
+  cold.stall()
+  send(client, [['slow', 0, 2, 0]], { replicaId: 2, maxWaitMs: 5 })
+  await clock.advance(6)
+  assert.deepEqual(receive(client).lines, ['slow-0 []'])
+})
