@@ -39,6 +39,12 @@ export interface ProcessorOptions extends TransactionalOptions {
 }
 
 /**
+ * A fenced client ends without leaving its group, and so stops it for one session timeout. Without this limit, enough
+ * of them gather during an outage to use up all the time that the cluster has for its recovery.
+ */
+const RUNNING_MAX = 3
+
+/**
  * Processes the input topic exactly once. Its clients crash and are replaced. All of them use the same transactional
  * id, so a new one fences its predecessor.
  */
@@ -47,6 +53,7 @@ export class Processor {
   readonly #host: ClusterClient
   readonly #options: ProcessorOptions
   #clients = 0
+  #running = 0
 
   /** All its clients run on the machine of `host`. */
   constructor(world: ProcessorWorld, host: ClusterClient, options: ProcessorOptions) {
@@ -63,8 +70,11 @@ export class Processor {
     while (!isOver() && !transactions.isVoid) {
       const client = this.#world.client(`${process.name}.${this.#clients++}`, process.name)
       const ended = new ProcessorClient(this.#world, client, this.#options).run(isOver)
+      this.#running++
+      const forget = () => this.#running--
+      ended.then(forget, forget)
       all.push(ended)
-      const isDoubled = random.below(this.#options.doubleOneIn) === 0
+      const isDoubled = random.below(this.#options.doubleOneIn) === 0 && this.#running < RUNNING_MAX
       if (isDoubled) coverage.count('two producers with the same transactional id')
       await (isDoubled ? Promise.race([ended, clock.sleep(random.below(5000))]) : ended)
       await this.#host.pause(random.pick([10, 500]))
