@@ -55,7 +55,8 @@ export function writeNewQuorum(
   const log = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID, startOffset: 0, endOffset: null }
   const copy = setFolderAside(disk, folder, {
     ...log,
-    kind: 'precaution',
+    // This is the only way back from a recovery by mistake, so it must not expire unnoticed.
+    kind: 'loss',
     reason: 'recover-quorum replaced it',
     timeMs: nowMs,
   })

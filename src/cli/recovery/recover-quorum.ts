@@ -187,6 +187,7 @@ async function recover(invocation: Invocation, lost: number[]): Promise<void> {
   const copy = writeNewQuorum(disk, quorum, wallTime())
   await terminal.print([
     `Node ${key.id} is the only voter. Its previous metadata is in ${copy}.`,
+    'The doctor and an alert report that copy until it expires, or until you run `ottla set-aside delete`.',
     'Start this node first, and then the others one by one. Make each further controller a voter with',
     '`ottla cluster add-voter`. Replace the lost nodes with empty disks, or remove them with `ottla cluster remove`.',
     'Writes with acks=all, groups and transactions wait until min.insync.replicas replicas run: see `ottla doctor`.',

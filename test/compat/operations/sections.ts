@@ -98,6 +98,8 @@ export const SECTIONS: Readonly<Record<string, (site: Site, run: Run) => Promise
     assert.match(await run(1, survivor), /frail-0: node 1 would lead. Its log ends at 1\./)
     for (const id of [2, 3]) await site.runbook.run(REPLACING, 2, await installVoter(site, id))
     assert.match(await run(2, survivor), /No transaction hangs/)
+    assert.match(await survivor.shell('ottla doctor || true'), /records-set-aside/)
+    assert.match(await run(3, survivor), /Deleted 1 folder/)
     assert.equal(await survivor.shell('ottla consume frail'), 'kept\n')
     const roles = (await site.json('cluster quorum')).map(({ role }: { role: string }) => role)
     assert.deepEqual(roles.filter((role: string) => role !== 'observer').length, 3)

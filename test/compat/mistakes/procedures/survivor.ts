@@ -44,6 +44,7 @@ export const survivorScenario: Scenario = {
     const refused = await site.attempt('produce orders --timeout 1s', { input: 'one copy\n' })
     assert.notEqual(refused.code, 0)
     const { findings } = JSON.parse((await site.attempt('doctor --json')).stdout)
+    assert.match(findings.find(({ id }: { id: string }) => id === 'records-set-aside').problem, /__cluster_metadata/)
     const { problem, commands } = findings.find(({ id }: { id: string }) => id === 'under-min-isr')
     assert.match(problem, /stops consumer groups, changes of schemas/)
     for (const command of commands) await site.ottla(command.replace('ottla ', ''))

@@ -80,6 +80,7 @@ test('each crash or error leaves the old state, or the new one with a complete c
       assert.deepEqual(readStoredMetadata(disk, '/data').voters, [voter], `${fault} at ${at}`)
       assert.deepEqual(readStoredMetadata(disk, '/data').history.spans.at(-1)!.lost, [2, 3])
       const copy = runJobNow(disk, calls => listEntries(calls, '/data')).at(-1)!
+      assert.equal(copy.kind, 'loss')
       assert.deepEqual(disk.readFile(`${copy.path}/${name}`), bytes, `${fault} at ${at}`)
     }
   }
