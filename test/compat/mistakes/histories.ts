@@ -108,6 +108,27 @@ export const historyScenarios: readonly Scenario[] = [
     },
   },
   {
+    name: 'an empty voter elects a lagging one while the only complete one is down',
+    isLong: true,
+    async run(site) {
+      const values = await startWithRecords(site)
+      await site.stop(3)
+      await site.ottla('topics create late --partitions 1')
+      const late = await site.produce('late', 100)
+      values.push(...(await site.produce('orders', 900, 'late')))
+      await site.kill(1, 2)
+      site.node(2).emptyDisk()
+      await site.start(2, 3)
+      await expectRefusal(site.node(1), /keeps its metadata and logs/)
+      await site.kill(2, 3)
+      for (const id of [2, 3]) site.node(id).emptyDisk()
+      await site.ottla(recoverOn(site.node(1), '--lost', '2,3'))
+      await site.start(1)
+      await site.expectRecords('orders', values)
+      await site.expectRecords('late', late)
+    },
+  },
+  {
     name: 'a node that was declared lost follows the recovery after a question',
     isLong: true,
     async run(site) {
