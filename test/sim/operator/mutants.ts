@@ -39,6 +39,15 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     breaks: LAST_COPY,
   },
   {
+    name: 'guard: waits for an operator although one log contains all others',
+    file: RECOVERY,
+    find: 'atHome.length === replicas.length ?',
+    put: 'false ?',
+    nodes: 3,
+    focus: ['--faults', 'power', '--fault-ms', '4000', '--transactions', 'no'],
+    breaks: 'no progress',
+  },
+  {
     ...CALM,
     name: 'guard: truncates committed records without setting them aside',
     file: 'src/replication/set-aside/causes.js',

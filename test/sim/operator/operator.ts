@@ -1,5 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { isOnlineDirectory } from '#src/metadata/directory-id.js'
+import type { PartitionImage } from '#src/metadata/image.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { SeededRandom } from '../../support/random.js'
 import { Violation } from '../checkers/history.js'
@@ -140,15 +142,29 @@ export class Operator {
     const { truth, scheduler, nodes, hasLostWrites } = this.world
     if (!hasLostWrites) return
     const isBack = (id: number) => nodes[id - 1]!.isHealthy && truth.image.cluster.broker(id)?.fenced === false
-    const topics = [...truth.image.topics.all()].filter(({ partitions }) => {
-      const leaderless = partitions.filter(({ leader }) => leader < 0)
-      return leaderless.length > 0 && leaderless.every(({ replicas }) => replicas.every(isBack))
+    const topics = [...truth.image.topics.all()].filter(({ name, partitions }) => {
+      const leaderless = [...partitions.entries()].filter(([, { leader }]) => leader < 0)
+      return (
+        leaderless.every(([, { replicas }]) => replicas.every(isBack)) &&
+        leaderless.some(([number, partition]) => this.#needsDecision(`${name}-${number}`, partition))
+      )
     })
     this.#leaderlessSince = topics.length === 0 ? Infinity : Math.min(this.#leaderlessSince, scheduler.now)
     if (scheduler.now < this.#leaderlessSince + LEADERLESS_MS) return
     this.#leaderlessSince = Infinity
     this.world.coverage.count('unclean election requested with all replicas back')
     await this.commands.electUnclean(topics.map(({ name }) => name))
+  }
+
+  /** If every replica is on its disk, and one log contains the others, the controller must find a leader alone. */
+  #needsDecision(name: string, { replicas, directories }: PartitionImage): boolean {
+    const { truth, logs } = this.world
+    const { cluster } = truth.image
+    if (replicas.some((id, index) => !isOnlineDirectory(directories[index]!, cluster.broker(id)!.directories)))
+      return true
+    const held = replicas.flatMap(id => logs.log(id, name) ?? [])
+    const lastBatches = held.flatMap(log => log.history().at(-1) ?? [])
+    return !held.some(log => lastBatches.every(last => log.find(last.baseOffset)?.leaderEpoch === last.leaderEpoch))
   }
 
   /** Waits for a moment at which every controller has all metadata. */
