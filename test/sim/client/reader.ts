@@ -250,9 +250,7 @@ export class SimReader {
     const { records, next } = recordsIn(data.records ?? Buffer.alloc(0), position, name, aborted)
     if (isCommitted && next > position) {
       this.#mindCommitted(records, next, data.lastStableOffset)
-      // The source may have lost its log while the response was under way. Then another replica must have the markers.
-      const isIntact = rescans === this.#world.logs.rescansOf(source)
-      this.#expectMarkers(isIntact ? [source] : this.#world.nodes.map(node => node.id), records)
+      this.#expectMarkers(source, records)
     }
     for (const { offset, value } of records) {
       if (offset >= data.highWatermark) {
@@ -297,14 +295,21 @@ export class SimReader {
     transactions.add({ e: 'stable', partition: name, from: this.position, to: next, records: read })
   }
 
-  /** A transaction is visible only when its marker is committed. Before that, another leader may not have it. */
-  #expectMarkers(nodeIds: readonly number[], records: readonly ReadRecord[]): void {
-    const { logs, transactions } = this.#world
+  /**
+   * A transaction is visible only when its marker is committed. Before that, another leader may not have it.
+   * The files of the source may lack a committed marker: a follower outside the ISR serves from its queue of writes,
+   * and any node may lose its log while the response is under way.
+   */
+  #expectMarkers(source: number, records: readonly ReadRecord[]): void {
+    const { logs, losses, nodes, transactions } = this.#world
     const { name } = this.#history
     const last = new Map(records.map(({ transactionOf, offset }) => [transactionOf, offset]))
     for (const [producer, offset] of last) {
       if (producer === -1 || transactions.isVoid) continue
-      const marker = nodeIds.map(nodeId => logs.log(nodeId, name)?.markerAfter(offset, producer)).find(Boolean)
+      const markerOn = (nodeId: number) => logs.log(nodeId, name)?.markerAfter(offset, producer)
+      const marker =
+        markerOn(source) ??
+        nodes.flatMap(({ id }) => markerOn(id) ?? []).find(found => losses.committedLog(name).has(found))
       if (marker === undefined) {
         throw new Violation(`transactions are atomic: ${name} has no marker for the record at offset ${offset}`)
       }
