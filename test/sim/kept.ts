@@ -39,6 +39,7 @@ export function keptRuns(): KeptRun[] {
     .filter(line => line !== '')
     .map(line => {
       if (line.endsWith('; drawn')) return { ...DRAWN, seed: Number.parseInt(line, 10) }
+      if (line.endsWith('; combined')) return { ...DRAWN, seed: Number.parseInt(line, 10), tiered: true, balance: true }
       const [seed, nodes, faults, directories, transactions, groups, io, drill, balance, tiered, mistake] = line
         .split(';')
         .map(part => part.trim())

@@ -82,6 +82,7 @@ export class World {
       this.replicas.changed(delta)
       this.onCommitted(delta)
     })
+    this.truth.beforeReplay = record => this.replicas.checkHandOver(record)
     this.logs.directoryOf = (nodeId, partition) => this.#directoryOf(nodeId, partition)
     this.logs.events = {
       written: (nodeId, partition, found, bytes, position) => {

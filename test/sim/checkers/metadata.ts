@@ -48,6 +48,8 @@ export class MetadataTruth {
   /** The image of all committed records. */
   image = new MetadataState()
   committedEnd = 0
+  /** Called with each committed record, while `image` has the state before it. */
+  beforeReplay: (record: MetadataRecord) => void = () => {}
   readonly #logs: LogWatcher
   readonly #coverage: Coverage
   readonly #onDelta: (delta: MetadataDelta) => void
@@ -236,7 +238,10 @@ export class MetadataTruth {
         each => each.baseOffset === batch.baseOffset && each.leaderEpoch === batch.leaderEpoch,
       )
       if (change !== undefined) this.#committedVoters = change.voters
-      for (const record of batch.records) this.image.replay(record)
+      for (const record of batch.records) {
+        this.beforeReplay(record)
+        this.image.replay(record)
+      }
       this.image.setPosition(batch.lastOffset, batch.leaderEpoch)
       const delta = this.image.takeDelta()
       if (!isEmptyDelta(delta)) this.#onDelta(delta)

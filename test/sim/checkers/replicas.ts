@@ -2,6 +2,7 @@ import { isActiveBroker } from '#src/controller/cluster-view.js'
 import { type MetadataDelta, partitionChange } from '#src/metadata/delta.js'
 import { DirectoryId, isOnlineDirectory } from '#src/metadata/directory-id.js'
 import type { PartitionImage } from '#src/metadata/image.js'
+import type { MetadataRecord } from '#src/metadata/record.js'
 import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import type { World } from '../world.js'
 import { type PartitionHistory, Violation } from './history.js'
@@ -94,7 +95,6 @@ export class ReplicaChecker {
     if (after.addingReplicas.length === 0 && before.addingReplicas.length > 0) coverage.count('reassignment completed')
     if (after.leader >= 0 && after.leaderEpoch !== before.leaderEpoch) this.#elected(name, before, after)
     else if (after.leader < 0 && before.leader >= 0) coverage.count('partition without a leader')
-    this.#checkHandOver(name, before, after)
     // Only a process started after the power failure can have caught up. Otherwise the change is older than the
     // failure.
     for (const nodeId of after.isr) {
@@ -103,19 +103,23 @@ export class ReplicaChecker {
     }
   }
 
-  /** A broker hands a replica over by assigning it to the directory LOST. */
-  #checkHandOver(name: string, before: PartitionImage, after: PartitionImage): void {
-    for (const [index, nodeId] of after.replicas.entries()) {
+  /**
+   * A broker hands a replica over by assigning it to the directory LOST. Call this before each committed record is
+   * replayed: the rest of its batch may add a successor to the ISR, or fence it.
+   */
+  checkHandOver({ type, value }: MetadataRecord): void {
+    if (type !== 'PartitionChangeRecord' || !value.directories?.includes(DirectoryId.LOST)) return
+    const { topics, cluster } = this.#world.truth.image
+    const topic = topics.byId(value.topicId)!
+    const before = topic.partitions[value.partitionId]!
+    for (const [index, nodeId] of (value.replicas ?? before.replicas).entries()) {
       const directory = before.directories[before.replicas.indexOf(nodeId)]
-      if (after.directories[index] !== DirectoryId.LOST || directory === DirectoryId.LOST) continue
+      if (value.directories[index] !== DirectoryId.LOST || directory === DirectoryId.LOST) continue
       this.#world.coverage.count('replica handed over')
-      if (before.leader !== nodeId || before.isr.includes(after.leader)) continue
-      // The new leader may have joined the ISR in the same batch, while another in-sync replica has stayed in it.
-      if (after.isr.includes(after.leader) && before.isr.some(id => id !== nodeId && after.isr.includes(id))) continue
-      // An earlier record of the same batch has fenced the broker or begun its shutdown, and so ended its leadership.
-      if (!isActiveBroker(this.#world.truth.image.cluster, nodeId)) continue
-      const change = JSON.stringify([before, after])
-      throw new Violation(`the last in-sync replica is not given up: node ${nodeId} hands over ${name}: ${change}`)
+      const canTakeOver = (id: number) => id !== nodeId && isActiveBroker(cluster, id) && this.#isThere(id, before)
+      if (before.leader !== nodeId || before.isr.some(canTakeOver)) continue
+      const text = `node ${nodeId} hands over ${topic.name}-${value.partitionId}: ${JSON.stringify(before)}`
+      throw new Violation(`the last in-sync replica is not given up: ${text}`)
     }
   }
 
