@@ -223,9 +223,9 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     return ascending(cluster.brokers.keys()).filter(id => isActiveBroker(cluster, id))
   }
 
-  #updateSettled({ replicas }: Census): void {
+  #updateSettled({ replicas, holders }: Census): void {
     const { cluster } = this.#image
-    this.#settled ??= new Set(replicas.keys())
+    this.#settled ??= new Set(holders)
     if (this.#image.topics.partitionCount === 0) this.#settled = new Set(cluster.brokers.keys())
     for (const id of this.#settled) {
       // A drained node is filled when it is no longer cordoned.

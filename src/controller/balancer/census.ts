@@ -7,6 +7,8 @@ import { isReassigning, keyOf } from './state.js'
 export interface Census {
   /** By node. A node without replicas is not listed. */
   readonly replicas: ReadonlyMap<number, number>
+  /** The nodes with a replica other than a copy that balancing has begun, or that leaves before it is in sync. */
+  readonly holders: ReadonlySet<number>
   /** The nodes with a replica that is not in sync. */
   readonly lagging: ReadonlySet<number>
   readonly hasOthersMoves: boolean
@@ -17,6 +19,7 @@ export interface Census {
 /** Counts the topics as they are at the first step. `own` has the keys of the moves of automatic balancing. */
 export function* censusOf(image: MetadataImage, own: ReadonlySet<string>): Steps<Census> {
   const replicas = new Map<number, number>()
+  const holders = new Set<number>()
   const lagging = new Set<number>()
   const throttled: string[] = []
   let hasOthersMoves = false
@@ -24,15 +27,18 @@ export function* censusOf(image: MetadataImage, own: ReadonlySet<string>): Steps
   for (const { name, partitions } of [...image.topics.all()]) {
     for (let index = 0; index < partitions.length; index++) {
       const partition = partitions[index]!
+      const isOwn = isReassigning(partition) && own.has(keyOf({ topic: name, partition: index }))
       for (const id of partition.replicas) {
         replicas.set(id, (replicas.get(id) ?? 0) + 1)
         if (!partition.isr.includes(id) && !partition.addingReplicas.includes(id)) lagging.add(id)
+        const isCopy = partition.removingReplicas.includes(id) || (isOwn && partition.addingReplicas.includes(id))
+        if (!isCopy || partition.isr.includes(id)) holders.add(id)
       }
-      hasOthersMoves ||= isReassigning(partition) && !own.has(keyOf({ topic: name, partition: index }))
+      hasOthersMoves ||= isReassigning(partition) && !isOwn
       if (isPause(++counted)) yield
     }
     const options = image.configs.of(ResourceType.TOPIC, name)
     if (options.size > 0 && throttledPartitions('auto', options).size > 0) throttled.push(name)
   }
-  return { replicas, lagging, hasOthersMoves, throttled }
+  return { replicas, holders, lagging, hasOthersMoves, throttled }
 }

@@ -501,3 +501,17 @@ test('a repaired node is filled when it returns, although balancing was switched
   await cluster.pass(30)
   assert.deepEqual(cluster.counts, [8, 8, 8])
 })
+
+for (const isRedirected of [false, true]) {
+  test(`switched on, a node is new if it only has ${isRedirected ? 'redirected' : 'unfinished'} copies`, async () => {
+    const cluster = await filling()
+    if (isRedirected) {
+      for (const partition of cluster.moving) cluster.reassign(partition, [1, 2, 3])
+    }
+    for (const value of ['false', 'true']) cluster.set('auto.balance.enable', value)
+    await cluster.pass(2)
+    cluster.isCopying = true
+    await cluster.pass(40)
+    assert.ok(cluster.counts[3]! >= 6, `the nodes have ${cluster.counts} replicas`)
+  })
+}
