@@ -35,6 +35,23 @@ test('a different batch at the same offset and epoch is found', () => {
   assert.throws(() => write(watcher, 2, 0, 5, 'b'), /log matching: node 2/)
 })
 
+test('a batch may have the form that a compaction has given it, even before its segment is renamed', () => {
+  const watcher = new LogWatcher()
+  const folder = '/data/__consumer_offsets-0'
+  const path = `${folder}/${'0'.repeat(20)}.log`
+  const batchOf = (value: string) =>
+    buildBatch({ partitionLeaderEpoch: 0, records: [{ timestamp: 0, key: null, value: Buffer.from(value) }] })
+  const append = (nodeId: number, value: string) =>
+    watcher.changed(nodeId, disk, { kind: 'write', path, position: 0, bytes: batchOf(value) })
+  append(1, 'whole')
+  disk.makeDirectory(folder)
+  disk.writeFile(`${path}.cleaned`, batchOf('thin'))
+  watcher.changed(1, disk, { kind: 'sync', path: `${path}.cleaned`, size: batchOf('thin').length })
+  append(2, 'thin')
+  assert.throws(() => append(3, 'other'), /log matching: node 3/)
+  assert.throws(() => watcher.served(1, '__consumer_offsets-0', batchOf('other')), /log matching: node 1/)
+})
+
 test('two leaders in one epoch are found', () => {
   const watcher = new LogWatcher()
   write(watcher, 1, 0, 5)

@@ -1,5 +1,6 @@
 import * as batch from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
+import { cleanedSuffix } from '#storage/file-names.js'
 import type { DiskChange, SimDisk } from '../../support/sim-disk.js'
 import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import { Ancestry } from './ancestry.js'
@@ -248,6 +249,8 @@ export class LogWatcher {
     if (change.kind === 'rename') return this.#renamed(nodeId, disk, change.path, change.to)
     if (change.kind === 'remove') return this.#removed(nodeId, change.path)
     if (change.kind === 'sync folder') return this.#namesSynced(nodeId, change.path)
+    if (change.kind === 'sync' && change.path.endsWith(`.log${cleanedSuffix}`))
+      return this.#compacted(disk, change.path)
     const place = placeOf(change.path)
     if (place === null) return
     const { partition, isFuture } = place
@@ -270,6 +273,14 @@ export class LogWatcher {
     }
   }
 
+  /** A compacted segment is complete. A queued directory serves it before the file has its final name. */
+  #compacted(disk: SimDisk, path: string): void {
+    const place = placeOf(path.slice(0, -cleanedSuffix.length))
+    if (place === null || !isCompacted(place.partition) || !disk.exists(path)) return
+    const bytes = disk.readFile(path)
+    for (const at of batch.batchPositions(bytes)) this.#thinned.add(thinnedKey(place.partition, batchAt(bytes, at, 0)))
+  }
+
   /** A node sends records. A leader may send them before it has written them, so this may be their first appearance. */
   served(nodeId: number, partition: string, records: Buffer): void {
     for (const at of batch.batchPositions(records)) {
@@ -277,8 +288,7 @@ export class LogWatcher {
       const known = this.#seen.get(partition)?.get(found.baseOffset)
       const isNew = known?.some(({ leaderEpoch }) => leaderEpoch === found.leaderEpoch) !== true
       if (isNew) this.events.served()
-      // The compacted form of a batch is known only when its segment has been renamed.
-      if (isNew || !isCompacted(partition)) this.#match(nodeId, partition, found)
+      this.#match(nodeId, partition, found)
     }
   }
 
