@@ -40,11 +40,18 @@ async function diverge({ cluster, tools }: Checks, old: MixedNode, next: MixedNo
   await cluster.untilInSync([topic], 2)
   const write = async (through: MixedNode, acks: string, text: string, count: number) => {
     const lines = Array.from({ length: count }, (_, i) => `${text} ${i}`)
-    // Metadata may name a leader that refuses the first batch because it does not lead yet. Keep the batches in order.
     const flags = [`acks=${acks}`, 'linger.ms=0', 'max.in.flight=1'].flatMap(setting => ['-X', setting])
     await kcat(['-b', through.address, '-P', '-t', topic, ...flags], lines.join('\n'))
     return lines
   }
+  // Metadata may name a broker that does not lead yet. librdkafka would repeat the refused batch after the next one,
+  // even with one request in flight. Only a leader tells the end offset.
+  const untilServing = ({ address }: MixedNode) =>
+    eventually(
+      async () => assert.match(await kcat(['-b', address, '-Q', '-t', `${topic}:0:-1`]), /offset \d/),
+      SETTLE_MS,
+    )
+  await untilServing(old)
   const both = await write(old, 'all', 'both have', 20)
   const frozenAt = Date.now()
   next.freeze()
@@ -58,6 +65,7 @@ async function diverge({ cluster, tools }: Checks, old: MixedNode, next: MixedNo
     async () => assert.equal((await cluster.partitions(topic, next.address))[0]?.leader, next.id),
     SETTLE_MS,
   )
+  await untilServing(next)
   const others = await write(next, '1', 'the other has', 10)
   await old.start()
   await cluster.untilInSync([topic], 2)
