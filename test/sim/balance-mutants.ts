@@ -12,6 +12,8 @@ export const BALANCE_MUTANTS: readonly Mutant[] = [
     file: `${FOLDER}/balancer.js`,
     find: 'stored?.settled.length && this.#settings.isEnabled',
     put: 'false',
+    // The controller is killed at the first move, and unfinished copies alone would leave the node new.
+    unguarded: { file: `${FOLDER}/census.js`, find: '!isCopy ||', put: 'true ||' },
     breaks: 'balancing converges',
   },
   {
