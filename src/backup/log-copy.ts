@@ -14,6 +14,8 @@ export interface Taken {
   readonly endOffset: number
   readonly maxTimestamp: number
   readonly bytes: Uint8Array
+  /** The log just after these batches. A later backup can continue from this state. */
+  readonly after: SavedPartition
 }
 
 export function newLogId(): string {
@@ -36,6 +38,9 @@ export class LogCopy implements TopicPartition {
   hasCommits = false
   /** Whether compaction has removed some of the records that were taken since `aimAt`. */
   hasHoles = false
+  /** When the current attempt began. */
+  attemptMs = 0
+  #beganMs: number | null = null
   /** The partition in the previous backup, as long as this copy continues it. */
   #previous: SavedPartition | null
   #log: string
@@ -65,6 +70,10 @@ export class LogCopy implements TopicPartition {
 
   get previous(): SavedPartition | null {
     return this.#previous
+  }
+
+  get isFirstCopy(): boolean {
+    return this.#previous === null || this.#previous.isUnfinished === true
   }
 
   /** The next offset to save. */
@@ -157,7 +166,10 @@ export class LogCopy implements TopicPartition {
     if (start < 0) return null
     this.#bytes += end - start
     const endOffset = this.#lastBatch!.endOffset
-    return { log: this.#log, baseOffset, endOffset, maxTimestamp, bytes: bytes.subarray(start, end) }
+    this.#beganMs ??= this.attemptMs
+    const state = this.saved(new Set(), this.#previous?.timeMs ?? this.#beganMs)
+    const after: SavedPartition = { ...state, isStale: true, ...(this.isFirstCopy && { isUnfinished: true }) }
+    return { log: this.#log, baseOffset, endOffset, maxTimestamp, bytes: bytes.subarray(start, end), after }
   }
 
   slotOf(offset: number): number {
@@ -176,7 +188,7 @@ export class LogCopy implements TopicPartition {
       }),
       lateCommits: this.#closed.filter(part => late.has(part)).map(({ marker }) => marker!.offset),
       bytes: this.#bytes,
-      firstBytes: this.#previous?.firstBytes ?? this.#bytes,
+      firstBytes: this.isFirstCopy ? this.#bytes : this.#previous!.firstBytes,
       timeMs,
     }
   }

@@ -34,7 +34,7 @@ export class ObjectWriter {
   }
 
   /** Copies the bytes. Resolves when there is room for more, and rejects if an upload has failed. */
-  async add(lifetime: string, { bytes, ...range }: Taken): Promise<void> {
+  async add(lifetime: string, { bytes, after: _, ...range }: Taken): Promise<void> {
     await this.#waitUntil(UPLOADS_MAX - 1)
     const current = this.#drafts.get(lifetime)
     if (current !== undefined && current.size + bytes.length > current.buffer.length) this.#upload(lifetime)

@@ -32,7 +32,7 @@ export function savedTopics(
       }
       const old = before?.partitions[log.partition]
       report.problem(`${log.name} cannot be read, and is ${old ? 'as in the previous backup' : 'empty'} (${reason}).`)
-      return old ?? new LogCopy(log, null).saved(cut.late, timeMs)
+      return { ...(old ?? new LogCopy(log, null).saved(cut.late, timeMs)), isStale: true as const }
     })
     return { ...topic, partitions }
   })

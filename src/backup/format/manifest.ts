@@ -6,7 +6,7 @@ import type { ObjectStore } from '../../object-store/object-store.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument, encodeDocument } from './document.js'
 import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
 import { type BackupName, MANIFESTS, parseManifestKey } from './keys.js'
-import { count, flag, integer, listOf, mapOf, nullable, number, recordOf, type Shape, text } from './shape.js'
+import { count, flag, integer, listOf, mapOf, nullable, number, optional, recordOf, type Shape, text } from './shape.js'
 
 const FORMAT_VERSION = 1
 const FORMAT = 'ottla-backup'
@@ -76,8 +76,12 @@ export interface SavedPartition {
   readonly bytes: number
   /** The value of `bytes` after the first backup of this log. */
   readonly firstBytes: number
-  /** When `endOffset` was the end in the source, ms since 1970. */
+  /** When the log last had all records of the source, or else when its copy began. Ms since 1970. */
   readonly timeMs: number
+  /** The partition could not be read up to the cut. Earlier backups may have records that this one lacks. */
+  readonly isStale?: true
+  /** The first copy of this log has not reached the end of the partition yet. */
+  readonly isUnfinished?: true
 }
 
 export interface LastBatch {
@@ -141,6 +145,8 @@ const PARTITION = recordOf<SavedPartition>({
   bytes: count,
   firstBytes: count,
   timeMs: count,
+  isStale: optional(value => value === true),
+  isUnfinished: optional(value => value === true),
 })
 
 /** A restore makes a directory of the name, so it must be one that Kafka allows. */

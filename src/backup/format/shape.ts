@@ -12,6 +12,10 @@ export function nullable<T>(shape: Shape<T>): Shape<T | null> {
   return value => value === null || shape(value)
 }
 
+export function optional<T>(shape: Shape<T>): Shape<T | undefined> {
+  return value => value === undefined || shape(value)
+}
+
 export function listOf<T>(shape: Shape<T>): Shape<T[]> {
   return (value): value is T[] => Array.isArray(value) && value.every(shape)
 }
@@ -20,7 +24,7 @@ export function mapOf<T>(shape: Shape<T>): Shape<Record<string, T>> {
   return (value): value is Record<string, T> => isObject(value) && Object.values(value).every(shape)
 }
 
-export function recordOf<T>(fields: { readonly [K in keyof T]: Shape<T[K]> }): Shape<T> {
+export function recordOf<T>(fields: { readonly [K in keyof T]-?: Shape<T[K]> }): Shape<T> {
   const entries = Object.entries<Shape<unknown>>(fields)
   return (value): value is T => isObject(value) && entries.every(([name, shape]) => shape(value[name]))
 }

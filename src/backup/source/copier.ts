@@ -51,7 +51,7 @@ export class Copier {
   /** Follows the log start offset of the source, and reports the records that no backup has. */
   startAt(log: LogCopy, offset: number): void {
     // Kafka Streams deletes the records of these topics as soon as it has processed them.
-    if (log.previous !== null && offset > log.offset && !log.topic.endsWith('-repartition')) {
+    if (!log.isFirstCopy && offset > log.offset && !log.topic.endsWith('-repartition')) {
       const offsets = `offsets ${log.offset} to ${offset - 1}`
       this.#parts.report.problem(`${log.name}: ${offsets} were deleted before they were saved.`)
     }

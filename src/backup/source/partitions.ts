@@ -208,8 +208,8 @@ export class Partitions {
       const saved = previous?.partitions[partition]
       const log = known?.logs[partition] ?? new LogCopy({ topic: name, partition }, saved ?? null)
       log.isCompacted = isCompacted
-      const { bytes = 0, firstBytes = 0 } = log.previous ?? {}
-      if (isCompacted && bytes > 2 * firstBytes + GROWTH_BYTES_MIN) log.restart()
+      const { bytes = 0, firstBytes = 0, isStale } = log.previous ?? {}
+      if (isCompacted && !isStale && bytes > 2 * firstBytes + GROWTH_BYTES_MIN) log.restart()
       return log
     })
     // A partition has more replicas while it is moved.

@@ -33,16 +33,17 @@ export async function saveRegistry(
   const lastBatch = endOffset === 0 ? null : { endOffset, leaderEpoch: 0, crc: checksumOf(bytes) }
   if (previous !== undefined && previous.partitions[0]?.lastBatch?.crc === lastBatch?.crc) return previous
   const log = newLogId()
-  if (endOffset > 0) await writer.add('compacted', { log, baseOffset: 0, endOffset, maxTimestamp: 0, bytes })
   const sizes = { bytes: bytes.length, firstBytes: bytes.length }
   const transactions = { openTransactions: [], lateCommits: [] }
+  const after = { log, startOffset: 0, endOffset, leaderEpoch: 0, lastBatch, timeMs, ...sizes, ...transactions }
+  if (endOffset > 0) await writer.add('compacted', { log, baseOffset: 0, endOffset, maxTimestamp: 0, bytes, after })
   return {
     name: SCHEMAS_TOPIC,
     id: null,
     replicationFactor: 3,
     options: { 'cleanup.policy': 'compact' },
     inherited: {},
-    partitions: [{ log, startOffset: 0, endOffset, leaderEpoch: 0, lastBatch, timeMs, ...sizes, ...transactions }],
+    partitions: [after],
   }
 }
 

@@ -98,6 +98,7 @@ export class Snapshotter {
     await partitions.discover()
     for (const [log, start] of await partitions.offsets(partitions.logs, EARLIEST)) this.#copier.startAt(log, start)
     const timeMs = wallTime()
+    for (const log of partitions.logs) log.attemptMs = timeMs
     const commits = new OffsetCommits()
     const offsetLogs = this.#savesGroups ? await this.#offsetLogs(commits) : null
     const found = this.#savesGroups ? await readGroups(partitions.client, report) : { groups: [], isComplete: true }
