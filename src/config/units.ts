@@ -1,22 +1,26 @@
 /** Times and sizes with units, as in retention.ms=7d. Tools convert them, because brokers take only numbers. */
+import {
+  BILLION,
+  billionthsOf,
+  calendarAdvice,
+  isExact,
+  parseTerms,
+  TIME_UNITS,
+  TIME_UNITS_TEXT,
+  type Units,
+} from './amounts.js'
 import type { RefusedValue } from './values.js'
 
 interface Quantity {
-  /** The size of each unit, in the smallest one. */
-  readonly units: ReadonlyMap<string, bigint>
+  readonly units: Units
   readonly allowed: string
 }
 
-const quantity = (units: Record<string, number>, allowed: string): Quantity => ({
-  units: new Map(Object.entries(units).map(([unit, size]) => [unit, BigInt(size)])),
-  allowed,
-})
-
-const TIME = quantity(
-  { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 },
-  'ms, s, min, h, d and w, as in 7d or 1h30min',
-)
-const SIZE = quantity({ B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 }, 'B, KiB, MiB, GiB and TiB')
+const TIME: Quantity = { units: TIME_UNITS, allowed: TIME_UNITS_TEXT }
+const SIZE: Quantity = {
+  units: new Map(Object.entries({ B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 })),
+  allowed: 'B, KiB, MiB, GiB and TiB',
+}
 
 /** The name of an option tells what it counts, also for options that only Apache Kafka has. */
 const MEASURES: readonly (readonly [name: RegExp, quantity: Quantity, unit: string, word: string])[] = [
@@ -28,8 +32,6 @@ const MEASURES: readonly (readonly [name: RegExp, quantity: Quantity, unit: stri
 ]
 const RATE = /(rate|\.per\.second)$/
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i
-const PART = /(\d{1,20})(?:\.(\d{1,9}))? ?([a-z]+) ?/giy
-const FRACTION = 10n ** 9n
 
 /** The value in the option's own unit. A plain number, and any value of another kind of option, stays as it is. */
 export function withoutUnit(name: string, given: string): { readonly ok: true; readonly text: string } | RefusedValue {
@@ -40,15 +42,13 @@ export function withoutUnit(name: string, given: string): { readonly ok: true; r
   const refuse = (why: string): RefusedValue => ({ ok: false, message: `${name}=${given}: ${why}` })
   const doubt = ambiguityOf(name, text, units === SIZE.units)
   if (doubt !== null) return refuse(doubt)
-  const parts = [...text.matchAll(PART)]
-  const sizes = parts.map(part => units.get(part[3]!))
+  const terms = parseTerms(text, units)
   // The units must fall, so that a typo such as 7d7d is not added up.
-  const isValid = sizes.every((size, at) => size !== undefined && (at === 0 || size < (sizes[at - 1] ?? 0n)))
-  if (!isValid || parts.map(([part]) => part).join('') !== text) {
+  if (!terms?.every((term, at) => isExact(term) && term.unitSize < (terms[at - 1]?.unitSize ?? Infinity))) {
     return refuse(`allowed is a number of ${word}, or one with the units ${allowed}`)
   }
-  const amounts = parts.map(([, whole, fraction = ''], at) => BigInt(whole + fraction.padEnd(9, '0')) * sizes[at]!)
-  const [total, one] = [amounts.reduce((sum, amount) => sum + amount), units.get(ownUnit)! * FRACTION]
+  const total = terms.reduce((sum, term) => sum + billionthsOf(term), 0n)
+  const one = BigInt(units.get(ownUnit)!) * BILLION
   return total % one === 0n ? { ok: true, text: String(total / one) } : refuse(`that is no whole number of ${word}`)
 }
 
@@ -58,6 +58,5 @@ function ambiguityOf(name: string, text: string, isSize: boolean): string | null
     return `${unit} may count in steps of 1000 or of 1024; write ${amount}${unit[0]!.toUpperCase()}iB, or the bytes`
   }
   // Whoever means six months would lose all records that are older than six minutes.
-  const isDoubtful = !isSize && (unit === 'M' || (unit === 'm' && name.includes('retention')))
-  return isDoubtful ? `${unit} may mean minutes or months; write ${amount}min, or days such as 30d` : null
+  return isSize || (unit === 'm' && !name.includes('retention')) ? null : calendarAdvice(text)
 }

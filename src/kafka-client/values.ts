@@ -1,6 +1,7 @@
 /** Parsers for the values of options. They throw InvalidArgumentError, to which commander adds the option. */
 
 import { InvalidArgumentError } from 'commander'
+import { calendarAdvice } from '../config/amounts.js'
 import { parseDuration } from '../runtime/duration.js'
 import { dateOf, wallTime } from '../runtime/node/real-time.js'
 
@@ -56,7 +57,7 @@ export function timeout(text: string): number {
 
 export function duration(text: string): number {
   const ms = durationOf(text)
-  if (Number.isNaN(ms)) throw new InvalidArgumentError('Allowed is a duration, such as 90s, 5m or 2h.')
+  if (Number.isNaN(ms)) throw refusal(text, 'Allowed is a duration, such as 90s, 5min, 2h or 30d.')
   return ms
 }
 
@@ -65,12 +66,19 @@ export function position(text: string): Position {
   if (text === 'latest') return { beforeEnd: 0 }
   if (/^\d{1,15}$/.test(text)) return { offset: Number(text) }
   if (/^-\d{1,15}$/.test(text)) return { beforeEnd: Number(text.slice(1)) }
-  const timeMs = /[smhd]$/.test(text) ? wallTime() - durationOf(text) : timeOf(text)
+  const timeMs = /[a-z]$/.test(text) ? wallTime() - durationOf(text) : timeOf(text)
   // Negative times have other meanings in requests.
   if (!Number.isNaN(timeMs)) return { timeMs: Math.max(timeMs, 0) }
-  throw new InvalidArgumentError(
+  throw refusal(
+    text,
     'Allowed are earliest, latest, an offset, -10 (before the end), 2h (ago), or a time such as 2025-01-31T12:00Z.',
   )
+}
+
+/** The error for an invalid duration or time. It tells how to write months and years. */
+export function refusal(text: string, allowed: string): InvalidArgumentError {
+  const advice = calendarAdvice(text)
+  return new InvalidArgumentError(advice === null ? allowed : `${allowed} Note that ${advice}.`)
 }
 
 /** NaN for invalid text. */

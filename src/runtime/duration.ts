@@ -1,8 +1,7 @@
+import { calendarAdvice, parseTerms, TIME_UNITS, TIME_UNITS_TEXT } from '../config/amounts.js'
 import type { Millis } from './ports.js'
 import { printable } from './printable.js'
 
-const UNITS: Readonly<Record<string, Millis>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
-const PART = /(\d+(?:\.\d+)?) ?(ms|s|m|h|d) ?/gy
 const SHOWN_LENGTH_MAX = 40
 
 /**
@@ -12,7 +11,8 @@ const SHOWN_LENGTH_MAX = 40
 export function parseDuration(value: unknown, name = 'duration'): Millis {
   const ms = typeof value === 'string' ? parseText(value.trim()) : value
   if (typeof ms !== 'number' || Number.isNaN(ms)) {
-    const allowed = "allowed are milliseconds, or text with the units ms, s, m, h and d, such as '30s'"
+    const advice = typeof value === 'string' ? calendarAdvice(value) : null
+    const allowed = advice ?? `allowed are milliseconds, or text with the units ${TIME_UNITS_TEXT}`
     throw new TypeError(`${name}: ${shown(value)} is not a duration; ${allowed}`)
   }
   if (ms < 0) throw new RangeError(`${name}: ${shown(value)} is negative; time cannot go backwards`)
@@ -24,13 +24,9 @@ export function parseDuration(value: unknown, name = 'duration'): Millis {
 function parseText(text: string): Millis {
   if (/^-?\d+$/.test(text)) return Number(text)
   const unsigned = text.replace(/^-/, '')
-  let ms = 0
-  let length = 0
-  for (const [part, amount, unit] of unsigned.matchAll(PART)) {
-    ms += Number(amount) * UNITS[unit!]!
-    length += part.length
-  }
-  if (length === 0 || length < unsigned.length) return Number.NaN
+  const terms = parseTerms(unsigned, TIME_UNITS)
+  if (terms === null) return Number.NaN
+  const ms = terms.reduce((sum, { amount, unitSize }) => sum + Number(amount) * unitSize, 0)
   return Math.round(unsigned === text ? ms : -ms)
 }
 

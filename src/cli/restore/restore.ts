@@ -4,7 +4,7 @@ import { Restore } from '../../backup/restore/restore.js'
 import { textOfTime } from '../../backup/restore/source.js'
 import { sum } from '../../base/lists.js'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
-import { integer, listed, nonEmpty, position } from '../../kafka-client/values.js'
+import { integer, listed, nonEmpty, position, refusal } from '../../kafka-client/values.js'
 import { isDamage, withDestination } from '../admin/backup/destination.js'
 import { reportFailure } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
@@ -75,14 +75,14 @@ function choicesOf({ backup, at, topics, exclude, replicationFactor, keepOldReco
 }
 
 function instant(text: string): number {
-  const refusal = new Error('Allowed is a time such as 2025-01-31T12:00Z, or 2h (ago).')
+  const error = refusal(text, 'Allowed is a time such as 2025-01-31T12:00Z, or 2h (ago).')
   try {
     const at = position(text)
     if ('timeMs' in at) return Math.floor(at.timeMs)
   } catch {
-    throw refusal
+    throw error
   }
-  throw refusal
+  throw error
 }
 
 async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreFlags, terminal: Terminal) {

@@ -1,22 +1,19 @@
 /** Times and durations in the texts and numbers of a filter. */
+import { BILLION, billionthsOf, isExact, parseTerms, TIME_UNITS, type Units } from '../../config/amounts.js'
 import { timeCount } from '../../registry/formats/readable/times.js'
 import { Instant } from '../../registry/formats/values.js'
 import { dateOf } from '../../runtime/node/real-time.js'
-import { type Numeric, numberOfText, truncated } from './decimals.js'
+import { type Numeric, truncated } from './decimals.js'
 import { Duration } from './operands.js'
 
 export const NANOS_PER_MS = 1_000_000n
-const SECOND = 1_000_000_000n
-const DURATION = /^-?(?:\d{1,20}(?:\.\d{1,9})?(?:ns|us|ms|[smhd])){1,7}$/
-const UNITS: Readonly<Record<string, bigint>> = {
-  ns: 1n,
-  us: 1000n,
-  ms: NANOS_PER_MS,
-  s: SECOND,
-  m: 60n * SECOND,
-  h: 3600n * SECOND,
-  d: 86_400n * SECOND,
-}
+const UNITS: Units = new Map([
+  ['ns', 1],
+  ['us', 1000],
+  ...[...TIME_UNITS].map(([unit, ms]) => [unit, ms * 1e6] as const),
+])
+/** The text may come from a record, so the work for it is bounded. */
+const DURATION_LENGTH_MAX = 256
 /** The milliseconds of the years 1973 to 5138. Seconds and microseconds of our days are outside of this range. */
 const PLAUSIBLE_NANOS = { min: 10n ** 17n, max: 10n ** 20n }
 
@@ -40,15 +37,13 @@ export function timeOfMillis(number: Numeric): Instant | undefined {
   return isPlausible ? new Instant(nanos) : undefined
 }
 
-/** CEL's durations such as "1h30m" and "1.5s", and days. A time of day is the duration since midnight. */
+/** CEL's durations such as "1h30m" and "1.5s", also with min, d and w. A time of day is the duration since midnight. */
 export function durationOfText(text: string): Duration | undefined {
   const sinceMidnight = text[1] === ':' || text[2] === ':' ? timeCount({ name: 'time', digits: 9 }, text) : ''
   if (typeof sinceMidnight !== 'string') return new Duration(BigInt(sinceMidnight))
-  if (!DURATION.test(text)) return undefined
-  let nanos = 0n
-  for (const [, amount, unit] of text.matchAll(/([\d.]+)([a-z]+)/g)) {
-    nanos += (truncated(numberOfText(amount!)!, 9)! * UNITS[unit!]!) / SECOND
-  }
+  const terms = text.length > DURATION_LENGTH_MAX ? null : parseTerms(text.replace(/^-/, ''), UNITS)
+  if (!terms?.every(isExact)) return undefined
+  const nanos = terms.reduce((sum, term) => sum + billionthsOf(term) / BILLION, 0n)
   return new Duration(text[0] === '-' ? -nanos : nanos)
 }
 

@@ -58,7 +58,9 @@ test('what is ambiguous, does not divide or has the wrong unit is refused', () =
     'retention.ms=-1d': /allowed/,
     'retention.ms=7d7d': /allowed/,
     'retention.ms=7d1': /allowed/,
-    'retention.ms=1y': /allowed/,
+    'retention.ms=1x': /allowed/,
+    'retention.ms=1y': /write days, such as 365d/,
+    'retention.ms=6mo': /write days, such as 180d/,
   })) {
     assert.match(outcomeOf(pair), expected, pair)
   }

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { withoutUnit } from '#src/config/units.js'
+import { duration, position } from '#src/kafka-client/values.js'
 import { parseDuration } from '#src/runtime/duration.js'
+import { durationOfText } from '#src/serde/filter/times.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 
 test('durations are milliseconds, or amounts with units', () => {
@@ -13,6 +16,23 @@ test('durations are milliseconds, or amounts with units', () => {
     assert.throws(() => parseDuration(wrong, 'delay'), /^TypeError: delay: .* is not a duration/)
   }
   for (const wrong of [-1, '-1s', Infinity]) assert.throws(() => parseDuration(wrong), RangeError)
+})
+
+test('options, flags and filters take the same units', () => {
+  const lengths = { '30ms': 30, '6m': 360_000, '6min': 360_000, '180d': 15_552_000_000, '1w 1.5h': 610_200_000 }
+  for (const [text, ms] of Object.entries(lengths)) {
+    assert.equal(duration(text), ms)
+    assert.deepEqual(withoutUnit('segment.ms', text), { ok: true, text: String(ms) })
+    assert.equal(durationOfText(text)?.nanos, BigInt(ms) * 1_000_000n)
+    assert.ok('timeMs' in position(text))
+  }
+})
+
+test('months and years are refused with their length in days', () => {
+  for (const parse of [parseDuration, duration, position]) {
+    for (const text of ['6M', '6mo', '6 months']) assert.throws(() => parse(text), /such as 180d/)
+    assert.throws(() => parse('1y6m'), /write days, such as 545d/)
+  }
 })
 
 test('random text gives a duration or a printable error', () => {
