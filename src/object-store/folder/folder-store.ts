@@ -1,4 +1,5 @@
 import { constants } from 'node:fs'
+import { constants as system } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { isDiskError } from '#storage/disk-error.js'
 import { addLanes } from '#storage/node-calls.js'
@@ -15,8 +16,8 @@ import { FolderListing } from './folder-listing.js'
 import { readCopying, readFully, UPLOAD_SUFFIX, uploadPathOf, writeObject } from './object-files.js'
 import { RootFolder } from './root-folder.js'
 
-/** The errors that last until somebody changes the folder, its permissions or its free space. */
-const REFUSALS = /^E(ACCES|PERM|ROFS|NOSPC|DQUOT|FBIG|NAMETOOLONG|NOTDIR|ISDIR|LOOP|INVAL|NOTEMPTY)$/
+/** The errors that last until somebody changes the folder or its permissions. */
+const REFUSALS = /^E(ACCES|PERM|ROFS|FBIG|NAMETOOLONG|NOTDIR|ISDIR|LOOP|INVAL|NOTEMPTY)$/
 const ABSENCES = /^E(NOENT|NOTDIR|ISDIR)$/
 
 /** What the stores with different prefixes in one folder share. */
@@ -186,10 +187,16 @@ class FolderStore implements ObjectStore {
     const subject = `${this.url}: ${key}`
     return this.#folder.calls.run(signal, call =>
       work(new FileCalls(call, kind, subject, this.#folder.timeoutMs)).catch(cause => {
+        if (isOverQuota(cause)) throw new StoreFailure('full', `${subject}: the disk quota is exceeded`, { cause })
         if (!isDiskError(cause)) throw cause
-        const failure = REFUSALS.test(codeOf(cause)) ? 'refused' : 'unavailable'
+        const failure = codeOf(cause) === 'ENOSPC' ? 'full' : REFUSALS.test(codeOf(cause)) ? 'refused' : 'unavailable'
         throw new StoreFailure(failure, `${subject}: ${cause.message}`, { cause })
       }),
     )
   }
+}
+
+/** Node.js 20 has no name for EDQUOT, and reports only its number. */
+function isOverQuota(error: NodeJS.ErrnoException | null): boolean {
+  return codeOf(error) === 'EDQUOT' || error?.errno === -system.errno.EDQUOT
 }

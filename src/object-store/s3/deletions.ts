@@ -33,7 +33,7 @@ function expectAllDeleted(answer: HttpAnswer): true {
     const text = `${textAt(entry, 'Key')} was not deleted: ${code}: ${textAt(entry, 'Message').slice(0, 300)}`
     return new S3Error(kindOfCode(code, answer.status), printable(text))
   })
-  const failure = errors.find(({ kind }) => kind === 'unavailable') ?? errors.find(({ kind }) => kind === 'refused')
+  const failure = errors.find(({ kind }) => kind === 'unavailable') ?? errors.find(({ kind }) => kind !== 'missing')
   if (failure !== undefined) throw failure
   return true
 }

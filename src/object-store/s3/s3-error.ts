@@ -21,13 +21,18 @@ const PASSING = [
   /^(InternalError|ServiceUnavailable|SlowDown|Throttl|RequestTimeout|IDPCommunicationError)/,
   /^(OperationAborted|ConditionalRequestConflict|BadDigest|InvalidDigest|IncompleteBody)$/,
 ]
+/** The codes with which MinIO and Ceph report a full disk or quota. */
+const FULL_CODES = /^(XMinioStorageFull|XMinioAdminBucketQuotaExceeded|QuotaExceeded|InsufficientCapacity)$/
+/** Garage and Backblaze report a quota as AccessDenied, with these words. */
+const FULL_MESSAGES = /quota is reached|storage cap exceeded/i
 const CERTIFICATE_ERRORS = /CERT|UNABLE_TO_VERIFY|ERR_SSL_WRONG_VERSION_NUMBER|^EPROTO$/
 const MESSAGE_LENGTH_MAX = 300
 
-export function kindOfCode(code: string, status: number): StoreFailureKind {
+export function kindOfCode(code: string, status: number, message = ''): StoreFailureKind {
   if (code === 'NoSuchKey') return 'missing'
-  // 501 means that the server lacks the feature, and 507 that it is full.
-  const isPassing = status === 408 || status === 429 || (status >= 500 && status !== 501 && status !== 507)
+  if (status === 507 || FULL_CODES.test(code) || FULL_MESSAGES.test(message)) return 'full'
+  // 501 means that the server lacks the feature.
+  const isPassing = status === 408 || status === 429 || (status >= 500 && status !== 501)
   return isPassing || PASSING.some(pattern => pattern.test(code)) ? 'unavailable' : 'refused'
 }
 
@@ -37,10 +42,10 @@ export function errorOfAnswer({ status, body }: HttpAnswer, secrets: readonly (s
   const [code = '', message = ''] = ['Code', 'Message'].map(name => textAt(root, name) || textAt(root, 'Error', name))
   const whole = code === '' ? `HTTP status ${status}` : `${code} (${status})${message === '' ? '' : `: ${message}`}`
   const text = secrets.reduce((rest: string, secret) => (secret ? rest.replaceAll(secret, '[hidden]') : rest), whole)
+  const kind = kindOfCode(code, status, message)
   // S3 may send the status 200 before it has done the work, and an error in the body after it.
-  const kind =
-    status === 200 && !/^(InvalidPart|EntityToo|AccessDenied)/.test(code) ? 'unavailable' : kindOfCode(code, status)
-  return new S3Error(kind, printable(text.slice(0, MESSAGE_LENGTH_MAX)), code)
+  const mayPass = status === 200 && kind !== 'full' && !/^(InvalidPart|EntityToo|AccessDenied|NoSuchUpload)/.test(code)
+  return new S3Error(mayPass ? 'unavailable' : kind, printable(text.slice(0, MESSAGE_LENGTH_MAX)), code)
 }
 
 export function asS3Error(error: unknown): S3Error {

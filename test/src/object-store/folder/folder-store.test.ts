@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import fs, { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { constants } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { openFolderStore } from '#src/object-store/folder/folder-store.js'
@@ -72,8 +73,15 @@ test('a deletion removes empty folders, and a put that races with it succeeds', 
 test('a full disk refuses a put, which leaves nothing', async context => {
   const { store, path } = newStore(context)
   wrap(context, 'writev', (_, done) => done(Object.assign(new Error('no space left'), { code: 'ENOSPC' })))
-  await failsAs(store.put('a/b', ONE), 'refused', /a\/b: no space left/)
+  await failsAs(store.put('a/b', ONE), 'full', /a\/b: no space left/)
   assert.deepEqual(readdirSync(path), [])
+})
+
+test('a folder over its quota is full, although Node.js 20 has no name for that error', async context => {
+  const { store } = newStore(context)
+  const fields = process.platform === 'win32' ? { code: 'EDQUOT' } : { code: 'UNKNOWN', errno: -constants.errno.EDQUOT }
+  wrap(context, 'writev', (_, done) => done(Object.assign(new Error('unknown error'), fields)))
+  await failsAs(store.put('a', ONE), 'full', /quota/)
 })
 
 test('a folder that has vanished is unavailable, and is not made again', async context => {

@@ -47,7 +47,6 @@ test('a refusal is not repeated, and only NoSuchKey means that an object is miss
     ],
     [(answer: ServerResponse) => answer.writeHead(206).end('a part'), /HTTP status 206/],
     [error(404, 'NoSuchBucket'), /NoSuchBucket/],
-    [error(507, 'XMinioStorageFull'), /StorageFull/],
     [(answer: ServerResponse) => answer.writeHead(404).end('<html>'), /HTTP status 404/],
     [(answer: ServerResponse) => answer.writeHead(307, { location: `${mock.endpoint}/else` }).end(), /status 307/],
   ] as const
@@ -56,6 +55,26 @@ test('a refusal is not repeated, and only NoSuchKey means that an object is miss
     await failsAs(store.get('k', 99), 'refused', message)
   }
   assert.equal(mock.requests.length, cases.length)
+})
+
+test('a bucket without space is full, however its server says so', async context => {
+  const { mock, open } = await mockBucket(context)
+  const store = open()
+  const answers = [
+    error(507, 'XMinioStorageFull'),
+    error(507, ''),
+    error(400, 'XMinioAdminBucketQuotaExceeded'),
+    error(403, 'QuotaExceeded'),
+    error(403, 'AccessDenied', '<Message>Forbidden: Bucket size quota is reached, maximum total size</Message>'),
+  ]
+  for (const answer of answers) {
+    answerWith(mock, [answer])
+    await failsAs(store.put('k', ONE), 'full')
+  }
+  answerWith(mock, [error(200, 'QuotaExceeded')], isCompletion)
+  await failsAs(store.put('large', Buffer.alloc(5 * MIB + 1)), 'full')
+  answerWith(mock, [answer => answer.end('<DeleteResult><Error><Code>XMinioStorageFull</Code></Error></DeleteResult>')])
+  await failsAs(store.delete(['a', 'b']), 'full')
 })
 
 test('a store that keeps failing is unavailable after the last attempt', async context => {
