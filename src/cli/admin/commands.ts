@@ -79,7 +79,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   addUsers(family('users', 'list, set and delete SCRAM passwords', users.list), run)
   addFeatures(family('features', 'show, upgrade and downgrade feature levels', features.list), run)
   const backup = add('backup', 'save a cluster to a folder or bucket', 'print a line of JSON for each backup')
-  // Its subcommands use no cluster, so no profile or variable may apply to them.
+  // Its subcommands use no cluster, except with --against, so no profile or variable may apply to them.
   addBackup(backup, run, runIn({ OTTLA_PROFILE: '' }))
   addProfiles(printing(bare('profiles', 'name the clusters that you work with'), host), host)
   const setAside = program.command('set-aside').description('list, export and delete records that a node had to drop')
@@ -179,7 +179,7 @@ function addTopics(parent: Command, run: Run): void {
   forceable(addAlter(parent.command('alter <topic>'), run))
   changing('truncate <topic>')
     .description('delete the oldest records')
-    .requiredOption('--before <position>', POSITIONS, position)
+    .requiredOption('--before <position>', POSITIONS, text => ({ ...position(text), text }))
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
     .action(run(topics.truncate))
   changing('empty <topic>').description('delete all records, and keep the topic').action(run(topics.empty))

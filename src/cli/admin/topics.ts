@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { sum, unique } from '../../base/lists.js'
+import { calendarAdvice } from '../../config/amounts.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
 import { timeHint } from '../../kafka-client/beyond-end.js'
 import type { Client } from '../../kafka-client/client.js'
@@ -186,7 +187,7 @@ export async function alter(session: Session, options: Forceable & { readonly pa
 
 interface TruncateOptions extends Forceable {
   readonly partition?: readonly number[]
-  readonly before: Position
+  readonly before: Position & { readonly text: string }
 }
 
 export async function truncate(session: Session, options: TruncateOptions, topic: string): Promise<void> {
@@ -194,6 +195,8 @@ export async function truncate(session: Session, options: TruncateOptions, topic
   const found = await changeableTopic(client, topic, options)
   const ranges = await rangesOf(client, await getPartitions(client, [topic], options.partition))
   const { before } = options
+  const doubt = calendarAdvice(before.text)
+  if (doubt !== null) session.terminal.note(`Warning: --before ${before.text} counts minutes. To a reader, ${doubt}.`)
   const offset = 'offset' in before ? before.offset : 0
   const tooShort = ranges.find(({ end }) => offset > end)
   if (tooShort) {
