@@ -69,6 +69,7 @@ export async function backUp(client: Client, store: ObjectStore, options: Backup
       completedMs: wallTime(),
       clusterId,
       producerIdMax: logs.reduce((most, log) => Math.max(most, log.producerIdMax), previous?.producerIdMax ?? -1),
+      selection: { topics: options.topics, exclude: options.exclude, without: options.without },
       topics,
       groups,
       hasExactOffsets: snapshot.hasExactOffsets && partitions.unavailable.size === 0,

@@ -23,6 +23,8 @@ export interface Manifest {
   readonly clusterId: string
   /** The largest producer id in the saved batches, or -1. A restored cluster must hand out only larger ones. */
   readonly producerIdMax: number
+  /** What the backup was to save. Earlier versions of Ottla did not write it. */
+  readonly selection?: Readonly<Record<'topics' | 'exclude' | 'without', readonly string[]>>
   readonly topics: readonly SavedTopic[]
   readonly groups: readonly SavedGroup[]
   /** Whether offsets that were committed in transactions match the saved output. Otherwise they may be behind it. */
@@ -184,6 +186,7 @@ const MANIFEST = recordOf<Manifest>({
   completedMs: count,
   clusterId: text,
   producerIdMax: number,
+  selection: optional(recordOf({ topics: listOf(text), exclude: listOf(text), without: listOf(text) })),
   topics: listOf(TOPIC),
   groups: listOf(GROUP),
   hasExactOffsets: flag,

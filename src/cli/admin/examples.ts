@@ -105,7 +105,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     "/backups/shop --topics 'shop-*' --exclude shop-logs",
   ],
   'backup list': ['/backups/prod'],
-  'backup verify': ['/backups/prod', '/backups/prod --all --json'],
+  'backup verify': ['/backups/prod', '/backups/prod --all --json', '/backups/prod --against localhost:9092'],
   'backup prune': ['/backups/prod --keep 30d --dry-run'],
   'set-aside list': ['server.properties', '/var/lib/kafka/data --kind loss'],
   'set-aside export': ['server.properties --topic orders'],

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { duration, listed, nonEmpty, once } from '../../../kafka-client/values.js'
 import { careful, lazy, type Run, registryOption } from '../definition.js'
+import { addAgainst } from './against-command.js'
 
 const PARTS = ['groups', 'acls', 'quotas', 'users']
 const PLACE = 'a folder, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
@@ -35,9 +36,10 @@ export function addBackup(backup: Command, run: Run, runAlone: Run): void {
       .option('--json', 'print JSON instead of text')
       .action(runAlone(lazy(async () => (await import('./stored.js'))[name])))
   subcommand('list', 'list the backups of a destination, the newest first').option('--all', 'not only the newest 20')
-  subcommand('verify', 'read the newest backup, and name each missing or damaged object')
+  const verify = subcommand('verify', 'read the newest backup, and name each missing or damaged object')
     .option('--backup <id>', 'this backup instead', once(nonEmpty))
     .addOption(new Option('--all', 'all backups').conflicts('backup'))
+  addAgainst(verify, run, runAlone)
   // Commander gives the value to the parent, which has the same option.
   careful(subcommand('prune', 'delete old backups, and what no other backup needs')).option('--keep <duration>', KEEP)
 }

@@ -1,4 +1,4 @@
-/** `ottla backup list`, `verify` and `prune`. They use no cluster. */
+/** `ottla backup list`, `verify` and `prune`. Only `verify --against` uses a cluster. */
 import { type BackupName, isNamedBy } from '../../../backup/format/keys.js'
 import { listBackups, readManifest } from '../../../backup/format/manifest.js'
 import { ahead } from '../../../backup/format/read-batches.js'
@@ -51,7 +51,12 @@ export function list(session: Session, options: { readonly all?: boolean }, dest
 
 export function verify(
   session: Session,
-  options: { readonly all?: boolean; readonly backup?: string },
+  options: {
+    readonly all?: boolean
+    readonly backup?: string
+    readonly against?: string | true
+    readonly strict?: boolean
+  },
   destination: string,
 ): Promise<void> {
   return withDestination(destination, async (store, signal) => {
@@ -63,12 +68,13 @@ export function verify(
     for (const name of names) await verifier.verify(name)
     const { faults, objects, bytes } = verifier
     const subject = names.length === 1 ? `Backup ${names[0]!.id} is` : `All ${names.length} backups are`
-    await session.show(
-      { backups: names.map(({ id }) => id), objects, bytes, faults },
-      faults.length === 0
-        ? [`${subject} intact: ${counted(objects, 'data object')}, ${sizeText(bytes)}.`]
-        : faults.map(lineOf),
-    )
+    const data = { backups: names.map(({ id }) => id), objects, bytes, faults }
+    const lines = [`${subject} intact: ${counted(objects, 'data object')}, ${sizeText(bytes)}.`]
+    if (options.against && faults.length === 0) {
+      const verified = { store, manifest: await readManifest(store, names[0]!, signal), data, lines }
+      return (await import('./against.js')).verifyAgainst(session, verified, options.strict ?? false, signal)
+    }
+    await session.show(data, faults.length === 0 ? lines : faults.map(lineOf))
     if (faults.length === 0) return
     const remedy = 'To make a backup that needs none of them, add --full to `ottla backup`'
     throw new Failure(`found ${counted(faults.length, 'missing or damaged object')}. ${remedy}`, DAMAGED_STATUS)

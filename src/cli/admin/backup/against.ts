@@ -1,0 +1,57 @@
+/** The second half of `ottla backup verify --against`, after the objects have been found intact. */
+import { compareBackup } from '../../../backup/compare/compare.js'
+import type { Manifest } from '../../../backup/format/manifest.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import type { Session } from '../session.js'
+import { counted, instantText } from '../table.js'
+
+const DIFFERENT_STATUS = 4
+const SHOWN_CHANGES_MAX = 20
+const SOURCE_REMEDY =
+  'Make a new one with `ottla backup --full`. Keep the earlier ones: they may have records that the cluster has lost'
+const OTHER_REMEDY = 'This cluster is not its source. Check the address, or name the restored backup with --backup'
+
+interface Verified {
+  readonly store: ObjectStore
+  readonly manifest: Manifest
+  /** The result for the objects, which is printed together with that of the comparison. */
+  readonly data: object
+  readonly lines: readonly string[]
+}
+
+/** With `isStrict`, what the cluster may have changed since the backup is a failure too. */
+export async function verifyAgainst(
+  session: Session,
+  { store, manifest, data, lines }: Verified,
+  isStrict: boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const { client, terminal } = session
+  // This ends the requests in progress.
+  signal.addEventListener('abort', () => client.close())
+  const onProgress = (records: number) => terminal.progress(`Compared ${counted(records, 'record')}`)
+  const comparison = await compareBackup(client, store, manifest, { signal, onProgress }).catch(error => {
+    throw signal.aborted ? signal.reason : error
+  })
+  const { wrong, changed, unchecked, isComplete, records, clusterId } = comparison
+  const isSource = clusterId === manifest.clusterId
+  const cluster = `${isSource ? 'its source' : `another cluster, ${clusterId},`} at ${client.address}`
+  await session.show({ ...data, comparison }, [
+    ...lines,
+    `Compared the backup of ${instantText(manifest.timeMs)} with ${cluster}: ${counted(records, 'equal record')}.`,
+    ...changed.slice(0, SHOWN_CHANGES_MAX).map(text => `Changed: ${text}`),
+    ...(changed.length > SHOWN_CHANGES_MAX ? ['To see more changes, add --json.'] : []),
+    ...unchecked.map(text => `Not checked: ${text}`),
+    ...wrong.map(text => `Wrong: ${text}`),
+  ])
+  if (wrong.length > 0) {
+    throw new Failure(
+      `the backup does not match the cluster. ${isSource ? SOURCE_REMEDY : OTHER_REMEDY}`,
+      DIFFERENT_STATUS,
+    )
+  }
+  if (!isComplete) throw new Failure('the comparison is incomplete, because a part of the cluster cannot be read')
+  if (isStrict && changed.length > 0)
+    throw new Failure('the cluster differs from the backup (--strict)', DIFFERENT_STATUS)
+}
