@@ -17,10 +17,12 @@ import {
 import { cleanShutdownName, readCleanShutdown } from '#storage/clean-shutdown.js'
 import type { Disk, Lock } from '#storage/disk.js'
 import { makeDurableDirectory } from '#storage/durable-directory.js'
-import { parseFolderName } from '#storage/file-names.js'
+import { epochCheckpointName, offsetOfName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
 import { lockName } from '#storage/log-directory.js'
+import { generationName } from '#storage/log-generation.js'
 import { markRestoring, metaPropertiesName, readMetaProperties, restoringClusterId } from '#storage/meta-properties.js'
 import { Failure } from '../../kafka-client/failure.js'
+import { HISTORY_NAME } from '../../raft/history/history-files.js'
 import { expectUnfinishedRestore } from '../invariants.js'
 import { RESTORED_BROKER_EPOCH } from './metadata.js'
 
@@ -40,6 +42,12 @@ const RESTORED_FILES = [
   recoveryPointCheckpointName,
   cleanShutdownName,
 ]
+const LOG_FILES = [epochCheckpointName, partitionMetadataName, HISTORY_NAME]
+const TEMPORARY = /(\.async)?\.tmp$/
+
+function notEmpty(path: string, name: string): Failure {
+  return new Failure(`${path} is not empty: it has ${name}. A restore never overwrites data, so use another directory`)
+}
 
 export class Destination {
   /** The disk for formatting and for the logs. It keeps meta.properties in memory, and takes no further locks. */
@@ -127,15 +135,24 @@ export class Destination {
     for (const { name, isDirectory } of this.#entriesOf(path)) {
       const isRestored = isDirectory
         ? parseFolderName(name) !== null
-        : [...RESTORED_FILES, metaPropertiesName, this.#folder?.fileName].includes(name.replace(/(\.async)?\.tmp$/, ''))
-      if (!isLeftOver || !isRestored) {
-        const text = `${path} is not empty: it has ${name}. A restore never overwrites data, so use another directory`
-        throw new Failure(text)
-      }
+        : [...RESTORED_FILES, metaPropertiesName, this.#folder?.fileName].includes(name.replace(TEMPORARY, ''))
+      if (!isLeftOver || !isRestored) throw notEmpty(path, name)
+      if (!isDirectory) continue
       // The directory of a node in the folder of a cluster has a name like that of a partition.
-      if (isDirectory && this.#real.exists(join(path, name, metaPropertiesName))) {
-        this.#expectNoDataIn(join(path, name), unfinished)
-      }
+      if (this.#real.exists(join(path, name, metaPropertiesName))) this.#expectNoDataIn(join(path, name), unfinished)
+      else this.#expectOnlyLogsIn(join(path, name))
+    }
+  }
+
+  /** A user's folder, such as `backup-2025-01-31`, may also have the name of a partition. Its content shows that. */
+  #expectOnlyLogsIn(path: string): void {
+    for (const { name, isDirectory } of this.#entriesOf(path)) {
+      const plain = name.replace(TEMPORARY, '')
+      const isRestored = isDirectory
+        ? parseFolderName(name) !== null
+        : offsetOfName(name) >= 0 || generationName.test(plain) || [...LOG_FILES, ...RESTORED_FILES].includes(plain)
+      if (!isRestored) throw notEmpty(path, name)
+      if (isDirectory) this.#expectOnlyLogsIn(join(path, name))
     }
   }
 

@@ -6,7 +6,7 @@ import { readStoredImage } from '#src/metadata/stored-image.js'
 import { defaultLogConfig } from '#storage/log-config.js'
 import { openLogDirectory } from '#storage/log-directory.js'
 import { runToEnd } from '#storage/log-loader.js'
-import { readMetaProperties } from '#storage/meta-properties.js'
+import { markRestoring, readMetaProperties } from '#storage/meta-properties.js'
 import { MemoryStore } from '../../../support/memory-store.js'
 import { SimDisk } from '../../../support/sim-disk.js'
 import { nodeWith, prepared } from './restoring.js'
@@ -141,4 +141,15 @@ test('a directory that is locked, or that got data after the first check, stays 
   disk.makeDirectory('/data/orders-0')
   await assert.rejects(late.run(), /it has orders-0/)
   assert.ok(disk.exists('/data/orders-0') && !disk.exists('/data/meta.properties'))
+})
+
+test('a folder beside an unfinished restore stays, even if its name is like that of a partition', async () => {
+  for (const folder of ['/data/backup-2025-01-31/manifests', '/data/export-1', '/data/old-1/t-0']) {
+    const disk = new SimDisk()
+    disk.makeDirectory(folder)
+    markRestoring(disk, '/data', 'A'.repeat(22))
+    disk.writeFile(`${folder}/only-copy`, Buffer.from('mine'))
+    await assert.rejects(restore(disk), /is not empty: it has (manifests|only-copy)/)
+    assert.ok(disk.exists(`${folder}/only-copy`))
+  }
 })
