@@ -13,6 +13,7 @@ import { Lease, newestBackup } from './lease.js'
 import { OBJECT_BYTES, ObjectWriter } from './object-writer.js'
 import { addedTo, savedGroups, savedTopics } from './saved-state.js'
 import { reportAbsentTopics } from './source/absent-topics.js'
+import { readClusterOptions } from './source/cluster-options.js'
 import { Partitions } from './source/partitions.js'
 import { saveRegistry } from './source/registry.js'
 import { Report } from './source/report.js'
@@ -53,7 +54,8 @@ export async function backUp(client: Client, store: ObjectStore, options: Backup
     const parts = { partitions, writer, report, wallTime, onProgress: () => options.onProgress(writer.bytes) }
     const snapshot = await new Snapshotter(parts, !options.without.includes('groups')).take()
     const saved = savedTopics(snapshot, partitions, previous, report)
-    const groups = await savedGroups(client, snapshot, saved, previous, report)
+    const groups = options.without.includes('groups') ? null : savedGroups(snapshot, saved, previous, report)
+    const groupsAndOptions = await readClusterOptions(client, groups, previous, report)
     const topics = [...saved, ...(await schemasOf(saved, previous, options, writer, report))]
     await reportAbsentTopics(partitions, options, topics, previous?.topics ?? [], report)
     const security = await readSecurity(client, options.without, report)
@@ -71,7 +73,7 @@ export async function backUp(client: Client, store: ObjectStore, options: Backup
       producerIdMax: logs.reduce((most, log) => Math.max(most, log.producerIdMax), previous?.producerIdMax ?? -1),
       selection: { topics: options.topics, exclude: options.exclude, without: options.without },
       topics,
-      groups,
+      ...groupsAndOptions,
       hasExactOffsets: snapshot.hasExactOffsets && partitions.unavailable.size === 0,
       ...security,
       problems: report.problems,

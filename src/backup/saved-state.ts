@@ -1,12 +1,11 @@
 /** Turns a snapshot into the topics and groups of a manifest. */
 import { sortedBy } from '../base/lists.js'
-import type { Client } from '../kafka-client/client.js'
 import { Failure } from '../kafka-client/failure.js'
 import { inOrder } from '../kafka-client/partitions.js'
 import type { Chunk, DataObject } from './format/index-pages.js'
 import type { Manifest, SavedGroup, SavedOffset, SavedTopic } from './format/manifest.js'
+import { limitOffset, mayRedeliver } from './format/saved-offsets.js'
 import { LogCopy } from './log-copy.js'
-import { readOptions } from './source/options.js'
 import type { Partitions } from './source/partitions.js'
 import type { Report } from './source/report.js'
 import type { Snapshot } from './source/snapshot.js'
@@ -45,13 +44,13 @@ export function addedTo(topics: readonly SavedTopic[], objects: readonly DataObj
   return objects.map(object => ({ ...object, chunks: object.chunks.filter(isSaved) }))
 }
 
-export async function savedGroups(
-  client: Client,
+/** The groups with their offsets in the saved partitions. `readClusterOptions` adds their options. */
+export function savedGroups(
   snapshot: Snapshot,
   topics: readonly SavedTopic[],
   previous: Manifest | null,
   report: Report,
-): Promise<SavedGroup[]> {
+): SavedGroup[] {
   const found = new Set(snapshot.groups.map(({ id }) => id))
   const continued = new Set(snapshot.topics.flatMap(topic => topic.previous?.name ?? []))
   const carried = (snapshot.isComplete ? [] : (previous?.groups ?? []))
@@ -61,14 +60,17 @@ export async function savedGroups(
   const withinSaved = (one: SavedOffset): SavedOffset[] => {
     const end = partitionsOf.get(one.topic)?.[one.partition]?.endOffset
     if (end === undefined || one.offset < 0) return []
-    return [one.offset <= end ? one : { ...one, offset: end, leaderEpoch: -1 }]
+    return [limitOffset(one, end)]
   }
-  const groups = [...snapshot.groups, ...carried]
-    .map(group => ({ ...group, offsets: inOrder(group.offsets.flatMap(withinSaved)) }))
-    .filter(({ offsets }) => offsets.length > 0)
-  // No option applies to a classic group.
-  const modern = groups.filter(({ type }) => type !== 'classic').map(({ id }) => id)
-  const { found: options, refusals } = await readOptions(client, 'group', modern)
-  for (const sentence of refusals.values()) report.problem(sentence)
-  return sortedBy(groups, ({ id }) => id).map(one => ({ ...one, options: options.get(one.id)?.options ?? one.options }))
+  const groups = [...snapshot.groups, ...carried].map(group => ({
+    ...group,
+    offsets: inOrder(group.offsets.flatMap(withinSaved)),
+  }))
+  for (const { id } of groups.filter(mayRedeliver)) {
+    report.note(
+      `After a restore, share group '${id}' may get acknowledged records again, because its state cannot be read ` +
+        'from __share_group_state.',
+    )
+  }
+  return groups
 }

@@ -1,8 +1,8 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import { activationRecords } from '../metadata/bootstrap-records.js'
+import { activationRecords, minIsrDefaultRecord } from '../metadata/bootstrap-records.js'
 import type { MetadataDelta } from '../metadata/delta.js'
-import type { MetadataImage } from '../metadata/image.js'
+import { type MetadataImage, ResourceType } from '../metadata/image.js'
 import {
   type CommittedBatch,
   type LeaderAndEpoch,
@@ -210,10 +210,14 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     }
     // An image with any offset is initialized, even if its records are older than metadata.version.
     const isNew = state.offset === -1 || (state.inTransaction && !state.features.hasMetadataVersion)
-    if (isNew) {
-      const { log, staticConfig } = this.#parts
-      records.push(...activationRecords(log.bootstrapRecords(), staticConfig.get('min.insync.replicas')))
-    }
+    const { log, staticConfig } = this.#parts
+    const minIsr = staticConfig.get('min.insync.replicas')
+    // A restore may leave this default to the first controller, as formatting does.
+    const lacksMinIsr =
+      state.features.level('eligible.leader.replicas.version') > 0 &&
+      !state.configs.of(ResourceType.BROKER, '').has('min.insync.replicas')
+    if (isNew) records.push(...activationRecords(log.bootstrapRecords(), minIsr))
+    else if (lacksMinIsr) records.push(minIsrDefaultRecord(minIsr))
     return records
   }
 

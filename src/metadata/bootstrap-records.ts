@@ -17,6 +17,11 @@ export function bootstrapFeatureRecords(levels: ReadonlyMap<string, number>): Me
     .map(name => ({ type: 'FeatureLevelRecord', version: 0, value: { name, featureLevel: levels.get(name)! } }))
 }
 
+export function minIsrDefaultRecord(minInsyncReplicas: number): MetadataRecord {
+  const value = { resourceType: 4, resourceName: '', name: 'min.insync.replicas', value: String(minInsyncReplicas) }
+  return { type: 'ConfigRecord', version: 0, value }
+}
+
 /**
  * The first records of the metadata log: those from formatting, in a metadata transaction if metadata.version supports
  * them, so that nobody sees only a part. With eligible leader replicas, the static `min.insync.replicas` becomes a
@@ -31,10 +36,7 @@ export function activationRecords(bootstrap: readonly MetadataRecord[], minInsyn
     if (record.value.name === 'eligible.leader.replicas.version') elrVersion = record.value.featureLevel
   }
   const records = [...bootstrap]
-  if (elrVersion > 0) {
-    const value = { resourceType: 4, resourceName: '', name: 'min.insync.replicas', value: String(minInsyncReplicas) }
-    records.push({ type: 'ConfigRecord', version: 0, value })
-  }
+  if (elrVersion > 0) records.push(minIsrDefaultRecord(minInsyncReplicas))
   if (!metadataAllows(metadataVersion, 'metadataTransactions')) return records
   return [
     { type: 'BeginTransactionRecord', version: 0, value: { name: 'Bootstrap records' } },

@@ -2,6 +2,8 @@
  * A manifest describes one completed backup: the whole cluster at one moment. It is written after all objects that it
  * refers to, and is never changed. docs/backup.md describes the format.
  */
+
+import type { StateBatch } from '../../coordinator/share/share-state.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument, encodeDocument } from './document.js'
 import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
@@ -26,7 +28,12 @@ export interface Manifest {
   /** What the backup was to save. Earlier versions of Ottla did not write it. */
   readonly selection?: Readonly<Record<'topics' | 'exclude' | 'without', readonly string[]>>
   readonly topics: readonly SavedTopic[]
+  /** The groups that have offsets or options. */
   readonly groups: readonly SavedGroup[]
+  /** Absent if the user may not read them, and in backups of the first release. */
+  readonly brokerOptions?: SavedBrokerOptions
+  /** The options of each client metrics subscription. */
+  readonly clientMetrics?: Readonly<Record<string, Readonly<Record<string, string>>>>
   /** Whether offsets that were committed in transactions match the saved output. Otherwise they may be behind it. */
   readonly hasExactOffsets: boolean
   /** With the codes of the protocol. */
@@ -46,6 +53,13 @@ export interface Manifest {
   readonly indexChunksMax: number
 }
 
+export interface SavedBrokerOptions {
+  /** The dynamic defaults of the cluster, without secrets. */
+  readonly cluster: Readonly<Record<string, string>>
+  /** The options of `brokerDefaultNames` that one broker has from its file, or as its own dynamic options. */
+  readonly node: Readonly<Record<string, string>>
+}
+
 export interface SavedTopic {
   readonly name: string
   /** As Metadata responses have it. Null if the source has no topic ids. */
@@ -53,7 +67,7 @@ export interface SavedTopic {
   readonly replicationFactor: number
   /** The options that are set for the topic itself. */
   readonly options: Readonly<Record<string, string>>
-  /** The values that the topic takes from its brokers, for the options that decide which records it keeps. */
+  /** The values that the topic takes from its brokers. The first release saved only eight of them. */
   readonly inherited: Readonly<Record<string, string>>
   /** In the order of their numbers. */
   readonly partitions: readonly SavedPartition[]
@@ -115,6 +129,11 @@ export interface SavedOffset {
   /** -1 if it is not known. */
   readonly leaderEpoch: number
   readonly metadata: string
+  /**
+   * For a share group: the states of the records from `offset` on that it has received. If this is absent, the group
+   * may have acknowledged any of them.
+   */
+  readonly deliveries?: readonly StateBatch[]
 }
 
 export interface SavedAcl {
@@ -163,11 +182,22 @@ const TOPIC = recordOf<SavedTopic>({
   partitions: listOf(PARTITION),
 })
 
+const DELIVERY = recordOf({ firstOffset: count, lastOffset: count, deliveryState: integer, deliveryCount: integer })
+
 const GROUP = recordOf<SavedGroup>({
   id: text,
   type: text,
   options: mapOf(text),
-  offsets: listOf(recordOf({ topic: text, partition: count, offset: count, leaderEpoch: integer, metadata: text })),
+  offsets: listOf(
+    recordOf<SavedOffset>({
+      topic: text,
+      partition: count,
+      offset: count,
+      leaderEpoch: integer,
+      metadata: text,
+      deliveries: optional(listOf(DELIVERY)),
+    }),
+  ),
 })
 
 const ACL = recordOf<SavedAcl>({
@@ -189,6 +219,8 @@ const MANIFEST = recordOf<Manifest>({
   selection: optional(recordOf({ topics: listOf(text), exclude: listOf(text), without: listOf(text) })),
   topics: listOf(TOPIC),
   groups: listOf(GROUP),
+  brokerOptions: optional(recordOf({ cluster: mapOf(text), node: mapOf(text) })),
+  clientMetrics: optional(mapOf(mapOf(text))),
   hasExactOffsets: flag,
   acls: listOf(ACL),
   quotas: listOf(recordOf({ entity: mapOf(nullable(text)), values: mapOf(number) })),

@@ -10,9 +10,11 @@ import type { ShardRecord } from '../../coordinator/shard-machine.js'
 import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
 import { snapshotRecord } from '../../coordinator/share/records.js'
 import type { Random } from '../../runtime/ports.js'
+import { InFlight } from '../../share-delivery/partition/in-flight.js'
 import type { SavedGroup } from '../format/manifest.js'
 import type { PlannedPartition, UnplacedTopic } from './plan-types.js'
 
+const INT32_MAX = 2 ** 31 - 1
 const BATCH_BYTES = 64 * 1024
 /** The first epoch of a share group, which is also that of its state. */
 const SHARE_EPOCH = 1
@@ -66,10 +68,11 @@ function shareGroupRecords({ id: groupId, offsets }: SavedGroup, { topicIds }: G
 }
 
 function shareStateRecords({ id: groupId, offsets }: SavedGroup, { topicIds, timeMs }: GroupPlace): Routed[] {
-  return offsets.map(({ topic, partition, offset }) => {
+  return offsets.map(({ topic, partition, offset, deliveries = [] }) => {
     const key = { groupId, topicId: topicIds.get(topic)!, partition }
     const epochs = { snapshotEpoch: 0, stateEpoch: SHARE_EPOCH, leaderEpoch: 0 }
-    const state = { startOffset: offset, deliveryCompleteCount: 0, stateBatches: [] }
+    const deliveryCompleteCount = Math.min(new InFlight(offset, deliveries).completeCount, INT32_MAX)
+    const state = { startOffset: offset, deliveryCompleteCount, stateBatches: deliveries }
     const snapshot = { ...epochs, ...state, createTimestamp: timeMs, writeTimestamp: timeMs }
     return [coordinatorKeyOf(key), snapshotRecord(key, snapshot)]
   })

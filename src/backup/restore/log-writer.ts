@@ -1,10 +1,9 @@
-import { batchSizeAt, noTimestamp } from '#protocol/records/batch.js'
-import { buildBatch } from '#protocol/records/build.js'
+import { batchSizeAt, currentMagic, magic, noTimestamp, recordsCount } from '#protocol/records/batch.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '#storage/any-batch.js'
 import type { PartitionLog } from '#storage/log.js'
 import type { LogConfig } from '#storage/log-config.js'
-import type { PlannedPartition } from './plan-types.js'
+import type { PlannedPartition, RestorePlan } from './plan-types.js'
 
 /** The most bytes of one append, unless a single batch is larger. A segment ends only between two appends. */
 const APPEND_BYTES_MAX = 1024 * 1024
@@ -30,20 +29,32 @@ export function configForRestoring(config: LogConfig): LogConfig {
   }
 }
 
-/** Writes the same batches into the new logs of all local replicas of one partition, as their followers would. */
+function hasNoRecords(batches: Buffer, at: number): boolean {
+  return magic(batches, at) === currentMagic && recordsCount(batches, at) === 0
+}
+
+/**
+ * Writes the same batches into the new logs of all local replicas of one partition, as their followers would.
+ *
+ * It leaves out the batches that compaction has emptied. A fetch ends with its segment, and KafkaJS repeats a fetch
+ * forever if the response has only such batches. Segments end at other offsets than in the source, so any of these
+ * batches could become the last of its segment.
+ */
 export class LogWriter {
   readonly #create: (startOffset: number) => readonly PartitionLog[]
   readonly #planned: PlannedPartition
   readonly #timeMs: number
+  readonly #producerId: number
+  #lastTimestamp: number = noTimestamp
   /** Empty until their first offset is known. */
   #logs: readonly PartitionLog[] = []
   #unsyncedBytes = 0
 
-  /** `timeMs` is the time of the batches that the writer adds. */
-  constructor(create: (startOffset: number) => readonly PartitionLog[], planned: PlannedPartition, timeMs: number) {
+  constructor(create: (startOffset: number) => readonly PartitionLog[], planned: PlannedPartition, plan: RestorePlan) {
     this.#create = create
     this.#planned = planned
-    this.#timeMs = timeMs
+    this.#timeMs = plan.timeMs
+    this.#producerId = plan.producerId
   }
 
   /** Appends whole batches, and leaves out those from the planned end offset on. */
@@ -51,7 +62,7 @@ export class LogWriter {
     for (let at = 0; at < batches.length && lastOffsetAt(batches, at) < this.#planned.endOffset; ) {
       this.#begin(baseOffsetAt(batches, at))
       const end = this.#endOfAppend(batches, at)
-      this.#append(batches, at, end)
+      if (!hasNoRecords(batches, at)) this.#append(batches, at, end)
       at = end
     }
     this.#unsyncedBytes += batches.length
@@ -81,7 +92,7 @@ export class LogWriter {
     if (this.#logs.length === 0) this.#logs = this.#create(Math.min(firstOffset, this.#planned.startOffset))
   }
 
-  /** Where the batches from `start` on must be split, so that the log can begin a new segment. */
+  /** Where the batches from `start` on must be split: to begin a new segment, or around a batch without records. */
   #endOfAppend(batches: Buffer, start: number): number {
     const { segmentBytes, segmentMs } = this.#first.config
     const bytesMax = Math.min(APPEND_BYTES_MAX, segmentBytes / 4)
@@ -93,11 +104,13 @@ export class LogWriter {
       if (size === 0) throw new Error('its last batch is incomplete')
       // The log would ignore such a batch, as a follower does.
       if (leaderEpochAt(batches, at) > this.#planned.leaderEpoch) throw new Error('a batch has an unknown leader epoch')
+      if (hasNoRecords(batches, at)) return at > start ? at : at + size
       const isBeyond =
         at + size - start > bytesMax ||
         lastOffsetAt(batches, at) > offsetMax ||
         maxTimestampAt(batches, at) > timestampMax
       if (isBeyond && at > start) break
+      this.#lastTimestamp = maxTimestampAt(batches, at)
       at += size
     }
     return at
@@ -109,14 +122,20 @@ export class LogWriter {
   }
 
   /**
-   * The last offsets have no batch. One without records, as compaction leaves them, keeps the end offset, and takes
-   * consumers and followers there.
+   * The last offsets have no record. A marker that ends no transaction keeps the end offset, and takes consumers and
+   * followers there. It has the time of the batch before it, so that retention and lookups by time do not change.
    */
   #fillUpTo(endOffset: number): void {
-    const offset = endOffset - 1
-    const partitionLeaderEpoch = this.#planned.leaderEpoch
-    const header = { baseOffset: offset, lastOffset: offset, maxTimestamp: noTimestamp, partitionLeaderEpoch }
-    this.write(buildBatch({ ...header, records: [] }))
+    const marker = buildEndTransactionMarker({
+      type: 'ABORT',
+      producerId: this.#producerId,
+      producerEpoch: 0,
+      coordinatorEpoch: 0,
+      timestamp: this.#lastTimestamp < 0 ? this.#timeMs : this.#lastTimestamp,
+      baseOffset: endOffset - 1,
+      partitionLeaderEpoch: this.#planned.leaderEpoch,
+    })
+    this.#append(marker, 0, marker.length)
   }
 
   /** No coordinator of the new cluster knows these transactions, so they would hold the last stable offset forever. */

@@ -32,15 +32,17 @@ export const RESTORED_BROKER_EPOCH = 0
 /** Producers of the old cluster may still be running, with ids that it gave out after the backup. */
 const PRODUCER_ID_GAP = 100_000_000
 
-export function clusterRecords(brokers: readonly PlannedBroker[], broker: BrokerConfig, producerIdMax: number) {
+/** An id that no producer of the old or the new cluster has. */
+export function unusedProducerId({ producerIdMax }: Manifest): number {
   // Some hosted services draw ids from all 63 bits. Those are far above the ids that this cluster will give out.
   const highest = producerIdMax < Number.MAX_SAFE_INTEGER / 2 ? producerIdMax : 0
-  const nextProducerId = highest + 1 + PRODUCER_ID_GAP
-  // Eligible leader replicas need this default, which the first controller of a new cluster sets.
-  const minIsr = new Map([['min.insync.replicas', String(broker.get('min.insync.replicas'))]])
+  return highest + PRODUCER_ID_GAP
+}
+
+export function clusterRecords(brokers: readonly PlannedBroker[], broker: BrokerConfig, nextProducerId: number) {
   return [
     ...brokers.map(one => registration(one, true)),
-    ...configRecords(ResourceType.BROKER, '', minIsr),
+    ...configRecords(ResourceType.BROKER, '', broker.clusterConfig),
     { type: 'ProducerIdsRecord', version: 0, value: { brokerId: -1, brokerEpoch: -1, nextProducerId } },
   ] satisfies MetadataRecord[]
 }

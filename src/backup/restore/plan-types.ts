@@ -1,3 +1,4 @@
+import type { ConfigMap } from '../../config/layers.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 
 /** What one partition holds after a restore. */
@@ -37,6 +38,10 @@ export interface RestorePlan {
   readonly clusterId: string
   /** The time of the records that the restore adds, ms since 1970. */
   readonly timeMs: number
+  /** The producer of the markers that the restore adds outside of transactions. */
+  readonly producerId: number
+  /** The dynamic defaults of the cluster. */
+  readonly defaults: ConfigMap
   readonly topics: readonly PlannedTopic[]
   /** All metadata except the features. */
   readonly records: readonly MetadataRecord[]

@@ -7,20 +7,24 @@ import { scramRecord } from '../../metadata/add-scram.js'
 import { ResourceType } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { counted } from '../../runtime/counted.js'
+import type { Random } from '../../runtime/ports.js'
 import type { Manifest, SavedTopic } from '../format/manifest.js'
+import { mayRedeliver } from '../format/saved-offsets.js'
 import { Changes } from './changes.js'
+import { restoreDefaults } from './cluster-defaults.js'
 import { groupTopicsOf } from './group-topics.js'
-import { accessRecords, clusterRecords, configRecords, topicRecords } from './metadata.js'
+import { controllerAddresses } from './identity.js'
+import { accessRecords, clusterRecords, configRecords, topicRecords, unusedProducerId } from './metadata.js'
 import { placed } from './placement.js'
 import type { PlannedBroker, PlannedPartition, RestorePlan, UnplacedTopic } from './plan-types.js'
 import { seededRandom } from './seeded-random.js'
 import type { Source } from './source.js'
-import { groupOptionsOf, topicOptionsOf } from './topic-options.js'
+import { groupOptionsOf, subscriptionOptionsOf, topicOptionsOf } from './topic-options.js'
 
 export interface PlanChoices {
   /** All brokers of the new cluster. */
   readonly brokers: readonly PlannedBroker[]
-  /** Tells this restore from all others. The ids and the placement follow from it. */
+  /** Tells this restore from all others. The ids and the placement follow from it and from the plan. */
   readonly label: string
   /** By default it is a hash of the plan, so that nodes with different plans refuse each other. */
   readonly clusterId?: string | undefined
@@ -32,10 +36,10 @@ export interface PlanChoices {
 }
 
 /**
- * `broker` has the options of the new nodes. All topics get new ids: tiered storage reads and deletes objects by topic
+ * `node` has the options of the new nodes. All topics get new ids: tiered storage reads and deletes objects by topic
  * id, so the new cluster leaves those of the old one alone, even in the same bucket.
  */
-export function planOf(source: Source, broker: BrokerConfig, choices: PlanChoices): [RestorePlan, notes: string[]] {
+export function planOf(source: Source, node: BrokerConfig, choices: PlanChoices): [RestorePlan, notes: string[]] {
   const { manifest, timeMs } = source
   const brokers = sortedBy(choices.brokers, ({ id }) => id)
   if ((choices.replicationFactor ?? 1) > brokers.length) {
@@ -43,8 +47,37 @@ export function planOf(source: Source, broker: BrokerConfig, choices: PlanChoice
       `--replication-factor ${choices.replicationFactor}: the cluster has ${counted(brokers.length, 'broker')}`,
     )
   }
+  const [broker, notes] = restoreDefaults(manifest, node)
+  // A draft with fixed ids shows all that the choices and options decide. The real ids follow from its hash.
+  const draft = planContents(source, broker, choices, seededRandom(''))
+  const seed = hashAll([
+    [manifest.id, timeMs, choices.label, choices.clusterId, controllerAddresses(node)],
+    ...draft.records,
+    ...draft.topics.map(one => [one.name, one.replicationFactor, one.partitions.length, [...one.options]]),
+  ])
+  const random = seededRandom(seed)
+  const contents = planContents(source, broker, choices, random)
+  const topics = placed(contents.topics, brokers, random)
+  const records = [...contents.records, ...topics.flatMap(topic => topicRecords(topic, broker))]
+  const clusterId = choices.clusterId ?? hashAll([seed, ...records])
+  const producerId = unusedProducerId(manifest)
+  return [
+    { clusterId, timeMs, producerId, defaults: broker.clusterConfig, topics, records },
+    [...notes, ...contents.notes],
+  ]
+}
+
+function hashAll(values: readonly unknown[]): string {
+  const hash = createHash('sha256')
+  for (const value of values) hash.update(JSON.stringify(value))
+  return uuidOfHash(hash.digest())
+}
+
+/** Plans the topics without their replicas, and the records of all other metadata. */
+function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices, random: Random) {
+  const { manifest, timeMs } = source
+  const brokers = sortedBy(choices.brokers, ({ id }) => id)
   const changes = new Changes()
-  const random = seededRandom(`${manifest.id} ${choices.label}`)
   const saved = manifest.topics.map((topic): UnplacedTopic => {
     const replicationFactor = factorOf(topic, choices, changes)
     const options = topicOptionsOf(topic, { ...choices, broker, replicationFactor }, changes)
@@ -55,19 +88,24 @@ export function planOf(source: Source, broker: BrokerConfig, choices: PlanChoice
     ...topic,
     replicationFactor: Math.min(topic.replicationFactor, brokers.length),
   }))
-  const topics = placed([...saved, ...internal], brokers, random)
+  for (const { id } of manifest.groups.filter(mayRedeliver)) {
+    changes.add('share group', id, 'records that were acknowledged after the saved start offsets are delivered again')
+  }
   const secrets = (choices.addScram ?? []).map(text => scramRecord(text, () => Buffer.from(random.uuid(), 'latin1')))
   const records = [
-    ...clusterRecords(brokers, broker, manifest.producerIdMax),
-    ...topics.flatMap(topic => topicRecords(topic, broker)),
+    ...clusterRecords(brokers, broker, unusedProducerId(manifest) + 1),
     ...manifest.groups.flatMap(one => configRecords(ResourceType.GROUP, one.id, groupOptionsOf(one, broker, changes))),
+    ...Object.entries(manifest.clientMetrics ?? {}).flatMap(([name, options]) =>
+      configRecords(ResourceType.CLIENT_METRICS, name, subscriptionOptionsOf(name, options, changes)),
+    ),
     ...accessRecords(manifest, { broker, random, changes }),
     ...secrets,
   ]
-  const hash = createHash('sha256').update(`${timeMs} ${random.uuid()}`)
-  for (const record of records) hash.update(JSON.stringify(record))
-  const clusterId = choices.clusterId ?? uuidOfHash(hash.digest())
-  return [{ clusterId, timeMs, topics, records }, [...changes.lines, ...accessNotes(manifest, secrets, broker)]]
+  return {
+    topics: [...saved, ...internal],
+    records,
+    notes: [...changes.lines, ...accessNotes(manifest, secrets, broker)],
+  }
 }
 
 function factorOf({ name, replicationFactor }: SavedTopic, choices: PlanChoices, changes: Changes): number {

@@ -3,11 +3,13 @@ import { maxTimestampAt } from '#storage/any-batch.js'
 import type { Disk } from '#storage/disk.js'
 import { sum, unique } from '../../base/lists.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import { EMPTY_CONFIG } from '../../config/layers.js'
 import { topicConfigOf } from '../../config/topic-config.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import type { Manifest } from '../format/manifest.js'
 import { readBatches, type SavedBatches } from '../format/read-batches.js'
 import { type ClusterFolder, Destination } from './destination.js'
+import { checkLabelIsNew } from './identity.js'
 import { type PlanChoices, planOf } from './plan.js'
 import type { RestorePlan } from './plan-types.js'
 import { noteTimestamp, readSource, type Source, type SourceChoices } from './source.js'
@@ -21,6 +23,8 @@ export interface RestoreOptions extends SourceChoices, PlanChoices {
   readonly disk: Disk
   /** The nodes whose directories are written. The plan uses the options of the first. */
   readonly nodes: readonly LocalNode[]
+  /** Other machines restore further nodes with this label, so it is not random and may have been used before. */
+  readonly sharesLabel?: boolean
   readonly folder?: ClusterFolder | undefined
   readonly signal?: AbortSignal | undefined
 }
@@ -28,7 +32,9 @@ export interface RestoreOptions extends SourceChoices, PlanChoices {
 export class Restore {
   readonly plan: RestorePlan
   /** Sentences about all that differs from the old cluster. */
-  readonly notes: readonly string[]
+  readonly notes: string[]
+  /** The options of the first node, with the dynamic defaults of the plan. */
+  readonly #broker: BrokerConfig
   readonly #options: RestoreOptions
   readonly #source: Source
   readonly #destination: Destination
@@ -40,14 +46,18 @@ export class Restore {
     const destination = new Destination(disk, directories, folder)
     destination.expectNoData()
     const source = await readSource(store, options, nodes[0]!.config.get('registry.topic')!, signal)
-    return new Restore(options, source, destination)
+    const restore = new Restore(options, source, destination)
+    if (options.sharesLabel) restore.notes.push(...(await checkLabelIsNew(restore.plan, restore.#broker, signal)))
+    return restore
   }
 
   private constructor(options: RestoreOptions, source: Source, destination: Destination) {
     this.#options = options
     this.#source = source
     this.#destination = destination
-    const [plan, notes] = planOf(source, this.#broker, options)
+    const { config } = options.nodes[0]!
+    const [plan, notes] = planOf(source, config, options)
+    this.#broker = config.withDynamic(plan.defaults, EMPTY_CONFIG).config
     this.plan = plan
     this.notes = [...source.notes, ...notes]
     checkNodes(plan, options.nodes, options.disk)
@@ -83,10 +93,6 @@ export class Restore {
   /** `onBytes` is called with the size of the batches that were just read. */
   run(onBytes: (bytes: number) => void = () => {}): Promise<void> {
     return writeNodes(this.plan, this.#options.nodes, this.#destination, isWanted => this.#read(isWanted, onBytes))
-  }
-
-  get #broker(): BrokerConfig {
-    return this.#options.nodes[0]!.config
   }
 
   async *#read(

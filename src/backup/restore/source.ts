@@ -6,6 +6,8 @@ import { damaged } from '../format/document.js'
 import { type BackupName, isNamedBy } from '../format/keys.js'
 import { listBackups, type Manifest, readManifest, type SavedGroup, type SavedTopic } from '../format/manifest.js'
 import { neededObjects, readBatches } from '../format/read-batches.js'
+import { limitOffset } from '../format/saved-offsets.js'
+import { mayBeCompacted } from '../source/options.js'
 import { isSelected, matches } from '../source/selection.js'
 import { cutAt } from './cut.js'
 
@@ -56,6 +58,12 @@ export async function readSource(
       `the records are cut at ${textOfTime(timeMs)} by their timestamps. All else is from ${textOfTime(whole.timeMs)}: ` +
         'a group that had read beyond the cut continues there',
     )
+    const tables = others.filter(mayBeCompacted).map(({ name }) => name)
+    if (tables.length > 0) {
+      notes.push(
+        `keys that changed after the cut may have lost their earlier values to compaction in ${tables.join(', ')}`,
+      )
+    }
   } else if (next !== null && choices.backup === undefined) {
     notes.push(
       `this is the last backup before ${textOfTime(choices.atMs!)}. For the records up to that time, add --backup ${next.id}`,
@@ -109,7 +117,7 @@ function groupsWithin(groups: readonly SavedGroup[], topics: readonly SavedTopic
     ...group,
     offsets: group.offsets.flatMap(one => {
       const endOffset = partitionsOf.get(one.topic)?.[one.partition]?.endOffset
-      return endOffset === undefined ? [] : { ...one, offset: Math.min(one.offset, endOffset) }
+      return endOffset === undefined ? [] : limitOffset(one, endOffset)
     }),
   }))
 }

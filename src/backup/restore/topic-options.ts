@@ -1,7 +1,11 @@
 /** Adapts the saved options of topics and groups to the new cluster, and says what it changes. */
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { findOption } from '../../config/options.js'
-import { validateGroupConfigs, validateTopicConfigs } from '../../config/resource-checks.js'
+import {
+  validateClientMetricsConfigs,
+  validateGroupConfigs,
+  validateTopicConfigs,
+} from '../../config/resource-checks.js'
 import { type TopicOptionName, topicConfigOf, topicDefaults } from '../../config/topic-config.js'
 import { parseValue } from '../../config/values.js'
 import type { SavedGroup, SavedTopic } from '../format/manifest.js'
@@ -10,6 +14,18 @@ import type { Changes } from './changes.js'
 const THROTTLES = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
 const TIERED = 'remote.storage.enable'
 const TIERED_REMEDY = 'restore with the options remote.log.storage.system.enable=true and remote.log.storage.url=URL'
+const ONLY_FOR_TIERED = /^(local\.retention|remote\.copy\.lag)\./
+/** With other values for these, a restored topic would delete, compact or refuse other records. */
+const ALWAYS_KEPT = [
+  'cleanup.policy',
+  'retention.ms',
+  'retention.bytes',
+  'delete.retention.ms',
+  'min.compaction.lag.ms',
+  'max.compaction.lag.ms',
+  'message.timestamp.type',
+  'max.message.bytes',
+]
 
 export interface TopicChoices {
   readonly broker: BrokerConfig
@@ -20,10 +36,9 @@ export interface TopicChoices {
 export function topicOptionsOf(topic: SavedTopic, choices: TopicChoices, changes: Changes): Map<string, string> {
   const { broker, replicationFactor } = choices
   const note = (change: string): void => changes.add('topic', topic.name, change)
-  const inherited = Object.entries(topic.inherited).filter(
-    ([name, value]) => !Object.hasOwn(topic.options, name) && differsFromDefault(broker, name, value),
-  )
-  const wanted = new Map([...inherited, ...Object.entries(topic.options)])
+  const inherited = keptDefaults(topic, broker, note)
+  // If options contradict each other, the earlier ones stay.
+  const wanted = new Map([...Object.entries(topic.options), ...inherited])
   for (const name of THROTTLES) {
     if (wanted.delete(name)) note(`${name} is left out, because it names replicas of the old cluster`)
   }
@@ -52,6 +67,28 @@ export function topicOptionsOf(topic: SavedTopic, choices: TopicChoices, changes
 export function groupOptionsOf(group: SavedGroup, broker: BrokerConfig, changes: Changes): Map<string, string> {
   const note = (change: string): void => changes.add('group', group.id, change)
   return accepted(new Map(Object.entries(group.options)), some => validateGroupConfigs(some, broker), note)
+}
+
+export function subscriptionOptionsOf(name: string, options: Readonly<Record<string, string>>, changes: Changes) {
+  const note = (change: string): void => changes.add('client metrics subscription', name, change)
+  return accepted(new Map(Object.entries(options)), some => validateClientMetricsConfigs(some)?.message ?? null, note)
+}
+
+/**
+ * The old defaults that become options of the topic, because the new nodes have others. The new default applies if
+ * nobody had chosen the old one, or if it demands more replicas.
+ */
+function keptDefaults({ options, inherited }: SavedTopic, broker: BrokerConfig, note: (change: string) => void) {
+  return Object.entries(inherited).filter(([name, value]) => {
+    if (Object.hasOwn(options, name) || !differsFromDefault(broker, name, value)) return false
+    if (ONLY_FOR_TIERED.test(name) && options[TIERED] !== 'true') return false
+    const wasChosen = value !== findOption('topic', name)?.defaultText
+    const isWeaker = name === 'min.insync.replicas' && Number(value) < broker.get(name)
+    if (ALWAYS_KEPT.includes(name) || (wasChosen && !isWeaker)) return true
+    const { text } = topicDefaults(broker).get(name as TopicOptionName)!
+    note(`${name} is ${text} instead of ${value}, because the new nodes have this default`)
+    return false
+  })
 }
 
 function differsFromDefault(broker: BrokerConfig, name: string, text: string): boolean {

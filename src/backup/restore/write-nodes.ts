@@ -8,6 +8,7 @@ import { runToEnd } from '#storage/log-loader.js'
 import { allFinished, mapConcurrently } from '../../base/concurrency.js'
 import { sortedBy } from '../../base/lists.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import { EMPTY_CONFIG } from '../../config/layers.js'
 import { topicConfigOf } from '../../config/topic-config.js'
 import { Failure } from '../../kafka-client/failure.js'
 import {
@@ -58,7 +59,8 @@ export async function writeNodes(
   try {
     destination.begin(plan.clusterId)
     const dataDirectories = new Map(nodes.map(node => [node.config.node.nodeId, openNode(plan, node, disk, opened)]))
-    await writeLogs(writersOf(plan, nodes[0]!.config, dataDirectories), read)
+    const { config } = nodes[0]!.config.withDynamic(plan.defaults, EMPTY_CONFIG)
+    await writeLogs(writersOf(plan, config, dataDirectories), read)
     // All replicas are equal, so all of their records are committed.
     await allFinished(opened.map(directory => directory.close(RESTORED_BROKER_EPOCH, log => log.logEndOffset)))
     // A directory that has failed closes without an error.
@@ -127,7 +129,7 @@ function writersOf(plan: RestorePlan, broker: BrokerConfig, ofNodes: ReadonlyMap
     for (const directory of directories) used.set(directory, (used.get(directory) ?? 0) + planned.bytes + 1)
     const options = { topic: topic.name, partition, topicId: topic.id, config, nowMs: plan.timeMs }
     const create = (startOffset: number) => directories.map(directory => directory.create({ ...options, startOffset }))
-    const writer = new LogWriter(create, planned, plan.timeMs)
+    const writer = new LogWriter(create, planned, plan)
     for (const batch of planned.batches ?? []) writer.write(batch)
     writers.set(folderName(topic.name, partition), writer)
   }

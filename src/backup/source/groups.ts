@@ -12,6 +12,7 @@ import { leaderless } from '../../kafka-client/partitions.js'
 import type { SavedGroup, SavedOffset } from '../format/manifest.js'
 import type { Report } from './report.js'
 import { OFFSETS_TOPIC } from './selection.js'
+import { addShareProgress } from './share-progress.js'
 
 const GROUPS_PER_REQUEST = 200
 
@@ -22,7 +23,12 @@ export interface FoundGroups {
   readonly isComplete: boolean
 }
 
-export async function readGroups(client: Client, report: Report): Promise<FoundGroups> {
+export async function readGroups(client: Client, report: Report, signal: AbortSignal): Promise<FoundGroups> {
+  const { groups, isComplete } = await askCoordinators(client, report)
+  return { groups: await addShareProgress(client, groups, signal), isComplete }
+}
+
+async function askCoordinators(client: Client, report: Report): Promise<FoundGroups> {
   const groups = new Map<string, SavedGroup>()
   try {
     await client.retrying(async () => {

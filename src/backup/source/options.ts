@@ -1,27 +1,20 @@
-/** The options of topics and groups. */
+/** The options of topics, groups and client metrics subscriptions. */
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { batches } from '../../base/lists.js'
+import { findOption } from '../../config/options.js'
 import type { Client } from '../../kafka-client/client.js'
 import { checked, isTemporary, refusal } from '../../kafka-client/failure.js'
 import type { SavedTopic } from '../format/manifest.js'
 
 const RESOURCES_PER_REQUEST = 500
 const DAY_MS = 86_400_000
-const KINDS = { topic: { resourceType: 2, ownSource: 1 }, group: { resourceType: 32, ownSource: 8 } } as const
+const KINDS = {
+  topic: { resourceType: 2, ownSource: 1 },
+  group: { resourceType: 32, ownSource: 8 },
+  subscription: { resourceType: 16, ownSource: 7 },
+} as const
 const GONE: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.GROUP_ID_NOT_FOUND]
-
-/** With other values for these, a restored topic would delete, compact or refuse other records. */
-const INHERITED = [
-  'cleanup.policy',
-  'retention.ms',
-  'retention.bytes',
-  'delete.retention.ms',
-  'min.compaction.lag.ms',
-  'max.compaction.lag.ms',
-  'message.timestamp.type',
-  'max.message.bytes',
-]
 
 export type Options = Pick<SavedTopic, 'options' | 'inherited'>
 
@@ -51,11 +44,15 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
         )
       found.set(resourceName, {
         options: valuesOf(({ configSource }) => configSource === ownSource),
-        inherited: valuesOf(({ configSource, name }) => configSource !== ownSource && INHERITED.includes(name)),
+        inherited: valuesOf(({ configSource, name }) => configSource !== ownSource && hasBrokerDefault(name)),
       })
     }
   }
   return { found, refusals }
+}
+
+function hasBrokerDefault(name: string): boolean {
+  return (findOption('topic', name)?.synonyms.length ?? 0) > 0
 }
 
 function optionOf({ options, inherited }: Options, name: string): string | undefined {

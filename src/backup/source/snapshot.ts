@@ -101,7 +101,9 @@ export class Snapshotter {
     for (const log of partitions.logs) log.attemptMs = timeMs
     const commits = new OffsetCommits()
     const offsetLogs = this.#savesGroups ? await this.#offsetLogs(commits) : null
-    const found = this.#savesGroups ? await readGroups(partitions.client, report) : { groups: [], isComplete: true }
+    const found = this.#savesGroups
+      ? await readGroups(partitions.client, report, partitions.signal)
+      : { groups: [], isComplete: true }
     const logs = [...(offsetLogs ?? []), ...partitions.logs]
     const open = logs.flatMap(log => log.parts).flatMap(part => (part.marker === null ? part.producerId : []))
     const { calms, lastSlot } = await this.#sample(logs, series, [...doubtful, ...open])

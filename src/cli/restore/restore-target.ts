@@ -22,7 +22,7 @@ export interface TargetFlags
   readonly label?: string
 }
 
-export interface RestoreTarget extends Pick<RestoreOptions, 'nodes' | 'brokers' | 'folder' | 'label'> {
+export interface RestoreTarget extends Pick<RestoreOptions, 'nodes' | 'brokers' | 'folder' | 'label' | 'sharesLabel'> {
   /** The command that starts the nodes. */
   readonly startCommand: string
 }
@@ -42,7 +42,11 @@ export async function targetOf(flags: TargetFlags): Promise<RestoreTarget> {
       'other nodes are restored separately, so add --label: the same text on all, and a new one for each restore',
     )
   }
-  return { ...target, label: flags.label || createNodeRandom().uuid() }
+  // The only broker may found a dynamic quorum whose other controllers are restored separately.
+  const mayBeJoined = target.nodes[0]!.quorum.kind === 'standalone' && flags.brokers !== undefined
+  // A label may be used twice, so it counts only if other machines need it to find the same ids.
+  const sharesLabel = Boolean(flags.label) && (isPartial || mayBeJoined)
+  return { ...target, sharesLabel, label: sharesLabel ? flags.label! : createNodeRandom().uuid() }
 }
 
 async function oneNode(flags: TargetFlags) {

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { batchPositions, isControl, recordsCount } from '#protocol/records/batch.js'
+import { buildBatch } from '#protocol/records/build.js'
 import { topicConfigOf } from '#src/config/topic-config.js'
 import { openLogDirectory } from '#storage/log-directory.js'
 import { runToEnd } from '#storage/log-loader.js'
@@ -78,4 +80,22 @@ test('batches that the log would skip or misplace fail the restore', async () =>
   const epochs = [data(0, ['a'], { leaderEpoch: 9 }), data(1, ['b'], { leaderEpoch: 1 })]
   await assert.rejects(restoredLog({ batches: epochs }), /cannot restore t-0: a batch has an unknown leader epoch/)
   await assert.rejects(restoredLog({ batches: [data(0, ['a', 'b']), data(1, ['c', 'd'])] }), /cannot restore t-0/)
+})
+
+test('a fetch at any offset gets a record or a marker, because KafkaJS never passes a batch without one', async () => {
+  const empty = (baseOffset: number) =>
+    buildBatch({ baseOffset, lastOffset: baseOffset + 1, maxTimestamp: THEN, partitionLeaderEpoch: 0, records: [] })
+  const cases: [PartitionToSave, records: number][] = [
+    [{ batches: [data(0, ['a'])] }, 1],
+    [{ batches: [empty(0), data(2, ['a']), empty(3), data(5, ['b']), empty(7)] }, 2],
+    [{ batches: [empty(7)], startOffset: 8 }, 0],
+    [{}, 0],
+  ]
+  for (const [partition, records] of cases) {
+    const { log, range } = await restoredLog({ ...partition, endOffset: 9 })
+    assert.deepEqual([range, log.lastStableOffset(9)], [[partition.startOffset ?? 0, 9], 9])
+    const { buffer } = log.read(log.logStartOffset, 10_000, 9, true)!
+    const found = [...batchPositions(buffer)].map(at => [recordsCount(buffer, at), isControl(buffer, at)])
+    assert.deepEqual(found, [...Array(records).fill([1, false]), [1, true]])
+  }
 })

@@ -178,3 +178,41 @@ test('topics can be left out, and the schemas only by their name', async () => {
   assert.deepEqual([await without('*'), await without('_schemas')], [['_schemas'], ['a']])
   await assert.rejects(without('b'), /has no topic 'b'/)
 })
+
+test('a default that somebody chose stays, and the new nodes decide the others', async () => {
+  const tiered = { 'remote.log.storage.system.enable': 'true', 'remote.log.storage.url': '/bucket' }
+  const own = { 'min.insync.replicas': '3', 'log.flush.interval.messages': '1', 'log.retention.hours': '1' }
+  const inherited = {
+    'min.insync.replicas': '2',
+    'flush.messages': '9223372036854775807',
+    'retention.ms': '-1',
+    'local.retention.ms': '5000',
+  }
+  const options = { 'remote.storage.enable': 'true' }
+  const topics = {
+    plain: { ...ONE, inherited },
+    cold: { ...ONE, inherited, options },
+    brief: { ...ONE, inherited, options: { ...options, 'retention.ms': '10' } },
+  }
+  const brokerOptions = { cluster: { 'log.retention.ms': '-1', 'min.insync.replicas': '2' }, node: {} }
+  const { optionsOf, notes } = await planned(topics, { nodes: [nodeWith({ ...tiered, ...own })] }, { brokerOptions })
+  assert.deepEqual(optionsOf('', ResourceType.BROKER), { 'min.insync.replicas': '3' })
+  assert.deepEqual(optionsOf('plain'), { 'retention.ms': '-1' })
+  assert.deepEqual(optionsOf('cold'), { ...options, 'retention.ms': '-1', 'local.retention.ms': '5000' })
+  assert.deepEqual(optionsOf('brief'), topics.brief.options)
+  assert.match(notes, /lack .*log.retention.ms=-1.*is 3 instead of 2.*flush.messages is 1 instead.*5000 is left out/s)
+})
+
+test('a cut forgets what a share group has acknowledged after it, because new records get those offsets', async () => {
+  const batches = [data(0, ['a', 'b']), data(2, ['c', 'd', 'e'], { timestamp: THEN + 9 })]
+  const range = (firstOffset: number, lastOffset: number) => ({
+    firstOffset,
+    lastOffset,
+    deliveryState: 2,
+    deliveryCount: 1,
+  })
+  const saved = group('g', 'share', [['t', 0, 0]])
+  const groups = [{ ...saved, offsets: [{ ...saved.offsets[0]!, deliveries: [range(1, 2), range(4, 4)] }] }]
+  const { restore } = await planned({ t: { partitions: [{ batches }] } }, { atMs: THEN }, { groups })
+  assert.deepEqual(restore.manifest.groups[0]!.offsets[0]!.deliveries, [range(1, 1)])
+})

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
+import { PassThrough } from 'node:stream'
 import { Restore, type RestoreOptions } from '#src/backup/restore/restore.js'
 import type { LocalNode } from '#src/backup/restore/write-nodes.js'
 import { loadConfig } from '#src/cli/load-config.js'
+import { type RestoreFlags, restore } from '#src/cli/restore/restore.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { SimDisk } from '../../../support/sim-disk.js'
 
@@ -15,4 +17,13 @@ export function nodeWith(override: Readonly<Record<string, string>> = {}): Local
 export function prepared(store: ObjectStore, options: Partial<RestoreOptions> = {}): Promise<Restore> {
   const defaults = { nodes: [nodeWith()], brokers: [{ id: 1, rack: null }], label: 'test', keepsOldRecords: false }
   return Restore.prepare({ store, disk: new SimDisk(), ...defaults, ...options })
+}
+
+/** Runs `ottla restore` in this process. */
+export async function restoreWith(source: string, flags: Partial<RestoreFlags>) {
+  let text = ''
+  const output = new PassThrough().on('data', more => (text += more))
+  const stdio = { stdin: new PassThrough(), stdout: output, stderr: output }
+  const status = await restore(source, { override: {}, ...flags }, stdio)
+  return { status, text }
 }

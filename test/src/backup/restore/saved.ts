@@ -81,7 +81,7 @@ export async function saveBackup(
   const manifest: Manifest = {
     ...{ id, timeMs, completedMs: timeMs, clusterId: 'old', producerIdMax: -1, topics, index, indexChunksMax: 0 },
     ...{ groups: [], acls: [], quotas: [], scramUsers: [], problems: [], notes: [], addedBytes: 0 },
-    ...{ hasExactOffsets: true, ...rest },
+    ...{ hasExactOffsets: true, brokerOptions: { cluster: {}, node: {} }, ...rest },
   }
   await store.put(manifestKey(id, timeMs), await encodeManifest(manifest))
   return manifest

@@ -53,8 +53,6 @@ test('a backup has topics with their options and groups of all types, and tells 
     using member = await heartbeatMember(kafka.bootstrapServers, type, 'orders')
     await member.join()
     await member.finish(0, 1)
-    // The start offset that a share group stores is one acknowledgement behind.
-    if (type === 'share') await member.finish(2, 2)
     await member.leave()
   }
   assert.match(await ok(`backup ${folder} --topics orders`), /^Backup 1-\w+ has \d topics? and 4 groups as of /)
