@@ -26,7 +26,8 @@ const { id } = await saveBackup(
   {
     t: {
       replicationFactor: 3,
-      partitions: PARTITIONS.map(p => ({ batches: [data(7, [`v${p}`], { leaderEpoch: 2 })] })),
+      // Two of the logs end in a gap, which a follower must cross to get in sync.
+      partitions: PARTITIONS.map(p => ({ batches: [data(7, [`v${p}`], { leaderEpoch: 2 })], endOffset: 8 + 2 * p })),
     },
   },
   { groups: [group('g', 'classic', [['t', 1, 8]])] },
