@@ -73,7 +73,7 @@ npm run compat -- groups      tests all group types: tools, migration, directori
 npm run compat -- install     installs the package into projects with test runners and TypeScript, on each Node.js
 npm run compat -- kubernetes  tests the Helm chart on a real API server and kubelets
 npm run compat -- lifecycle   upgrades, grows, repairs and shrinks a cluster under load; also one of Apache Kafka
-npm run compat -- backup      backs up a cluster under load, loses it and restores it; also one of Apache Kafka
+npm run compat -- backup      interrupts backups, and restores clusters and a Streams application; also from Apache Kafka
 npm run compat -- manual      runs the examples of the manual, and 200 test files in parallel
 npm run compat -- memory      tests a node with 512 MB of memory, large requests and many offsets
 npm run compat -- chains      compares the verdicts on generated certificate chains with Java's

@@ -9,19 +9,16 @@
  */
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
-import { Fetch } from '#protocol/messages/fetch.js'
-import { Produce } from '#protocol/messages/produce.js'
-import { batchPositions, lastOffset, sizeInBytes } from '#protocol/records/batch.js'
-import { buildBatch, type NewRecord } from '#protocol/records/build.js'
+import { batchPositions, lastOffset } from '#protocol/records/batch.js'
+import type { NewRecord } from '#protocol/records/build.js'
 import { readRecords } from '#protocol/records/reader.js'
-import { ClusterClient, RefusedError } from '../../chaos/cluster-client.js'
 import { committedOffset, readCommitted, TransactionalProducer } from '../../support/transactional-producer.js'
 import { eventually } from '../suite.js'
+import { PartitionClient, SETTLE_MS } from './partition-client.js'
 
 export const [INPUT, OUTPUT, GROUP] = ['payments', 'ledger', 'booking']
 export const INPUT_PARTITIONS = [0, 1]
 export const OUTPUT_PARTITIONS = [0, 1, 2]
-export const SETTLE_MS = 120_000
 const INTERVAL_MS = 20
 const ABORT_ONE_IN = 5
 
@@ -31,14 +28,14 @@ export class Ledger {
   readonly committed = [0, 0]
   aborts = 0
   readonly #addresses: readonly string[]
-  readonly #client: ClusterClient
+  readonly #client: PartitionClient
   #running: Promise<unknown> = Promise.resolve()
   #failure: unknown = null
   #isOver = false
 
   constructor(addresses: readonly string[]) {
     this.#addresses = addresses
-    this.#client = new ClusterClient({ name: 'ledger', addresses, requestTimeoutMs: 30_000 })
+    this.#client = new PartitionClient(addresses.join())
   }
 
   /** Continues where the cluster is. */
@@ -64,7 +61,7 @@ export class Ledger {
 
   close(): void {
     this.#isOver = true
-    this.#client.close()
+    this.#client[Symbol.dispose]()
   }
 
   /** Throws unless the output matches the offsets of the group, which it returns. `replica` is a broker to read from. */
@@ -88,45 +85,17 @@ export class Ledger {
   /** All batches of a partition, by their last offsets. */
   async batches(topic: string, partition: number): Promise<Map<number, Buffer>> {
     const found = new Map<number, Buffer>()
-    for (let next = 0, before = -1; next > before; ) {
-      before = next
-      const bytes = await this.#fetch(topic, partition, next, 0)
-      for (const at of batchPositions(bytes)) {
-        found.set(lastOffset(bytes, at), bytes.subarray(at, at + sizeInBytes(bytes, at)))
-        next = lastOffset(bytes, at) + 1
-      }
-    }
+    for await (const batch of this.#client.batches(topic, partition)) found.set(lastOffset(batch, 0), batch)
     return found
   }
 
   /** Resolves with the offset of the first record. */
   produce(topic: string, index: number, records: readonly Omit<NewRecord, 'timestamp'>[]): Promise<number> {
-    const stamped = records.map(record => ({ ...record, timestamp: Date.now() }))
-    const partitionData = [{ index, records: buildBatch({ records: stamped, compression: index ? 'gzip' : 'none' }) }]
-    const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData: [{ name: topic, partitionData }] }
-    return this.#client.until(`a write to ${topic}`, SETTLE_MS, async () => {
-      const { responses } = await (await this.#client.leader(topic, index)).send(Produce, 9, request)
-      return this.#checked('Produce', responses[0]!.partitionResponses[0]!).baseOffset
-    })
+    return this.#client.produce(topic, index, records, index ? 'gzip' : 'none')
   }
 
   async #offsetOf(partition: number): Promise<number> {
     return Math.max(0, await committedOffset(() => this.#addresses, GROUP, INPUT, partition))
-  }
-
-  #fetch(topic: string, partition: number, fetchOffset: number, maxWaitMs: number): Promise<Buffer> {
-    const topics = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1_000_000 }] }]
-    return this.#client.until(`a fetch from ${topic}`, SETTLE_MS, async () => {
-      const leader = await this.#client.leader(topic, partition)
-      const { responses } = await leader.send(Fetch, 12, { maxWaitMs, minBytes: 1, topics })
-      return Buffer.from(this.#checked('Fetch', responses[0]!.partitions[0]!).records ?? [])
-    })
-  }
-
-  #checked<T extends { readonly errorCode: number }>(api: string, result: T): T {
-    if (result.errorCode === 0) return result
-    this.#client.forget()
-    throw new RefusedError(api, result.errorCode)
   }
 
   async #write(partition: number): Promise<void> {
@@ -144,7 +113,7 @@ export class Ledger {
     await producer.init()
     let offset = await this.#offsetOf(partition)
     for (let count = 1; !this.#isOver; await setTimeout(INTERVAL_MS)) {
-      const bytes = await this.#fetch(INPUT, partition, offset, 0)
+      const bytes = await this.#client.fetch(INPUT, partition, offset)
       const records = [...batchPositions(bytes)].flatMap(at => [...readRecords(bytes, at)])
       const values = records.filter(one => one.offset >= offset).map(({ value }) => Buffer.from(value!).toString())
       if (values.length === 0) continue

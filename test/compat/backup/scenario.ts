@@ -5,7 +5,8 @@ import type { ObjectStore } from '#src/object-store/object-store.js'
 import { numberedSchema, registryJson } from '../../support/registry-request.js'
 import { TransactionalProducer } from '../../support/transactional-producer.js'
 import { eventually } from '../suite.js'
-import { INPUT, INPUT_PARTITIONS, Ledger, OUTPUT, OUTPUT_PARTITIONS, SETTLE_MS } from './ledger.js'
+import { INPUT, INPUT_PARTITIONS, Ledger, OUTPUT, OUTPUT_PARTITIONS } from './ledger.js'
+import { SETTLE_MS } from './partition-client.js'
 
 /** A cluster of three nodes, and the destination of its backups. */
 export interface Site {

@@ -10,6 +10,8 @@ export interface StoreProxy {
   latencyMs: number
   /** The requests so far, by method. */
   readonly counts: Record<string, number>
+  /** Is called for each piece of a request's body, also if the request is never completed. */
+  onUpload(bytes: number): void
   /** Breaks all connections. Until `restore`, new requests are reset, or get no answer. */
   cutOff(how?: 'reset' | 'hang'): void
   restore(): void
@@ -32,7 +34,7 @@ export async function startStoreProxy(serverPort: number, latencyMs = 0): Promis
       })
       sent.on('error', () => answer.destroy())
       answer.on('close', () => answer.writableFinished || sent.destroy())
-      asked.pipe(sent)
+      asked.on('data', (piece: Buffer) => proxy.onUpload(piece.length)).pipe(sent)
     }
     if (proxy.latencyMs > 0) setTimeout(forward, proxy.latencyMs)
     else forward()
@@ -42,6 +44,7 @@ export async function startStoreProxy(serverPort: number, latencyMs = 0): Promis
     port: (listener.address() as AddressInfo).port,
     latencyMs,
     counts: {},
+    onUpload() {},
     cutOff(how = 'reset') {
       outage = how
       listener.closeAllConnections()

@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePort } from '../../support/spawned-broker.js'
+import type { MixedCluster } from '../mixed/mixed-cluster.js'
+import type { Kind, MixedPlan } from '../mixed/node.js'
+import type { S3Server } from '../object-store/servers.js'
+import type { StoreProxy } from '../object-store/store-proxy.js'
+import { describeEnd, type Finished, type RunOptions, run } from '../process.js'
+import { Program } from '../program.js'
+import { check, eventually, type SuiteContext } from '../suite.js'
+import { responds } from '../wire.js'
+import { SETTLE_MS } from './partition-client.js'
+
+export function planNodes(kind: Kind, count: number): MixedPlan {
+  const voters = Array.from({ length: count }, (_, at) => at + 1)
+  const nodes = voters.map(id => ({ kind, id, roles: 'broker,controller' }) as const)
+  const topics = ['default', 'offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic']
+  const options = {
+    'auto.create.topics.enable': 'false',
+    ...Object.fromEntries(topics.map(prefix => [`${prefix}.replication.factor`, String(count)])),
+  }
+  return { nodes, quorum: { kind: 'static', voters }, directories: 2, isUnderLoad: true, options }
+}
+
+/** What each part of the suite works with: the source cluster, a bucket behind a proxy, and the `ottla` command. */
+export class Drill {
+  readonly cluster: MixedCluster
+  readonly server: S3Server
+  readonly proxy: StoreProxy
+  readonly context: SuiteContext
+  readonly #script: string
+
+  constructor(cluster: MixedCluster, script: string, server: S3Server, proxy: StoreProxy, context: SuiteContext) {
+    this.cluster = cluster
+    this.#script = script
+    this.server = server
+    this.proxy = proxy
+    this.context = context
+  }
+
+  /** A destination in the bucket. `port` may be that of the proxy. */
+  url(name: string, port?: number): string {
+    return this.server.url(this.context.prefix + name, port)
+  }
+
+  /** Runs `ottla` with the words of the line. Without `-b`, it connects to the source. */
+  attempt(line: string, options: RunOptions = {}): Promise<Finished> {
+    const env = { ...this.server.env, OTTLA_BOOTSTRAP_SERVER: this.cluster.allAddresses }
+    return run(process.execPath, [this.#script, ...line.split(' ')], { env, timeoutMs: 600_000, ...options })
+  }
+
+  /** Like `attempt`, but the status must be 0. Returns the standard output. */
+  async ottla(line: string, options: RunOptions = {}): Promise<string> {
+    const finished = await this.attempt(line, options)
+    assert.equal(finished.code, 0, `ottla ${line} ${describeEnd(finished)}`)
+    return finished.stdout
+  }
+
+  /** The values that `ottla configs list` shows with these arguments. */
+  async options(line: string): Promise<Record<string, string>> {
+    const rows: { name: string; value: string }[] = JSON.parse(await this.ottla(`configs list ${line} --json`))
+    return Object.fromEntries(rows.map(({ name, value }) => [name, value]))
+  }
+
+  /** Retries, because a new cluster refuses topics until its brokers have registered. */
+  async createTopics(line: string): Promise<void> {
+    await eventually(() => this.ottla(`topics create ${line}`), SETTLE_MS)
+  }
+
+  /** Restores a single node beside the source, and runs it during `body`. `source` may be followed by flags. */
+  async withRestored<T>(source: string, body: (address: string) => Promise<T>): Promise<T> {
+    const data = mkdtempSync(join(this.cluster.folder, 'restored-'))
+    await this.ottla(`restore ${source} --data ${data}`)
+    const port = await freePort(2)
+    const address = `localhost:${port}`
+    const command = [process.execPath, this.#script, 'start', '--data', data, '--port', String(port)]
+    const node = new Program('backup-restored', command)
+    try {
+      await eventually(async () => assert.ok(!node.isRunning || (await responds(address))), SETTLE_MS)
+      node.assertRunning()
+      return await body(address)
+    } finally {
+      await node.ended(0)
+      rmSync(data, { recursive: true })
+    }
+  }
+
+  check(name: string, body: () => Promise<void>): Promise<void> {
+    return check(this.context, name, body)
+  }
+
+  /** A check that the later ones need. Its failure ends the part. */
+  async step(name: string, body: () => Promise<void>): Promise<void> {
+    let hasPassed = false
+    await this.check(name, () => body().then(() => void (hasPassed = true)))
+    assert.ok(hasPassed, 'the other checks are left out')
+  }
+
+  /** Prints a measurement above the result of the running check. */
+  note(text: string): void {
+    process.stdout.write(`     ${text}\n`)
+  }
+}
