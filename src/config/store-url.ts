@@ -26,6 +26,11 @@ export interface BucketLocation {
   readonly partBytes?: number | undefined
   /** 'instance' allows requests to the instance metadata service. */
   readonly credentials?: AccessKey | 'instance' | undefined
+  /** The encryption that the server is asked for. Without it, the default of the bucket applies. */
+  readonly encryption?: (typeof ENCRYPTIONS)[number] | undefined
+  readonly kmsKeyId?: string | undefined
+  /** 'off' ignores the variables for proxies, and 'always' applies them to the local network too. */
+  readonly proxy?: 'off' | 'always' | undefined
 }
 
 export type StoreLocation = FolderLocation | BucketLocation
@@ -35,7 +40,9 @@ export class StoreUrlError extends Error {}
 
 /** S3's limits for a part of an upload are 5 MiB and 5 GiB. Parts are held in memory, so the upper one is lower. */
 export const PART_BYTES = { min: 5 * 2 ** 20, max: 2 ** 30 } as const
-const PARAMETERS = ['endpoint', 'region', 'profile', 'path-style', 'part-size', 'credentials']
+const ENCRYPTIONS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
+const KMS_KEY = 'sse-kms-key-id'
+const PARAMETERS = ['endpoint', 'region', 'profile', 'path-style', 'part-size', 'credentials', 'sse', KMS_KEY, 'proxy']
 const FORMS = 'use s3://BUCKET/PREFIX, file:///PATH or the path of a folder'
 const NO_SECRETS = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead'
 
@@ -81,13 +88,14 @@ function parseBucketUrl(text: string): BucketLocation {
     )
   }
   const parameters = parametersOf(query)
-  const choice = (name: string, values: readonly string[]): string | undefined => {
-    const value = parameters.get(name)
+  const choice = <const T extends string>(name: string, values: readonly T[]): T | undefined => {
+    const value = parameters.get(name) as T | undefined
     if (value === undefined || values.includes(value)) return value
     throw new StoreUrlError(`the parameter ${name} must be ${values.join(' or ')}`)
   }
   const pathStyle = choice('path-style', ['true', 'false'])
   const partSize = parameters.get('part-size')
+  const kmsKeyId = parameters.get(KMS_KEY)
   const folder = decoded(path).replace(/\/$/, '')
   return checkedBucket({
     kind: 'bucket',
@@ -98,7 +106,10 @@ function parseBucketUrl(text: string): BucketLocation {
     profile: parameters.get('profile'),
     isPathStyle: pathStyle === undefined ? undefined : pathStyle === 'true',
     partBytes: partSize === undefined ? undefined : Number(partSize),
-    credentials: choice('credentials', ['instance']) as 'instance' | undefined,
+    credentials: choice('credentials', ['instance']),
+    encryption: choice('sse', ENCRYPTIONS) ?? (kmsKeyId === undefined ? undefined : 'aws:kms'),
+    kmsKeyId,
+    proxy: choice('proxy', ['off', 'always']),
   })
 }
 
@@ -106,7 +117,9 @@ function parametersOf(query: string): Map<string, string> {
   const parameters = new Map<string, string>()
   for (const pair of query.split('&').filter(pair => pair !== '')) {
     const [, name = '', value = ''] = /^([\w.-]{1,40})=(.*)$/s.exec(pair) ?? []
-    if (/secret|key|token|password/i.test(name)) throw new StoreUrlError(`a URL must not have secrets; ${NO_SECRETS}`)
+    // The id of a KMS key is no secret.
+    if (/secret|key|token|password/i.test(name) && !/kms/i.test(name))
+      throw new StoreUrlError(`a URL must not have secrets; ${NO_SECRETS}`)
     if (!PARAMETERS.includes(name)) {
       const what = name === '' ? 'a parameter is not NAME=VALUE' : `the parameter ${name} is not known`
       throw new StoreUrlError(`${what}; there are ${PARAMETERS.join(', ')}`)
@@ -128,7 +141,7 @@ function decoded(text: string): string {
 
 /** Returns the location, or throws StoreUrlError. */
 export function checkedBucket(location: BucketLocation): BucketLocation {
-  const { bucket, prefix, endpoint, region, partBytes } = location
+  const { bucket, prefix, endpoint, region, partBytes, encryption, kmsKeyId } = location
   if (!/^[a-z0-9][\w.-]{0,254}$/i.test(bucket)) {
     throw new StoreUrlError('the name of the bucket must consist of letters, digits, dots, hyphens and underscores')
   }
@@ -138,6 +151,10 @@ export function checkedBucket(location: BucketLocation): BucketLocation {
   const { min, max } = PART_BYTES
   if (partBytes !== undefined && !(Number.isInteger(partBytes) && partBytes >= min && partBytes <= max)) {
     throw new StoreUrlError(`the part size must be a number of bytes from ${min} to ${max}`)
+  }
+  if (kmsKeyId !== undefined) {
+    if (encryption === 'AES256') throw new StoreUrlError(`${KMS_KEY} needs sse=aws:kms or sse=aws:kms:dsse`)
+    if (!/^[!-~]{1,2048}$/.test(kmsKeyId)) throw new StoreUrlError(`${KMS_KEY} must be the id, alias or ARN of a key`)
   }
   return location
 }

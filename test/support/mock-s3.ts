@@ -36,6 +36,8 @@ export class MockS3 {
   intercept: (request: MockRequest, answer: ServerResponse) => unknown = () => false
   close = (): void => {}
   #uploadCount = 0
+  /** The headers x-amz-meta-* of each upload, and of the bytes of the object that it became. */
+  readonly #metadata = new WeakMap<object, IncomingHttpHeaders>()
 
   async listen(tls?: { readonly key: string; readonly cert: string }): Promise<this> {
     const serve = (asked: IncomingMessage, answer: ServerResponse): void => {
@@ -65,22 +67,32 @@ export class MockS3 {
     const request = { method, path, key, query, headers, body }
     this.requests.push(request)
     if ((await this.intercept(request, answer)) === true) return
-    if (body.length > 0 && headers['content-md5'] !== md5(body)) answerError(answer, 400, 'BadDigest')
+    const checksum = headers['content-md5']
+    // AWS demands this in a bucket with a default retention of Object Lock.
+    if (method === 'PUT' && checksum === undefined) answerError(answer, 400, 'InvalidRequest')
+    else if ((body.length > 0 || method === 'PUT') && checksum !== md5(body)) answerError(answer, 400, 'BadDigest')
     else if (query.has('uploadId')) this.#continueUpload(request, answer)
     else if (key === '') this.#onBucket(request, answer)
     else this.#onObject(request, answer)
   }
 
   #onObject({ method, key, headers, body }: MockRequest, answer: ServerResponse): unknown {
+    const encryption = headers['x-amz-server-side-encryption']
+    if (encryption !== undefined) answer.setHeader('x-amz-server-side-encryption', encryption)
     if (method === 'POST') {
       const id = this.beginUpload(key)
+      const metadata = Object.entries(headers).filter(([name]) => name.startsWith('x-amz-meta-'))
+      this.#metadata.set(this.uploads.get(id)!, Object.fromEntries(metadata))
       return answer.end(`<InitiateMultipartUploadResult><UploadId>${id}</UploadId></InitiateMultipartUploadResult>`)
     }
     if (method === 'PUT') this.objects.set(key, body)
     if (method === 'DELETE') this.objects.delete(key)
-    if (method !== 'GET') return answer.writeHead(method === 'PUT' ? 200 : 204, { etag: `"${md5(body)}"` }).end()
+    if (method !== 'GET' && method !== 'HEAD')
+      return answer.writeHead(method === 'PUT' ? 200 : 204, { etag: `"${md5(body)}"` }).end()
     const bytes = this.objects.get(key)
     if (bytes === undefined) return answerError(answer, 404, 'NoSuchKey')
+    if (method === 'HEAD')
+      return answer.writeHead(200, { ...this.#metadata.get(bytes), 'content-length': String(bytes.length) }).end()
     if (headers.range === undefined) return answer.end(bytes)
     const [first, last] = headers.range.slice('bytes='.length).split('-').map(Number) as [number, number]
     if (first >= bytes.length) return answerError(answer, 416, 'InvalidRange')
@@ -104,6 +116,7 @@ export class MockS3 {
       if (parts.some((part, at) => md5(part) !== listed[at]![2])) return answerError(answer, 400, 'InvalidPart')
       if (parts.slice(0, -1).some(part => part.length < 5 * 2 ** 20)) return answerError(answer, 400, 'EntityTooSmall')
       this.objects.set(key, Buffer.concat(parts))
+      this.#metadata.set(this.objects.get(key)!, this.#metadata.get(upload) ?? {})
     }
     this.uploads.delete(id)
     return answer.end(method === 'POST' ? '  \n<CompleteMultipartUploadResult/>' : '')

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { type BucketLocation, expectEndpoint, expectRegion, StoreUrlError } from '../../config/store-url.js'
+import { Proxies } from './proxies.js'
 import { S3Error } from './s3-error.js'
 
 export type Variables = Readonly<Record<string, string | undefined>>
@@ -13,6 +14,7 @@ export interface AwsSettings {
   readonly endpoint: string | undefined
   /** The trusted certificates, as PEM. */
   readonly authorities: string | undefined
+  readonly proxies: Proxies
 }
 
 /** The URL comes first, then the variables, then the profile. */
@@ -29,6 +31,7 @@ export async function readAwsSettings(location: BucketLocation, variables: Varia
     region: location.region ?? setting('region', ['AWS_REGION', 'AWS_DEFAULT_REGION'], expectRegion) ?? 'us-east-1',
     endpoint: location.endpoint ?? setting('endpoint_url', ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'], expectEndpoint),
     authorities: bundle === undefined ? undefined : await readText(bundle, 'the CA bundle'),
+    proxies: new Proxies(variables, location.proxy),
   }
 }
 

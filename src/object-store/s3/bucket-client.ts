@@ -15,7 +15,7 @@ import { parseXml, textAt, type XmlElement } from './xml.js'
 export interface S3Limits {
   /** An attempt fails if no byte moves for this time. */
   readonly idleMs: Millis
-  /** No attempt at a request begins later than this after the first one. */
+  /** No attempt at a request begins later than this after the first one, or after its end if it had content. */
   readonly retryMs: Millis
   readonly attemptsMax: number
   /** The mean of the first pause. Each further one is twice as long. */
@@ -74,7 +74,10 @@ export class BucketClient {
 
   /** Rejects with S3Error, or with the reason of the signal. */
   async request<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
-    const checksum = request.body?.length ? { 'content-md5': await contentMd5(request.body, signal) } : {}
+    const { method, body } = request
+    // A bucket with Object Lock demands a checksum even for an empty object.
+    const hasContent = body !== undefined && (body.length > 0 || method === 'PUT')
+    const checksum = hasContent ? { 'content-md5': await contentMd5(body, signal) } : {}
     const checked = { ...request, headers: { ...request.headers, ...checksum } }
     const { retryMs, attemptsMax, backOffMs } = this.#limits
     const jitter = 0.5 + Math.random()
@@ -84,12 +87,14 @@ export class BucketClient {
       attemptsMax: request.attemptsMax ?? attemptsMax,
       signal,
     })
-    const slots = request.method === 'GET' ? this.#reads : this.#changes
-    return retry.run(() =>
+    const slots = method === 'GET' ? this.#reads : this.#changes
+    return retry.run(isRepeated =>
       slots
         .run(signal, () => this.#attempt(checked, signal))
         .catch(error => {
           signal.throwIfAborted()
+          // On a slow network, sending the content once may take all the time for repetitions.
+          if (hasContent && !isRepeated) retry.deadline.restart()
           throw asS3Error(error)
         }),
     )
@@ -103,7 +108,7 @@ export class BucketClient {
   #connect(): Promise<Connection> {
     this.#connection ??= readAwsSettings(this.#location, this.#variables).then(
       settings => {
-        const http = new HttpClient(this.#limits.idleMs, settings.authorities)
+        const http = new HttpClient(this.#limits.idleMs, settings.authorities, settings.proxies)
         const context = { location: this.#location, variables: this.#variables, region: settings.region, client: http }
         const serverTime = (): Millis => wallTime() + this.#clockOffsetMs
         return { settings, http, credentials: new CredentialCache(() => findCredentials(context), serverTime) }
@@ -174,17 +179,21 @@ export class BucketClient {
 }
 
 /** The status 416 answers a range that begins after the end of the object. */
-function isSuccess({ method, headers }: S3Request<unknown>, { status }: HttpAnswer): boolean {
+function isSuccess({ method, headers }: S3Request<unknown>, { status, body }: HttpAnswer): boolean {
+  // A server may send the status 200 before it has done the work. The bytes of an object are never in `body`.
+  if (status === 200) return !(body.includes('<Error') && parseXml(body.toString())?.name === 'Error')
   const others = headers?.range !== undefined ? [206, 416] : method === 'DELETE' ? [204] : []
-  return status === 200 || others.includes(status)
+  return others.includes(status)
 }
 
 /** The root of a successful answer, which must have this name. */
 export function documentOf(answer: HttpAnswer, name: string): XmlElement {
   const root = parseXml(answer.body.toString())
   if (root?.name === name) return root
-  if (root?.name === 'Error') throw errorOfAnswer(answer, [])
-  throw new S3Error('unavailable', `the answer is not a complete ${name}; is the endpoint an S3 server?`)
+  throw new S3Error(
+    'unavailable',
+    `the answer is not a complete ${name}; is the endpoint an S3 server?${answer.proxyNote ?? ''}`,
+  )
 }
 
 export function urlOf(

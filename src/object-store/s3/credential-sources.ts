@@ -112,7 +112,7 @@ async function fromContainer(context: CredentialContext): Promise<Credentials> {
     file ? await readText(file, 'the container token') : variables.AWS_CONTAINER_AUTHORIZATION_TOKEN
   )?.trim()
   const source = 'the credential service of the container'
-  const request = { method: 'GET', url, headers: token ? { authorization: token } : {} }
+  const request = { method: 'GET', url, headers: token ? { authorization: token } : {}, isDirect: true }
   return fromJson(source, await ask(context, source, request, token))
 }
 
@@ -125,7 +125,7 @@ async function fromInstance(context: CredentialContext): Promise<Credentials> {
   expectSetting(() => expectEndpoint(endpoint, 'AWS_EC2_METADATA_SERVICE_ENDPOINT'))
   const source = 'the instance metadata service'
   const call = (method: string, path: string, headers: Record<string, string>): Promise<string> =>
-    ask(context, source, { method, url: new URL(`/latest/${path}`, endpoint), headers })
+    ask(context, source, { method, url: new URL(`/latest/${path}`, endpoint), headers, isDirect: true })
   const token = await call('PUT', 'api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '60' })
   const headers = { 'x-aws-ec2-metadata-token': token.trim() }
   const roles = 'meta-data/iam/security-credentials/'

@@ -45,11 +45,11 @@ export async function abortUpload(
   limits: { readonly attemptsMax?: number } = {},
 ): Promise<void> {
   const request = { method: 'DELETE', key, query: { uploadId: id }, ...limits, result: () => {} }
-  await client.request(request, signal).catch(ignoring('NoSuchUpload'))
+  await client.request(request, signal).catch(ignoring('NoSuchUpload', 'NoSuchKey'))
 }
 
-function ignoring(code: string): (error: unknown) => void {
+function ignoring(...codes: readonly string[]): (error: unknown) => void {
   return error => {
-    if (!(error instanceof S3Error && error.code === code)) throw error
+    if (!(error instanceof S3Error && codes.includes(error.code))) throw error
   }
 }

@@ -1,15 +1,18 @@
-import * as http from 'node:http'
-import * as https from 'node:https'
-import { connectionLookup } from '../../runtime/node/name-lookups.js'
+import type * as http from 'node:http'
 import type { Millis } from '../../runtime/ports.js'
 import { ProgressWatch } from './progress-watch.js'
+import type { HttpProxy, Proxies } from './proxies.js'
 import { RangeDownloads, type RangeTarget } from './range-downloads.js'
+import { Routes } from './routes.js'
+import { asS3Error, S3Error } from './s3-error.js'
 
 export interface HttpRequest {
   readonly method: string
   readonly url: URL
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: Buffer | undefined
+  /** True for a service of this machine or container, which no proxy may see. */
+  readonly isDirect?: boolean
   /** The size of a large answer, which extends the time limit. */
   readonly answerBytes?: number | undefined
   /** Takes the body of an answer with the status 200 or 206. Without it, the body is collected. */
@@ -30,6 +33,8 @@ export interface HttpAnswer extends HttpHead {
   readonly body: Buffer
   /** How many bytes were written to the target of `range`, if `receive` was not used. */
   readonly rangeBytes?: number
+  /** Names the proxy that the answer came through, for messages. */
+  readonly proxyNote?: string
 }
 
 /** A page of 1,000 keys has less, even if each of their characters is escaped. */
@@ -41,47 +46,52 @@ const UNUSED_MS: Millis = 15_000
 
 /** HTTP requests over connections that are kept open. Unused connections do not keep the process alive. */
 export class HttpClient {
-  readonly #plain = new http.Agent({ keepAlive: true, timeout: UNUSED_MS })
-  readonly #secure: https.Agent
+  readonly #routes: Routes
   readonly #ranges: RangeDownloads
+  readonly #proxies: Proxies | undefined
   readonly #idleMs: Millis
 
   /** `authorities` replace the certificates that Node.js trusts. */
-  constructor(idleMs: Millis, authorities: string | undefined) {
-    const trust = authorities === undefined ? {} : { ca: authorities }
-    this.#secure = new https.Agent({ keepAlive: true, timeout: UNUSED_MS, rejectUnauthorized: true, ...trust })
-    this.#ranges = new RangeDownloads({ idleMs, unusedMs: UNUSED_MS, secure: { rejectUnauthorized: true, ...trust } })
+  constructor(idleMs: Millis, authorities: string | undefined, proxies?: Proxies) {
+    const secure = { rejectUnauthorized: true, ...(authorities === undefined ? {} : { ca: authorities }) }
+    this.#routes = new Routes(UNUSED_MS, secure)
+    this.#ranges = new RangeDownloads({ idleMs, unusedMs: UNUSED_MS, secure })
+    this.#proxies = proxies
     this.#idleMs = idleMs
   }
 
   /** One attempt. It follows no redirect, and resolves with any status. */
   async send(request: HttpRequest, signal?: AbortSignal): Promise<HttpAnswer> {
     const { url, headers = {}, range } = request
+    const proxy = request.isDirect ? null : await this.#proxies?.choose(url)
+    if (proxy) return this.#sendThrough(proxy, request, signal)
     const rangeBytes = range === undefined ? null : await this.#ranges.get(url, headers, range, signal)
-    if (rangeBytes === null) return this.#sendWithNode(request, signal)
+    if (rangeBytes === null) return this.#sendWithNode(request, null, signal)
     return { status: 206, headers: {}, body: Buffer.alloc(0), rangeBytes }
   }
 
-  #sendWithNode(request: HttpRequest, signal?: AbortSignal): Promise<HttpAnswer> {
+  async #sendThrough(proxy: HttpProxy, request: HttpRequest, signal?: AbortSignal): Promise<HttpAnswer> {
+    try {
+      return { ...(await this.#sendWithNode(request, proxy, signal)), proxyNote: proxy.note }
+    } catch (error) {
+      signal?.throwIfAborted()
+      const { kind, message, code } = asS3Error(error)
+      throw new S3Error(kind, message + proxy.note, code)
+    }
+  }
+
+  #sendWithNode(request: HttpRequest, proxy: HttpProxy | null, signal?: AbortSignal): Promise<HttpAnswer> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       const { url, method, body } = request
-      const isSecure = url.protocol === 'https:'
-      const sent: http.ClientRequest = (isSecure ? https : http).request(url, {
-        method,
-        headers: { ...request.headers, ...(body === undefined ? {} : { 'content-length': String(body.length) }) },
-        agent: isSecure ? this.#secure : this.#plain,
-        lookup: connectionLookup({
-          isWaiting: () => !isOver && sent.socket?.connecting === true,
-          abort: reason => fail(new Error(reason)),
-        }),
-      })
+      const headers = { ...request.headers, ...(body === undefined ? {} : { 'content-length': String(body.length) }) }
+      const { sent, destroy } = this.#routes.start(method, url, headers, proxy)
       let isOver = false
       const end = (isReusable: boolean): void => {
         isOver = true
         watch.stop()
         signal?.removeEventListener('abort', abort)
-        if (!isReusable) sent.destroy()
+        if (!isReusable) destroy()
       }
       const fail = (error: unknown): void => {
         if (!isOver) end(false)
@@ -120,8 +130,7 @@ export class HttpClient {
   }
 
   close(): void {
-    this.#plain.destroy()
-    this.#secure.destroy()
+    this.#routes.close()
     this.#ranges.close()
   }
 }

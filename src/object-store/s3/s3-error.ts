@@ -19,6 +19,7 @@ export class S3Error extends Error {
 /** The codes of errors that may pass, whatever their status is. */
 const PASSING = [
   /^(InternalError|ServiceUnavailable|SlowDown|Throttl|RequestTimeout|IDPCommunicationError)/,
+  /^KMS\.(Throttling|KMSInternal|DependencyTimeout|KeyUnavailable)/,
   /^(OperationAborted|ConditionalRequestConflict|BadDigest|InvalidDigest|IncompleteBody)$/,
 ]
 /** The codes with which MinIO and Ceph report a full disk or quota. */
@@ -37,7 +38,10 @@ export function kindOfCode(code: string, status: number, message = ''): StoreFai
 }
 
 /** The error in an answer of S3 or STS. Servers repeat parts of a request, so `secrets` are removed from it. */
-export function errorOfAnswer({ status, body }: HttpAnswer, secrets: readonly (string | undefined)[]): S3Error {
+export function errorOfAnswer(
+  { status, body, proxyNote = '' }: HttpAnswer,
+  secrets: readonly (string | undefined)[],
+): S3Error {
   const root = parseXml(body.toString())
   const [code = '', message = ''] = ['Code', 'Message'].map(name => textAt(root, name) || textAt(root, 'Error', name))
   const whole = code === '' ? `HTTP status ${status}` : `${code} (${status})${message === '' ? '' : `: ${message}`}`
@@ -45,7 +49,7 @@ export function errorOfAnswer({ status, body }: HttpAnswer, secrets: readonly (s
   const kind = kindOfCode(code, status, message)
   // S3 may send the status 200 before it has done the work, and an error in the body after it.
   const mayPass = status === 200 && kind !== 'full' && !/^(InvalidPart|EntityToo|AccessDenied|NoSuchUpload)/.test(code)
-  return new S3Error(mayPass ? 'unavailable' : kind, printable(text.slice(0, MESSAGE_LENGTH_MAX)), code)
+  return new S3Error(mayPass ? 'unavailable' : kind, printable(text.slice(0, MESSAGE_LENGTH_MAX)) + proxyNote, code)
 }
 
 export function asS3Error(error: unknown): S3Error {

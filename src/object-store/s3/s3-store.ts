@@ -12,7 +12,6 @@ import { S3Error } from './s3-error.js'
 import { Uploads } from './uploads.js'
 
 const LIMITS: S3Limits = { idleMs: 20_000, retryMs: 60_000, attemptsMax: 7, backOffMs: 100 }
-const PART_BYTES_DEFAULT = 8 * 2 ** 20
 
 /** What the stores with different prefixes in one bucket share. */
 interface Bucket {
@@ -32,7 +31,7 @@ export function openS3Store(
   // This is a call of its own, so that it also runs after the abort of a `put`. What it leaves is an unfinished upload.
   const abandon = (key: string, id: string): Promise<void> =>
     calls.run(undefined, ({ signal }) => abortUpload(client, { key, id }, signal, { attemptsMax: 2 })).catch(() => {})
-  const uploads = new Uploads(client, location.partBytes ?? PART_BYTES_DEFAULT, abandon)
+  const uploads = new Uploads(client, location, abandon)
   return new S3Store({ name: location.bucket, client, uploads, calls }, location.prefix)
 }
 

@@ -1,15 +1,27 @@
+import { randomUUID } from 'node:crypto'
 import { allFinished } from '../../base/concurrency.js'
+import type { BucketLocation } from '../../config/store-url.js'
 import type { Content } from '../object-store.js'
 import { Slots } from '../slots.js'
 import { type BucketClient, documentOf } from './bucket-client.js'
+import type { HttpAnswer } from './http-client.js'
 import { S3Error } from './s3-error.js'
 import { escapeXml, textAt } from './xml.js'
 
+const PART_BYTES_DEFAULT = 8 * 2 ** 20
 const PARTS_MAX = 10_000
 const PARTS_OF_UPLOAD = 4
 /** The parts of all uploads that are in memory at the same time. */
 const PARTS_IN_MEMORY = 8
 const HEADERS = { 'content-type': 'application/octet-stream' }
+const ENCRYPTION = 'x-amz-server-side-encryption'
+/** Metadata with a random value, which tells the object of one `put` from all others with its key. */
+const PUT_ID = 'x-amz-meta-ottla-put'
+/**
+ * A new upload can succeed after these errors. Either the upload was aborted, or a delayed attempt has replaced a part,
+ * which changes the ETag of an encrypted part.
+ */
+const SPOILED_UPLOAD = ['NoSuchUpload', 'InvalidPart']
 
 /** The parts grow if the object would otherwise have more than S3 allows. */
 export function partBytesOf(size: number, wanted: number): number {
@@ -20,6 +32,8 @@ export function partBytesOf(size: number, wanted: number): number {
 export class Uploads {
   readonly #client: BucketClient
   readonly #partBytes: number
+  /** For PutObject and CreateMultipartUpload. S3 refuses the headers for encryption in other requests. */
+  readonly #objectHeaders: Readonly<Record<string, string>>
   readonly #abandon: (key: string, id: string) => Promise<void>
   readonly #memory = new Slots(PARTS_IN_MEMORY)
   /** The buffers of parts are used again for as long as any upload runs. */
@@ -27,9 +41,15 @@ export class Uploads {
   #running = 0
 
   /** `abandon` aborts a multipart upload that has failed. It must not reject. */
-  constructor(client: BucketClient, partBytes: number, abandon: (key: string, id: string) => Promise<void>) {
+  constructor(client: BucketClient, location: BucketLocation, abandon: (key: string, id: string) => Promise<void>) {
+    const { partBytes = PART_BYTES_DEFAULT, encryption, kmsKeyId } = location
     this.#client = client
     this.#partBytes = partBytes
+    this.#objectHeaders = {
+      ...HEADERS,
+      ...(encryption === undefined ? {} : { [ENCRYPTION]: encryption }),
+      ...(kmsKeyId === undefined ? {} : { [`${ENCRYPTION}-aws-kms-key-id`]: kmsKeyId }),
+    }
     this.#abandon = abandon
   }
 
@@ -38,14 +58,35 @@ export class Uploads {
     this.#running++
     try {
       if (size > this.#partBytes) await this.#putInParts(key, content, size, signal)
-      else await this.#withPart(content, 0, size, signal, body => this.#send(key, {}, body, signal))
+      else await this.#withPart(content, 0, size, signal, body => this.#putWhole(key, body, signal))
     } finally {
       if (--this.#running === 0) this.#spare = []
     }
   }
 
+  #putWhole(key: string, body: Buffer, signal: AbortSignal): Promise<void> {
+    const headers = this.#objectHeaders
+    const result = (answer: HttpAnswer): void => {
+      expectTag(answer)
+      if (ENCRYPTION in headers && answer.headers[ENCRYPTION] === undefined) {
+        throw new S3Error('refused', `the server does not confirm the encryption with sse=${headers[ENCRYPTION]}`)
+      }
+    }
+    return this.#client.request({ method: 'PUT', key, headers, body, result }, signal)
+  }
+
   async #putInParts(key: string, content: Buffer | Content, size: number, signal: AbortSignal): Promise<void> {
-    const uploadId = await this.#begin(key, signal)
+    try {
+      await this.#uploadParts(key, content, size, signal)
+    } catch (error) {
+      if (!(error instanceof S3Error && SPOILED_UPLOAD.includes(error.code))) throw error
+      await this.#uploadParts(key, content, size, signal)
+    }
+  }
+
+  async #uploadParts(key: string, content: Buffer | Content, size: number, signal: AbortSignal): Promise<void> {
+    const putId = randomUUID()
+    const uploadId = await this.#begin(key, putId, signal)
     const partBytes = partBytesOf(size, this.#partBytes)
     const count = Math.ceil(size / partBytes)
     const tags: string[] = []
@@ -55,7 +96,8 @@ export class Uploads {
         for (let index = next++; index < count; index = next++) {
           const query = { partNumber: String(index + 1), uploadId }
           const position = index * partBytes
-          const send = (body: Buffer): Promise<string> => this.#send(key, query, body, signal)
+          const send = (body: Buffer): Promise<string> =>
+            this.#client.request({ method: 'PUT', key, query, headers: HEADERS, body, result: expectTag }, signal)
           tags[index] = await this.#withPart(content, position, Math.min(partBytes, size - position), signal, send)
         }
       } catch (error) {
@@ -66,20 +108,22 @@ export class Uploads {
     try {
       // A part that is still being sent could outlive the abort, so a failure waits for the other parts.
       await allFinished(Array.from({ length: PARTS_OF_UPLOAD }, sendParts))
-      await this.#complete(key, uploadId, tags, signal)
+      await this.#complete(key, uploadId, tags, signal).catch(async error => {
+        if (!(await this.#isStored(key, putId, size, signal))) throw error
+      })
     } catch (error) {
       await this.#abandon(key, uploadId)
       throw error
     }
   }
 
-  #begin(key: string, signal: AbortSignal): Promise<string> {
+  #begin(key: string, putId: string, signal: AbortSignal): Promise<string> {
     return this.#client.request(
       {
         method: 'POST',
         key,
         query: { uploads: '' },
-        headers: HEADERS,
+        headers: { ...this.#objectHeaders, [PUT_ID]: putId },
         body: Buffer.alloc(0),
         result: answer => textAt(documentOf(answer, 'InitiateMultipartUploadResult'), 'UploadId') || lacks('UploadId'),
       },
@@ -87,12 +131,13 @@ export class Uploads {
     )
   }
 
-  /** Resolves with the ETag. An answer without one does not come from S3, and has stored nothing. */
-  #send(key: string, query: Record<string, string>, body: Buffer, signal: AbortSignal): Promise<string> {
-    return this.#client.request(
-      { method: 'PUT', key, query, headers: HEADERS, body, result: ({ headers }) => headers.etag ?? lacks('ETag') },
-      signal,
-    )
+  /**
+   * Whether the object of this upload is known to exist. If the answer to a completion is lost, many servers answer the
+   * repetition with NoSuchUpload, just as after an abort. The ETag cannot decide, because it is no MD5 with KMS.
+   */
+  #isStored(key: string, putId: string, size: number, signal: AbortSignal): Promise<boolean> {
+    const result = ({ headers }: HttpAnswer) => headers[PUT_ID] === putId && Number(headers['content-length']) === size
+    return this.#client.request({ method: 'HEAD', key, attemptsMax: 3, result }, signal).catch(() => false)
   }
 
   async #complete(key: string, uploadId: string, tags: readonly string[], signal: AbortSignal): Promise<void> {
@@ -140,6 +185,11 @@ function untilAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
     signal.addEventListener('abort', abort)
     work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
   })
+}
+
+/** Returns the ETag. An answer without one does not come from S3, and has stored nothing. */
+function expectTag({ headers }: HttpAnswer): string {
+  return headers.etag ?? lacks('ETag')
 }
 
 function lacks(field: string): never {

@@ -11,9 +11,12 @@ const everything = {
   clusterDomain: 'example.internal',
   options: { 'num.partitions': 6, 'log.retention.ms': 604800000000, 'auto.create.topics.enable': false },
   autoBalance: { enabled: true },
-  tieredStorage: { url: 's3://records/shop?endpoint=https://s3.example.com&region=one', existingSecret: 'bucket' },
+  tieredStorage: {
+    url: 's3://records/shop?endpoint=https://s3.example.com&region=one&sse=AES256&proxy=off',
+    existingSecret: 'bucket',
+  },
   backup: {
-    url: 's3://backups/shop?region=one',
+    url: 's3://backups/shop?region=one&sse-kms-key-id=arn:aws:kms:one:111122223333:key/a-1',
     existingSecret: 'other-bucket',
     schedule: '@hourly',
     keep: '90d',

@@ -16,17 +16,23 @@ test('a folder is a path or a file URL', () => {
 test('the prefix of a bucket ends with a slash, and parameters need no encoding', () => {
   const parameters =
     'endpoint=http://[::1]:9/s3&region=auto&profile=p&path-style=false&part-size=5242880&credentials=instance'
-  assert.deepEqual(parseStoreUrl(`s3://records/a%20b/c?${parameters}`), {
-    kind: 'bucket',
-    bucket: 'records',
-    prefix: 'a b/c/',
-    endpoint: 'http://[::1]:9/s3',
-    region: 'auto',
-    profile: 'p',
-    isPathStyle: false,
-    partBytes: 5_242_880,
-    credentials: 'instance',
-  })
+  assert.deepEqual(
+    parseStoreUrl(`s3://records/a%20b/c?${parameters}&sse=aws:kms:dsse&sse-kms-key-id=alias/a&proxy=off`),
+    {
+      kind: 'bucket',
+      bucket: 'records',
+      prefix: 'a b/c/',
+      endpoint: 'http://[::1]:9/s3',
+      region: 'auto',
+      profile: 'p',
+      isPathStyle: false,
+      partBytes: 5_242_880,
+      credentials: 'instance',
+      encryption: 'aws:kms:dsse',
+      kmsKeyId: 'alias/a',
+      proxy: 'off',
+    },
+  )
   const prefixes = ['s3://b', 's3://b/', 'S3://b/p/', 's3://b?region=r'].map(url => parseStoreUrl(url).prefix)
   assert.deepEqual(prefixes, ['', '', 'p/', ''])
 })
@@ -52,6 +58,12 @@ test('an invalid URL is explained without its secrets', () => {
     ['s3://b?region=a&region=b', /given twice/],
     ['s3://b?path-style=yes', /true or false/],
     ['s3://b?part-size=5MiB', /number of bytes from 5242880/],
+    ['s3://b?sse=true', /must be AES256 or aws:kms/],
+    ['s3://b?sse=AES256&sse-kms-key-id=a', /needs sse=aws:kms/],
+    ['s3://b?sse-kms-key-id=a%0Ab', /id, alias or ARN/],
+    ['s3://b?kms-key=a', /not known.*sse-kms-key-id/],
+    ['s3://b?sse-c-key=hunter2', /must not have secrets/],
+    ['s3://b?proxy=http://me:hunter2@host', /off or always/],
     ['s3://b/a/../c', /prefix must not/],
     ['s3://b//a', /prefix must not/],
     ['s3://b/100%', /write % as %25/],

@@ -1,3 +1,4 @@
+import { promises as dns } from 'node:dns'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -48,4 +49,12 @@ export function signerOf({ headers }: MockRequest): string {
       ?.slice(1)
       .join(' ') ?? ''
   )
+}
+
+/** Only these names have an address, and no name server is asked. */
+export function mockNames(context: TestContext, addresses: Readonly<Record<string, string>> = {}): void {
+  context.mock.method(dns, 'lookup', async (host: string) => {
+    if (host in addresses) return [{ address: addresses[host], family: 4 }]
+    throw Object.assign(new Error(`getaddrinfo ENOTFOUND ${host}`), { code: 'ENOTFOUND' })
+  })
 }

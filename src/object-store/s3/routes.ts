@@ -1,0 +1,108 @@
+/*
+ * The three ways to a server: directly, through a tunnel that a proxy opens after CONNECT (for https), and by handing
+ * the request to a proxy (for http, because most proxies allow tunnels only to port 443).
+ */
+import * as http from 'node:http'
+import * as https from 'node:https'
+import { isIP } from 'node:net'
+import type { Duplex } from 'node:stream'
+import * as tls from 'node:tls'
+import { connectionLookup } from '../../runtime/node/name-lookups.js'
+import type { Millis } from '../../runtime/ports.js'
+import { type HttpProxy, hostAndPort } from './proxies.js'
+import { kindOfCode, S3Error } from './s3-error.js'
+
+type OnConnection = (error: Error | null, socket?: Duplex) => void
+
+interface RouteOptions extends https.RequestOptions {
+  /** The agent for tunnels calls this if it has no free connection for the request. */
+  readonly openTunnel?: (done: OnConnection) => void
+}
+
+export interface StartedRequest {
+  readonly sent: http.ClientRequest
+  /** Ends the request, and the CONNECT that it may be waiting for. */
+  destroy(): void
+}
+
+/** Keeps the connections of all routes open for later requests. */
+export class Routes {
+  readonly #plain: http.Agent
+  readonly #secure: https.Agent
+  readonly #tunnels: https.Agent
+  readonly #trust: tls.ConnectionOptions
+
+  constructor(unusedMs: Millis, trust: Pick<tls.ConnectionOptions, 'ca' | 'rejectUnauthorized'>) {
+    const reuse = { keepAlive: true, timeout: unusedMs }
+    this.#plain = new http.Agent(reuse)
+    this.#secure = new https.Agent({ ...reuse, ...trust })
+    this.#tunnels = Object.assign(new https.Agent({ ...reuse, ...trust }), {
+      createConnection: (options: RouteOptions, done: OnConnection) => options.openTunnel!(done),
+    })
+    this.#trust = trust
+  }
+
+  start(method: string, url: URL, headers: http.OutgoingHttpHeaders, proxy: HttpProxy | null): StartedRequest {
+    let connect: http.ClientRequest | undefined
+    let sent: http.ClientRequest
+    if (proxy === null) sent = this.#request(url, { method, headers })
+    else if (url.protocol === 'http:') sent = this.#askProxy(proxy, method, url.href, { ...headers, host: url.host })
+    else {
+      const openTunnel = (done: OnConnection): void => {
+        connect = this.#openTunnel(proxy, url, done)
+      }
+      sent = this.#request(url, { method, headers, agent: this.#tunnels, openTunnel })
+    }
+    const destroy = (): void => {
+      sent.destroy()
+      connect?.destroy()
+    }
+    return { sent, destroy }
+  }
+
+  close(): void {
+    for (const agent of [this.#plain, this.#secure, this.#tunnels]) agent.destroy()
+  }
+
+  #request(url: URL, options: RouteOptions): http.ClientRequest {
+    const isSecure = url.protocol === 'https:'
+    const sent: http.ClientRequest = (isSecure ? https : http).request(url, {
+      agent: isSecure ? this.#secure : this.#plain,
+      lookup: connectionLookup({
+        isWaiting: () => !sent.destroyed && sent.socket?.connecting === true,
+        abort: reason => sent.destroy(new Error(reason)),
+      }),
+      ...options,
+    })
+    return sent
+  }
+
+  #askProxy(proxy: HttpProxy, method: string, path: string, headers: http.OutgoingHttpHeaders): http.ClientRequest {
+    // By default, Node.js would check the certificate of the proxy against the header Host.
+    const servername = serverName(proxy.url)
+    return this.#request(proxy.url, { method, path, headers: { ...headers, ...proxy.headers }, servername })
+  }
+
+  #openTunnel(proxy: HttpProxy, url: URL, done: OnConnection): http.ClientRequest {
+    const { host, port } = hostAndPort(url)
+    const target = `${url.hostname}:${port}`
+    const connect = this.#askProxy(proxy, 'CONNECT', target, { host: target })
+    connect.on('error', done)
+    connect.on('connect', ({ statusCode: status = 0 }, socket) => {
+      if (status >= 200 && status < 300) {
+        done(null, tls.connect({ ...this.#trust, socket, host, servername: serverName(url) }))
+        return
+      }
+      socket.destroy()
+      const reason = status === 407 ? ', which asks for a valid user and password' : ''
+      done(new S3Error(kindOfCode('', status), `CONNECT ${target} was answered with HTTP status ${status}${reason}`))
+    })
+    return connect.end()
+  }
+}
+
+/** TLS does not allow an address as the name of a server. */
+function serverName(url: URL): string {
+  const { host } = hostAndPort(url)
+  return isIP(host) === 0 ? host : ''
+}
