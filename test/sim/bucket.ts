@@ -35,6 +35,8 @@ export interface BucketUpload {
 export interface BucketEvents {
   /** A process begins a put or a deletion. */
   changing(process: SimProcess): void
+  /** An object is about to be written. A StoreFailure refuses it. */
+  writing?(process: SimProcess, key: string, bytes: Buffer): void
   /** An object is about to be removed. */
   removing(process: SimProcess, key: string, object: BucketObject): void
   /** An object has been removed. */

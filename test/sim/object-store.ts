@@ -37,11 +37,15 @@ export class SimStore implements ObjectStore {
 
   /** An upload whose request fails, or whose process dies, stays unfinished. */
   async put(key: string, content: Buffer | Content, signal?: AbortSignal): Promise<void> {
-    const { bucket } = this.#client
+    const { bucket, process } = this.#client
     const whole = this.#wholeKey(key)
+    const write = (bytes: Buffer): void => {
+      bucket.events.writing?.(process, whole, bytes)
+      bucket.write(whole, bytes)
+    }
     if (Buffer.isBuffer(content)) {
       const bytes = Buffer.from(content)
-      return this.#change(`put ${key}`, signal, () => bucket.write(whole, bytes))
+      return this.#change(`put ${key}`, signal, () => write(bytes))
     }
     const id = await this.#change(`begin ${key}`, signal, () => bucket.begin(whole))
     const bytes = Buffer.alloc(content.size)
@@ -55,7 +59,7 @@ export class SimStore implements ObjectStore {
     }
     await this.#change(`complete ${key}`, signal, () => {
       if (!bucket.uploads.delete(id)) throw this.#failure('unavailable', `the upload of ${key} was aborted`)
-      bucket.write(whole, bytes)
+      write(bytes)
     })
   }
 

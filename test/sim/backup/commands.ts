@@ -1,0 +1,169 @@
+/** Runs `ottla backup` and `ottla backup prune` as processes that can be killed. */
+import { backUp } from '#src/backup/back-up.js'
+import { planPrune, prune } from '#src/backup/prune.js'
+import { sum } from '#src/base/lists.js'
+import { Failure } from '#src/kafka-client/failure.js'
+import { StoreFailure } from '#src/object-store/store-failure.js'
+import { wallTime } from '#src/runtime/node/real-time.js'
+import type { SeededRandom } from '../../support/random.js'
+import { CALM_STORE, SimBucket, type StoreMood } from '../bucket.js'
+import { SimStore } from '../object-store.js'
+import { SimProcess } from '../process.js'
+import { Auditor, type Command } from './auditor.js'
+import type { Occurrence } from './coverage.js'
+import { connect } from './source/client.js'
+import type { SourceCluster } from './source/cluster.js'
+import { type BackupWorld, HOUR_MS, Violation } from './world.js'
+
+export interface Flags {
+  readonly isFull?: boolean
+  readonly topics?: readonly string[]
+  readonly exclude?: readonly string[]
+  readonly without?: readonly string[]
+  readonly keep?: { readonly text: string; readonly meantMs: number }
+}
+
+/** What a process has to live with. */
+export interface Conditions {
+  readonly store?: Partial<StoreMood>
+  readonly losesConnections?: boolean
+  readonly objectBytes?: number
+  /** The signal comes soon after the process has sent so many changes to the store. */
+  readonly end?: { readonly signal: 'SIGKILL' | 'SIGINT'; readonly afterChanges: number }
+}
+
+export interface Result {
+  readonly status: 'status 0' | 'status 4' | 'failed' | 'killed'
+  readonly text: string
+}
+
+interface Running {
+  readonly process: SimProcess
+  readonly store: SimStore
+  readonly signal: AbortSignal
+}
+
+/** Each object takes some room, so that a full store refuses an empty one too. */
+const OVERHEAD_BYTES = 16
+
+export class Commands {
+  readonly auditor: Auditor
+  readonly bucket: SimBucket
+  capacityBytes = Infinity
+  /** Of all data objects that were ever written. */
+  uploadedBytes = 0
+  runningBackups = 0
+  readonly #world: BackupWorld
+  readonly #cluster: SourceCluster
+  readonly #random: SeededRandom
+  readonly #processes = new Map<SimProcess, { readonly command: Command; onChange(): void }>()
+
+  constructor(cluster: SourceCluster) {
+    const { world } = cluster
+    this.#world = world
+    this.#cluster = cluster
+    this.#random = world.randomOf('processes')
+    this.bucket = new SimBucket(world.scheduler, world.randomOf('store'), this.#random.pick([8, 1000, 1000]))
+    this.auditor = new Auditor(cluster, this.bucket)
+    this.bucket.events = {
+      ...this.bucket.events,
+      changing: process => this.#processes.get(process)!.onChange(),
+      writing: (process, key, bytes) => this.#admit(process, key, bytes),
+      removing: (process, key) => this.auditor.changing(key, this.#processes.get(process)!.command),
+      count: what => world.count(what as Occurrence),
+    }
+  }
+
+  get usedBytes(): number {
+    return sum([...this.bucket.objects.values()].map(({ bytes }) => bytes.length + OVERHEAD_BYTES))
+  }
+
+  async backUp(flags: Flags = {}, conditions: Conditions = {}): Promise<Result> {
+    const random = this.#random
+    const { isFull = false, topics = [], exclude = [], without = [], keep } = flags
+    const { objectBytes = random.pick([1500, 4000, 16_000]), losesConnections } = conditions
+    const link = {
+      latencyMs: random.pick([1, 2, 6]),
+      failOneIn: losesConnections ? 40 : Infinity,
+      fetchBytesMax: objectBytes,
+    }
+    for (const flag of Object.keys(flags) as (keyof Flags)[]) this.#world.count(`flag: ${flag}`)
+    if (this.runningBackups++ > 0) this.#world.count('backup: overlaps another')
+    const result = await this.#run('backup', flags, conditions, async ({ process, store, signal }) => {
+      const fixed = { takesOver: false, registry: async () => null, onProgress() {}, wallTime }
+      const options = { isFull, topics, exclude, without, objectBytes, signal, ...fixed }
+      const { problems } = await backUp(connect(this.#cluster, process, link), store, options)
+      if (keep) await prune(store, await planPrune(store, OLD[keep.text] ?? keep.meantMs, wallTime(), signal), signal)
+      return problems
+    })
+    this.runningBackups--
+    return result
+  }
+
+  prune(keep: NonNullable<Flags['keep']>, conditions: Conditions = {}): Promise<Result> {
+    return this.#run('prune', { keep }, conditions, async ({ store, signal }) => {
+      await prune(store, await planPrune(store, OLD[keep.text] ?? keep.meantMs, wallTime(), signal), signal)
+      return []
+    })
+  }
+
+  /** `work` resolves with the problems. */
+  async #run(
+    kind: 'backup' | 'prune',
+    flags: Flags,
+    { store: mood, end }: Conditions,
+    work: (running: Running) => Promise<readonly string[]>,
+  ) {
+    const world = this.#world
+    const { scheduler } = world
+    const process = new SimProcess(`${kind}${this.#processes.size}`, () => {})
+    const client = { bucket: this.bucket, process, mood: { ...CALM_STORE, ...mood }, closing: new AbortController() }
+    const interrupt = new AbortController()
+    scheduler.note(process.name, `starts with ${JSON.stringify({ ...flags, mood, end })}`)
+    const result = await new Promise<Result>(resolve => {
+      const signal = () =>
+        end?.signal === 'SIGINT' ? interrupt.abort(new Failure('interrupted')) : resolve({ status: 'killed', text: '' })
+      let changes = 0
+      const onChange = (): void => {
+        if (++changes === end?.afterChanges) scheduler.after(this.#random.next() * 20, process, 'signal', signal)
+      }
+      this.#processes.set(process, { command: describe(flags, world.nowMs), onChange })
+      scheduler.after(HOUR_MS, process, 'limit', () => world.fail(new Violation('liveness', `${process.name} hangs`)))
+      scheduler.after(0, process, 'start', () => {
+        work({ process, store: new SimStore(client, ''), signal: interrupt.signal }).then(
+          problems => resolve({ status: problems.length === 0 ? 'status 0' : 'status 4', text: problems.join(' ') }),
+          error =>
+            error instanceof Failure || error instanceof StoreFailure
+              ? resolve({ status: 'failed', text: error.message })
+              : world.fail(error),
+        )
+      })
+    })
+    process.isDead = true
+    world.count(`${kind}: ${result.status}` as Occurrence, `${process.name} ${result.text}`)
+    return result
+  }
+
+  #admit(process: SimProcess, key: string, bytes: Buffer): void {
+    if (this.capacityBytes < Infinity && this.usedBytes + bytes.length + OVERHEAD_BYTES > this.capacityBytes) {
+      this.#world.count('store: full', key)
+      throw new StoreFailure('full', `there is no room for ${key}`)
+    }
+    if (key.startsWith('data/')) this.uploadedBytes += bytes.length
+    this.auditor.changing(key, this.#processes.get(process)!.command)
+  }
+}
+const OLD: Record<string, number> = { 30: 30, '6m': 360000 }
+
+function describe({ isFull = false, topics, exclude, without, keep }: Flags, startedMs: number): Command {
+  const names = (patterns: readonly string[], name: string) =>
+    patterns.some(one => new RegExp(`^${one.replace('*', '.*')}$`).test(name))
+  return {
+    startedMs,
+    isFull,
+    isWhole: !topics && !exclude && !without,
+    keepMs: keep?.meantMs ?? Infinity,
+    hasGroups: !without?.includes('groups'),
+    hasTopic: name => names(topics ?? ['*'], name) && !names(exclude ?? [], name),
+  }
+}

@@ -1,0 +1,202 @@
+/*
+ * Compares restored topics with the history of the source.
+ *
+ * No backup can read a whole cluster in an instant. It names a time, and each thing must be as it was at some moment
+ * between that time and now, when its manifest has just appeared. Transactions and pipelines tie these moments together.
+ * If a topic was made again or a log was truncated meanwhile, the restore may match either version.
+ */
+import { type Batch, findMarkers, isEmpty, isMarker, type Row, rowsFrom } from './batches.js'
+import { isExcused } from './excuses.js'
+import type { Restored, RestoredLog, RestoredTopic } from './restored.js'
+import { KAFKA_DEFAULTS, type SourceCluster, type SourceTopic } from './source/cluster.js'
+import type { SourceBatch, SourceLog, Transaction } from './source/log.js'
+import { Violation } from './world.js'
+
+/** What the operator has asked for. */
+export interface Request {
+  readonly startedMs: number
+  readonly hasGroups: boolean
+  hasTopic(name: string): boolean
+}
+
+/** A version of a partition of the source that has all batches of the restored one. */
+export interface Match {
+  readonly log: SourceLog
+  readonly branch: readonly SourceBatch[]
+  readonly restored: RestoredLog
+}
+
+export class TopicComparison {
+  /** By the name of the partition. Partitions that are reported as stale have no entry. */
+  readonly matches = new Map<string, Match[]>()
+  /** The transactions of which the restore shows something. */
+  readonly #shown = new Set<Transaction>()
+  readonly #cluster: SourceCluster
+  readonly #restored: Restored
+  readonly #request: Request
+  readonly #timeMs: number
+
+  constructor(cluster: SourceCluster, restored: Restored, request: Request) {
+    this.#cluster = cluster
+    this.#restored = restored
+    this.#request = request
+    this.#timeMs = restored.told.timeMs
+  }
+
+  /** Whether the restore must have all of a committed transaction. */
+  isKept(transaction: Transaction): boolean {
+    return transaction.completedMs < this.#timeMs || this.#shown.has(transaction)
+  }
+
+  show(transaction: Transaction): void {
+    if (!isExcused(this.#restored.told.problems, 'split', String(transaction.producerId))) this.#shown.add(transaction)
+  }
+
+  /** The restore has the right topics with their options, and nothing that the source did not have. */
+  expectNothingWrong(): void {
+    for (const [name, timeline] of this.#cluster.names) {
+      const restored = this.#restored.topics.get(name)
+      const versions = this.#request.hasTopic(name) ? timeline.since(this.#timeMs) : [null]
+      if (restored === undefined && !versions.includes(null)) throw new Violation('topics', `${name} is missing`)
+      if (restored === undefined) continue
+      const existing = versions.filter(topic => topic !== null)
+      if (existing.length === 0) throw new Violation('topics', `${name} was deleted or not selected`)
+      for (const match of passing(existing, topic => this.#matchTopic(topic, restored)).flat()) {
+        this.matches.set(match.log.name, [...(this.matches.get(match.log.name) ?? []), match])
+      }
+    }
+    for (const [match] of this.matches.values()) {
+      for (const [batch, marker] of findMarkers(match!.branch)) {
+        if (batch.rows.some(({ offset }) => match!.restored.rows.has(offset))) this.show(marker.transaction!)
+      }
+    }
+  }
+
+  expectNothingMissing(): void {
+    for (const [name, matches] of this.matches)
+      this.matches.set(
+        name,
+        passing(matches, match => this.#expectComplete(match)),
+      )
+  }
+
+  #matchTopic(topic: SourceTopic, restored: RestoredTopic): Match[] {
+    const least = topic.logs.filter(({ createdMs }) => createdMs < this.#timeMs).length
+    if (restored.logs.length < least || restored.logs.length > topic.logs.length) {
+      throw new Violation('topics', `${topic.name} has ${restored.logs.length} partitions instead of ${least}`)
+    }
+    const matches = restored.logs.flatMap((own, at) => {
+      const log = topic.logs[at]!
+      const isStale = isExcused(this.#restored.told.problems, 'stale', log.name)
+      const found = passing(log.branch.since(isStale ? 0 : this.#timeMs), branch =>
+        expectGenuine({ log, branch, restored: own }),
+      )
+      return isStale ? [] : found
+    })
+    for (const [name, builtIn] of Object.entries(KAFKA_DEFAULTS)) {
+      const inherited = this.#cluster.defaults.since(this.#timeMs).map(options => options[name] ?? builtIn)
+      const allowed = topic.options.since(this.#timeMs).flatMap(options => options[name] ?? inherited)
+      const value = restored.options[name] ?? this.#restored.defaults[name]!
+      if (!allowed.includes(value))
+        throw new Violation('options', `${topic.name} has ${name}=${value} instead of ${allowed[0]}`)
+    }
+    return matches
+  }
+
+  #expectComplete(match: Match): Match {
+    const { log, branch, restored } = match
+    const { start, rows } = restored
+    if (start > log.start.value || start < log.start.at(this.#request.startedMs)) {
+      throw new Violation('records', `${log.name} starts at ${start} instead of ${log.start.at(this.#timeMs)}`)
+    }
+    const leastEnd = branch.findLast(({ timestamp }) => timestamp < this.#timeMs)?.endOffset ?? 0
+    if (restored.end < leastEnd)
+      throw new Violation('records', `${log.name} ends at ${restored.end} instead of ${leastEnd}`)
+    // The ABORT markers that a restore adds have offsets at which the source has other batches.
+    const end = Math.max(leastEnd, restored.batches.findLast(({ kind }) => kind !== 'ABORT')?.endOffset ?? 0)
+    const markers = findMarkers(branch)
+    const expected = branch.filter(batch => {
+      const marker = markers.get(batch)
+      if (marker?.kind !== 'COMMIT') return batch.kind === 'plain' && batch.endOffset <= end
+      return this.isKept(marker.transaction!) || batch.rows.some(({ offset }) => rows.has(offset))
+    })
+    for (const batch of expected) {
+      const lost = batch.rows.find(row => row.offset >= start && !rows.has(row.offset) && !log.cleaned.has(row))
+      if (lost === undefined) continue
+      throw new Violation(batch.transaction ? 'transactions' : 'records', `${log.name} lacks offset ${lost.offset}`)
+    }
+    if (!isExcused(this.#restored.told.problems, 'overtaken'))
+      expectTable(log.name, [...rows.values()], rowsFrom(expected, start))
+    return match
+  }
+}
+
+/** The results for the candidates that pass. Throws the violation of the first one if none does. */
+export function passing<T, R>(candidates: readonly T[], check: (candidate: T) => R): R[] {
+  const results: R[] = []
+  let first: Violation | undefined
+  for (const candidate of candidates) {
+    try {
+      results.push(check(candidate))
+    } catch (error) {
+      if (!(error instanceof Violation)) throw error
+      first ??= error
+    }
+  }
+  if (results.length === 0) throw first
+  return results
+}
+
+/** Each restored record and COMMIT marker is in the branch, and no record is committed that is not committed there. */
+function expectGenuine(match: Match): Match {
+  const { log, branch, restored } = match
+  const byOffset = new Map(branch.map(batch => [batch.baseOffset, batch]))
+  const markers = findMarkers(branch)
+  for (const batch of restored.batches) {
+    if (batch.kind === 'ABORT' || isEmpty(batch) || batch.endOffset <= restored.start) continue
+    const original = byOffset.get(batch.baseOffset)
+    if (original === undefined || !isPartOf(batch, original)) {
+      throw new Violation('records', `${log.name} has a batch at offset ${batch.baseOffset} that the source has not`)
+    }
+    const isVisible = batch.kind === 'transactional' && batch.rows.some(({ offset }) => restored.rows.has(offset))
+    if (isVisible && markers.get(original)?.kind !== 'COMMIT') {
+      throw new Violation('transactions', `${log.name} shows offset ${batch.baseOffset}, which was not committed`)
+    }
+  }
+  return match
+}
+
+function isPartOf(batch: Batch, original: Batch): boolean {
+  const fields = ['endOffset', 'leaderEpoch', 'timestamp', 'producerId', 'producerEpoch', 'kind'] as const
+  return (
+    fields.every(field => batch[field] === original[field]) &&
+    batch.rows.every(row => isSameRow(row, original.rows[row.offset - original.baseOffset]))
+  )
+}
+
+export function isSameRow(row: Row, other: Row | undefined): boolean {
+  return row.key === other?.key && row.value === other.value
+}
+
+function expectTable(name: string, found: readonly Row[], expected: readonly Row[]): void {
+  const table = new Map(found.map(({ key, value }) => [key, value]))
+  for (const { key, value, offset } of new Map(expected.map(row => [row.key, row])).values()) {
+    if ((table.get(key) ?? null) === value) continue
+    throw new Violation('tables', `${name} has ${key}=${table.get(key)} instead of ${value} from offset ${offset}`)
+  }
+}
+
+/** KafkaJS stops at a batch without records, and each consumer of committed records at an open transaction. */
+export function expectReadableEnds({ topics }: Restored): void {
+  for (const [name, { logs }] of topics) {
+    for (const [at, { batches, start }] of logs.entries()) {
+      const readable = batches.filter(({ endOffset }) => endOffset > start)
+      if (readable.slice(-1).some(isEmpty))
+        throw new Violation('readable end', `${name}-${at} ends in a batch without records`)
+      const markers = findMarkers(readable)
+      const open = readable.find(batch => batch.kind !== 'plain' && !isMarker(batch) && !markers.has(batch))
+      if (open)
+        throw new Violation('readable end', `${name}-${at} has an open transaction at offset ${open.baseOffset}`)
+    }
+  }
+}

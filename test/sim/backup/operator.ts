@@ -1,0 +1,188 @@
+/** The story of one seed: some episodes with faults and mistakes, and then a calm time in which all must work. */
+import type { SeededRandom } from '../../support/random.js'
+import { Commands, type Conditions, type Flags, type Result } from './commands.js'
+import { expectCut, expectNewTopicIds, expectSecondRound } from './other-restores.js'
+import { Activity } from './source/activity.js'
+import { SourceCluster } from './source/cluster.js'
+import { type BackupWorld, DAY_MS, HOUR_MS, MINUTE_MS, Violation } from './world.js'
+
+const EPISODES = 5
+const KEEP_SECOND = { text: '1s', meantMs: 1000 }
+const KEEP_DAY = { text: '1d', meantMs: DAY_MS }
+const KEEPS = [
+  KEEP_SECOND,
+  KEEP_SECOND,
+  KEEP_DAY,
+  { text: '30m', meantMs: 30 * MINUTE_MS },
+  { text: '7200000', meantMs: 2 * HOUR_MS },
+]
+const MISTAKEN_KEEPS = [
+  { text: '30', meantMs: 30 * DAY_MS },
+  { text: '6m', meantMs: 180 * DAY_MS },
+]
+const SELECTIONS: readonly Flags[] = [
+  { topics: ['table'] },
+  { topics: ['events', 'app-*'] },
+  { exclude: ['archive'] },
+  { without: ['groups'] },
+]
+const SLOW: Conditions = { store: { latencyMs: 150 }, objectBytes: 1000 }
+/** After this time, all faults of the source and all late requests to the store have ended. */
+const SETTLE_MS = 15_000
+
+export class Operator {
+  readonly #world: BackupWorld
+  readonly #random: SeededRandom
+  readonly #cluster: SourceCluster
+  readonly #source: Activity
+  readonly #commands: Commands
+
+  constructor(world: BackupWorld) {
+    this.#world = world
+    this.#random = world.randomOf('operator')
+    this.#cluster = new SourceCluster(world, 'source')
+    this.#source = new Activity(this.#cluster)
+    this.#commands = new Commands(this.#cluster)
+    this.#source.isBackupRunning = () => this.#commands.runningBackups > 0
+  }
+
+  async run(): Promise<void> {
+    const random = this.#random
+    const usual = [this.#runOne, this.#runOne, this.#runSeveral, this.#runSeveral]
+    const rare = [this.#healDamage, this.#copyUnreadable, this.#mistypeKeep, this.#runOutOfRoom]
+    await this.#source.pass(MINUTE_MS, 80)
+    if (random.below(8) === 0) await this.#interruptFirstBackup()
+    for (let count = 0; count < EPISODES; count++) {
+      await random.pick(count > 0 && random.below(3) === 0 ? rare : usual).call(this)
+      await this.#source.pass(random.pick([100, 3000, MINUTE_MS, 5 * HOUR_MS, 4 * DAY_MS]), random.pick([5, 40, 100]))
+    }
+    await this.#recover()
+    const { auditor } = this.#commands
+    const [store, newest] = [auditor.repairedStore(), auditor.newestWhole!]
+    await expectCut(this.#world, store, newest)
+    await random.pick([expectNewTopicIds, expectSecondRound])(this.#world, store, newest)
+  }
+
+  #drawFlags(): Flags {
+    const random = this.#random
+    return {
+      ...(random.below(6) === 0 && { isFull: true }),
+      ...(random.below(5) === 0 && random.pick(SELECTIONS)),
+      ...(random.below(3) === 0 && { keep: random.pick(KEEPS) }),
+    }
+  }
+
+  #drawConditions(changesMax = 14): Conditions {
+    const random = this.#random
+    const end = {
+      signal: random.pick(['SIGKILL', 'SIGKILL', 'SIGINT'] as const),
+      afterChanges: 1 + random.below(random.pick([2, changesMax])),
+    }
+    return {
+      ...random.pick([{}, {}, {}, SLOW, SLOW, { store: { failOneIn: 25, lateOneIn: 15 } }, { losesConnections: true }]),
+      ...(random.below(4) === 0 && { end }),
+    }
+  }
+
+  #backUp(flags: Flags = {}, conditions: Conditions = {}): Promise<Result> {
+    return this.#source.during(this.#commands.backUp(flags, conditions))
+  }
+
+  async #runOne(): Promise<void> {
+    await this.#backUp(this.#drawFlags(), this.#drawConditions())
+  }
+
+  async #runSeveral(): Promise<void> {
+    const backUp = () => this.#commands.backUp(this.#drawFlags(), this.#drawConditions())
+    const prune = () => this.#commands.prune(this.#random.pick(KEEPS), this.#drawConditions(2))
+    await this.#overlap(backUp, ...this.#random.pick([[backUp], [prune], [backUp, prune], [backUp, backUp]]))
+  }
+
+  async #overlap(...commands: (() => Promise<unknown>)[]): Promise<void> {
+    const spreadMs = this.#random.pick([30, 300, 1500])
+    await this.#source.during(
+      Promise.all(commands.map(run => this.#world.sleep(this.#random.next() * spreadMs).then(run))),
+    )
+  }
+
+  /** The scheduled backups go on while a full one replaces a damaged object. */
+  async #healDamage(): Promise<void> {
+    const commands = this.#commands
+    await this.#world.sleep(SETTLE_MS)
+    const key = this.#random.pick(
+      [...(commands.auditor.newestWhole?.needs.keys() ?? [])].filter(one => one.startsWith('data/')),
+    )
+    if (key === undefined) return
+    commands.auditor.damage(key, this.#random.below(2) === 0)
+    const [ofFull, ofOthers] = this.#random.pick([
+      [SLOW, {}],
+      [SLOW, {}],
+      [{}, SLOW],
+      [{}, {}],
+    ])
+    await this.#overlap(
+      () => commands.backUp({ isFull: true }, ofFull),
+      () => commands.backUp({}, ofOthers).then(() => commands.backUp({ keep: KEEP_SECOND })),
+    )
+  }
+
+  async #copyUnreadable(): Promise<void> {
+    const detail = this.#source.breakSegment(10_000)
+    if (detail !== null) this.#world.count('operator: full backup of an unreadable segment', detail)
+    await this.#backUp({ isFull: true, keep: KEEP_SECOND })
+  }
+
+  /** The unit `m` can be known as a mistake only if there are backups that are days old. */
+  async #mistypeKeep(): Promise<void> {
+    await this.#source.pass(4 * DAY_MS, 10)
+    const keep = this.#random.pick(MISTAKEN_KEEPS)
+    this.#world.count('operator: mistaken --keep', keep.text)
+    await (this.#random.below(2) === 0 ? this.#backUp({ keep }) : this.#commands.prune(keep))
+  }
+
+  async #runOutOfRoom(): Promise<void> {
+    this.#commands.capacityBytes = this.#commands.usedBytes + this.#random.below(5000)
+    await this.#runSeveral()
+    this.#commands.capacityBytes = Infinity
+  }
+
+  /** The source stands still, so that the uploads can be compared with its size. */
+  async #interruptFirstBackup(): Promise<void> {
+    const commands = this.#commands
+    await this.#world.sleep(SETTLE_MS)
+    const [log] = this.#cluster.topic('archive')!.logs
+    for (let count = 0; count < 60; count++) log!.write([{ key: 'bulk', value: String(count).padEnd(400, '.') }])
+    const end = { signal: this.#random.pick(['SIGKILL', 'SIGINT'] as const), afterChanges: 50 }
+    await commands.backUp({}, { objectBytes: 500, end })
+    await this.#world.sleep(this.#random.pick([1000, HOUR_MS]))
+    const firstBytes = commands.uploadedBytes
+    expectSuccess(await commands.backUp(), 'after an interruption')
+    const repeatedBytes = commands.uploadedBytes - this.#cluster.bytes
+    this.#world.count('check: interrupted backup continued', `${repeatedBytes} of ${firstBytes} bytes again`)
+    if (repeatedBytes > firstBytes / 2)
+      throw new Violation('continuation', `${repeatedBytes} of ${firstBytes} bytes were uploaded again`)
+    log!.deleteBefore(log!.end - 1)
+  }
+
+  /** The first backup after the faults may still report records that were deleted unsaved. The second has no excuse. */
+  async #recover(): Promise<void> {
+    const commands = this.#commands
+    this.#source.isDisturbed = false
+    await this.#source.pass(SETTLE_MS, 20)
+    const fillsStore = this.#random.below(5) === 0
+    const first = await this.#backUp(commands.auditor.hasDamage ? { isFull: true } : {})
+    if (first.status !== 'status 4') expectSuccess(first, 'after the faults')
+    if (!fillsStore) return expectSuccess(await this.#backUp({ keep: KEEP_DAY }), 'of a healthy cluster')
+    // Two more copies make sure that the expired backups take more room than the next one needs.
+    for (let count = 0; count < 2; count++)
+      expectSuccess(await commands.backUp({ isFull: true }), 'of a healthy cluster')
+    await this.#source.pass(2 * DAY_MS, 10)
+    commands.capacityBytes = commands.usedBytes + this.#random.pick([0, 200])
+    this.#world.count('check: store full of expired backups', `${commands.usedBytes} bytes`)
+    expectSuccess(await commands.backUp({ keep: KEEP_DAY }), 'into a store full of expired ones')
+  }
+}
+
+function expectSuccess({ status, text }: Result, when: string): void {
+  if (status !== 'status 0') throw new Violation('liveness', `a backup ${when}: ${status}: ${text}`)
+}

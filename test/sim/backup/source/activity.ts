@@ -1,0 +1,232 @@
+/** All that happens to the source besides its clients: the chores of brokers, changes by people, and faults. */
+import type { SeededRandom } from '../../../support/random.js'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../world.js'
+import { BROKERS, type SourceCluster, type SourceTopic } from './cluster.js'
+import type { SourceLog } from './log.js'
+import { TOPICS, Workload } from './workload.js'
+
+/** Values for topics and for the defaults of brokers. */
+const OPTION_VALUES: readonly (readonly [string, string])[] = [
+  ['min.insync.replicas', '2'],
+  ['unclean.leader.election.enable', 'true'],
+  ['flush.messages', '1000'],
+  ['max.message.bytes', '2000000'],
+  ['message.timestamp.after.max.ms', '60000'],
+  ['retention.ms', String(2 * DAY_MS)],
+  ['retention.ms', String(30 * DAY_MS)],
+  ['local.retention.ms', String(HOUR_MS)],
+]
+const CLEANING_VALUES: readonly (readonly [string, string])[] = [
+  ['cleanup.policy', 'delete'],
+  ['cleanup.policy', 'compact'],
+  ['delete.retention.ms', String(10 * MINUTE_MS)],
+  ['delete.retention.ms', String(30 * DAY_MS)],
+]
+
+/** Each change returns a text for the trace, or null if it is not possible now. */
+const CHORES = {
+  compaction: (source: Activity) => source.compact(),
+  tiering: (source: Activity) => source.tier(),
+}
+const DISTURBANCES = {
+  retention: (source: Activity) => source.expire(),
+  DeleteRecords: (source: Activity) => source.deleteRecords(),
+  'option changed': (source: Activity) => source.changeOption(),
+  'cleaning changed': (source: Activity) => source.changeCleaning(),
+  'topic deleted or made again': (source: Activity) => source.replaceTopic(),
+  'partition added': (source: Activity) => source.addPartition(),
+  'clean election': (source: Activity) => source.elect(),
+  'lost tail': (source: Activity) => source.truncate(false),
+  'unclean election': (source: Activity) => source.truncate(true),
+  'partition offline': (source: Activity) => source.takeOffline(),
+  'tiered segment unreadable': (source: Activity) => source.breakSegment(3000),
+}
+const CHANGES = { ...CHORES, ...DISTURBANCES }
+
+export type Change = keyof typeof CHANGES
+export const CHANGE_NAMES = Object.keys(CHANGES) as Change[]
+
+export class Activity {
+  readonly workload: Workload
+  /** Without disturbances, the source is a healthy and busy cluster. */
+  isDisturbed = true
+  isBackupRunning = (): boolean => false
+  readonly #cluster: SourceCluster
+  readonly #random: SeededRandom
+  /** Each seed has only some kinds, so that frequent ones do not always hide the others. */
+  readonly #disturbances: Change[]
+  readonly #stepsPerDisturbance: number
+  readonly #withChangedCleaning = new Set<SourceTopic>()
+
+  constructor(cluster: SourceCluster) {
+    const random = cluster.world.randomOf('activity')
+    this.#cluster = cluster
+    this.#random = random
+    this.workload = new Workload(cluster)
+    this.#disturbances = CHANGE_NAMES.filter(name => name in DISTURBANCES && random.below(2) === 0)
+    this.#stepsPerDisturbance = random.pick([12, 30, 80])
+    cluster.showsOffsetsTopic = random.below(4) > 0
+    cluster.hasStaticDefaults = random.below(2) === 0
+    cluster.defaults.set(Object.fromEntries(OPTION_VALUES.filter(() => random.below(3) === 0)))
+  }
+
+  /** The source takes steps until `work` ends. They become rarer after the first hundred, to bound the cost of a seed. */
+  async during<T>(work: Promise<T>): Promise<T> {
+    const { scheduler } = this.#cluster.world
+    const gapMs = this.#random.pick([4, 10, 30])
+    let steps = 0
+    const step = (): void => {
+      this.#step()
+      next = scheduler.after(this.#random.next() * gapMs * Math.max(1, ++steps / 100) ** 4, null, 'source', step)
+    }
+    let next = scheduler.after(1, null, 'source', step)
+    return work.finally(() => scheduler.cancel(next))
+  }
+
+  /** Lets time pass, with so many steps in it. */
+  async pass(ms: number, steps: number): Promise<void> {
+    for (let left = steps; left > 0; left--) {
+      this.#step()
+      await this.#cluster.world.sleep(ms / steps)
+    }
+  }
+
+  #step(): void {
+    const random = this.#random
+    const disturbs = this.isDisturbed && this.#disturbances.length > 0 && random.below(this.#stepsPerDisturbance) === 0
+    if (disturbs) this.#change(random.pick(this.#disturbances))
+    else if (random.below(14) === 0) this.#change(random.pick(['compaction', 'compaction', 'compaction', 'tiering']))
+    else this.workload.step()
+  }
+
+  #change(name: Change): void {
+    const detail = CHANGES[name](this)
+    if (detail !== null)
+      this.#cluster.world.count(`${this.isBackupRunning() ? 'during a backup' : 'source'}: ${name}`, detail)
+  }
+
+  #pickLog(policy = '', withOffsets = false): SourceLog | undefined {
+    const cluster = this.#cluster
+    const logs = [...cluster.logs, ...(withOffsets ? [this.#random.pick(cluster.offsetsTopic.logs)] : [])]
+    return this.#random.pick(
+      logs.filter(log => log.isOnline && cluster.option(log.topic, 'cleanup.policy').includes(policy)),
+    )
+  }
+
+  compact(log = this.#pickLog('compact', true)): string | null {
+    if (log === undefined) return null
+    const activeSegment = log.batches[log.batches.length - this.#random.below(4)]?.baseOffset ?? log.end
+    const until = Math.max(log.cleanedUntil, Math.min(activeSegment, log.stableOffset))
+    log.compact(until, Number(this.#cluster.option(log.topic, 'delete.retention.ms')))
+    return `${log.name} before ${until}`
+  }
+
+  tier(log = this.#random.pick(this.#cluster.topic('archive')!.logs)): string {
+    log.localStart = Math.max(log.localStart, Math.min(log.stableOffset, log.batches.at(-2)?.baseOffset ?? 0))
+    return `${log.name} before ${log.localStart}`
+  }
+
+  breakSegment(forMs: number): string | null {
+    const log = this.#random.pick(this.#cluster.topic('archive')!.logs)
+    this.tier(log)
+    const first = this.#random.pick(log.batches.filter(({ endOffset }) => endOffset <= log.localStart))
+    if (first === undefined) return null
+    log.unreadable = { from: first.baseOffset, until: first.endOffset }
+    this.#cluster.world.scheduler.after(forMs, null, 'source', () => (log.unreadable = null))
+    return `${log.name} at ${first.baseOffset}`
+  }
+
+  expire(): string | null {
+    const log = this.#pickLog('delete')
+    const retentionMs = log ? Number(this.#cluster.option(log.topic, 'retention.ms')) : -1
+    const last = log?.batches.findLast(({ timestamp }) => timestamp < this.#cluster.world.nowMs - retentionMs)
+    if (log === undefined || last === undefined || retentionMs < 0) return null
+    log.deleteBefore(last.endOffset)
+    return `${log.name} before ${last.endOffset}`
+  }
+
+  deleteRecords(): string | null {
+    const log = this.#pickLog('delete')
+    if (log === undefined) return null
+    log.deleteBefore(log.end - this.#random.below(log.end - log.start.value))
+    return `${log.name} before ${log.start.value}`
+  }
+
+  changeOption(): string {
+    const { topics, groups, defaults } = this.#cluster
+    const random = this.#random
+    const [topic, group] = [random.pick(topics), random.pick([...groups.values()])]
+    const [owner, options, [name, value]] = random.pick([
+      [topic.name, topic.options, random.pick(OPTION_VALUES)],
+      ['the brokers', defaults, random.pick(OPTION_VALUES)],
+      [group.id, group.options, ['share.isolation.level', 'read_committed']],
+    ] as const)
+    const { [name]: before, ...others } = options.value
+    options.set(before === value ? others : { ...others, [name]: value })
+    return `${name}=${options.value[name]} for ${owner}`
+  }
+
+  /** Only once for a topic, because no backup can know of a value that came and went since the previous one. */
+  changeCleaning(): string | null {
+    const topic = this.#cluster.topic(this.#random.pick(['table', 'scratch']))
+    if (topic === null || this.#withChangedCleaning.has(topic)) return null
+    this.#withChangedCleaning.add(topic)
+    const [name, value] = this.#random.pick(CLEANING_VALUES)
+    topic.options.set({ ...topic.options.value, [name]: value })
+    return `${name}=${value} for ${topic.name}`
+  }
+
+  replaceTopic(): string {
+    const name = this.#random.pick(['scratch', 'scratch', 'jobs'])
+    const old = this.#cluster.topic(name)
+    if (old !== null) this.#cluster.deleteTopic(old)
+    if (old !== null && this.#random.below(3) === 0) return `${name} is deleted`
+    const { logs } = this.#cluster.createTopic(name, 1 + this.#random.below(2), this.#random.pick([TOPICS[name]!, {}]))
+    this.#refill(logs[0]!)
+    return `${name} is new`
+  }
+
+  addPartition(): string | null {
+    const topic = this.#random.pick(this.#cluster.topics)
+    if (topic.logs.length > 1) return null
+    this.#cluster.addPartition(topic)
+    return topic.name
+  }
+
+  elect(): string | null {
+    const log = this.#pickLog('', true)
+    log?.elect(this.#random.pick(BROKERS))
+    return log?.name ?? null
+  }
+
+  takeOffline(): string | null {
+    const log = this.#pickLog('', true)
+    if (log === undefined) return null
+    const forMs = this.#random.pick([30, 200, 4000])
+    log.elect(-1)
+    this.#cluster.world.scheduler.after(forMs, null, 'source', () => log.elect(this.#random.pick(BROKERS)))
+    return `${log.name} for ${forMs} ms`
+  }
+
+  /** A leader that loses power keeps what compaction has synced. Another replica may lack that too. */
+  truncate(isElection: boolean): string | null {
+    const cluster = this.#cluster
+    const log = this.#pickLog(this.#random.pick(['', 'compact']))
+    if (log === undefined) return null
+    const shared = [...cluster.groups.values()].map(({ shares }) => shares.get(log)?.value)
+    const acknowledged = shared.map(state => (state ? state.storedStart + state.completeCount + 1 : 0))
+    const least = Math.max(log.start.value, log.localStart, isElection ? 0 : log.cleanedUntil, ...acknowledged)
+    const first = this.#random.pick(log.branch.value.slice(-10).filter(({ baseOffset }) => baseOffset >= least))
+    if (first === undefined) return null
+    const detail = `${log.name} from ${log.end} to ${first.baseOffset}`
+    log.truncate(first.baseOffset, isElection ? BROKERS.find(id => id !== log.leader)! : log.leader)
+    this.#refill(log)
+    const compacts = cluster.option(log.topic, 'cleanup.policy').includes('compact') && this.#random.below(2) === 0
+    return compacts ? `${detail}, then compaction of ${this.compact(log)}` : detail
+  }
+
+  /** The producers have waited, so other records may soon have the offsets of the lost ones. */
+  #refill(log: SourceLog): void {
+    for (let left = this.#random.pick([0, 4, 12]); left > 0; left--) this.workload.produce(log)
+  }
+}

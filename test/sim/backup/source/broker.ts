@@ -1,0 +1,276 @@
+/** What a broker of the source answers. The rules are those of Apache Kafka 4. */
+import { ErrorCode } from '#protocol/errors.js'
+import type { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import type { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
+import type { Fetch } from '#protocol/messages/fetch.js'
+import type { ListConfigResources } from '#protocol/messages/list-config-resources.js'
+import type { ListOffsets } from '#protocol/messages/list-offsets.js'
+import type { ListTransactions } from '#protocol/messages/list-transactions.js'
+import type { Metadata } from '#protocol/messages/metadata.js'
+import type { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { type RequestOf, ZERO_UUID } from '#protocol/schema.js'
+import { groupBy } from '#src/base/lists.js'
+import { encodeBatch } from '../batches.js'
+import { BROKERS, KAFKA_DEFAULTS, OFFSETS_TOPIC, type Options, type SourceCluster } from './cluster.js'
+import type { SourceLog } from './log.js'
+
+const RESOURCE = { topic: 2, broker: 4, group: 32 }
+const CONFIG_SOURCE = { topic: 1, cluster: 3, file: 4, builtIn: 5, group: 8 }
+/** The names of defaults among the options of a broker. All others have `log.` before the name of the topic's option. */
+const BROKER_NAMES: Options = {
+  'delete.retention.ms': 'log.cleaner.delete.retention.ms',
+  'min.compaction.lag.ms': 'log.cleaner.min.compaction.lag.ms',
+  'min.insync.replicas': 'min.insync.replicas',
+  'unclean.leader.election.enable': 'unclean.leader.election.enable',
+  'flush.messages': 'log.flush.interval.messages',
+  'max.message.bytes': 'message.max.bytes',
+}
+const NO_BYTES: Buffer = Buffer.alloc(0)
+
+type FetchedPartition = RequestOf<typeof Fetch>['topics'][number]['partitions'][number]
+
+export class SourceBroker {
+  readonly #cluster: SourceCluster
+  readonly #id: number
+  readonly #fetchBytesMax: number
+
+  constructor(cluster: SourceCluster, id: number, fetchBytesMax: number) {
+    this.#cluster = cluster
+    this.#id = id
+    this.#fetchBytesMax = fetchBytesMax
+  }
+
+  readonly handlers: Readonly<Record<string, (request: never) => object>> = {
+    Metadata: request => this.#metadata(request),
+    ListOffsets: request => this.#listOffsets(request),
+    Fetch: request => this.#fetch(request),
+    DescribeConfigs: request => this.#describeConfigs(request),
+    ListConfigResources: request => this.#listConfigResources(request),
+    ListGroups: () => this.#listGroups(),
+    OffsetFetch: request => this.#offsetFetch(request),
+    DescribeShareGroupOffsets: request => this.#shareOffsets(request),
+    ListTransactions: request => this.#listTransactions(request),
+    DescribeLogDirs: () => ({ errorCode: 0, results: [] }),
+    DescribeAcls: () => ({ errorCode: ErrorCode.SECURITY_DISABLED, errorMessage: null, resources: [] }),
+    DescribeClientQuotas: () => ({ errorCode: 0, errorMessage: null, entries: [] }),
+    DescribeUserScramCredentials: () => ({ errorCode: 0, errorMessage: null, results: [] }),
+  }
+
+  #metadata(request: RequestOf<typeof Metadata>) {
+    const cluster = this.#cluster
+    const topics = (request.topics ?? [...cluster.topics, cluster.offsetsTopic]).map(({ name }) => {
+      const topic = cluster.topic(name!)
+      const partitions = (topic?.logs ?? []).map(({ leader, leaderEpoch, partition }) => ({
+        errorCode: leader < 0 ? ErrorCode.LEADER_NOT_AVAILABLE : 0,
+        partitionIndex: partition,
+        leaderId: leader,
+        leaderEpoch,
+        replicaNodes: BROKERS,
+        isrNodes: BROKERS,
+        offlineReplicas: [],
+      }))
+      const errorCode = topic ? 0 : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+      return { errorCode, name, topicId: topic?.id ?? ZERO_UUID, isInternal: name === OFFSETS_TOPIC, partitions }
+    })
+    return { brokers: BROKERS.map(nodeId => ({ nodeId, host: 'model', port: nodeId })), clusterId: cluster.id, topics }
+  }
+
+  /** Returns the log, or an error code. */
+  #lead(topic: string, partition: number, epoch: number): SourceLog | number {
+    const log = this.#cluster.topic(topic)?.logs[partition]
+    if (log === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    if (epoch > log.leaderEpoch) return ErrorCode.UNKNOWN_LEADER_EPOCH
+    if (epoch >= 0 && epoch < log.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH
+    return log.leader === this.#id ? log : ErrorCode.NOT_LEADER_OR_FOLLOWER
+  }
+
+  #listOffsets({ topics, isolationLevel }: RequestOf<typeof ListOffsets>) {
+    return {
+      topics: topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map(({ partitionIndex, timestamp, currentLeaderEpoch }) => {
+          const log = this.#lead(name, partitionIndex, currentLeaderEpoch)
+          if (typeof log === 'number') return { partitionIndex, errorCode: log }
+          if (timestamp === -2) return { partitionIndex, errorCode: 0, offset: log.start.value }
+          if (timestamp !== -1) throw new Error(`the model cannot list offsets for the timestamp ${timestamp}`)
+          const offset = isolationLevel === 1 ? log.stableOffset : log.end
+          return { partitionIndex, errorCode: 0, offset, leaderEpoch: log.leaderEpoch }
+        }),
+      })),
+    }
+  }
+
+  #fetch({ topics, maxBytes, isolationLevel }: RequestOf<typeof Fetch>) {
+    if (isolationLevel !== 0) throw new Error('the model serves only fetches of uncommitted records')
+    const budget = { bytes: Math.min(maxBytes, this.#fetchBytesMax), isFirst: true, hasReadRemote: false }
+    const read = (
+      topic: string,
+      { partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch }: FetchedPartition,
+    ) => {
+      if (topic === OFFSETS_TOPIC && !this.#cluster.showsOffsetsTopic)
+        return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }
+      const log = this.#lead(topic, partition, currentLeaderEpoch)
+      if (typeof log === 'number') return { errorCode: log }
+      if (fetchOffset < log.start.value) return { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
+      const offsets = { highWatermark: log.end, lastStableOffset: log.stableOffset, logStartOffset: log.start.value }
+      if (lastFetchedEpoch >= 0) {
+        const found = log.endOfEpoch(lastFetchedEpoch)
+        if (found.epoch < 0) return { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
+        if (found.epoch < lastFetchedEpoch || found.endOffset < fetchOffset)
+          return { divergingEpoch: found, ...offsets }
+      }
+      if (fetchOffset > log.end) return { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
+      const records = this.#read(log, fetchOffset, budget)
+      return records === null ? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR } : { records, ...offsets }
+    }
+    const responses = topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(one => ({
+        partitionIndex: one.partition,
+        errorCode: 0,
+        highWatermark: -1,
+        abortedTransactions: null,
+        records: NO_BYTES,
+        ...read(topic, one),
+      })),
+    }))
+    return { responses }
+  }
+
+  /**
+   * Only the first batch of a response may exceed the limit, and the last one is cut off. Only one partition is read from
+   * tiered storage. Returns null if its segment cannot be read.
+   */
+  #read(log: SourceLog, offset: number, budget: { bytes: number; isFirst: boolean; hasReadRemote: boolean }) {
+    let segmentEnd = log.end
+    if (offset < log.localStart) {
+      if (budget.hasReadRemote) return NO_BYTES
+      budget.hasReadRemote = true
+      this.#cluster.world.count('backup: read from tiered storage')
+      segmentEnd = log.unreadable !== null && offset < log.unreadable.until ? log.unreadable.from : log.localStart
+      if (offset >= segmentEnd) return null
+    }
+    const found: Buffer[] = []
+    for (const batch of log.batches) {
+      if (budget.bytes <= 0 || batch.baseOffset >= segmentEnd) break
+      if (batch.endOffset <= offset) continue
+      const bytes = encodeBatch(batch)
+      found.push(budget.isFirst || bytes.length <= budget.bytes ? bytes : bytes.subarray(0, budget.bytes))
+      budget.bytes -= bytes.length
+      budget.isFirst = false
+    }
+    return Buffer.concat(found)
+  }
+
+  #describeConfigs({ resources }: RequestOf<typeof DescribeConfigs>) {
+    const results = resources.map(({ resourceType, resourceName, configurationKeys }) => {
+      const layers = this.#configLayers(resourceType, resourceName)
+      const configs = new Map<string, object>()
+      for (const [configSource, options] of layers ?? []) {
+        for (const [name, value] of Object.entries(options)) {
+          if (configurationKeys?.includes(name) === false) continue
+          configs.set(name, {
+            name,
+            value,
+            configSource,
+            readOnly: false,
+            isSensitive: false,
+            synonyms: [],
+            documentation: null,
+          })
+        }
+      }
+      const errorCode = layers === null ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : 0
+      return { errorCode, errorMessage: null, resourceType, resourceName, configs: [...configs.values()] }
+    })
+    return { results }
+  }
+
+  /** Later layers win. Any name is valid for a group. */
+  #configLayers(type: number, name: string): [source: number, Options][] | null {
+    const cluster = this.#cluster
+    if (type === RESOURCE.group) return [[CONFIG_SOURCE.group, cluster.groups.get(name)?.options.value ?? {}]]
+    const defaultsSource = cluster.hasStaticDefaults ? CONFIG_SOURCE.file : CONFIG_SOURCE.cluster
+    if (type === RESOURCE.broker) {
+      const renamed = Object.entries(cluster.defaults.value).map(([key, value]) => [
+        BROKER_NAMES[key] ?? `log.${key}`,
+        value,
+      ])
+      return name === '' && cluster.hasStaticDefaults ? [] : [[defaultsSource, Object.fromEntries(renamed)]]
+    }
+    if (type !== RESOURCE.topic) throw new Error(`the model has no options for resources of type ${type}`)
+    const topic = cluster.topic(name)
+    return (
+      topic && [
+        [CONFIG_SOURCE.builtIn, KAFKA_DEFAULTS],
+        [defaultsSource, cluster.defaults.value],
+        [CONFIG_SOURCE.topic, topic.options.value],
+      ]
+    )
+  }
+
+  #listConfigResources({ resourceTypes }: RequestOf<typeof ListConfigResources>) {
+    const groups = [...this.#cluster.groups.values()].filter(({ options }) => Object.keys(options.value).length > 0)
+    const all = [
+      ...groups.map(({ id }) => ({ resourceName: id, resourceType: RESOURCE.group })),
+      ...BROKERS.map(id => ({ resourceName: String(id), resourceType: RESOURCE.broker })),
+      ...this.#cluster.topics.map(({ name }) => ({ resourceName: name, resourceType: RESOURCE.topic })),
+    ]
+    return { errorCode: 0, configResources: all.filter(({ resourceType }) => resourceTypes.includes(resourceType)) }
+  }
+
+  #listGroups() {
+    const own = [...this.#cluster.groups.values()].filter(({ type, home }) => type !== null && home.leader === this.#id)
+    const groups = own.map(({ id, type }) => ({ groupId: id, protocolType: '', groupState: 'Stable', groupType: type }))
+    return { errorCode: 0, groups }
+  }
+
+  #offsetFetch(request: RequestOf<typeof OffsetFetch>) {
+    if (request.requireStable) throw new Error('the model does not wait for stable offsets')
+    const groups = request.groups.map(({ groupId }) => {
+      const { home, commits } = this.#cluster.groups.get(groupId)!
+      if (home.leader !== this.#id) return { groupId, errorCode: ErrorCode.NOT_COORDINATOR, topics: [] }
+      const topics = byTopic(commits, ({ partition }, { offset, metadata }) => {
+        return { partitionIndex: partition, committedOffset: offset, metadata, errorCode: 0 }
+      })
+      return { groupId, errorCode: 0, topics }
+    })
+    return { groups }
+  }
+
+  #shareOffsets(request: RequestOf<typeof DescribeShareGroupOffsets>) {
+    const groups = request.groups.map(({ groupId }) => {
+      const { home, shares } = this.#cluster.groups.get(groupId)!
+      if (home.leader !== this.#id) return { groupId, errorCode: ErrorCode.NOT_COORDINATOR, topics: [] }
+      const topics = byTopic(shares, (log, { storedStart, completeCount }) => ({
+        partitionIndex: log.partition,
+        startOffset: storedStart,
+        leaderEpoch: log.leaderEpoch,
+        lag: log.end - storedStart - completeCount,
+        errorCode: log.isOnline ? 0 : ErrorCode.LEADER_NOT_AVAILABLE,
+      })).map(({ name, partitions }) => ({ topicName: name, topicId: this.#cluster.topic(name)!.id, partitions }))
+      return { groupId, errorCode: 0, topics }
+    })
+    return { groups }
+  }
+
+  #listTransactions({ stateFilters, producerIdFilters }: RequestOf<typeof ListTransactions>) {
+    const transactionStates = [...this.#cluster.transactionStates]
+      .filter(([id]) => BROKERS[id % BROKERS.length] === this.#id)
+      .filter(([id]) => producerIdFilters.length === 0 || producerIdFilters.includes(id))
+      .filter(([, state]) => stateFilters.length === 0 || stateFilters.includes(state))
+      .map(([producerId, transactionState]) => ({ transactionalId: `p${producerId}`, producerId, transactionState }))
+    return { errorCode: 0, unknownStateFilters: [], transactionStates }
+  }
+}
+
+function byTopic<T>(
+  positions: ReadonlyMap<SourceLog, { readonly value: T | null }>,
+  describe: (log: SourceLog, value: T) => object,
+) {
+  const present = [...positions].filter(([, { value }]) => value !== null)
+  return [...groupBy(present, ([log]) => log.topic)].map(([name, own]) => ({
+    name,
+    partitions: own.map(([log, { value }]) => describe(log, value!)),
+  }))
+}

@@ -1,0 +1,173 @@
+/** The state of the source with its history. workload.ts and activity.ts change it, and broker.ts serves it. */
+import { entryOf, sum } from '#src/base/lists.js'
+import { offsetRecord } from '#src/coordinator/group/records.js'
+import type { SeededRandom } from '../../../support/random.js'
+import { encodeBatch, toText } from '../batches.js'
+import { type BackupWorld, DAY_MS } from '../world.js'
+import { type SourceBatch, SourceLog, type Transaction } from './log.js'
+import { Timeline } from './timeline.js'
+
+export const BROKERS = [1, 2]
+export const OFFSETS_TOPIC = '__consumer_offsets'
+
+export type Options = Readonly<Record<string, string>>
+
+/** Kafka's defaults for the topic options of the model. */
+export const KAFKA_DEFAULTS: Options = {
+  'cleanup.policy': 'delete',
+  'retention.ms': String(7 * DAY_MS),
+  'retention.bytes': '-1',
+  'delete.retention.ms': String(DAY_MS),
+  'min.compaction.lag.ms': '0',
+  'min.insync.replicas': '1',
+  'unclean.leader.election.enable': 'false',
+  'flush.messages': '9223372036854775807',
+  'max.message.bytes': '1048588',
+  'message.timestamp.after.max.ms': '3600000',
+  'remote.storage.enable': 'false',
+  'local.retention.ms': '-2',
+}
+
+export interface SourceTopic {
+  readonly name: string
+  readonly id: string
+  readonly logs: SourceLog[]
+  readonly options: Timeline<Options>
+}
+
+export interface Commit {
+  readonly offset: number
+  /** No two commits have the same. */
+  readonly metadata: string
+  readonly transaction: Transaction | null
+  /** The batches that a pipeline has processed since its previous commit, and those that it has made of them. */
+  readonly inputs: readonly SourceBatch[]
+  readonly outputs: readonly SourceBatch[]
+}
+
+export interface ShareState {
+  /** The start offset that the share coordinator has stored. It may be before `firstUnacknowledged`. */
+  readonly storedStart: number
+  /** The number of acknowledged records from `storedStart` on. */
+  readonly completeCount: number
+  readonly firstUnacknowledged: number
+}
+
+export interface SourceGroup {
+  readonly id: string
+  /** Null for a group that has only options. No coordinator lists it. */
+  readonly type: 'classic' | 'consumer' | 'streams' | 'share' | null
+  /** Its partition of `__consumer_offsets`. */
+  readonly home: SourceLog
+  readonly options: Timeline<Options>
+  readonly commits: Map<SourceLog, Timeline<Commit | null>>
+  readonly shares: Map<SourceLog, Timeline<ShareState | null>>
+}
+
+export class SourceCluster {
+  readonly world: BackupWorld
+  readonly id: string
+  /** By name. The value is null while no topic has the name. */
+  readonly names = new Map<string, Timeline<SourceTopic | null>>()
+  readonly groups = new Map<string, SourceGroup>()
+  /** The defaults for topics that the brokers have instead of Kafka's. */
+  readonly defaults: Timeline<Options>
+  /** By producer id, as ListTransactions names them. */
+  readonly transactionStates = new Map<number, string>()
+  readonly offsetsTopic: SourceTopic
+  /** Whether the user of the backups may read `__consumer_offsets`. */
+  showsOffsetsTopic = true
+  /** Whether `defaults` are in the files of the brokers, or are dynamic options of the cluster. */
+  hasStaticDefaults = false
+  readonly #random: SeededRandom
+
+  constructor(world: BackupWorld, id: string) {
+    this.world = world
+    this.id = id
+    this.#random = world.randomOf(id)
+    this.defaults = new Timeline(world, {})
+    this.offsetsTopic = this.#newTopic(OFFSETS_TOPIC, 2, { 'cleanup.policy': 'compact' })
+  }
+
+  /** Without `__consumer_offsets`. */
+  get topics(): SourceTopic[] {
+    return [...this.names.values()].map(({ value }) => value).filter(topic => topic !== null)
+  }
+
+  get logs(): SourceLog[] {
+    return this.topics.flatMap(({ logs }) => logs)
+  }
+
+  get bytes(): number {
+    return sum(this.logs.flatMap(({ batches }) => batches.map(batch => encodeBatch(batch).length)))
+  }
+
+  topic(name: string): SourceTopic | null {
+    return name === OFFSETS_TOPIC ? this.offsetsTopic : (this.names.get(name)?.value ?? null)
+  }
+
+  has(log: SourceLog): boolean {
+    return this.topic(log.topic)?.logs[log.partition] === log
+  }
+
+  option(topic: string, name: string): string {
+    return this.topic(topic)!.options.value[name] ?? this.defaults.value[name] ?? KAFKA_DEFAULTS[name]!
+  }
+
+  createTopic(name: string, partitions: number, options: Options): SourceTopic {
+    const topic = this.#newTopic(name, partitions, options)
+    entryOf(this.names, name, () => new Timeline<SourceTopic | null>(this.world, null)).set(topic)
+    return topic
+  }
+
+  addPartition({ name, logs }: SourceTopic): void {
+    logs.push(new SourceLog(this.world, name, logs.length, this.#random.pick(BROKERS)))
+  }
+
+  deleteTopic({ name, logs }: SourceTopic): void {
+    for (const group of this.groups.values()) {
+      for (const log of logs) {
+        if (group.commits.has(log)) this.commit(group, log, null)
+        group.shares.get(log)?.set(null)
+      }
+    }
+    this.names.get(name)!.set(null)
+  }
+
+  createGroup(id: string, type: SourceGroup['type'], options: Options = {}): SourceGroup {
+    const home = this.#random.pick(this.offsetsTopic.logs)
+    const group = { id, type, home, options: new Timeline(this.world, options), commits: new Map(), shares: new Map() }
+    this.groups.set(id, group)
+    return group
+  }
+
+  /** Null deletes the offset. The commit of a transaction takes effect only with `applyCommit`. */
+  commit(group: SourceGroup, log: SourceLog, commit: Commit | null): void {
+    const rest = { leaderEpoch: -1, commitTimestampMs: Math.floor(this.world.nowMs), expireTimestampMs: -1 }
+    const stored = commit && {
+      offset: commit.offset,
+      metadata: commit.metadata,
+      topicId: this.topic(log.topic)!.id,
+      ...rest,
+    }
+    const { key, value } = offsetRecord(group.id, log.topic, log.partition, stored)
+    group.home.write([{ key: toText(key)!, value: toText(value) }], commit?.transaction)
+    if (!commit?.transaction) this.applyCommit(group, log, commit)
+  }
+
+  applyCommit(group: SourceGroup, log: SourceLog, commit: Commit | null): void {
+    this.world.scheduler.note('commit', `${group.id} has ${log.name} at ${commit?.offset} (${commit?.metadata})`)
+    entryOf(group.commits, log, () => new Timeline<Commit | null>(this.world, null)).set(commit)
+  }
+
+  share(group: SourceGroup, log: SourceLog, state: ShareState): void {
+    this.world.scheduler.note('share', `${group.id} has ${log.name} at ${Object.values(state).join(', ')}`)
+    entryOf(group.shares, log, () => new Timeline<ShareState | null>(this.world, null)).set(state)
+  }
+
+  #newTopic(name: string, partitions: number, options: Options): SourceTopic {
+    const topic: SourceTopic = { name, id: this.#random.uuid(), logs: [], options: new Timeline(this.world, options) }
+    while (topic.logs.length < partitions) this.addPartition(topic)
+    return topic
+  }
+}

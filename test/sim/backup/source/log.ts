@@ -1,0 +1,206 @@
+import { type Batch, committed, findMarkers, isEmpty, isMarker, type Row, rowsFrom } from '../batches.js'
+import { type BackupWorld, DAY_MS } from '../world.js'
+import { Timeline } from './timeline.js'
+
+const PRODUCER_EXPIRY_MS = DAY_MS
+
+export interface Transaction {
+  readonly producerId: number
+  readonly producerEpoch: number
+  /** When its last marker was written. */
+  completedMs: number
+}
+
+export interface SourceBatch extends Batch {
+  readonly transaction: Transaction | null
+}
+
+/** One partition of the source: what its leader has now, and all that it ever had. */
+export class SourceLog {
+  readonly topic: string
+  readonly partition: number
+  readonly name: string
+  readonly createdMs: number
+  /** What a fetch reads. */
+  batches: SourceBatch[] = []
+  /** The batches as they were written. A truncation begins a new branch, which shares the batches before it. */
+  readonly branch: Timeline<SourceBatch[]>
+  readonly start: Timeline<number>
+  /** The records that compaction has removed. */
+  readonly cleaned = new Set<Row>()
+  end = 0
+  /** -1 while the partition is offline. */
+  leader: number
+  leaderEpoch = 0
+  /** The offsets before this one are only in tiered storage. */
+  localStart = 0
+  /** The offsets of a tiered segment that cannot be read. */
+  unreadable: { readonly from: number; readonly until: number } | null = null
+  /** Compaction has seen the offsets before this one. */
+  cleanedUntil = 0
+  #epochs = [{ epoch: 0, startOffset: 0 }]
+  /** By base offset: from when on compaction may remove the tombstones or the marker of a batch. */
+  readonly #deleteHorizons = new Map<number, number>()
+  readonly #world: BackupWorld
+
+  constructor(world: BackupWorld, topic: string, partition: number, leader: number) {
+    this.#world = world
+    this.topic = topic
+    this.partition = partition
+    this.name = `${topic}-${partition}`
+    this.createdMs = world.nowMs
+    this.leader = leader
+    this.branch = new Timeline<SourceBatch[]>(world, [])
+    this.start = new Timeline(world, 0)
+  }
+
+  get isOnline(): boolean {
+    return this.leader >= 0
+  }
+
+  get stableOffset(): number {
+    const open = new Map<number, number>()
+    for (const { kind, producerId, baseOffset, endOffset } of this.batches) {
+      if (kind === 'plain' || endOffset <= this.cleanedUntil) continue
+      if (kind !== 'transactional') open.delete(producerId)
+      else if (!open.has(producerId)) open.set(producerId, baseOffset)
+    }
+    return Math.max(this.start.value, Math.min(this.end, ...open.values()))
+  }
+
+  write(records: readonly Omit<Row, 'offset'>[], transaction: Transaction | null = null): SourceBatch {
+    const rows = records.map(({ key, value }, at) => ({ offset: this.end + at, key, value }))
+    return this.#append(transaction ? 'transactional' : 'plain', rows, transaction, transaction?.producerEpoch ?? -1)
+  }
+
+  mark(kind: 'COMMIT' | 'ABORT', transaction: Transaction, producerEpoch: number): void {
+    this.#append(kind, [], transaction, producerEpoch)
+  }
+
+  /** Gives a new log the content of a restored one. */
+  load(batches: readonly Batch[], start: number, end: number): void {
+    for (const batch of batches) {
+      if (batch.leaderEpoch > this.leaderEpoch) this.#beginEpoch(batch.leaderEpoch)
+      this.batches.push({ ...batch, transaction: null })
+      this.end = batch.endOffset
+    }
+    this.end = end
+    this.start.set(start)
+    this.elect(this.leader)
+  }
+
+  elect(leader: number): void {
+    this.leader = leader
+    this.#beginEpoch(this.leaderEpoch + 1)
+  }
+
+  /** What OffsetForLeaderEpoch answers. */
+  endOfEpoch(wanted: number): { epoch: number; endOffset: number } {
+    if (wanted === this.leaderEpoch) return { epoch: wanted, endOffset: this.end }
+    const next = this.#epochs.findIndex(({ epoch }) => epoch > wanted)
+    if (wanted < 0 || next < 0) return { epoch: -1, endOffset: -1 }
+    return { epoch: this.#epochs[next - 1]?.epoch ?? wanted, endOffset: this.#epochs[next]!.startOffset }
+  }
+
+  /** The offset may be within a batch. */
+  deleteBefore(offset: number): void {
+    if (offset <= this.start.value) return
+    this.start.set(offset)
+    this.batches = this.batches.filter(({ endOffset }) => endOffset > offset)
+    const [first, ...rest] = this.#epochs.slice(this.#epochs.findLastIndex(({ startOffset }) => startOffset <= offset))
+    this.#epochs = [{ epoch: first!.epoch, startOffset: offset }, ...rest]
+  }
+
+  /** The new leader has only the batches before `end`. If it lacks compacted ones, it has not compacted at all. */
+  truncate(end: number, leader: number): void {
+    this.branch.set(this.branch.value.filter(({ endOffset }) => endOffset <= end))
+    if (end < this.cleanedUntil) {
+      this.batches = this.branch.value
+      this.cleanedUntil = 0
+      this.#deleteHorizons.clear()
+    }
+    this.batches = this.batches.filter(({ endOffset }) => endOffset <= end && endOffset > this.start.value)
+    this.end = end
+    this.elect(leader)
+  }
+
+  /**
+   * One pass of Kafka's cleaner over the batches before `until`, which is at most the last stable offset. Aborted and
+   * replaced records go at once. A tombstone, or a marker whose transaction has no batch left, gets a delete horizon in
+   * one pass, and goes in a pass after that time. The last batch of the log and of each active producer stays, even
+   * without records.
+   */
+  compact(until: number, deleteRetentionMs: number): void {
+    const { nowMs } = this.#world
+    const range = this.batches.filter(({ endOffset }) => endOffset <= until)
+    const valid = committed(this.batches).filter(({ endOffset }) => endOffset <= until)
+    const latest = new Map(rowsFrom(valid, 0).map(row => [row.key, row]))
+    const neededMarkers = new Set(findMarkers(range).values())
+    const lastOfProducers = this.#lastOfActiveProducers()
+    const isExpired = ({ baseOffset }: Batch): boolean => {
+      const horizonMs = this.#deleteHorizons.get(baseOffset)
+      if (horizonMs === undefined) this.#deleteHorizons.set(baseOffset, nowMs + deleteRetentionMs)
+      else if (horizonMs <= nowMs) this.#world.count('source: tombstone or marker cleaned')
+      return (horizonMs ?? Infinity) <= nowMs
+    }
+    const clean = (batch: SourceBatch): SourceBatch => {
+      if (isEmpty(batch) || neededMarkers.has(batch)) return batch
+      if (isMarker(batch)) return isExpired(batch) ? { ...batch, kind: 'emptied marker' } : batch
+      const rows = batch.rows.filter(row => latest.get(row.key) === row && (row.value !== null || !isExpired(batch)))
+      for (const row of batch.rows) if (!rows.includes(row)) this.cleaned.add(row)
+      return rows.length === batch.rows.length ? batch : { ...batch, rows }
+    }
+    const stays = (batch: Batch) =>
+      !isEmpty(batch) || batch.endOffset === this.end || lastOfProducers.has(batch.baseOffset)
+    this.batches = [...range.map(clean).filter(stays), ...this.batches.slice(range.length)]
+    this.cleanedUntil = until
+  }
+
+  /** The base offsets of their last records, or of their markers if those have begun a new producer epoch. */
+  #lastOfActiveProducers(): Set<number> {
+    const last = new Map<number, Batch>()
+    for (const batch of this.batches) {
+      if (batch.producerId < 0 || batch.timestamp < this.#world.nowMs - PRODUCER_EXPIRY_MS) continue
+      if (!isMarker(batch) || last.get(batch.producerId)?.producerEpoch !== batch.producerEpoch)
+        last.set(batch.producerId, batch)
+    }
+    return new Set([...last.values()].map(({ baseOffset }) => baseOffset))
+  }
+
+  #beginEpoch(epoch: number): void {
+    this.leaderEpoch = epoch
+    this.#epochs = [
+      ...this.#epochs.filter(({ startOffset }) => startOffset < this.end),
+      { epoch, startOffset: this.end },
+    ]
+  }
+
+  #append(kind: Batch['kind'], rows: Row[], transaction: Transaction | null, producerEpoch: number): SourceBatch {
+    const { end: baseOffset, leaderEpoch } = this
+    const producerId = transaction?.producerId ?? -1
+    const timestamp = Math.floor(this.#world.nowMs)
+    this.end += Math.max(1, rows.length)
+    const batch = {
+      baseOffset,
+      endOffset: this.end,
+      leaderEpoch,
+      timestamp,
+      producerId,
+      producerEpoch,
+      kind,
+      rows,
+      transaction,
+    }
+    this.batches.push(batch)
+    this.branch.value.push(batch)
+    const { scheduler } = this.#world
+    if (scheduler.echo !== null) {
+      const content = this.topic.startsWith('__') ? '' : rows.map(({ key, value }) => `${key}=${value}`).join(' ')
+      const producer = transaction ? `${kind} of ${producerId}/${producerEpoch} ` : ''
+      scheduler.echo(
+        `${scheduler.now.toFixed(3).padStart(11)} write    ${this.name}@${baseOffset} ${producer}${content}`,
+      )
+    }
+    return batch
+  }
+}
