@@ -3,27 +3,20 @@
  * Changes a copy of the compiled code in one place at a time and checks that the simulator finds each bug. A mutant
  * replaces a piece of text in a compiled file.
  */
-import { spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
 import { BALANCE_MUTANTS } from './balance-mutants.js'
 import { GROUP_MUTANTS } from './group-mutants.js'
 import { IO_MUTANTS } from './io-mutants.js'
 import type { IoChoice } from './io-plan.js'
+import { type Edit, MutableBuild } from './mutable-build.js'
 import { OPERATOR_MUTANTS } from './operator/mutants.js'
 import { TIERED_MUTANTS } from './tiered-mutants.js'
 
-export interface Mutant {
+export interface Mutant extends Edit {
   readonly name: string
   /** The first seed to try, by default 1. It only saves time: if the code changes, a later seed finds the bug. */
   readonly seed?: number
-  /** Path below dist. */
-  readonly file: string
-  readonly find: string
-  readonly put: string
   /** A change that turns off a second protection, which would hide the bug. */
-  readonly unguarded?: Pick<Mutant, 'file' | 'find' | 'put'>
+  readonly unguarded?: Edit
   /** The number of nodes that shows the bug soonest; null to let the seed decide. */
   readonly nodes: number | null
   /** The invariant whose check must find the bug. By default, any failure counts. */
@@ -326,53 +319,36 @@ export const MUTANTS: readonly Mutant[] = [
 ]
 
 const RUNS = '60'
+const WITHOUT_ASSERTIONS = {
+  find: "import { strict as assert } from 'node:assert';",
+  put: 'const assert = { fail() {} };',
+}
 
 /** Tries the mutants one by one. Returns the names of those that were not found. */
 export function runMutants(only: string | undefined, seed: string | undefined, runs: string | undefined): string[] {
   const survivors: string[] = []
-  const folder = mkdtempSync(join(tmpdir(), 'sim-mutant-'))
+  const build = new MutableBuild()
   try {
-    cpSync('dist', join(folder, 'dist'), { recursive: true, filter: path => !/\.(map|d\.ts)$/.test(path) })
-    cpSync('package.json', join(folder, 'package.json'))
-    symlinkSync(resolve('node_modules'), join(folder, 'node_modules'))
-    for (const file of SILENCED) silence(join(folder, 'dist', file))
+    for (const file of SILENCED) build.apply({ file, ...WITHOUT_ASSERTIONS })
     for (const mutant of MUTANTS) {
       if (only !== undefined && !mutant.name.includes(only)) continue
-      const found = tryOne(folder, mutant, seed ?? String(mutant.seed ?? 1), runs ?? RUNS)
+      const found = tryOne(build, mutant, seed ?? String(mutant.seed ?? 1), runs ?? RUNS)
       console.log(`${found === null ? 'NOT FOUND' : 'found    '}  ${mutant.name}${found === null ? '' : `: ${found}`}`)
       if (found === null) survivors.push(mutant.name)
     }
   } finally {
-    rmSync(folder, { recursive: true, force: true })
+    build.remove()
   }
   return survivors
 }
 
-function silence(path: string): void {
-  const text = readFileSync(path, 'utf8')
-  const silent = text.replace("import { strict as assert } from 'node:assert';", 'const assert = { fail() {} };')
-  if (silent === text) throw new Error(`${path} does not import assert as expected`)
-  writeFileSync(path, silent)
-}
-
-function tryOne(folder: string, mutant: Mutant, seed: string, runs: string): string | null {
-  const { name, nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
-  const originals = [mutant, mutant.unguarded ?? []].flat().map(({ file, find, put }) => {
-    const path = join(folder, 'dist', file)
-    const text = readFileSync(path, 'utf8')
-    if (text.split(find).length !== 2) throw new Error(`${name}: the text to replace must occur exactly once: ${find}`)
-    writeFileSync(
-      path,
-      text.replace(find, () => put),
-    )
-    return { path, text }
-  })
+function tryOne(build: MutableBuild, mutant: Mutant, seed: string, runs: string): string | null {
+  const { nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
   const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
   const options = ['--seed', seed, '--runs', runs, '--brief', '--until', breaks, ...cluster]
-  const run = spawnSync(process.execPath, ['dist/test/sim/main.js', ...options], { cwd: folder, encoding: 'utf8' })
-  for (const { path, text } of originals) writeFileSync(path, text)
-  const failures: readonly string[] = run.stdout.match(/seed \d+ FAILED .*/g) ?? []
+  const output = build.run([mutant, mutant.unguarded ?? []].flat(), ['dist/test/sim/main.js', ...options])
+  const failures: readonly string[] = output.match(/seed \d+ FAILED .*/g) ?? []
   return failures.find(line => line.includes(breaks))?.slice(0, 200) ?? null
 }

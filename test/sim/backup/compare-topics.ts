@@ -94,6 +94,7 @@ export class TopicComparison {
       return isStale ? [] : found
     })
     for (const [name, builtIn] of Object.entries(KAFKA_DEFAULTS)) {
+      if (name.startsWith('local.') && topic.options.value['remote.storage.enable'] !== 'true') continue
       const inherited = this.#cluster.defaults.since(this.#timeMs).map(options => options[name] ?? builtIn)
       const allowed = topic.options.since(this.#timeMs).flatMap(options => options[name] ?? inherited)
       const value = restored.options[name] ?? this.#restored.defaults[name]!

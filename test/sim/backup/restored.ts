@@ -11,9 +11,8 @@ import { logStartCheckpointName, readOffsetCheckpoint } from '#storage/checkpoin
 import { nodeWith } from '../../src/backup/restore/restoring.js'
 import { SimDisk } from '../../support/sim-disk.js'
 import { type Batch, committed, decodeBatches, type Row, rowsFrom, toBytes } from './batches.js'
-import { BROKERS, KAFKA_DEFAULTS, OFFSETS_TOPIC, type Options } from './source/cluster.js'
+import { ACKNOWLEDGED, BROKERS, KAFKA_DEFAULTS, OFFSETS_TOPIC, type Options, SHARE_TOPIC } from './source/cluster.js'
 
-const SHARE_TOPIC = '__share_group_state'
 /** One of two nodes, which has a replica of each partition. The new cluster can have all that the source had. */
 const NODE = nodeWith({
   'offsets.topic.num.partitions': '1',
@@ -42,6 +41,7 @@ export interface RestoredGroup {
   options: Options
   /** Both are by the name of the partition. */
   readonly commits: Map<string, { readonly offset: number; readonly metadata: string }>
+  /** The first offsets that a share group gets. */
   readonly shareStarts: Map<string, number>
 }
 
@@ -105,7 +105,7 @@ function readDefaults(image: MetadataImage): Options {
 function readGroups(image: MetadataImage, topics: ReadonlyMap<string, RestoredTopic>): Map<string, RestoredGroup> {
   const groups = new Map<string, RestoredGroup>()
   const group = (id: string) => entryOf(groups, id, () => ({ options: {}, commits: new Map(), shareStarts: new Map() }))
-  const rowsOf = (name: string) => topics.get(name)?.logs[0]!.rows.values() ?? []
+  const rowsOf = (name: string) => topics.get(name)?.logs[0]?.rows.values() ?? []
   for (const id of image.configs.resourceNames(ResourceType.GROUP)) {
     group(id).options = Object.fromEntries(image.configs.of(ResourceType.GROUP, id))
   }
@@ -119,7 +119,11 @@ function readGroups(image: MetadataImage, topics: ReadonlyMap<string, RestoredTo
     const record = decodeShareRecord(toBytes(key), toBytes(value))
     if (record?.type !== 'snapshot') continue
     const { groupId, topicId, partition } = record.shareKey
-    group(groupId).shareStarts.set(`${image.topics.byId(topicId)?.name}-${partition}`, record.snapshot!.startOffset)
+    let first = record.snapshot!.startOffset
+    for (const { firstOffset, lastOffset, deliveryState } of record.snapshot!.stateBatches) {
+      if (deliveryState === ACKNOWLEDGED && firstOffset <= first) first = Math.max(first, lastOffset + 1)
+    }
+    group(groupId).shareStarts.set(`${image.topics.byId(topicId)?.name}-${partition}`, first)
   }
   return groups
 }

@@ -65,7 +65,7 @@ export class Activity {
     this.workload = new Workload(cluster)
     this.#disturbances = CHANGE_NAMES.filter(name => name in DISTURBANCES && random.below(2) === 0)
     this.#stepsPerDisturbance = random.pick([12, 30, 80])
-    cluster.showsOffsetsTopic = random.below(4) > 0
+    cluster.showsInternalTopics = random.below(4) > 0
     cluster.hasStaticDefaults = random.below(2) === 0
     cluster.defaults.set(Object.fromEntries(OPTION_VALUES.filter(() => random.below(3) === 0)))
   }

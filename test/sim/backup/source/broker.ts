@@ -11,7 +11,7 @@ import type { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { type RequestOf, ZERO_UUID } from '#protocol/schema.js'
 import { groupBy } from '#src/base/lists.js'
 import { encodeBatch } from '../batches.js'
-import { BROKERS, KAFKA_DEFAULTS, OFFSETS_TOPIC, type Options, type SourceCluster } from './cluster.js'
+import { BROKERS, KAFKA_DEFAULTS, type Options, type SourceCluster } from './cluster.js'
 import type { SourceLog } from './log.js'
 
 const RESOURCE = { topic: 2, broker: 4, group: 32 }
@@ -58,7 +58,7 @@ export class SourceBroker {
 
   #metadata(request: RequestOf<typeof Metadata>) {
     const cluster = this.#cluster
-    const topics = (request.topics ?? [...cluster.topics, cluster.offsetsTopic]).map(({ name }) => {
+    const topics = (request.topics ?? [...cluster.topics, cluster.offsetsTopic, cluster.shareTopic]).map(({ name }) => {
       const topic = cluster.topic(name!)
       const partitions = (topic?.logs ?? []).map(({ leader, leaderEpoch, partition }) => ({
         errorCode: leader < 0 ? ErrorCode.LEADER_NOT_AVAILABLE : 0,
@@ -70,7 +70,7 @@ export class SourceBroker {
         offlineReplicas: [],
       }))
       const errorCode = topic ? 0 : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-      return { errorCode, name, topicId: topic?.id ?? ZERO_UUID, isInternal: name === OFFSETS_TOPIC, partitions }
+      return { errorCode, name, topicId: topic?.id ?? ZERO_UUID, isInternal: name!.startsWith('__'), partitions }
     })
     return { brokers: BROKERS.map(nodeId => ({ nodeId, host: 'model', port: nodeId })), clusterId: cluster.id, topics }
   }
@@ -107,7 +107,7 @@ export class SourceBroker {
       topic: string,
       { partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch }: FetchedPartition,
     ) => {
-      if (topic === OFFSETS_TOPIC && !this.#cluster.showsOffsetsTopic)
+      if (topic.startsWith('__') && !this.#cluster.showsInternalTopics)
         return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }
       const log = this.#lead(topic, partition, currentLeaderEpoch)
       if (typeof log === 'number') return { errorCode: log }

@@ -1,6 +1,7 @@
 /** The state of the source with its history. workload.ts and activity.ts change it, and broker.ts serves it. */
 import { entryOf, sum } from '#src/base/lists.js'
 import { offsetRecord } from '#src/coordinator/group/records.js'
+import { snapshotRecord, updateRecord } from '#src/coordinator/share/records.js'
 import type { SeededRandom } from '../../../support/random.js'
 import { encodeBatch, toText } from '../batches.js'
 import { type BackupWorld, DAY_MS } from '../world.js'
@@ -9,6 +10,9 @@ import { Timeline } from './timeline.js'
 
 export const BROKERS = [1, 2]
 export const OFFSETS_TOPIC = '__consumer_offsets'
+export const SHARE_TOPIC = '__share_group_state'
+/** The delivery state of a record that a share group has finished. */
+export const ACKNOWLEDGED = 2
 
 export type Options = Readonly<Record<string, string>>
 
@@ -75,8 +79,9 @@ export class SourceCluster {
   /** By producer id, as ListTransactions names them. */
   readonly transactionStates = new Map<number, string>()
   readonly offsetsTopic: SourceTopic
-  /** Whether the user of the backups may read `__consumer_offsets`. */
-  showsOffsetsTopic = true
+  readonly shareTopic: SourceTopic
+  /** Whether the user of the backups may read these two topics. */
+  showsInternalTopics = true
   /** Whether `defaults` are in the files of the brokers, or are dynamic options of the cluster. */
   hasStaticDefaults = false
   readonly #random: SeededRandom
@@ -86,10 +91,11 @@ export class SourceCluster {
     this.id = id
     this.#random = world.randomOf(id)
     this.defaults = new Timeline(world, {})
+    this.shareTopic = this.#newTopic(SHARE_TOPIC, 1, {})
     this.offsetsTopic = this.#newTopic(OFFSETS_TOPIC, 2, { 'cleanup.policy': 'compact' })
   }
 
-  /** Without `__consumer_offsets`. */
+  /** Without the internal ones. */
   get topics(): SourceTopic[] {
     return [...this.names.values()].map(({ value }) => value).filter(topic => topic !== null)
   }
@@ -103,6 +109,7 @@ export class SourceCluster {
   }
 
   topic(name: string): SourceTopic | null {
+    if (name === SHARE_TOPIC) return this.shareTopic
     return name === OFFSETS_TOPIC ? this.offsetsTopic : (this.names.get(name)?.value ?? null)
   }
 
@@ -160,8 +167,29 @@ export class SourceCluster {
     entryOf(group.commits, log, () => new Timeline<Commit | null>(this.world, null)).set(commit)
   }
 
+  /** The acknowledged records are the last ones of the log. */
   share(group: SourceGroup, log: SourceLog, state: ShareState): void {
     this.world.scheduler.note('share', `${group.id} has ${log.name} at ${Object.values(state).join(', ')}`)
+    const { storedStart: startOffset, completeCount } = state
+    const acknowledged = {
+      firstOffset: log.end - completeCount,
+      lastOffset: log.end - 1,
+      deliveryState: ACKNOWLEDGED,
+      deliveryCount: 1,
+    }
+    const stateBatches = completeCount > 0 ? [acknowledged] : []
+    const update = {
+      snapshotEpoch: 0,
+      leaderEpoch: log.leaderEpoch,
+      startOffset,
+      deliveryCompleteCount: completeCount,
+      stateBatches,
+    }
+    const shareKey = { groupId: group.id, topicId: this.topic(log.topic)!.id, partition: log.partition }
+    const { key, value } = group.shares.has(log)
+      ? updateRecord(shareKey, update)
+      : snapshotRecord(shareKey, { ...update, stateEpoch: 1, createTimestamp: 0, writeTimestamp: 0 })
+    this.shareTopic.logs[0]!.write([{ key: toText(key)!, value: toText(value) }])
     entryOf(group.shares, log, () => new Timeline<ShareState | null>(this.world, null)).set(state)
   }
 

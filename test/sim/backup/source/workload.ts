@@ -178,7 +178,7 @@ export class Workload {
     const before = group.shares.get(log)?.value
     const storedStart = Math.max(log.start.value, before?.firstUnacknowledged ?? 0)
     if (storedStart >= log.end) return
-    const held = this.#random.pick([0, 0, 1])
+    const held = storedStart === (before?.firstUnacknowledged ?? 0) ? this.#random.pick([0, 0, 1]) : 0
     const firstUnacknowledged = held > 0 ? storedStart : log.end
     this.#cluster.share(group, log, { storedStart, completeCount: log.end - storedStart - held, firstUnacknowledged })
     this.#cluster.world.count('source: acknowledgement of a share group')
