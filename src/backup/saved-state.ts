@@ -3,14 +3,14 @@ import { sortedBy } from '../base/lists.js'
 import { Failure } from '../kafka-client/failure.js'
 import { inOrder } from '../kafka-client/partitions.js'
 import type { Chunk, DataObject } from './format/index-pages.js'
-import type { Manifest, SavedGroup, SavedOffset, SavedTopic } from './format/manifest.js'
+import type { Manifest, SavedGroup, SavedOffset, SavedPartition, SavedTopic } from './format/manifest.js'
 import { limitOffset, mayRedeliver } from './format/saved-offsets.js'
 import { LogCopy } from './log-copy.js'
 import type { Partitions } from './source/partitions.js'
 import type { Report } from './source/report.js'
 import type { Snapshot } from './source/snapshot.js'
 
-/** A partition that is not available stays as in the previous backup, unless that could split a transaction. */
+/** A partition that cannot be read is saved as stale, unless that could split a transaction. */
 export function savedTopics(
   { topics, cut, timeMs }: Snapshot,
   { unavailable, refusedOptions }: Partitions,
@@ -23,18 +23,38 @@ export function savedTopics(
   return sortedBy(topics, ({ name }) => name).map(({ logs, previous: before, ...topic }) => {
     if (refusedOptions.has(topic.name)) report.problem(refusedOptions.get(topic.name)!)
     const partitions = logs.map(log => {
-      const reason = unavailable.get(log)
-      if (reason === undefined) return log.saved(cut.late, timeMs)
-      if (hasCommits) {
+      const { name, unread, holes } = log
+      const skipped = unread === null ? undefined : `offsets ${unread.startOffset} to ${unread.endOffset - 1}`
+      const reason = unavailable.get(log) ?? skipped
+      if (reason !== undefined && hasCommits) {
         const remedy = `To save the other topics, add --exclude ${log.topic}`
-        throw new Failure(`${log.name} cannot be read, and may have parts of transactions (${reason}). ${remedy}`)
+        throw new Failure(`${name} cannot be read, and may have parts of transactions (${reason}). ${remedy}`)
       }
-      const old = before?.partitions[log.partition]
-      report.problem(`${log.name} cannot be read, and is ${old ? 'as in the previous backup' : 'empty'} (${reason}).`)
-      return { ...(old ?? new LogCopy(log, null).saved(cut.late, timeMs)), isStale: true as const }
+      if (unavailable.has(log)) {
+        const { saved, extent } = salvage(log, before?.partitions[log.partition])
+        report.problem(`${name} cannot be read, and is ${extent} (${reason}).`)
+        return saved
+      }
+      if (skipped !== undefined) report.problem(`${name} cannot be read at ${skipped}, and lacks records there.`)
+      if (holes.isInDoubt) {
+        report.problem(`${name} may have deleted keys: its delete.retention.ms is too short for the time of a copy.`)
+      }
+      const isRight = skipped === undefined && !holes.isInDoubt && !holes.areNew && !log.isOvertaken
+      return isRight ? log.saved(cut.late, timeMs) : log.savedAsStale(cut.late)
     })
     return { ...topic, partitions }
   })
+}
+
+/** What a backup keeps of an unavailable partition: its `old` state, unless a first copy has come further. */
+function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedPartition; extent: string } {
+  const { after } = log
+  if (log.isFirstCopy && after !== null && after.endOffset > (old?.endOffset ?? 0)) {
+    return { saved: after, extent: `saved only before offset ${after.endOffset}` }
+  }
+  const copy = new LogCopy(log, old ?? null)
+  copy.holes.limitTombstones(log.holes.progress.tombstoneMs)
+  return { saved: copy.savedAsStale(new Set()), extent: old === undefined ? 'empty' : 'as in the previous backup' }
 }
 
 /** Leaves out what was copied of a partition before it became unavailable. */

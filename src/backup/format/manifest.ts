@@ -98,6 +98,29 @@ export interface SavedPartition {
   readonly isStale?: true
   /** The first copy of this log has not reached the end of the partition yet. */
   readonly isUnfinished?: true
+  /** Of a stale partition: the copy has skipped some or all of these offsets, because they could not be read. */
+  readonly unread?: OffsetRange
+  /** Of a stale partition. */
+  readonly progress?: Progress
+}
+
+export interface OffsetRange {
+  readonly startOffset: number
+  readonly endOffset: number
+}
+
+/** What a later backup must know to continue a copy that has not reached a cut. `holes.ts` explains the terms. */
+export interface Progress {
+  /** The largest producer id in the batches since the last cut, or -1. */
+  readonly producerIdMax: number
+  /** The lowest `delete.retention.ms` since the last cut. */
+  readonly tombstoneMs: number
+  /** The longest time from the partition's `timeMs` until the copy met a hole, or -1. */
+  readonly holeAgeMs: number
+  /** Whether records that are not saved yet may have caused holes. */
+  readonly needsLaterValues: boolean
+  /** Of the checksums and offsets of all batches. Null if the copy has once had all records. */
+  readonly digest: number | null
 }
 
 export interface LastBatch {
@@ -168,6 +191,16 @@ const PARTITION = recordOf<SavedPartition>({
   timeMs: count,
   isStale: optional(value => value === true),
   isUnfinished: optional(value => value === true),
+  unread: optional(recordOf<OffsetRange>({ startOffset: count, endOffset: count })),
+  progress: optional(
+    recordOf<Progress>({
+      producerIdMax: number,
+      tombstoneMs: number,
+      holeAgeMs: number,
+      needsLaterValues: flag,
+      digest: nullable(count),
+    }),
+  ),
 })
 
 /** A restore makes a directory of the name, so it must be one that Kafka allows. */

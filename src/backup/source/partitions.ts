@@ -1,14 +1,14 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
-import { batches } from '../../base/lists.js'
+import { batches, entryOf, unique } from '../../base/lists.js'
 import type { Client, ClusterMetadata } from '../../kafka-client/client.js'
 import { checked, Failure, isTemporary } from '../../kafka-client/failure.js'
 import { listFromLeader } from '../../kafka-client/leader-requests.js'
 import { byLeader } from '../../kafka-client/partitions.js'
 import type { SavedTopic } from '../format/manifest.js'
 import { LogCopy } from '../log-copy.js'
-import { mayBeCompacted, type Options, readOptions } from './options.js'
+import { lifetimeOf, mayBeCompacted, type Options, readOptions, tombstoneMsOf } from './options.js'
 import type { Report } from './report.js'
 import { isSelected, OFFSETS_TOPIC, type Selection } from './selection.js'
 
@@ -40,6 +40,10 @@ export class Partitions {
   readonly #selection: Selection
   readonly #report: Report
   readonly #previous: ReadonlyMap<string, SavedTopic>
+  /** All copies of this backup. Stale metadata may hide a partition for a while, and it must not get a second one. */
+  readonly #copies = new Map<string, LogCopy>()
+  /** The unavailable partitions that another leader may be able to serve. */
+  readonly #timedOut = new Set<LogCopy>()
   #topics = new Map<string, SourceTopic>()
   #metadata = new Map<string, TopicMetadata>()
 
@@ -70,11 +74,14 @@ export class Partitions {
     return new Set(this.#metadata.keys())
   }
 
-  /** Whether the last `refresh` found topics or partitions that `discover` has not seen. */
-  get hasGrown(): boolean {
-    return this.#selected().some(({ name, partitions }) => {
-      return !this.#exists(name!) || partitions.length > (this.#topics.get(name!)?.logs.length ?? 0)
+  /** The selected topics that the backup lacks in whole or in part, although they are `listed` or have an error. */
+  findMissing(listed: readonly TopicMetadata[]): string[] {
+    const failed = [...this.#metadata.values()].filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    const missing = [...listed, ...failed].filter(one => {
+      const topic = this.#topics.get(one.name!)
+      return this.#isSelected(one) && (topic?.id !== idOf(one) || topic.logs.length < one.partitions.length)
     })
+    return unique(missing.map(({ name }) => name!))
   }
 
   topicOf(log: LogCopy): SourceTopic | undefined {
@@ -82,7 +89,13 @@ export class Partitions {
   }
 
   isUsable(log: LogCopy): boolean {
-    return this.#exists(log.topic) && !this.unavailable.has(log)
+    return this.isListed(log) && !this.forbidden.has(log.topic) && !this.unavailable.has(log)
+  }
+
+  /** Whether the last `refresh` has found this partition. */
+  isListed({ topic, knownTopicId, partition }: LogCopy): boolean {
+    const found = this.#metadata.get(topic)
+    return found !== undefined && idOf(found) === knownTopicId && partition < found.partitions.length
   }
 
   /** New copies of the partitions of `__consumer_offsets`, or null if the user may not read it. */
@@ -91,21 +104,34 @@ export class Partitions {
     if (topic?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return []
     if (topic?.errorCode !== ErrorCode.NONE || this.forbidden.has(OFFSETS_TOPIC)) return null
     this.#metadata.set(OFFSETS_TOPIC, topic)
-    const logs = topic.partitions.map((_, partition) => new LogCopy({ topic: OFFSETS_TOPIC, partition }, null))
+    const logs = topic.partitions.map(
+      (_, partition) => new LogCopy({ topic: OFFSETS_TOPIC, knownTopicId: idOf(topic), partition }, null),
+    )
     for (const log of logs) log.isCompacted = true
     this.#setLeaders(logs)
     return logs
   }
 
-  /** Finds the topics and their partitions. Those that are known keep their copies. */
+  /** Finds the topics, their partitions and their leaders. Those that are known keep their copies and options. */
   async discover(): Promise<void> {
-    await this.refresh([])
-    const selected = this.#selected()
-    const unknown = selected.map(({ name }) => name!).filter(name => !this.#topics.has(name) || !this.#exists(name))
-    const { found, refusals } = await readOptions(this.client, 'topic', unknown)
-    for (const [name, sentence] of refusals) this.refusedOptions.set(name, sentence)
-    this.#topics = new Map(selected.map(one => [one.name!, this.#topicOf(one, found.get(one.name!))]))
+    await this.#readTopics(name => !this.#exists(name))
+    for (const log of this.#timedOut) {
+      const { leader, leaderEpoch } = log
+      this.#setLeaders([log])
+      if (log.leader === null || (log.leader === leader && log.leaderEpoch === leaderEpoch)) continue
+      this.#timedOut.delete(log)
+      this.unavailable.delete(log)
+    }
     this.#setLeaders(this.logs)
+  }
+
+  /** Reads all topics and their options again, and resolves with the partitions that are not among `known`. */
+  async rediscover(known: readonly LogCopy[]): Promise<LogCopy[]> {
+    await this.#readTopics(() => true)
+    const old = new Set(known)
+    const added = this.logs.filter(log => !old.has(log))
+    this.#setLeaders(added)
+    return added
   }
 
   /** Finds out which topics still exist, and the leaders of `logs`. */
@@ -139,6 +165,7 @@ export class Partitions {
       if (results.includes(true)) retry = this.client.retry(this.signal)
       if (retry.deadline.leftMs <= 0) {
         for (const [log, { message }] of failures) this.unavailable.set(log, message)
+        for (const log of failures.keys()) this.#timedOut.add(log)
         return
       }
       await retry.pause()
@@ -169,16 +196,25 @@ export class Partitions {
     return offsets
   }
 
-  #selected(): TopicMetadata[] {
-    return [...this.#metadata.values()].filter(({ name, isInternal, partitions }) => {
-      return !isInternal && partitions.length > 0 && isSelected(this.#selection, name!) && !this.forbidden.has(name!)
-    })
+  async #readTopics(needsOptions: (name: string) => boolean): Promise<void> {
+    await this.refresh([])
+    const selected = [...this.#metadata.values()].filter(one => one.partitions.length > 0 && this.#isSelected(one))
+    const names = selected.map(({ name }) => name!).filter(needsOptions)
+    const { found, refusals } = await readOptions(this.client, 'topic', names)
+    for (const name of names) {
+      if (found.has(name)) this.refusedOptions.delete(name)
+      else this.refusedOptions.set(name, refusals.get(name) ?? `The options of topic '${name}' cannot be read.`)
+    }
+    this.#topics = new Map(selected.map(one => [one.name!, this.#topicOf(one, found.get(one.name!))]))
+  }
+
+  #isSelected({ name, isInternal }: TopicMetadata): boolean {
+    return !isInternal && isSelected(this.#selection, name!) && !this.forbidden.has(name!)
   }
 
   #exists(name: string): boolean {
     const found = this.#metadata.get(name)
-    if (found === undefined || this.forbidden.has(name)) return false
-    return name === OFFSETS_TOPIC || idOf(found) === this.#topics.get(name)?.id
+    return found !== undefined && !this.forbidden.has(name) && idOf(found) === this.#topics.get(name)?.id
   }
 
   #setLeaders(logs: readonly LogCopy[]): void {
@@ -189,7 +225,7 @@ export class Partitions {
         byNumber.set(log.topic, new Map(partitions.map(one => [one.partitionIndex, one])))
       }
       const { leaderId = -1, leaderEpoch = -1 } = byNumber.get(log.topic)!.get(log.partition) ?? {}
-      log.needsCheck ||= leaderEpoch !== log.leaderEpoch || leaderEpoch < 0 || this.topicOf(log)?.id === null
+      log.needsCheck ||= leaderEpoch !== log.leaderEpoch || leaderEpoch < 0 || log.knownTopicId === null
       log.leader = leaderId < 0 ? null : leaderId
       log.leaderEpoch = leaderEpoch
     }
@@ -202,14 +238,20 @@ export class Partitions {
     const before = this.#previous.get(name)
     const previous = before?.id === id && before.partitions.length <= metadata.partitions.length ? before : undefined
     if (before !== undefined && previous === undefined) this.#report.note(`Topic '${name}' was created again.`)
-    const { options, inherited } = known ?? found ?? previous ?? { options: {}, inherited: {} }
-    const isCompacted = mayBeCompacted({ options, inherited })
+    const current = found ?? known ?? previous ?? { options: {}, inherited: {} }
+    const { options, inherited } = current
+    const isCompacted = mayBeCompacted(current)
     const logs = metadata.partitions.map((_, partition) => {
-      const saved = previous?.partitions[partition]
-      const log = known?.logs[partition] ?? new LogCopy({ topic: name, partition }, saved ?? null)
+      const log = entryOf(this.#copies, `${name} ${id} ${partition}`, () => {
+        const saved = previous?.partitions[partition] ?? null
+        const hasDoubled = saved !== null && !saved.isStale && saved.bytes > 2 * saved.firstBytes + GROWTH_BYTES_MIN
+        const copy = new LogCopy({ topic: name, knownTopicId: id, partition }, isCompacted && hasDoubled ? null : saved)
+        copy.lifetime = lifetimeOf(current)
+        copy.holes.limitTombstones(tombstoneMsOf(previous ?? current))
+        return copy
+      })
       log.isCompacted = isCompacted
-      const { bytes = 0, firstBytes = 0, isStale } = log.previous ?? {}
-      if (isCompacted && !isStale && bytes > 2 * firstBytes + GROWTH_BYTES_MIN) log.restart()
+      log.holes.limitTombstones(tombstoneMsOf(current))
       return log
     })
     // A partition has more replicas while it is moved.

@@ -1,24 +1,32 @@
 /*
- * Saves the records and groups of a cluster as of one moment. An attempt reads the groups, samples the high watermarks,
- * copies up to the last sample, and looks for a cut. Another attempt follows if the cut is not proven, or if compaction
- * has been at the copied records: it may have removed a value in favour of one that is after the samples. Each attempt
- * copies only what is new, so later ones are short.
+ * Saves the records and groups of a cluster as of one moment. An attempt reads the log start offsets and the groups,
+ * samples the high watermarks, reads the topics and their options, copies up to the last sample, and looks for a cut.
+ *
+ * The source goes on meanwhile, and may remove what it had at that moment: by DeleteRecords, retention, compaction,
+ * truncation, or the deletion of a topic. Then another attempt follows, as it does if the cut is not proven. Each
+ * attempt copies only what is new, so later ones are short.
+ *
+ * That is not enough for volatile partitions, whose records live for less time than even a short attempt spends on a
+ * slow store. They are copied just before the moment, between the samples, and right after them, into memory. Their
+ * records need to live only for a few round trips.
  */
-import { ListTransactions } from '#protocol/messages/list-transactions.js'
 import { loadCompression } from '#protocol/records/compression.js'
-import { allFinished } from '../../base/concurrency.js'
 import { unique } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
-import { EARLIEST, LATEST } from '../../kafka-client/leader-requests.js'
+import { LATEST } from '../../kafka-client/leader-requests.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/topics.js'
-import { OPEN_STATES } from '../../kafka-client/transaction-states.js'
 import { pause } from '../../runtime/node/pause.js'
-import { type Calm, type Cut, cutOf } from '../cut.js'
+import { type Cut, cutOf } from '../cut.js'
+import type { SavedGroup } from '../format/manifest.js'
 import type { LogCopy } from '../log-copy.js'
+import { Coordinators } from './coordinators.js'
 import { Copier, type CopierParts } from './copier.js'
 import { type FoundGroups, readGroups } from './groups.js'
 import { OffsetCommits } from './offset-commits.js'
 import type { SourceTopic } from './partitions.js'
+import { Report } from './report.js'
+import { TopicWitnesses } from './topic-witnesses.js'
+import { restartRepaired } from './unreadable.js'
 
 /**
  * The samples of each attempt at a cut. Fast producers need many samples in quick succession. A marker that is delayed
@@ -47,87 +55,99 @@ export interface Snapshot extends FoundGroups {
   readonly hasExactOffsets: boolean
 }
 
-interface Attempt extends Snapshot {
-  /** False if the copies or the set of partitions do not match the samples. */
+interface Attempt {
+  readonly snapshot: Snapshot
+  /** What the backup reports if this attempt is its last. */
+  readonly report: Report
+  /** False if the copies do not match the samples, so that transactions may be split. */
   readonly isValid: boolean
-  readonly hasHoles: boolean
+  /** Whether the copies lack something that the source had at the moment of the attempt. */
+  readonly isOvertaken: boolean
 }
 
 export class Snapshotter {
   readonly #parts: CopierParts
   readonly #copier: Copier
+  readonly #witnesses: TopicWitnesses
   readonly #savesGroups: boolean
-  #asksCoordinators = true
 
   constructor(parts: CopierParts, savesGroups: boolean) {
     this.#parts = parts
     this.#copier = new Copier(parts)
+    this.#witnesses = new TopicWitnesses(parts.partitions.client)
     this.#savesGroups = savesGroups
   }
 
   async take(): Promise<Snapshot> {
+    const { partitions } = this.#parts
     let level = 0
     let doubtful: readonly number[] = []
     for (let count = 1; ; count++) {
-      const attempt = await this.#attempt(SERIES[level]!, doubtful)
-      const { cut, isValid, hasHoles } = attempt
+      const listed = await this.#witnesses.listTopics()
+      await partitions.discover()
+      const missing = partitions.findMissing(listed)
+      if (count === 1) await restartRepaired(partitions)
+      const { snapshot, report, isValid, isOvertaken } = await this.#attempt(SERIES[level]!, doubtful, missing)
+      const { guessed, assumed, isCausal } = snapshot.cut
       const isLast = count === ATTEMPTS_MAX
-      doubtful = [...cut.guessed, ...cut.assumed]
-      const wantsMore = (doubtful.length > 0 || !cut.isCausal) && level < SERIES.length - 1
-      if (isValid && (isLast || (!wantsMore && !hasHoles))) return this.#reported(attempt)
+      doubtful = [...guessed, ...assumed]
+      const wantsMore = (doubtful.length > 0 || !isCausal) && level < SERIES.length - 1
+      if (isValid && (isLast || (!wantsMore && !isOvertaken && isCausal))) {
+        for (const sentence of report.problems) this.#parts.report.problem(sentence)
+        for (const sentence of report.notes) this.#parts.report.note(sentence)
+        return snapshot
+      }
       if (isLast) throw new Failure(`topics were created, deleted or truncated during each of ${count} attempts`)
       if (wantsMore) level++
+      // The holes that the first attempt meets may be of any age.
+      if (count > 1) for (const log of partitions.logs) if (log.holes.areNew) this.#copier.markVolatile(log)
     }
   }
 
-  #reported(attempt: Attempt): Snapshot {
-    const { report } = this.#parts
-    const { guessed, assumed, isCausal } = attempt.cut
-    if (attempt.hasHoles) report.problem('Compaction kept overtaking the backup, so keys may lack their last value.')
-    for (const id of guessed) {
-      report.problem(`The last transaction of producer ${id} is not proven to be whole; it was found by timestamps.`)
-    }
-    for (const id of assumed) {
-      report.note(`Producer ${id} has a silent open transaction that no coordinator tells about. It counts as aborted.`)
-    }
-    return { ...attempt, hasExactOffsets: attempt.hasExactOffsets && isCausal }
-  }
-
-  async #attempt(series: Series, doubtful: readonly number[]): Promise<Attempt> {
-    const { partitions, report, wallTime } = this.#parts
-    await partitions.discover()
-    for (const [log, start] of await partitions.offsets(partitions.logs, EARLIEST)) this.#copier.startAt(log, start)
-    const timeMs = wallTime()
-    for (const log of partitions.logs) log.attemptMs = timeMs
+  async #attempt(series: Series, doubtful: readonly number[], missing: readonly string[]): Promise<Attempt> {
+    const { partitions } = this.#parts
+    const report = new Report()
+    const known = partitions.logs
+    await this.#copier.catchUp()
+    const timeMs = await this.#copier.beginCut(known)
     const commits = new OffsetCommits()
     const offsetLogs = this.#savesGroups ? await this.#offsetLogs(commits) : null
     const found = this.#savesGroups
       ? await readGroups(partitions.client, report, partitions.signal)
       : { groups: [], isComplete: true }
-    const logs = [...(offsetLogs ?? []), ...partitions.logs]
-    const open = logs.flatMap(log => log.parts).flatMap(part => (part.marker === null ? part.producerId : []))
-    const { calms, lastSlot } = await this.#sample(logs, series, [...doubtful, ...open])
-    // A transaction that the cut keeps may have written to a partition that is newer than `discover`.
-    await partitions.refresh([])
-    const { hasGrown } = partitions
-    await this.#copier.copy(logs)
+    const sampled = [...(offsetLogs ?? []), ...known]
+    const open = known.flatMap(log => log.parts).flatMap(part => (part.marker === null ? part.producerId : []))
+    const coordinators = new Coordinators(partitions.client, [...doubtful, ...open])
+    const lastSlot = await this.#sample(sampled, series, coordinators)
+    await this.#copier.copyUrgently([...this.#copier.volatileLogs, ...(offsetLogs ?? [])])
+    const added = await this.#sampleLatecomers(known, lastSlot)
+    await this.#copier.copy([...added, ...known])
     // Fetch requests name topics, so they may have read a new topic of the same name. This drops the deleted one.
     await partitions.refresh([])
-    const hasCommits = offsetLogs?.every(log => partitions.isUsable(log)) === true && commits.isReadable
-    const parts = (hasCommits ? logs : partitions.logs)
-      .filter(log => partitions.isUsable(log))
-      .flatMap(log => log.parts)
-    const cut = cutOf(parts, calms, lastSlot)
-    const hasTransactions = logs.some(log => log.hasCommits)
+
+    const isUsable = (log: LogCopy) => partitions.isUsable(log)
+    const hasCommits = offsetLogs?.every(isUsable) === true && commits.isReadable
+    const logs = (hasCommits ? sampled : known).filter(isUsable)
+    const cut = cutOf(
+      logs.flatMap(log => log.parts),
+      coordinators.calms,
+      lastSlot,
+    )
+    const groups = hasCommits ? commits.appliedTo(found.groups, cut.late) : found.groups
+    const hasAllCommits = hasCommits && found.isComplete && (offsetLogs.length > 0 || found.groups.length === 0)
+    const kept = new Set(partitions.topics.flatMap(topic => topic.logs).filter(log => partitions.isListed(log)))
+    const deleted = [...known, ...added].filter(log => !kept.has(log) && !partitions.forbidden.has(log.topic))
+    const losses = describeLosses([...logs, ...added.filter(isUsable)], deleted, missing, groups)
+    for (const sentence of losses) report.problem(sentence)
+    reportCut(cut, coordinators, report)
+    const hasExactOffsets = hasAllCommits && cut.isCausal
+    // The one sample of a new partition tells nothing about the order of its transactions.
+    const fitsIn = (log: LogCopy) => log.sampleCount > 0 && log.isDone && !log.hasCommits && log.parts.length === 0
     return {
-      timeMs,
-      topics: partitions.topics,
-      cut,
-      groups: hasCommits ? commits.appliedTo(found.groups, cut.late) : found.groups,
-      isComplete: found.isComplete,
-      hasExactOffsets: hasCommits && found.isComplete && (offsetLogs.length > 0 || found.groups.length === 0),
-      isValid: !this.#copier.hasRestarted && !(hasGrown && hasTransactions),
-      hasHoles: logs.some(log => partitions.isUsable(log) && log.hasHoles),
+      snapshot: { ...found, timeMs, topics: partitions.topics, cut, groups, hasExactOffsets },
+      report,
+      isValid: logs.every(log => log.sampleCount > lastSlot && log.isDone) && added.filter(isUsable).every(fitsIn),
+      isOvertaken: losses.length > 0 || deleted.length > 0,
     }
   }
 
@@ -147,59 +167,68 @@ export class Snapshotter {
     return count > COMMITS_MAX ? null : logs
   }
 
-  /** Aims the logs at a series of samples. */
-  async #sample(logs: readonly LogCopy[], { samples, pauseMs }: Series, doubtful: readonly number[]) {
+  /** Aims the logs at a series of samples, and resolves with the slot of the last one. */
+  async #sample(logs: readonly LogCopy[], { samples, pauseMs }: Series, coordinators: Coordinators): Promise<number> {
     const { partitions, wallTime } = this.#parts
-    const series = new Map(logs.map(log => [log, [] as number[]]))
-    const calms: Calm[] = []
+    const { volatileLogs } = this.#copier
     const startedMs = wallTime()
     let slot = 0
     for (; slot < samples && (slot < 4 || wallTime() - startedMs < SERIES_MS_MAX); slot++) {
       if (slot % SAMPLES_PER_CALM === 1) {
-        for (const producerId of await this.#calmProducers(doubtful)) calms.push({ producerId, slot })
+        await this.#copier.copyUrgently(volatileLogs)
+        await coordinators.askBefore(slot)
       }
       if (pauseMs > 0 && slot % 2 === 1) await pause(pauseMs, partitions.signal)
-      for (const [log, end] of await partitions.offsets(logs, LATEST)) {
-        const own = series.get(log)!
-        own.push(Math.max(end, own.at(-1) ?? 0))
-      }
+      await this.#copier.sample(logs, slot)
     }
-    // A schema is registered before the records that use it, so its topic is sampled after all others.
-    const schemas = logs.filter(({ topic }) => topic === SCHEMAS_TOPIC)
-    for (const [log, end] of await partitions.offsets(schemas, LATEST)) {
-      const own = series.get(log)!
-      own.push(Math.max(end, own.pop()!))
-    }
-    for (const [log, own] of series) {
-      if (!partitions.isUsable(log)) continue
-      if (own[0]! < log.offset) this.#copier.diverged(log)
-      log.aimAt(own)
-      log.needsCheck ||= log.previous?.endOffset === log.offset && log.target > log.offset
-    }
-    return { calms, lastSlot: slot - 1 }
+    return slot - 1
   }
 
-  /** Producers whose coordinator is not writing markers. It asks only if there is doubt about some `producerIds`. */
-  async #calmProducers(producerIds: readonly number[]): Promise<number[]> {
-    if (producerIds.length === 0 || !this.#asksCoordinators) return []
-    const { client } = this.#parts.partitions
-    const { brokers } = await client.metadata([])
-    // The first finds the producers of hanging transactions, and the second those that have started since.
-    const requests = [
-      { stateFilters: [], producerIdFilters: unique(producerIds) },
-      { stateFilters: OPEN_STATES, producerIdFilters: [] },
-    ]
-    try {
-      const responses = await allFinished(
-        brokers.flatMap(({ nodeId }) => requests.map(request => client.toBroker(nodeId, ListTransactions, request))),
-      )
-      const states = responses.flatMap(({ transactionStates }) => transactionStates)
-      const busy = new Set(states.filter(one => one.transactionState.startsWith('Prepare')).map(one => one.producerId))
-      return states.map(({ producerId }) => producerId).filter(id => !busy.has(id))
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error
-      this.#asksCoordinators = false
-      return []
+  /**
+   * Samples the partitions that were created during the attempt, and resolves with them: the groups may have consumed
+   * records whose results are there. A schema is registered before the records that use it, so its topic comes last.
+   */
+  async #sampleLatecomers(known: readonly LogCopy[], lastSlot: number): Promise<LogCopy[]> {
+    const added = await this.#parts.partitions.rediscover(known)
+    const isSchemas = ({ topic }: LogCopy) => topic === SCHEMAS_TOPIC
+    await this.#copier.beginCut(added)
+    for (const log of added) log.isOvertaken = log.startOffset > 0
+    await this.#copier.sample(added, 0)
+    await this.#copier.sample(added.filter(isSchemas), 0)
+    await this.#copier.sample(known.filter(isSchemas), lastSlot)
+    return added
+  }
+}
+
+/** A sentence for each thing that the source had at the moment of an attempt, and that the copies may lack. */
+function describeLosses(
+  logs: readonly LogCopy[],
+  deleted: readonly LogCopy[],
+  missingTopics: readonly string[],
+  groups: readonly SavedGroup[],
+): string[] {
+  const consumed = new Set(groups.flatMap(({ offsets }) => offsets.map(({ topic }) => topic)))
+  const needed = unique(deleted.map(({ topic }) => topic)).filter(topic => consumed.has(topic))
+  const overtaken = logs.filter(log => log.isOvertaken)
+  const compacted = logs.filter(log => log.holes.areNew)
+  return [
+    ...overtaken.map(log => `${log.name}: records before offset ${log.startOffset} were deleted during the backup.`),
+    ...compacted.map(log => `Compaction kept overtaking the backup, so keys of ${log.name} may lack their last value.`),
+    ...needed.map(topic => `Topic '${topic}' was deleted during the backup, and its groups may lack its records.`),
+    ...missingTopics.map(topic => `Topic '${topic}' may be left out or incomplete: the brokers disagree about it.`),
+  ]
+}
+
+function reportCut({ guessed, assumed, isCausal }: Cut, coordinators: Coordinators, report: Report): void {
+  if (!isCausal) report.problem('A saved transaction has consumed one that is not saved, so a pipeline may repeat it.')
+  for (const id of guessed) {
+    report.problem(`The last transaction of producer ${id} is not proven to be whole; it was found by timestamps.`)
+  }
+  for (const id of assumed) {
+    if (coordinators.mayBeCommitting(id)) {
+      report.problem(`The last transaction of producer ${id} is not proven to be whole; its coordinator may be stuck.`)
+    } else {
+      report.note(`Producer ${id} has a silent open transaction that no coordinator tells about. It counts as aborted.`)
     }
   }
 }

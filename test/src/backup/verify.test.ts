@@ -109,9 +109,9 @@ test('random keys, marks and batches are refused in order', async () => {
 
     const bytes = Buffer.concat(logs[0]!.batches.map(one => one.bytes))
     const log = new LogCopy({ topic: 't', partition: 0 }, null)
-    log.aimAt([2, 2])
+    for (const slot of [0, 1]) log.setSample(slot, 2)
     try {
-      log.take(changed(bytes))
+      log.take(changed(bytes), 0, 0)
     } catch (error) {
       assert.match((error as Error).name, /^(Failure|InvalidRecordError)$/, `SEED=${seed}`)
     }

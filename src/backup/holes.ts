@@ -1,0 +1,93 @@
+/*
+ * A hole is an offset whose record compaction had removed when the backup came to it. It can spoil a table in two ways.
+ *
+ * The hole was a value, and the value that has replaced it is after the cut. A later cut without new holes repairs
+ * that, unless a new leader lacks the later value.
+ *
+ * The hole was a tombstone, and the copy has an earlier value of its key. A tombstone stays for `delete.retention.ms`
+ * after compaction has removed the earlier values. So this cannot happen within that time after the copy began, or
+ * after it last had all records. The backup trusts half of that time, because clocks differ. Each replica is compacted
+ * on its own, so the time since the beginning counts only while the leader stays.
+ *
+ * Where these arguments fail, the copy is in doubt. A copy that has never been complete is then read again, and is
+ * right if the source still has exactly its batches. Any other is made anew.
+ */
+import type { LastBatch, Progress, SavedPartition } from './format/manifest.js'
+
+const FOREVER_MS = Number.MAX_SAFE_INTEGER
+const NO_AGE = -1
+
+export class Holes {
+  /** Whether the copy has met holes on its way to the current cut. */
+  areNew = false
+  /** When the copy last had all records of the source, or else when it began. */
+  sinceMs: number
+  /** Of all batches of the copy. Null after the copy has been complete. */
+  digest: number | null
+  #tombstoneMs: number
+  #holeAgeMs: number
+  #needsLaterValues: boolean
+  #responseAgeMs = NO_AGE
+
+  constructor(previous: SavedPartition | null) {
+    const progress = previous?.progress
+    this.sinceMs = previous?.timeMs ?? 0
+    this.digest = progress?.digest ?? null
+    this.#tombstoneMs = progress?.tombstoneMs ?? FOREVER_MS
+    this.#holeAgeMs = progress?.holeAgeMs ?? NO_AGE
+    this.#needsLaterValues = progress?.needsLaterValues ?? false
+  }
+
+  get isInDoubt(): boolean {
+    return this.#holeAgeMs >= this.#tombstoneMs / 2
+  }
+
+  get progress(): Omit<Progress, 'producerIdMax'> {
+    const times = { tombstoneMs: this.#tombstoneMs, holeAgeMs: this.#holeAgeMs }
+    return { ...times, digest: this.digest, needsLaterValues: this.#needsLaterValues }
+  }
+
+  /** The lowest `delete.retention.ms` counts, also for the holes that were met before it became known. */
+  limitTombstones(ms: number): void {
+    this.#tombstoneMs = Math.min(this.#tombstoneMs, ms > 0 ? ms : 0)
+  }
+
+  /** The copy has no batches at `nowMs`, so the holes of the next response cannot hide a tombstone that it needs. */
+  begin(nowMs: number): void {
+    this.sinceMs = nowMs
+    this.digest = 0
+    this.#holeAgeMs = NO_AGE
+    this.#responseAgeMs = NO_AGE
+  }
+
+  /** A response has arrived that continues the batches of the copy. */
+  continueAt(nowMs: number): void {
+    this.#responseAgeMs = Math.abs(nowMs - this.sinceMs)
+  }
+
+  addBatch({ endOffset, crc }: LastBatch): void {
+    if (this.digest !== null) this.digest = (Math.imul(this.digest, 31) + (crc ^ endOffset)) >>> 0
+  }
+
+  addHole(): void {
+    this.areNew = true
+    this.#needsLaterValues = true
+    this.#holeAgeMs = Math.max(this.#holeAgeMs, this.#responseAgeMs)
+  }
+
+  changeLeader(isCompacted: boolean): void {
+    if (this.#needsLaterValues || (isCompacted && this.digest !== null)) this.#holeAgeMs = FOREVER_MS
+  }
+
+  /** The source has exactly the batches of the copy. */
+  dropDoubt(): void {
+    this.#holeAgeMs = NO_AGE
+  }
+
+  /** The copy has reached an end that was sampled after `timeMs`, and is not in doubt. */
+  complete(timeMs: number): void {
+    this.sinceMs = timeMs
+    this.digest = null
+    this.#needsLaterValues = this.areNew
+  }
+}

@@ -1,0 +1,70 @@
+/*
+ * Decides whether a partition still has the history that was saved of it.
+ *
+ * A partition loses its tail in an unclean election, or in a crash before a sync, and then gets other records at the
+ * same offsets. Both raise its leader epoch. So two logs of one topic that have a batch of the same epoch at an offset
+ * have the same history up to that offset. The backup fetches the last saved offset, and looks at the first batch:
+ *
+ *   - The batch has that offset. Then it must be the last saved batch, or what compaction has left of it.
+ *   - The batch is later, or there is none, because compaction has removed the offset. Then the leader epoch of the
+ *     partition must be unchanged, or the batch must be from an epoch whose leader had the saved records.
+ *
+ * OffsetForLeaderEpoch would prove no more. A broker that recovers or copies a compacted log learns the epochs from the
+ * remaining batches, so it may place the start of an epoch after the records that have replaced the saved ones.
+ */
+import * as batch from '#protocol/records/batch.js'
+import type { LastBatch, SavedPartition } from './format/manifest.js'
+
+/** With 'unproven', the history may be the same, but nothing shows it. */
+export type OtherHistory = 'diverged' | 'unproven'
+
+export interface FoundBatch extends LastBatch {
+  readonly baseOffset: number
+  /** Whether compaction may have changed its bytes. */
+  readonly isRewritten: boolean
+}
+
+interface SourceLog {
+  readonly knownTopicId: string | null
+  readonly leaderEpoch: number
+  readonly isCompacted: boolean
+}
+
+/** `found` is the first batch of a fetch at the last saved offset. */
+export function compareHistory(
+  { endOffset, leaderEpoch, lastBatch }: Pick<SavedPartition, 'endOffset' | 'leaderEpoch' | 'lastBatch'>,
+  source: SourceLog,
+  found: FoundBatch | null,
+): 'same' | OtherHistory {
+  const last = lastBatch?.endOffset === endOffset ? lastBatch : null
+  // The epochs of a topic that is created again start at 0.
+  const trustsEpochs = source.isCompacted && source.knownTopicId !== null && source.leaderEpoch >= leaderEpoch
+  const isProof = (epoch = -1) => trustsEpochs && epoch >= 0 && (epoch === leaderEpoch || epoch === last?.leaderEpoch)
+  if (found !== null && found.baseOffset < endOffset) {
+    if (found.endOffset !== last?.endOffset || found.leaderEpoch !== last.leaderEpoch) return 'diverged'
+    if (found.crc === last.crc) return 'same'
+    if (!found.isRewritten) return 'diverged'
+  }
+  return isProof(source.leaderEpoch) || isProof(found?.leaderEpoch) ? 'same' : 'unproven'
+}
+
+/** The offset field of a message with magic 0 or 1 is that of its last record. */
+export function describeBatch(bytes: Uint8Array, at: number): FoundBatch {
+  const baseOffset = batch.baseOffset(bytes, at)
+  if (batch.magic(bytes, at) < batch.currentMagic) {
+    const crc = batch.readInt32(bytes, at + 12) >>> 0
+    return { baseOffset, endOffset: baseOffset + 1, leaderEpoch: -1, crc, isRewritten: true }
+  }
+  return {
+    baseOffset,
+    endOffset: batch.lastOffset(bytes, at) + 1,
+    leaderEpoch: batch.partitionLeaderEpoch(bytes, at),
+    crc: batch.storedCrc(bytes, at),
+    isRewritten: isThinned(bytes, at) || batch.hasDeleteHorizon(bytes, at),
+  }
+}
+
+/** Whether compaction has removed records from a batch. */
+export function isThinned(bytes: Uint8Array, at: number): boolean {
+  return batch.recordsCount(bytes, at) <= batch.lastOffsetDelta(bytes, at)
+}
