@@ -178,6 +178,14 @@ export interface SavedQuota {
 /** The backup was written by a later version of Ottla. */
 export class NewerFormatError extends Error {}
 
+const PROGRESS = recordOf<Progress>({
+  producerIdMax: number,
+  tombstoneMs: number,
+  holeAgeMs: number,
+  needsLaterValues: flag,
+  digest: nullable(count),
+})
+
 const PARTITION = recordOf<SavedPartition>({
   log: text,
   startOffset: count,
@@ -192,15 +200,7 @@ const PARTITION = recordOf<SavedPartition>({
   isStale: optional(value => value === true),
   isUnfinished: optional(value => value === true),
   unread: optional(recordOf<OffsetRange>({ startOffset: count, endOffset: count })),
-  progress: optional(
-    recordOf<Progress>({
-      producerIdMax: number,
-      tombstoneMs: number,
-      holeAgeMs: number,
-      needsLaterValues: flag,
-      digest: nullable(count),
-    }),
-  ),
+  progress: optional(PROGRESS),
 })
 
 /** A restore makes a directory of the name, so it must be one that Kafka allows. */
