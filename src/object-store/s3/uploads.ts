@@ -3,7 +3,8 @@ import { allFinished } from '../../base/concurrency.js'
 import type { BucketLocation } from '../../config/store-url.js'
 import type { Content } from '../object-store.js'
 import { Slots } from '../slots.js'
-import { type BucketClient, documentOf } from './bucket-client.js'
+import { type BucketClient, documentOf, type S3Request } from './bucket-client.js'
+import { Encryption } from './encryption.js'
 import type { HttpAnswer } from './http-client.js'
 import { S3Error } from './s3-error.js'
 import { escapeXml, textAt } from './xml.js'
@@ -14,7 +15,6 @@ const PARTS_OF_UPLOAD = 4
 /** The parts of all uploads that are in memory at the same time. */
 const PARTS_IN_MEMORY = 8
 const HEADERS = { 'content-type': 'application/octet-stream' }
-const ENCRYPTION = 'x-amz-server-side-encryption'
 /** Metadata with a random value, which tells the object of one `put` from all others with its key. */
 const PUT_ID = 'x-amz-meta-ottla-put'
 /**
@@ -32,8 +32,7 @@ export function partBytesOf(size: number, wanted: number): number {
 export class Uploads {
   readonly #client: BucketClient
   readonly #partBytes: number
-  /** For PutObject and CreateMultipartUpload. S3 refuses the headers for encryption in other requests. */
-  readonly #objectHeaders: Readonly<Record<string, string>>
+  readonly #encryption: Encryption
   readonly #abandon: (key: string, id: string) => Promise<void>
   readonly #memory = new Slots(PARTS_IN_MEMORY)
   /** The buffers of parts are used again for as long as any upload runs. */
@@ -42,14 +41,9 @@ export class Uploads {
 
   /** `abandon` aborts a multipart upload that has failed. It must not reject. */
   constructor(client: BucketClient, location: BucketLocation, abandon: (key: string, id: string) => Promise<void>) {
-    const { partBytes = PART_BYTES_DEFAULT, encryption, kmsKeyId } = location
     this.#client = client
-    this.#partBytes = partBytes
-    this.#objectHeaders = {
-      ...HEADERS,
-      ...(encryption === undefined ? {} : { [ENCRYPTION]: encryption }),
-      ...(kmsKeyId === undefined ? {} : { [`${ENCRYPTION}-aws-kms-key-id`]: kmsKeyId }),
-    }
+    this.#partBytes = location.partBytes ?? PART_BYTES_DEFAULT
+    this.#encryption = new Encryption(location)
     this.#abandon = abandon
   }
 
@@ -65,12 +59,10 @@ export class Uploads {
   }
 
   #putWhole(key: string, body: Buffer, signal: AbortSignal): Promise<void> {
-    const headers = this.#objectHeaders
+    const headers = { ...HEADERS, ...this.#encryption.headers }
     const result = (answer: HttpAnswer): void => {
       expectTag(answer)
-      if (ENCRYPTION in headers && answer.headers[ENCRYPTION] === undefined) {
-        throw new S3Error('refused', `the server does not confirm the encryption with sse=${headers[ENCRYPTION]}`)
-      }
+      this.#encryption.expectConfirmed(answer)
     }
     return this.#client.request({ method: 'PUT', key, headers, body, result }, signal)
   }
@@ -97,7 +89,7 @@ export class Uploads {
           const query = { partNumber: String(index + 1), uploadId }
           const position = index * partBytes
           const send = (body: Buffer): Promise<string> =>
-            this.#client.request({ method: 'PUT', key, query, headers: HEADERS, body, result: expectTag }, signal)
+            this.#continueUpload({ method: 'PUT', key, query, headers: HEADERS, body, result: expectTag }, signal)
           tags[index] = await this.#withPart(content, position, Math.min(partBytes, size - position), signal, send)
         }
       } catch (error) {
@@ -123,7 +115,7 @@ export class Uploads {
         method: 'POST',
         key,
         query: { uploads: '' },
-        headers: { ...this.#objectHeaders, [PUT_ID]: putId },
+        headers: { ...HEADERS, ...this.#encryption.headers, [PUT_ID]: putId },
         body: Buffer.alloc(0),
         result: answer => textAt(documentOf(answer, 'InitiateMultipartUploadResult'), 'UploadId') || lacks('UploadId'),
       },
@@ -142,7 +134,7 @@ export class Uploads {
 
   async #complete(key: string, uploadId: string, tags: readonly string[], signal: AbortSignal): Promise<void> {
     const parts = tags.map((tag, at) => `<Part><PartNumber>${at + 1}</PartNumber><ETag>${escapeXml(tag)}</ETag></Part>`)
-    await this.#client.request(
+    await this.#continueUpload(
       {
         method: 'POST',
         key,
@@ -154,6 +146,12 @@ export class Uploads {
         result: answer => documentOf(answer, 'CompleteMultipartUploadResult'),
       },
       signal,
+    )
+  }
+
+  #continueUpload<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
+    return this.#encryption.continueUpload(more =>
+      this.#client.request({ ...request, headers: { ...request.headers, ...more } }, signal),
     )
   }
 

@@ -7,9 +7,11 @@ import { mapConcurrently } from '#src/base/concurrency.js'
 import { type BucketLocation, parseStoreUrl } from '#src/config/store-url.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
+import { startForwardProxy } from '../../support/forward-proxy.js'
 import { allOf, failsAs, keysIn, STORE_CONTRACT } from '../../support/store-contract.js'
 import { PrintedResults } from '../printed-results.js'
 import { check, eventually, type SuiteContext } from '../suite.js'
+import { PROTECTED_BUCKETS } from './protected-buckets.js'
 import { S3_SERVERS, type S3Server, type S3ServerName, startS3Server } from './servers.js'
 import { startStoreProxy } from './store-proxy.js'
 
@@ -54,6 +56,39 @@ const CHECKS: Readonly<Record<string, (server: S3Server, store: ObjectStore) => 
     }
   },
 
+  async 'does all its work although the first answer to each request is lost'(server, store) {
+    const proxy = await startStoreProxy(server.port)
+    const seen = new Set<string>()
+    proxy.losesAnswer = (method, path) => seen.size < seen.add(method + path).size
+    const through = server.open(server.url('own', proxy.port))
+    try {
+      const bytes = Buffer.alloc(9 * 2 ** 20, 'abc')
+      await through.put('large', bytes)
+      assert.ok(bytes.equals(await store.get('large', bytes.length)))
+      assert.equal(proxy.counts.PUT, 4, 'each of the two parts is sent twice')
+      await Promise.all(['a', 'b'].map(key => through.put(key, ONE)))
+      await Promise.all([through.delete(['a']), through.delete(['b', 'large'])])
+      for (const upload of await allOf(store.listUnfinished(''))) await through.abortUnfinished(upload)
+      assert.deepEqual([await keysIn(store), await allOf(store.listUnfinished(''))], [[], []])
+    } finally {
+      through.close()
+      proxy.close()
+    }
+  },
+
+  async 'accepts the signature of a request through HTTP_PROXY'(server, store) {
+    const proxy = await startForwardProxy(server.port)
+    const location = parseStoreUrl(`${server.url('own').replace('127.0.0.1', 's3.test')}&proxy=always`)
+    const through = openS3Store(location as BucketLocation, { ...server.env, HTTP_PROXY: proxy.address })
+    try {
+      await through.put('a b+c', ONE)
+      assert.deepEqual(await keysIn(store), ['a b+c'])
+    } finally {
+      through.close()
+      proxy.close()
+    }
+  },
+
   async 'is reached again after an outage'(server) {
     const proxy = await startStoreProxy(server.port, 5)
     const through = server.open(server.url('own', proxy.port))
@@ -94,7 +129,8 @@ export async function objectStoreMain(args: readonly string[]): Promise<number> 
       for (const [behaviour, body] of Object.entries(STORE_CONTRACT)) {
         await run(behaviour, store => body({ store, interruptUpload }))
       }
-      for (const [behaviour, body] of Object.entries(CHECKS)) await run(behaviour, store => body(server, store))
+      const checks: typeof CHECKS = { ...CHECKS, ...(name === 'minio' ? PROTECTED_BUCKETS : {}) }
+      for (const [behaviour, body] of Object.entries(checks)) await run(behaviour, store => body(server, store))
     } finally {
       await server.stop()
     }

@@ -15,6 +15,8 @@ import { eventually } from '../suite.js'
 export const S3_SERVERS = ['seaweedfs', 'minio', 'garage'] as const
 export type S3ServerName = (typeof S3_SERVERS)[number]
 
+/** The key with which MinIO encrypts on request. */
+export const KMS_KEY = 'test-key'
 const HOST = '127.0.0.1'
 const BUCKET = 'records'
 const REGION = 'us-east-1'
@@ -31,6 +33,8 @@ export interface S3Server {
   open(url?: string): ObjectStore
   /** A signed request. The path begins with the key. */
   request(method: string, path: string, body?: string): Promise<Response>
+  /** A signed request that must succeed. The path begins with a bucket, or is empty for STS. */
+  call(method: string, path: string, body?: string, headers?: Record<string, string>): Promise<string>
   /** Ends the server and deletes its data. */
   stop(): Promise<void>
 }
@@ -71,6 +75,7 @@ const RECIPES: Readonly<Record<S3ServerName, Recipe>> = {
     packages: { 'minio-server': '2025.01.20.14.49.07' },
     command: (programs, folder, port) => [
       ...['env', `MINIO_ROOT_USER=${KEY.accessKeyId}`, `MINIO_ROOT_PASSWORD=${KEY.secretAccessKey}`],
+      `MINIO_KMS_SECRET_KEY=${KMS_KEY}:${Buffer.alloc(32).toString('base64')}`,
       ...['MINIO_UPDATE=off', 'MINIO_BROWSER=off', 'MINIO_CALLHOME_ENABLE=off', join(programs, 'minio'), 'server'],
       ...['--quiet', '--address', `${HOST}:${port}`, '--certs-dir', join(folder, 'certs'), join(folder, 'data')],
     ],
@@ -124,6 +129,13 @@ export async function startS3Server(name: S3ServerName): Promise<S3Server> {
     open: (url = server.url()) => openS3Store(parseStoreUrl(url) as BucketLocation, env),
     request: (method, path, body) =>
       client.fetch(`http://${HOST}:${port}/${BUCKET}${path === '' ? '' : `/${path}`}`, { method, body: body ?? null }),
+    async call(method, path, body, headers = {}) {
+      const aws = { service: path === '' ? 'sts' : 's3' }
+      const answer = await client.fetch(`http://${HOST}:${port}/${path}`, { method, body: body ?? null, headers, aws })
+      const text = await answer.text()
+      if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${text}`)
+      return text
+    },
     async stop() {
       program.kill()
       await program.ended(10_000)

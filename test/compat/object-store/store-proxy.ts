@@ -12,6 +12,8 @@ export interface StoreProxy {
   readonly counts: Record<string, number>
   /** Is called for each piece of a request's body, also if the request is never completed. */
   onUpload(bytes: number): void
+  /** If it returns true, the connection breaks after the server has done the work. */
+  losesAnswer: (method: string, path: string) => boolean
   /** Breaks all connections. Until `restore`, new requests are reset, or get no answer. */
   cutOff(how?: 'reset' | 'hang'): void
   restore(): void
@@ -29,6 +31,7 @@ export async function startStoreProxy(serverPort: number, latencyMs = 0): Promis
     const forward = (): void => {
       if (answer.destroyed) return
       const sent = request({ host: '127.0.0.1', port: serverPort, method, path, headers, agent }, received => {
+        if (proxy.losesAnswer(method, path!)) return void received.resume().on('end', () => answer.destroy())
         answer.writeHead(received.statusCode!, received.headers)
         pipeline(received, answer, () => {})
       })
@@ -45,6 +48,7 @@ export async function startStoreProxy(serverPort: number, latencyMs = 0): Promis
     latencyMs,
     counts: {},
     onUpload() {},
+    losesAnswer: () => false,
     cutOff(how = 'reset') {
       outage = how
       listener.closeAllConnections()

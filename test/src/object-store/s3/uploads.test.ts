@@ -115,3 +115,18 @@ test('a server that ignores the request for encryption is refused, and a busy KM
   mock.intercept = ({ headers }) => void delete headers[SSE]
   await failsAs(store.put('k', EMPTY), 'refused', /does not confirm the encryption/)
 })
+
+test('parts get the headers for encryption only after a denial, and keep them only if they help', async context => {
+  const { mock, open } = await mockBucket(context)
+  const store = open({ location: { encryption: 'AES256' } })
+  // AWS answers like this if the user lacks kms:Decrypt.
+  mock.intercept = ({ method, headers }, answer) =>
+    method === 'PUT' &&
+    (SSE in headers ? answerError(answer, 400, 'InvalidArgument') : answerError(answer, 403, 'AccessDenied'))
+  await failsAs(store.put('k', LARGE), 'refused', /AccessDenied/)
+  let denials = 0
+  mock.intercept = ({ headers }, answer) =>
+    !(SSE in headers) && ++denials > 0 && answerError(answer, 403, 'AccessDenied')
+  await store.put('k', LARGE)
+  assert.ok(denials === 1 || denials === 2, `${denials} denials`)
+})
