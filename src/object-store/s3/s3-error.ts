@@ -24,8 +24,8 @@ const PASSING = [
 ]
 /** The codes with which MinIO and Ceph report a full disk or quota. */
 const FULL_CODES = /^(XMinioStorageFull|XMinioAdminBucketQuotaExceeded|QuotaExceeded|InsufficientCapacity)$/
-/** Garage and Backblaze report a quota as AccessDenied, with these words. */
-const FULL_MESSAGES = /quota is reached|storage cap exceeded/i
+/** Garage and Backblaze report a quota as AccessDenied, and MinIO may report a full disk as InternalError. */
+const FULL_MESSAGES = /quota is reached|storage cap exceeded|no space left/i
 const CERTIFICATE_ERRORS = /CERT|UNABLE_TO_VERIFY|ERR_SSL_WRONG_VERSION_NUMBER|^EPROTO$/
 const MESSAGE_LENGTH_MAX = 300
 

@@ -119,6 +119,10 @@ class S3Store implements ObjectStore {
       } catch (error) {
         if (!(error instanceof S3Error)) throw error
         if (error.kind === 'missing') throw new StoreFailure('missing', `${this.url}: ${subject} does not exist`)
+        // MinIO gives this answer to each attempt at a part that does not fit on its disk.
+        if (error.code === 'IncompleteBody') {
+          throw new StoreFailure('full', `${this.url}: ${subject}: the server's disk may be full: ${error.message}`)
+        }
         // A rule of the bucket or a sweep may have removed the upload, and a new one can succeed.
         const kind = error.code === 'NoSuchUpload' ? 'unavailable' : error.kind
         throw new StoreFailure(kind, `${this.url}: ${subject}: ${error.message}`)

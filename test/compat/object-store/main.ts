@@ -66,8 +66,8 @@ const CHECKS: Readonly<Record<string, (server: S3Server, store: ObjectStore) => 
       await through.put('large', bytes)
       assert.ok(bytes.equals(await store.get('large', bytes.length)))
       assert.equal(proxy.counts.PUT, 4, 'each of the two parts is sent twice')
-      await Promise.all(['a', 'b'].map(key => through.put(key, ONE)))
-      await Promise.all([through.delete(['a']), through.delete(['b', 'large'])])
+      await Promise.all(['first', 'second'].map(key => through.put(key, ONE)))
+      await Promise.all([through.delete(['first']), through.delete(['second', 'large'])])
       for (const upload of await allOf(store.listUnfinished(''))) await through.abortUnfinished(upload)
       assert.deepEqual([await keysIn(store), await allOf(store.listUnfinished(''))], [[], []])
     } finally {

@@ -54,6 +54,9 @@ export const PROTECTED_BUCKETS: Readonly<Record<string, (server: S3Server) => Pr
   async 'that denies deletions takes backups, and prune fails without harm'(server) {
     const env = await userWhoIsDenied(server, { Action: ['s3:DeleteObject'] })
     await backUpTwice(env, server.url('kept'))
+    // The leases that the user could not delete would protect the older backup for hours.
+    const leases = server.open(server.url('kept/running'))
+    await leases.delete(await keysIn(leases)).finally(() => leases.close())
     assert.match(await backup(env, 1, 'prune', server.url('kept'), '--keep', '1ms', '--yes'), /AccessDenied/)
     await backup(env, 0, 'verify', server.url('kept'), '--all')
   },

@@ -63,6 +63,7 @@ test('a bucket without space is full, however its server says so', async context
   const answers = [
     error(507, 'XMinioStorageFull'),
     error(507, ''),
+    error(500, 'InternalError', '<Message>Please try again.: cause(no space left on device)</Message>'),
     error(400, 'XMinioAdminBucketQuotaExceeded'),
     error(403, 'QuotaExceeded'),
     error(403, 'AccessDenied', '<Message>Forbidden: Bucket size quota is reached, maximum total size</Message>'),
@@ -71,6 +72,9 @@ test('a bucket without space is full, however its server says so', async context
     answerWith(mock, [answer])
     await failsAs(store.put('k', ONE), 'full')
   }
+  answerWith(mock, Array(4).fill(error(400, 'IncompleteBody')))
+  await failsAs(store.put('k', ONE), 'full', /disk may be full/)
+  await store.put('k', ONE)
   answerWith(mock, [error(200, 'QuotaExceeded')], isCompletion)
   await failsAs(store.put('large', Buffer.alloc(5 * MIB + 1)), 'full')
   answerWith(mock, [answer => answer.end('<DeleteResult><Error><Code>XMinioStorageFull</Code></Error></DeleteResult>')])
