@@ -13,7 +13,8 @@ export class Coordinators {
   /** The coordinators are asked only if there is doubt about some producers. */
   #doubtful: readonly number[]
   readonly #committing = new Set<number>()
-  #isSomeAway = false
+  /** Whether each round of requests has met a coordinator that was unreachable or loading. */
+  #isSomeAway = true
 
   constructor(client: Client, doubtful: readonly number[]) {
     this.#client = client
@@ -38,7 +39,7 @@ export class Coordinators {
       const responses = await allFinished(
         brokers.flatMap(({ nodeId }) => requests.map(request => client.toBroker(nodeId, ListTransactions, request))),
       )
-      this.#isSomeAway = responses.some(response => isTemporary(refusal(response, 'transactions')))
+      this.#isSomeAway &&= responses.some(response => isTemporary(refusal(response, 'transactions')))
       const states = responses.flatMap(({ transactionStates }) => transactionStates)
       const busy = new Set(states.filter(one => one.transactionState.startsWith('Prepare')).map(one => one.producerId))
       for (const { producerId, transactionState } of states) {
@@ -47,7 +48,8 @@ export class Coordinators {
       }
     } catch (error) {
       if (!(error instanceof Failure)) throw error
-      this.#isSomeAway = isTemporary(error)
+      if (isTemporary(error)) return
+      this.#isSomeAway = false
       this.#doubtful = []
     }
   }

@@ -42,8 +42,8 @@ export class Partitions {
   readonly #previous: ReadonlyMap<string, SavedTopic>
   /** All copies of this backup. Stale metadata may hide a partition for a while, and it must not get a second one. */
   readonly #copies = new Map<string, LogCopy>()
-  /** The unavailable partitions that another leader may be able to serve. */
-  readonly #timedOut = new Set<LogCopy>()
+  /** The unavailable partitions that another leader may be able to serve, with their last error codes. */
+  readonly #timedOut = new Map<LogCopy, number>()
   #topics = new Map<string, SourceTopic>()
   #metadata = new Map<string, TopicMetadata>()
 
@@ -92,6 +92,12 @@ export class Partitions {
     return this.isListed(log) && !this.forbidden.has(log.topic) && !this.unavailable.has(log)
   }
 
+  /** Whether a partition is unavailable because its leader has not responded. */
+  isUnreachable(log: LogCopy): boolean {
+    const code = this.#timedOut.get(log)
+    return code === ErrorCode.NETWORK_EXCEPTION || code === ErrorCode.REQUEST_TIMED_OUT
+  }
+
   /** Whether the last `refresh` has found this partition. */
   isListed({ topic, knownTopicId, partition }: LogCopy): boolean {
     const found = this.#metadata.get(topic)
@@ -115,7 +121,7 @@ export class Partitions {
   /** Finds the topics, their partitions and their leaders. Those that are known keep their copies and options. */
   async discover(): Promise<void> {
     await this.#readTopics(name => !this.#exists(name))
-    for (const log of this.#timedOut) {
+    for (const log of this.#timedOut.keys()) {
       const { leader, leaderEpoch } = log
       this.#setLeaders([log])
       if (log.leader === null || (log.leader === leader && log.leaderEpoch === leaderEpoch)) continue
@@ -165,7 +171,7 @@ export class Partitions {
       if (results.includes(true)) retry = this.client.retry(this.signal)
       if (retry.deadline.leftMs <= 0) {
         for (const [log, { message }] of failures) this.unavailable.set(log, message)
-        for (const log of failures.keys()) this.#timedOut.add(log)
+        for (const [log, { code }] of failures) this.#timedOut.set(log, code)
         return
       }
       await retry.pause()

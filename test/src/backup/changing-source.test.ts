@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { Api } from '#protocol/schema.js'
+import { refusal } from '#src/kafka-client/failure.js'
 import { MemoryStore } from '../../support/memory-store.js'
 import { ModelCluster } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
@@ -160,6 +161,20 @@ test('a coordinator that is stuck between two COMMIT markers is a problem', asyn
   cluster.transactions.set(7, 'PrepareCommit')
   cluster.before = () => (cluster.nowMs += 1000)
   assert.match((await cluster.backUp(new MemoryStore())).problems.join(), /producer 7 is not proven to be whole/)
+})
+
+test('a silent transaction is a problem if a coordinator is away, but not if some requests are lost', async () => {
+  for (const period of [1, 8]) {
+    const cluster = new ModelCluster()
+    cluster.create('t')[0]!.write(['x'], { producerId: 7, producerEpoch: 0, isTransactional: true })
+    let count = 0
+    cluster.before = api => {
+      cluster.nowMs += 300
+      if (api !== 'ListTransactions' || count++ % period > 0) return
+      throw refusal({ errorCode: ErrorCode.NETWORK_EXCEPTION }, 'broker')
+    }
+    assert.equal((await cluster.backUp(new MemoryStore())).problems.length, Number(period === 1))
+  }
 })
 
 test('a partition that was offline in one attempt is saved by the next', async () => {
