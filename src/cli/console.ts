@@ -18,6 +18,7 @@ export interface ConsoleFlags {
   readonly profile?: string
   readonly registry?: string
   readonly commandConfig?: string
+  readonly mskIam?: string
   readonly readOnly?: boolean
 }
 
@@ -50,8 +51,8 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   const access = { settings, registry: remote && remoteRegistry(remote, signal) }
   const identity: Identity = { name: null, isValid: async () => true, node: () => null, connect: async () => access }
   await expectCluster(identity)
-  // Other users of this machine reach loopback, too, and must not get the credentials of the file.
-  const needsToken = !isLoopback(address.host) || commandConfig !== undefined
+  // Other users of this machine reach loopback, too, and must not get the credentials of the file or of AWS.
+  const needsToken = !isLoopback(address.host) || commandConfig !== undefined || flags.mskIam !== undefined
   const chosen = process.env.OTTLA_CONSOLE_TOKEN?.trim() || null
   const token = chosen ?? (needsToken ? randomBytes(18).toString('base64url') : null)
   const { logger } = await createLogger('warn', undefined)

@@ -241,6 +241,7 @@ function addConsole(program: Command): void {
     .option('--listen <[host:]port>', 'address of the console; on loopback unless a host is given', '8080')
     .option('--registry <url>', 'a schema registry, or several of its nodes separated by commas')
     .option('--command-config <file>', "TLS and SASL settings, as for Kafka's tools")
+    .option('--msk-iam <region>', 'log in at Amazon MSK with IAM; auto finds the region')
     .option('--read-only', 'refuse all changes')
     .action(async (address: string | undefined, flags: ConsoleFlags) => {
       const { runConsole } = await import('./console.js')
@@ -256,6 +257,7 @@ function addTools(program: Command): void {
     .argument('[address]', "host:port, or several separated by commas: the client's bootstrap.servers")
     .addOption(profile())
     .option('--command-config <file>', "the client's properties, with TLS and SASL settings, as for Kafka's tools")
+    .option('--msk-iam <region>', 'log in at Amazon MSK with IAM; auto finds the region')
     .option('--timeout <duration>', 'time for all checks', '30s')
     .option('--json', 'print the report as JSON')
     .action(async (address: string | undefined, options: DoctorOptions) => {

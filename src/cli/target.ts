@@ -22,6 +22,7 @@ export interface TargetFlags {
   readonly profile?: string | undefined
   readonly bootstrapServer?: string | undefined
   readonly commandConfig?: string | undefined
+  readonly mskIam?: string | undefined
   /** False for --no-registry. */
   readonly registry?: string | false | undefined
 }
@@ -47,7 +48,12 @@ export async function targetOf(flags: TargetFlags, env: Environment, timeoutMs: 
   const profile = profileOf(flags, env)
   if (profile !== null) return targetOfProfile(profile, flags, env, timeoutMs)
   const { bootstrapServer = env.OTTLA_BOOTSTRAP_SERVER, commandConfig = env.OTTLA_COMMAND_CONFIG } = flags
-  const { properties, ...settings } = await settingsOf({ bootstrapServer, commandConfig, timeout: timeoutMs })
+  const { properties, ...settings } = await settingsOf({
+    bootstrapServer,
+    commandConfig,
+    mskIam: flags.mskIam,
+    timeout: timeoutMs,
+  })
   // The ids of one cluster's registry mean other schemas in another cluster.
   const isOtherCluster = bootstrapServer !== (env.OTTLA_BOOTSTRAP_SERVER ?? bootstrapServer)
   const urls = flags.registry ?? ((!isOtherCluster && env.OTTLA_REGISTRY) || undefined)
@@ -85,6 +91,8 @@ export function withoutVariablesIfNamed(flags: TargetFlags, env: Environment): E
 
 async function targetOfProfile(profile: string, flags: TargetFlags, env: Environment, timeoutMs: number) {
   if (flags.commandConfig !== undefined) throw usage('--profile cannot be used with --command-config')
+  if (flags.mskIam !== undefined)
+    throw usage(`--msk-iam cannot be used with profile '${profile}', which has its own login`)
   const commandConfig = new Profiles(env).existing(profile)
   const { properties, ...own } = await settingsOf({ commandConfig, timeout: timeoutMs })
   if (!properties.has('bootstrap.servers')) throw usage(`${commandConfig}: a profile needs bootstrap.servers`)

@@ -59,7 +59,8 @@ async function logIn(target: Resolved, plain: Connection, network: Network, visi
   try {
     if (tls !== null) connection = closedAtEnd(await tls.connect(plain, target.host, timeoutMs), visit)
     stage = 'login'
-    if (mechanism !== null) connection = await SaslConnection.open(connection, { mechanism, clock, timeoutMs })
+    if (mechanism !== null)
+      connection = await SaslConnection.open(connection, { mechanism, host: target.host, clock, timeoutMs })
     stage = 'versions'
     const { clientId = CLIENT_ID } = visit
     const options = { ...target, clientId, connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs }

@@ -94,7 +94,7 @@ function tlsFinding(target: Resolved, visit: Visit, probed: Probed, { stage, err
 
 function loginFinding(at: string, { security }: Visit, { isTls, reply }: Probed, failure: Failure): Finding | null {
   if (failure.stage !== 'login' || (reply.kind !== 'kafka' && !isTls)) return null
-  const { name } = security.mechanism!
+  const { name, loginAdvice } = security.mechanism!
   const offered = (reply.kind === 'kafka' && reply.mechanisms) || [name]
   if (!offered.includes(name)) {
     return {
@@ -109,8 +109,8 @@ function loginFinding(at: string, { security }: Visit, { isTls, reply }: Probed,
     id: 'login-failed',
     severity: 'error',
     problem: `The login at ${at} failed: ${failure.error.message}.`,
-    fix: `Check that the user has credentials for ${name}, and set them in the client:`,
-    settings: loginSettings([name]),
+    fix: loginAdvice ?? `Check that the user has credentials for ${name}, and set them in the client:`,
+    ...(loginAdvice === undefined && { settings: loginSettings([name]) }),
   }
 }
 

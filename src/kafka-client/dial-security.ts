@@ -16,23 +16,39 @@ import type { TlsContext, TlsSettings } from '../runtime/ports.js'
 import { silentLogger } from '../runtime/silent-logger.js'
 import type { ClientMechanism } from '../security/sasl/mechanism.js'
 import type { SaslPorts } from '../security/sasl/ports.js'
+import { usesIam, withIam } from './msk/properties.js'
 
-/** Reads the properties file of a Java client. `bytes`: its content, if the caller has read it. */
+/** `bytes`: the content of the file, if the caller has it. */
 export async function accessOfFile(path: string, bytes?: Uint8Array): Promise<DialSecurity> {
+  return (await readCommandConfig(path, undefined, bytes)).security
+}
+
+/** Reads the properties file of a Java client, if there is one. `mskIam`: the value of --msk-iam. */
+export async function readCommandConfig(path: string | undefined, mskIam?: string, bytes?: Uint8Array) {
+  // The path may be a pipe, which can be read only once.
   try {
-    const file = parseProperties(decodeText(bytes ?? readFileSync(path)), path)
+    const file = parseProperties(path === undefined ? '' : decodeText(bytes ?? readFileSync(path)), path ?? '')
     // The problems quote lines, which may contain passwords.
     if (!file.ok) throw new Error('not a properties file; write a backslash as \\\\')
-    const name = file.properties.get('security.protocol')?.trim() ?? 'PLAINTEXT'
-    const protocol = securityProtocolOf(name.toUpperCase())
-    if (!protocol) throw new Error(`security.protocol=${name}: allowed are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL`)
-    const tls = usesTls(protocol) ? await contextOf(await tlsSettingsOf(file.properties)) : null
-    if (!usesSasl(protocol)) return { tls, mechanism: null }
-    const { clientMechanismOf } = await import('../security/sasl/client-mechanism.js')
-    return { tls, mechanism: await clientMechanismOf(file.properties, saslPorts()) }
+    const properties = mskIam === undefined ? file.properties : withIam(file.properties, mskIam)
+    return { properties, security: await accessOfProperties(properties) }
   } catch (cause) {
-    throw new Error(`${path}: ${(cause as Error).message}`, { cause })
+    throw path === undefined ? cause : new Error(`${path}: ${(cause as Error).message}`, { cause })
   }
+}
+
+async function accessOfProperties(properties: ConfigMap): Promise<DialSecurity> {
+  const name = properties.get('security.protocol')?.trim() ?? 'PLAINTEXT'
+  const protocol = securityProtocolOf(name.toUpperCase())
+  if (!protocol) throw new Error(`security.protocol=${name}: allowed are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL`)
+  const tls = usesTls(protocol) ? await contextOf(await tlsSettingsOf(properties)) : null
+  if (!usesSasl(protocol)) return { tls, mechanism: null }
+  if (usesIam(properties)) {
+    const { iamMechanism } = await import('./msk/login.js')
+    return { tls, mechanism: iamMechanism(properties, saslPorts(), process.env) }
+  }
+  const { clientMechanismOf } = await import('../security/sasl/client-mechanism.js')
+  return { tls, mechanism: await clientMechanismOf(properties, saslPorts()) }
 }
 
 /** Uses a node's own stores and credentials for one of its listeners. A single node may have no credentials. */
@@ -85,7 +101,7 @@ async function contextOf(settings: TlsSettings): Promise<TlsContext> {
   return (await createNodeNetwork().loadTls!()).createContext(settings)
 }
 
-function saslPorts(): SaslPorts {
+export function saslPorts(): SaslPorts {
   return {
     clock: createNodeClock(),
     random: createNodeRandom(),

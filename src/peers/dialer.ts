@@ -35,7 +35,9 @@ export function createDialer({ network, clock, security, log }: DialerParts): Ne
     const plain = await network.connect(options)
     try {
       const transport = tls === null ? plain : await tls.connect(plain, host, timeoutMs)
-      return mechanism === null ? transport : await SaslConnection.open(transport, { mechanism, clock, timeoutMs })
+      return mechanism === null
+        ? transport
+        : await SaslConnection.open(transport, { mechanism, host, clock, timeoutMs })
     } catch (error) {
       const message = `cannot authenticate with ${host}:${port}: ${(error as Error).message}`
       log?.warn({}, message)

@@ -14,6 +14,7 @@ const CLOSED = 'the peer closed the connection during the login'
 
 export interface SaslConnectionParts {
   readonly mechanism: ClientMechanism
+  readonly host?: string
   readonly clock: Clock
   /** Time for one login. */
   readonly timeoutMs: Millis
@@ -134,13 +135,13 @@ export class SaslConnection implements Connection {
 
   /** Resolves with the lifetime of the session; 0 if it does not expire. */
   async #exchange(): Promise<Millis> {
-    const { mechanism } = this.#parts
+    const { mechanism, host } = this.#parts
     const { errorCode, mechanisms } = await this.#call(SaslHandshake, { mechanism: mechanism.name })
     if (errorCode !== ErrorCode.NONE) {
       const enabled = mechanisms.length > 0 ? mechanisms.join(', ') : 'none'
       throw new Error(`the listener does not accept ${mechanism.name}; its SASL mechanisms: ${enabled}`)
     }
-    const login = mechanism.begin()
+    const login = mechanism.begin(host)
     let lifetimeMs = 0
     for (let authBytes = await login.step(null); authBytes !== null; ) {
       const response = await this.#call(SaslAuthenticate, { authBytes })

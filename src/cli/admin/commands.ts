@@ -40,6 +40,7 @@ export interface Host extends Stdio {
   exit(status: number): never
 }
 
+const MSK_IAM = 'log in at Amazon MSK with IAM; auto finds the region'
 const TIMEOUT_MS = 30_000
 const INT16_MAX = 32767
 const names = repeated(nonEmpty)
@@ -105,6 +106,7 @@ function connecting(command: Command, host: Host, json?: string, place = bootstr
   command
     .addOption(place)
     .option('--command-config <file>', "TLS and SASL settings, as for Kafka's tools (env: OTTLA_COMMAND_CONFIG)")
+    .option('--msk-iam <region>', MSK_IAM, once(nonEmpty))
     .option('--profile <profile>', 'a cluster of `ottla profiles` (env: OTTLA_PROFILE)', once(nonEmpty))
     .addOption(
       new Option('--timeout <duration>', 'how long to wait for a response')
@@ -312,6 +314,7 @@ function addProfiles(parent: Command, host: Host): void {
     .description('save the addresses and settings of a cluster')
     .option('-b, --bootstrap-server <host:port>', 'brokers, separated by commas', once(nonEmpty))
     .option('--command-config <file>', 'TLS and SASL settings, which are copied', once(nonEmpty))
+    .option('--msk-iam <region>', MSK_IAM, once(nonEmpty))
     .option('--registry <url>', 'a schema registry, or several of its nodes separated by commas', once(nonEmpty))
     .option('--replace', 'replace an existing profile')
     .option('--use', 'also choose it, like `profiles use`')

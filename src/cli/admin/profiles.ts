@@ -17,13 +17,15 @@ export interface Output {
 interface AddOptions {
   readonly bootstrapServer?: string
   readonly commandConfig?: string
+  readonly mskIam?: string
   readonly registry?: string
   readonly replace?: boolean
   readonly use?: boolean
 }
 
 /** Only the values of these options are shown. Any other may be a secret. */
-const SHOWN = /^(bootstrap\.servers|schema\.registry\.url|client\.id|sasl\.mechanism)$|\.(protocol|location|type|file)$/
+const SHOWN =
+  /^(bootstrap\.servers|schema\.registry\.url|client\.id|sasl\.mechanism)$|\.(protocol|location|type|file|region)$/
 /** If a line break has split a password, the parser takes its end for a name. */
 const OPTION_NAME = /^(ssl|sasl|security|bootstrap|client|schema|basic|bearer)(\.[a-z\d]+)+$/
 const PATH_OPTION = /(ssl|sasl)\..*\.(location|file)$/
@@ -65,10 +67,10 @@ function shown(properties: ConfigMap): Record<string, string> {
 
 /** The settings are copied, so a later change of the file cannot point the profile to another cluster. */
 export async function add(profiles: Profiles, options: AddOptions, name: string): Promise<Output> {
-  const { bootstrapServer, commandConfig, replace = false, use = false } = options
+  const { bootstrapServer, commandConfig, mskIam, replace = false, use = false } = options
   const exists = profiles.has(name)
   if (exists && !replace) throw new Failure(`profile '${name}' exists already; add --replace to replace all of it`)
-  const { bootstrap, properties: given } = await settingsOf({ bootstrapServer, commandConfig, timeout: 0 })
+  const { bootstrap, properties: given } = await settingsOf({ bootstrapServer, commandConfig, mskIam, timeout: 0 })
   if (bootstrapServer === undefined && !given.has('bootstrap.servers'))
     throw usage('a profile needs --bootstrap-server')
   const registry = await registryOf(options.registry, given)

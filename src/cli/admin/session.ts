@@ -145,7 +145,8 @@ export async function runSession(
     ) {
       const { commandConfig, profile } = session.target
       const config = commandConfig ? ` --command-config ${commandConfig}` : ''
-      const cluster = profile === null ? session.client.address + config : `--profile ${profile}`
+      const iam = options.mskIam ? ` --msk-iam ${options.mskIam}` : ''
+      const cluster = profile === null ? session.client.address + config + iam : `--profile ${profile}`
       terminal.note(`To find the cause, run: ottla doctor ${cluster}`)
     }
     return status

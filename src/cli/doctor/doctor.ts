@@ -1,12 +1,9 @@
-import { readFileSync } from 'node:fs'
-import { parseProperties } from '../../config/properties.js'
-import { decodeText } from '../../config/text-file.js'
 import { type Address, parseAddress } from '../../doctor/address.js'
 import type { Client } from '../../doctor/client.js'
 import { examine } from '../../doctor/examine.js'
 import type { Report } from '../../doctor/finding.js'
 import { addressText } from '../../kafka-client/address-text.js'
-import { accessOfFile } from '../../kafka-client/dial-security.js'
+import { readCommandConfig } from '../../kafka-client/dial-security.js'
 import { shellWord } from '../../kafka-client/shell-word.js'
 import { parseDuration } from '../../runtime/duration.js'
 import { allAddressesOf } from '../../runtime/node/name-lookups.js'
@@ -19,6 +16,7 @@ export interface DoctorOptions {
   readonly commandConfig?: string
   readonly profile?: string
   readonly json?: boolean
+  readonly mskIam?: string
   /** A duration, as the user wrote it. */
   readonly timeout: string
 }
@@ -32,7 +30,7 @@ export async function doctor(address: string | undefined, options: DoctorOptions
   let given: Parameters<typeof examine>
   try {
     const { servers, commandConfig } = await clusterOf(address, options)
-    given = [addressesOf(servers), await clientOf(commandConfig), timeoutOf(options.timeout)]
+    given = [addressesOf(servers), await clientOf(commandConfig, options.mskIam), timeoutOf(options.timeout)]
   } catch (error) {
     process.stderr.write(`ottla: ${printable((error as Error).message)}\n`)
     return 2
@@ -55,9 +53,9 @@ function withCluster(report: Report, address: string | undefined, { commandConfi
 
 /** An address on the command line is examined as it is, without the variables and the profile in use. */
 async function clusterOf(address: string | undefined, options: DoctorOptions) {
-  const { commandConfig, profile } = options
+  const { commandConfig, profile, mskIam } = options
   if (address !== undefined && profile === undefined) return { servers: address, commandConfig }
-  const flags = { bootstrapServer: address, commandConfig, profile }
+  const flags = { bootstrapServer: address, commandConfig, profile, mskIam }
   const env = withoutVariablesIfNamed(flags, process.env)
   const target = await targetOf(flags, env, 0)
   if (env.OTTLA_BOOTSTRAP_SERVER === undefined && !target.properties.has('bootstrap.servers')) {
@@ -84,12 +82,11 @@ function timeoutOf(text: string): number {
 }
 
 /** A client on this machine. `path`: the properties file of a Java client. */
-export async function clientOf(path: string | undefined): Promise<Client> {
-  const security = path === undefined ? { tls: null, mechanism: null } : await accessOfFile(path)
-  const file = path === undefined ? null : parseProperties(decodeText(readFileSync(path)), path)
+export async function clientOf(path: string | undefined, mskIam?: string): Promise<Client> {
+  const { security, properties } = await readCommandConfig(path, mskIam)
   return {
     security,
-    options: file?.ok ? file.properties : new Map(),
+    options: properties,
     resolve: async host => (await allAddressesOf(host)).map(({ address }) => address),
     wallTime: Date.now,
   }

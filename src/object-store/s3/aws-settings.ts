@@ -6,6 +6,8 @@ import { Proxies } from './proxies.js'
 import { S3Error } from './s3-error.js'
 
 export type Variables = Readonly<Record<string, string | undefined>>
+/** What the user has chosen. A login at Amazon MSK has no bucket. */
+export type AwsLocation = Partial<BucketLocation>
 export type Profile = ReadonlyMap<string, string>
 
 export interface AwsSettings {
@@ -18,7 +20,7 @@ export interface AwsSettings {
 }
 
 /** The URL comes first, then the variables, then the profile. */
-export async function readAwsSettings(location: BucketLocation, variables: Variables): Promise<AwsSettings> {
+export async function readAwsSettings(location: AwsLocation, variables: Variables): Promise<AwsSettings> {
   const profile = await readProfile(location, variables)
   const setting = (key: string, names: readonly string[], check: (value: string, name: string) => void) => {
     const name = names.find(candidate => variables[candidate])
@@ -54,7 +56,7 @@ export function readText(path: string, what: string): Promise<string> {
 }
 
 /** The settings of the chosen profile in AWS's two files. It is empty if none is chosen and there is no default. */
-export async function readProfile(location: BucketLocation, variables: Variables): Promise<Profile> {
+export async function readProfile(location: AwsLocation, variables: Variables): Promise<Profile> {
   const chosen = location.profile ?? (variables.AWS_PROFILE || undefined)
   const name = chosen ?? 'default'
   const sectionsOf = async (path: string | undefined, file: string) => {

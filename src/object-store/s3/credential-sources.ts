@@ -1,7 +1,16 @@
-import { type AccessKey, type BucketLocation, expectEndpoint } from '../../config/store-url.js'
-import { dateOf } from '../../runtime/node/real-time.js'
+import { AwsV4Signer } from 'aws4fetch'
+import { type AccessKey, expectEndpoint } from '../../config/store-url.js'
+import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import { domainOf, expectSetting, type Profile, readProfile, readText, type Variables } from './aws-settings.js'
+import {
+  type AwsLocation,
+  domainOf,
+  expectSetting,
+  type Profile,
+  readProfile,
+  readText,
+  type Variables,
+} from './aws-settings.js'
 import type { HttpClient, HttpRequest } from './http-client.js'
 import { asS3Error, errorOfAnswer, S3Error } from './s3-error.js'
 import { parseXml, textAt } from './xml.js'
@@ -12,17 +21,26 @@ export interface Credentials extends AccessKey {
 }
 
 export interface CredentialContext {
-  readonly location: BucketLocation
+  readonly location: AwsLocation
   readonly variables: Variables
   readonly region: string
   readonly client: Pick<HttpClient, 'send'>
+  /** How to ask for the role of an EC2 instance, if not in a URL. */
+  readonly instanceAdvice?: string
+}
+
+export interface Role {
+  readonly arn: string
+  readonly session: string | undefined
+  readonly externalId: string | undefined
 }
 
 const CONTAINER_SERVICE = 'http://169.254.170.2'
 const INSTANCE_SERVICE = 'http://169.254.169.254'
 /** Without TLS, the token of a container goes only to this machine, or to the agents of ECS and EKS. */
 const LOCAL_HOSTS = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\]|169\.254\.170\.(2|23)|\[fd00:ec2::23\])$/
-const UNSUPPORTED_SETTINGS = ['role_arn', 'credential_process', 'sso_session', 'sso_start_url']
+const UNSUPPORTED_SETTINGS = ['credential_process', 'sso_session', 'sso_start_url']
+const CHAINED_ROLES_MAX = 5
 
 /** Asks the first source that is configured. If that one fails, no other is tried, because it is another identity. */
 export async function findCredentials(context: CredentialContext): Promise<Credentials> {
@@ -30,11 +48,7 @@ export async function findCredentials(context: CredentialContext): Promise<Crede
   if (location.credentials === 'instance') return fromInstance(context)
   if (location.credentials !== undefined) return checked('the options', location.credentials)
   if (location.profile === undefined) {
-    const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = variables
-    if (accessKeyId || secretAccessKey) {
-      const key = { accessKeyId, secretAccessKey, sessionToken: variables.AWS_SESSION_TOKEN }
-      return checked('AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', key)
-    }
+    if (variables.AWS_ACCESS_KEY_ID || variables.AWS_SECRET_ACCESS_KEY) return fromVariables(variables)
     const tokenFile = variables.AWS_WEB_IDENTITY_TOKEN_FILE
     if (tokenFile) return fromWebIdentity(context, tokenFile, variables.AWS_ROLE_ARN, variables.AWS_ROLE_SESSION_NAME)
   }
@@ -46,20 +60,32 @@ export async function findCredentials(context: CredentialContext): Promise<Crede
   throw new S3Error(
     'refused',
     'there are no credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; for the role of an ' +
-      'EC2 instance, add credentials=instance to the URL',
+      `EC2 instance, ${context.instanceAdvice ?? 'add credentials=instance to the URL'}`,
   )
 }
 
-async function fromProfile(context: CredentialContext, profile: Profile): Promise<Credentials | null> {
+function fromVariables(variables: Variables): Credentials {
+  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = variables
+  const key = { accessKeyId, secretAccessKey, sessionToken: variables.AWS_SESSION_TOKEN }
+  return checked('AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', key)
+}
+
+/** `depth` counts the steps through source_profile. In such a source, a key comes before a role. */
+async function fromProfile(context: CredentialContext, profile: Profile, depth = 0): Promise<Credentials | null> {
   const tokenFile = profile.get('web_identity_token_file')
   if (tokenFile !== undefined) {
     return fromWebIdentity(context, tokenFile, profile.get('role_arn'), profile.get('role_session_name'))
   }
   const hasKey = profile.has('aws_access_key_id')
-  const unsupported = UNSUPPORTED_SETTINGS.find(name => profile.has(name) && (!hasKey || name === 'role_arn'))
+  const arn = hasKey && depth > 0 ? undefined : profile.get('role_arn')
+  const unsupported = (arn ? ['mfa_serial'] : hasKey ? [] : UNSUPPORTED_SETTINGS).find(name => profile.has(name))
   if (unsupported !== undefined) {
     const advice = 'set the variables that `aws configure export-credentials --format env` prints'
     throw new S3Error('refused', `${unsupported} in an AWS profile is not supported; ${advice}`)
+  }
+  if (arn !== undefined) {
+    const role = { arn, session: profile.get('role_session_name'), externalId: profile.get('external_id') }
+    return assumeRole(context, await sourceOfRole(context, profile, depth), role)
   }
   if (!hasKey) return null
   return checked('the profile', {
@@ -69,6 +95,44 @@ async function fromProfile(context: CredentialContext, profile: Profile): Promis
   })
 }
 
+async function sourceOfRole(context: CredentialContext, profile: Profile, depth: number): Promise<Credentials> {
+  const [name, source] = [profile.get('source_profile'), profile.get('credential_source')]
+  if (name !== undefined && depth < CHAINED_ROLES_MAX) {
+    const found = await fromProfile(context, await readProfile({ profile: name }, context.variables), depth + 1)
+    if (found !== null) return found
+  } else if (source === 'Environment') return fromVariables(context.variables)
+  else if (source === 'EcsContainer') return fromContainer(context)
+  else if (source === 'Ec2InstanceMetadata') return fromInstance(context)
+  const needed = 'a credential_source, or a source_profile that leads to credentials'
+  throw new S3Error('refused', `role_arn in an AWS profile is not supported without ${needed}`)
+}
+
+/** The name of the session stays the same, because a broker refuses a re-authentication as another principal. */
+export async function assumeRole(context: CredentialContext, own: Credentials, role: Role): Promise<Credentials> {
+  const request = stsRequest(context, {
+    Action: 'AssumeRole',
+    RoleArn: role.arn,
+    RoleSessionName: role.session || 'ottla',
+    ...(role.externalId === undefined ? {} : { ExternalId: role.externalId }),
+  })
+  const { accessKeyId, secretAccessKey, sessionToken } = own
+  const { headers } = await new AwsV4Signer({
+    ...request,
+    url: request.url.href,
+    body: request.body.toString(),
+    accessKeyId,
+    secretAccessKey,
+    ...(sessionToken === undefined ? {} : { sessionToken }),
+    service: 'sts',
+    region: context.region,
+    datetime: dateOf(wallTime())
+      .toISOString()
+      .replace(/[:-]|\.\d+/g, ''),
+  }).sign()
+  const signed = { ...request, headers: Object.fromEntries(headers) }
+  return fromStsAnswer(await ask(context, 'STS', signed, sessionToken), 'AssumeRoleResult')
+}
+
 async function fromWebIdentity(
   context: CredentialContext,
   tokenFile: string,
@@ -76,23 +140,29 @@ async function fromWebIdentity(
   session: string | undefined,
 ): Promise<Credentials> {
   if (!role) throw new S3Error('refused', 'a web identity needs AWS_ROLE_ARN, or role_arn in its profile')
-  const { variables, region } = context
-  const endpoint =
-    variables.AWS_ENDPOINT_URL_STS || variables.AWS_ENDPOINT_URL || `https://sts.${region}.${domainOf(region)}`
-  expectSetting(() => expectEndpoint(endpoint, 'the endpoint of STS'))
   // The platform replaces the file before its token expires.
   const token = (await readText(tokenFile, 'the web identity token')).trim()
-  const form = new URLSearchParams({
+  const request = stsRequest(context, {
     Action: 'AssumeRoleWithWebIdentity',
-    Version: '2011-06-15',
     RoleArn: role,
     RoleSessionName: session || 'ottla',
     WebIdentityToken: token,
   })
+  return fromStsAnswer(await ask(context, 'STS', request, token), 'AssumeRoleWithWebIdentityResult')
+}
+
+function stsRequest({ variables, region }: CredentialContext, fields: Readonly<Record<string, string>>) {
+  const endpoint =
+    variables.AWS_ENDPOINT_URL_STS || variables.AWS_ENDPOINT_URL || `https://sts.${region}.${domainOf(region)}`
+  expectSetting(() => expectEndpoint(endpoint, 'the endpoint of STS'))
+  const form = new URLSearchParams({ ...fields, Version: '2011-06-15' })
   const headers = { 'content-type': 'application/x-www-form-urlencoded' }
-  const request = { method: 'POST', url: new URL(endpoint), headers, body: Buffer.from(form.toString()) }
-  const answer = parseXml(await ask(context, 'STS', request, token))
-  const field = (name: string): string => textAt(answer, 'AssumeRoleWithWebIdentityResult', 'Credentials', name)
+  return { method: 'POST', url: new URL(endpoint), headers, body: Buffer.from(form.toString()) }
+}
+
+function fromStsAnswer(text: string, result: string): Credentials {
+  const answer = parseXml(text)
+  const field = (name: string): string => textAt(answer, result, 'Credentials', name)
   const key = { accessKeyId: field('AccessKeyId'), secretAccessKey: field('SecretAccessKey') }
   return checked('the answer of STS', { ...key, sessionToken: field('SessionToken') }, field('Expiration'))
 }

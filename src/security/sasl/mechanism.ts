@@ -52,5 +52,8 @@ export interface ClientLogin {
 /** How this node logs in at others. */
 export interface ClientMechanism {
   readonly name: string
-  begin(): ClientLogin
+  /** What to check after a failed login, if that is not a user and a password. */
+  readonly loginAdvice?: string
+  /** `host` is the name of the server, as the client has dialled it. */
+  begin(host?: string): ClientLogin
 }

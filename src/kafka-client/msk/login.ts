@@ -1,0 +1,68 @@
+/**
+ * The IAM login of Amazon MSK. Its listeners accept OAUTHBEARER as well as Amazon's own mechanism, so Ottla uses
+ * OAUTHBEARER for both. Each login and each re-authentication gets a new token; only the credentials are kept.
+ */
+import { Deadline, Retry } from '../../base/retry.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { readAwsSettings, readProfile, type Variables } from '../../object-store/s3/aws-settings.js'
+import { CredentialCache } from '../../object-store/s3/credential-cache.js'
+import { assumeRole, type Credentials, findCredentials } from '../../object-store/s3/credential-sources.js'
+import { HttpClient } from '../../object-store/s3/http-client.js'
+import type { S3Error } from '../../object-store/s3/s3-error.js'
+import type { ClientMechanism } from '../../security/sasl/mechanism.js'
+import { oauthClient } from '../../security/sasl/oauth/exchange.js'
+import type { SaslPorts } from '../../security/sasl/ports.js'
+import { REGION_OPTION } from './properties.js'
+import { CREDENTIALS_OPTION, checkedRegion, type IamSettings, readIamSettings } from './settings.js'
+import { signToken } from './token.js'
+
+const BROKER_HOST = /\.kafka(?:-[a-z]+)?\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:amazonaws\.com(?:\.cn)?|(?:api|on)\.aws)\.?$/
+/** A login has at least ten seconds. The search for credentials ends earlier, so that the user sees its error. */
+const IDLE_MS = 4000
+const RETRY_MS = 5000
+const FIRST_BACK_OFF_MS = 200
+
+/** Throws if the properties are wrong. The first login looks for credentials. */
+export function iamMechanism(properties: ConfigMap, ports: SaslPorts, variables: Variables): ClientMechanism {
+  const settings = readIamSettings(properties, ports)
+  const wallTime = () => ports.clock.wallTime()
+  let cache: CredentialCache | undefined
+  const newToken = async (host: string) => {
+    const region =
+      settings.region ?? BROKER_HOST.exec(host.toLowerCase())?.[1] ?? (await defaultRegion(settings, variables))
+    cache ??= new CredentialCache(() => loadCredentials(settings, settings.stsRegion ?? region, variables), wallTime)
+    return signToken(await cache.get(), region, wallTime())
+  }
+  return {
+    name: 'OAUTHBEARER',
+    loginAdvice:
+      "Check the AWS credentials, the region, this machine's clock, and that IAM allows kafka-cluster:Connect.",
+    begin: (host = '') => oauthClient({ current: () => newToken(host) }).begin(),
+  }
+}
+
+async function defaultRegion({ source }: IamSettings, variables: Variables): Promise<string> {
+  const given =
+    variables.AWS_REGION || variables.AWS_DEFAULT_REGION || (await readProfile(source, variables)).get('region')
+  const region = checkedRegion(given, 'AWS_REGION, AWS_DEFAULT_REGION or the AWS profile')
+  if (region !== undefined) return region
+  throw new Error(`the host name has no AWS region. Give it with --msk-iam REGION, ${REGION_OPTION} or AWS_REGION`)
+}
+
+async function loadCredentials(settings: IamSettings, region: string, variables: Variables): Promise<Credentials> {
+  const { source: location, role, retriesMax, backOffMsMax } = settings
+  const { authorities, proxies } = await readAwsSettings({ ...location, region }, variables)
+  const client = new HttpClient(IDLE_MS, authorities, proxies)
+  const instanceAdvice = `set ${CREDENTIALS_OPTION}=instance in the command config`
+  const context = { location, variables, region, client, instanceAdvice }
+  const retry = new Retry(new Deadline(RETRY_MS), {
+    backOff: { firstMs: Math.min(FIRST_BACK_OFF_MS, backOffMsMax), factor: 2, maxMs: backOffMsMax },
+    isTemporary: error => (error as S3Error).kind === 'unavailable',
+    attemptsMax: retriesMax + 1,
+  })
+  const attempt = async () => {
+    const own = await findCredentials(context)
+    return role === undefined ? own : assumeRole(context, own, role)
+  }
+  return retry.run(attempt).finally(() => client.close())
+}
