@@ -1,33 +1,26 @@
-/** Makes one backup, which continues the newest one of the destination. */
-import { HttpError } from '../http/route.js'
+/** Makes one backup. It continues the newest one of the destination, and what interrupted runs have uploaded. */
 import type { Client } from '../kafka-client/client.js'
 import { Failure } from '../kafka-client/failure.js'
-import { SCHEMAS_TOPIC } from '../kafka-client/topics.js'
 import type { ObjectStore } from '../object-store/object-store.js'
-import { StoreFailure } from '../object-store/store-failure.js'
 import type { RegistryAccess } from '../serde/registry/access.js'
-import { listBackups, type Manifest, readManifest, type SavedTopic } from './format/manifest.js'
-import { startOffsetsOf } from './format/read-batches.js'
-import { IndexWriter } from './index-writer.js'
-import { Lease, newestBackup } from './lease.js'
-import { OBJECT_BYTES, ObjectWriter } from './object-writer.js'
-import { addedTo, savedGroups, savedTopics } from './saved-state.js'
-import { reportAbsentTopics } from './source/absent-topics.js'
-import { readClusterOptions } from './source/cluster-options.js'
-import { Partitions } from './source/partitions.js'
-import { saveRegistry } from './source/registry.js'
+import { BackupRun } from './backup-run.js'
+import { Chain } from './chain.js'
+import { manifestKey, sequenceOf } from './format/keys.js'
+import type { Manifest, SavedSelection } from './format/manifest.js'
+import { Lease } from './lease.js'
+import { findProgress } from './progress.js'
 import { Report } from './source/report.js'
-import { readSecurity } from './source/security.js'
-import { isSelected, type Selection } from './source/selection.js'
-import { Snapshotter } from './source/snapshot.js'
+import { StartingPoint } from './starting-point.js'
 
-export interface BackupOptions extends Selection {
-  /** Some of groups, acls, quotas and users. */
-  readonly without: readonly string[]
+const RUNS_MAX = 50
+
+export interface BackupOptions extends SavedSelection {
   /** Copy everything again. */
   readonly isFull: boolean
   /** Allow a destination whose newest backup is of another cluster. */
   readonly takesOver: boolean
+  /** Do not check that the objects of the previous backup still exist. */
+  readonly trustsObjects?: boolean
   /** It is used if the cluster has no topic of schemas that can be read. */
   registry(): Promise<RegistryAccess | null>
   readonly signal: AbortSignal
@@ -36,93 +29,40 @@ export interface BackupOptions extends Selection {
   readonly objectBytes?: number
 }
 
-/** The destination belongs to another cluster. */
-export class OtherClusterError extends Error {}
-
 export async function backUp(client: Client, store: ObjectStore, options: BackupOptions): Promise<Manifest> {
-  const { signal, wallTime } = options
   const clusterId = (await client.metadata([])).clusterId ?? ''
-  const lease = await Lease.take(store, signal, wallTime)
-  const writer = new ObjectWriter(lease, options.objectBytes ?? OBJECT_BYTES)
+  for (let count = 0; count < RUNS_MAX; count++) {
+    const manifest = await runOnce(client, store, clusterId, options)
+    if (manifest !== null) return manifest
+  }
+  throw new Failure(`other backups have overtaken this one ${RUNS_MAX} times`)
+}
+
+/** Resolves with null if another backup has taken the place of the one that this run has chosen to continue. */
+async function runOnce(client: Client, store: ObjectStore, clusterId: string, options: BackupOptions) {
+  const { topics, exclude, without, signal, wallTime } = options
+  const selection = { topics, exclude, without }
+  const chain = new Chain(store, clusterId, options.takesOver, signal)
+  const { sequence, base: previous, fullSequence, notes } = await chain.findHead(selection)
+  const wanted = { clusterId, selection, fullSequence, base: options.isFull ? null : (previous?.id ?? null) }
+  const progress = await findProgress(store, wanted, signal)
+  const base = progress.base === null ? null : previous
+  const isBaseOlder = base !== null && sequenceOf(base.id) < sequence
+  const needs = [...(isBaseOlder ? [manifestKey(base.id, base.timeMs)] : []), ...progress.runs.map(({ id }) => id)]
+  const lease = await Lease.take(store, signal, wallTime, { sequence: sequence + 1, needs })
   try {
+    // The choice must still be right now that the lease protects it.
+    if (base !== null && (isBaseOlder || (await chain.hasGrown(sequence)))) {
+      if ((await chain.findHead(selection)).base?.id !== base.id) return null
+    }
     const report = new Report()
-    const newest = await newestOf(store, clusterId, options, report)
-    // Only the backup that the lease protects may be continued.
-    const isContinued = !options.isFull && newest?.id === lease.base?.id && newest?.clusterId === clusterId
-    const previous = isContinued ? newest : null
-    const partitions = new Partitions(client, options, previous?.topics ?? [], report, signal)
-    const parts = { partitions, writer, report, wallTime, onProgress: () => options.onProgress(writer.bytes) }
-    const snapshot = await new Snapshotter(parts, !options.without.includes('groups')).take()
-    const saved = savedTopics(snapshot, partitions, previous, report)
-    const groups = options.without.includes('groups') ? null : savedGroups(snapshot, saved, previous, report)
-    const groupsAndOptions = await readClusterOptions(client, groups, previous, report)
-    const topics = [...saved, ...(await schemasOf(saved, previous, options, writer, report))]
-    await reportAbsentTopics(partitions, options, topics, previous?.topics ?? [], report)
-    const security = await readSecurity(client, options.without, report)
-    await writer.finish()
-    const index = await new IndexWriter(lease, startOffsetsOf(topics)).write(previous, addedTo(topics, writer.objects))
-    // Another cluster may have completed its first backup meanwhile, or have replaced this one at its address.
-    if ((await newestBackup(store, signal))?.id !== lease.base?.id) await newestOf(store, clusterId, options, report)
-    if (((await client.metadata([])).clusterId ?? '') !== clusterId) throw new Failure('the cluster was replaced')
-    const logs = snapshot.topics.flatMap(({ logs }) => logs)
-    const manifest: Manifest = {
-      id: lease.id,
-      timeMs: snapshot.timeMs,
-      completedMs: wallTime(),
-      clusterId,
-      producerIdMax: logs.reduce((most, log) => Math.max(most, log.producerIdMax), previous?.producerIdMax ?? -1),
-      selection: { topics: options.topics, exclude: options.exclude, without: options.without },
-      topics,
-      ...groupsAndOptions,
-      hasExactOffsets: snapshot.hasExactOffsets && partitions.unavailable.size === 0,
-      ...security,
-      problems: report.problems,
-      notes: report.notes,
-      addedBytes: writer.bytes,
-      ...index,
-    }
-    await lease.complete(manifest)
-    return manifest
+    for (const note of notes) report.note(note)
+    const from = new StartingPoint(lease, base, report, wallTime())
+    await from.resume(progress.runs)
+    if (!options.trustsObjects || from.parent !== null) await from.dropBrokenLogs()
+    const start = { ...wanted, base: progress.base, parent: from.parent }
+    return await new BackupRun({ client, options, chain, lease, report, start, from, previous }).complete()
   } finally {
-    await writer.settle()
-    await lease.end()
-  }
-}
-
-/** The newest backup that can be read. Rejects if it is of another cluster. */
-async function newestOf(store: ObjectStore, clusterId: string, options: BackupOptions, report: Report) {
-  for await (const name of listBackups(store, options.signal)) {
-    try {
-      const manifest = await readManifest(store, name, options.signal)
-      if (manifest.clusterId === clusterId || options.takesOver) return manifest
-      throw new OtherClusterError(
-        `${store.url} has the backups of cluster ${manifest.clusterId}, but this is cluster ${clusterId}. ` +
-          'Choose another destination, or add --take-over if this cluster replaces that one',
-      )
-    } catch (error) {
-      if (!(error instanceof StoreFailure) || error.kind !== 'damaged') throw error
-      report.note(`Backup ${name.id} cannot be continued: ${error.message}.`)
-    }
-  }
-  return null
-}
-
-async function schemasOf(
-  saved: readonly SavedTopic[],
-  previous: Manifest | null,
-  options: BackupOptions,
-  writer: ObjectWriter,
-  report: Report,
-): Promise<SavedTopic[]> {
-  if (!isSelected(options, SCHEMAS_TOPIC) || saved.some(({ name }) => name === SCHEMAS_TOPIC)) return []
-  const registry = await options.registry()
-  if (registry === null) return []
-  const before = previous?.topics.find(({ name, id }) => name === SCHEMAS_TOPIC && id === null)
-  try {
-    return [await saveRegistry(registry, before, writer, options.wallTime())]
-  } catch (error) {
-    if (!(error instanceof HttpError)) throw error
-    report.problem(`The schemas are ${before ? 'those of the previous backup' : 'left out'}: ${error.message}`)
-    return before === undefined ? [] : [before]
+    await lease.end(progress.replaced)
   }
 }

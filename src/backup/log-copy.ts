@@ -5,7 +5,7 @@ import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.
 import { Failure } from '../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../kafka-client/partitions.js'
 import type { Part } from './cut.js'
-import type { LastBatch, OffsetRange, SavedPartition } from './format/manifest.js'
+import type { LastBatch, OffsetRange, SavedPartition, SavedTopic } from './format/manifest.js'
 import { Holes } from './holes.js'
 import { compareHistory, describeBatch, type FoundBatch, isThinned, type OtherHistory } from './same-history.js'
 
@@ -41,6 +41,7 @@ export class LogCopy implements TopicPartition {
   leader: number | null = null
   leaderEpoch = -1
   isCompacted = false
+  topicOptions: Pick<SavedTopic, 'options' | 'inherited'> = { options: {}, inherited: {} }
   /** It must not change during a backup, because the writer keeps the order of chunks only within a lifetime. */
   lifetime = ''
   /** Whether the next fetch must first show that the source still has the saved history. */

@@ -14,12 +14,10 @@ import type { Snapshot } from './source/snapshot.js'
 export function savedTopics(
   { topics, cut, timeMs }: Snapshot,
   { unavailable, refusedOptions }: Partitions,
-  previous: Manifest | null,
+  hasUncutCommits: boolean,
   report: Report,
 ): SavedTopic[] {
-  const hasCommits =
-    topics.some(({ logs }) => logs.some(log => log.hasCommits)) ||
-    previous?.topics.some(({ partitions }) => partitions.some(({ lateCommits }) => lateCommits.length > 0))
+  const hasCommits = hasUncutCommits || topics.some(({ logs }) => logs.some(log => log.hasCommits))
   return sortedBy(topics, ({ name }) => name).map(({ logs, previous: before, ...topic }) => {
     if (refusedOptions.has(topic.name)) report.problem(refusedOptions.get(topic.name)!)
     const partitions = logs.map(log => {

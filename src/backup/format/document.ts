@@ -25,3 +25,14 @@ export async function decodeDocument(store: ObjectStore, key: string, bytes: Buf
 export function damaged(store: ObjectStore, key: string, reason: string): StoreFailure {
   return new StoreFailure('damaged', `${key} in ${store.url} is damaged: ${reason}`)
 }
+
+export const FULL_REMEDY = 'To make a backup that does not need it, add --full to `ottla backup`'
+
+export function isDamage(error: unknown): error is StoreFailure & { readonly kind: 'missing' | 'damaged' } {
+  return error instanceof StoreFailure && (error.kind === 'missing' || error.kind === 'damaged')
+}
+
+export function nullIfDamaged(error: unknown): null {
+  if (isDamage(error)) return null
+  throw error
+}

@@ -60,9 +60,13 @@ const CHUNK = recordOf<Chunk>({
   crc: count,
 })
 
+const OBJECT = recordOf<DataObject>({ key: ownKey, size: count, chunks: listOf(CHUNK) })
+
+export const DATA_OBJECT: Shape<DataObject> = (value): value is DataObject => OBJECT(value) && isLaidOut(value)
+
 const PAGE = recordOf<IndexPage>({
   children: listOf(INDEX_REFERENCE),
-  objects: listOf(recordOf<DataObject>({ key: ownKey, size: count, chunks: listOf(CHUNK) })),
+  objects: listOf(DATA_OBJECT),
 })
 
 const OBJECT_BYTES_MAX = 2 ** 31 - 1
@@ -77,7 +81,7 @@ export async function readPage(store: ObjectStore, page: IndexReference, signal?
   if (checksumOf(bytes) !== page.crc) throw damaged(store, key, 'its checksum is wrong')
   const value = await decodeDocument(store, key, bytes)
   // Levels that decrease rule out cycles.
-  if (!PAGE(value) || value.children.some(({ level }) => level >= page.level) || !value.objects.every(isLaidOut)) {
+  if (!PAGE(value) || value.children.some(({ level }) => level >= page.level)) {
     throw damaged(store, key, 'it is not an index page')
   }
   return value

@@ -1,10 +1,12 @@
 /*
- * The keys of a destination. ID is `SEQUENCE-RANDOM`, and names the backup that wrote the object. The sequence is one
+ * The keys of a destination. ID is `SEQUENCE-RANDOM`, and names the run that wrote the object. The sequence is one
  * more than that of the newest backup at the start, and the random part keeps apart backups that run at the same time.
+ * The manifest of a run has a higher sequence if other backups have overtaken it.
  *
  *   manifests/9999999/957-20250131T120000.000Z-RANDOM.json.gz   the digits are 9999999999 - SEQUENCE
  *   index/ID-NUMBER.json.gz
  *   data/ID-NUMBER.batches
+ *   progress/ID-NUMBER.json.gz
  *   running/ID.lease
  *
  * A store lists keys in ascending order, so the newest manifest is on the first page, however many there are.
@@ -14,13 +16,14 @@ import { dateOf } from '../../runtime/node/real-time.js'
 export const MANIFESTS = 'manifests/'
 export const INDEX = 'index/'
 export const DATA = 'data/'
+export const PROGRESS = 'progress/'
 export const RUNNING = 'running/'
 
 const SEQUENCE_MAX = 9_999_999_999
 const MANIFEST_KEY =
   /^manifests\/(\d{7})\/(\d{3})-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-([0-9a-f]{12})\.json\.gz$/
 const OTHER_KEYS = [
-  /^index\/(\d{1,10}-[0-9a-f]{12})-\d+\.json\.gz$/,
+  /^(?:index|progress)\/(\d{1,10}-[0-9a-f]{12})-\d+\.json\.gz$/,
   /^data\/(\d{1,10}-[0-9a-f]{12})-\d+\.batches$/,
   /^running\/(\d{1,10}-[0-9a-f]{12})\.lease$/,
 ]
@@ -61,6 +64,10 @@ export function indexKey(id: string, number: number): string {
 
 export function dataKey(id: string, number: number): string {
   return `${DATA}${id}-${number}.batches`
+}
+
+export function receiptKey(id: string, number: number): string {
+  return `${PROGRESS}${id}-${number}.json.gz`
 }
 
 export function leaseKey(id: string): string {

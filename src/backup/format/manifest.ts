@@ -7,7 +7,7 @@ import type { StateBatch } from '../../coordinator/share/share-state.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument, encodeDocument } from './document.js'
 import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
-import { type BackupName, MANIFESTS, parseManifestKey } from './keys.js'
+import { type BackupName, MANIFESTS, parseManifestKey, sequenceOf } from './keys.js'
 import { count, flag, integer, listOf, mapOf, nullable, number, optional, recordOf, type Shape, text } from './shape.js'
 
 const FORMAT_VERSION = 1
@@ -23,10 +23,14 @@ export interface Manifest {
    * incremental backup would continue.
    */
   readonly clusterId: string
+  /** The flags of the backup. Manifests without this field may have been made with any. */
+  readonly selection?: SavedSelection
+  /** The selected topics that the user may not read. The next backup asks for them again. */
+  readonly refusedTopics?: readonly string[]
+  /** The sequence of the last `--full` among this backup and those that it continues, or 0. */
+  readonly fullSequence?: number
   /** The largest producer id in the saved batches, or -1. A restored cluster must hand out only larger ones. */
   readonly producerIdMax: number
-  /** What the backup was to save. Earlier versions of Ottla did not write it. */
-  readonly selection?: Readonly<Record<'topics' | 'exclude' | 'without', readonly string[]>>
   readonly topics: readonly SavedTopic[]
   /** The groups that have offsets or options. */
   readonly groups: readonly SavedGroup[]
@@ -58,6 +62,14 @@ export interface SavedBrokerOptions {
   readonly cluster: Readonly<Record<string, string>>
   /** The options of `brokerDefaultNames` that one broker has from its file, or as its own dynamic options. */
   readonly node: Readonly<Record<string, string>>
+}
+
+export interface SavedSelection {
+  /** Names, in which `*` stands for any text. Empty for all. */
+  readonly topics: readonly string[]
+  readonly exclude: readonly string[]
+  /** Some of groups, acls, quotas and users. */
+  readonly without: readonly string[]
 }
 
 export interface SavedTopic {
@@ -186,7 +198,7 @@ const PROGRESS = recordOf<Progress>({
   digest: nullable(count),
 })
 
-const PARTITION = recordOf<SavedPartition>({
+export const PARTITION = recordOf<SavedPartition>({
   log: text,
   startOffset: count,
   endOffset: count,
@@ -243,13 +255,21 @@ const ACL = recordOf<SavedAcl>({
   permissionType: integer,
 })
 
+export const SELECTION = recordOf<SavedSelection>({
+  topics: listOf(text),
+  exclude: listOf(text),
+  without: listOf(text),
+})
+
 const MANIFEST = recordOf<Manifest>({
   id: text,
   timeMs: count,
   completedMs: count,
   clusterId: text,
+  selection: optional(SELECTION),
+  refusedTopics: optional(listOf(text)),
+  fullSequence: optional(count),
   producerIdMax: number,
-  selection: optional(recordOf({ topics: listOf(text), exclude: listOf(text), without: listOf(text) })),
   topics: listOf(TOPIC),
   groups: listOf(GROUP),
   brokerOptions: optional(recordOf({ cluster: mapOf(text), node: mapOf(text) })),
@@ -287,12 +307,22 @@ export async function readManifest(store: ObjectStore, name: BackupName, signal?
 
 /** The completed backups, the newest first. It reads no manifest, and lists only as far as the caller goes. */
 export async function* listBackups(store: ObjectStore, signal?: AbortSignal): AsyncGenerator<BackupName> {
+  for await (const names of listSequences(store, signal)) yield* names
+}
+
+/** The backups of each sequence, the newest first. Their keys sort the other way, by ascending time. */
+export async function* listSequences(store: ObjectStore, signal?: AbortSignal): AsyncGenerator<BackupName[]> {
+  let names: BackupName[] = []
   for await (const page of store.list(MANIFESTS, signal)) {
-    for (const { key } of page) {
-      const name = parseManifestKey(key)
-      if (name !== null) yield name
+    for (const name of page.flatMap(({ key }) => parseManifestKey(key) ?? [])) {
+      if (names.length > 0 && sequenceOf(name.id) !== sequenceOf(names[0]!.id)) {
+        yield names
+        names = []
+      }
+      names.unshift(name)
     }
   }
+  if (names.length > 0) yield names
 }
 
 /** The newest backup that `matches`, or null. */

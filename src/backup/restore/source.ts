@@ -3,23 +3,15 @@ import { Failure, suggestion } from '../../kafka-client/failure.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { damaged } from '../format/document.js'
-import { type BackupName, isNamedBy } from '../format/keys.js'
-import { listBackups, type Manifest, readManifest, type SavedGroup, type SavedTopic } from '../format/manifest.js'
+import type { Manifest, SavedGroup, SavedTopic } from '../format/manifest.js'
 import { neededObjects, readBatches } from '../format/read-batches.js'
 import { limitOffset } from '../format/saved-offsets.js'
 import { mayBeCompacted } from '../source/options.js'
 import { isSelected, matches } from '../source/selection.js'
+import { type BackupChoices, chooseBackup } from './choice.js'
 import { cutAt } from './cut.js'
 
-export interface SourceChoices {
-  /** The id of a backup, or the number before its dash. By default the newest one. */
-  readonly backup?: string | undefined
-  /** In ms since 1970. */
-  readonly atMs?: number | undefined
-  /** Names, in which `*` stands for any text. By default all. */
-  readonly topics?: readonly string[] | undefined
-  readonly exclude?: readonly string[] | undefined
-}
+export type SourceChoices = BackupChoices
 
 export interface Source {
   /** It has only what is restored. */
@@ -40,10 +32,9 @@ export async function readSource(
   schemaTopic: string,
   signal?: AbortSignal,
 ): Promise<Source> {
-  const { chosen, next } = await chooseBackup(store, choices, signal)
-  const whole = await readManifest(store, chosen, signal)
+  const { name: chosen, manifest: whole, next, notes: ofChoice } = await chooseBackup(store, choices, signal)
   if (!isCoherent(whole.topics)) throw damaged(store, chosen.key, 'its topics contradict each other')
-  const notes = whole.problems.map(problem => `the backup reports: ${problem}`)
+  const notes = [...ofChoice, ...whole.problems.map(problem => `the backup reports: ${problem}`)]
   if (!whole.hasExactOffsets && whole.groups.length > 0) {
     notes.push('groups that commit in transactions may be behind their output, and process some records again')
   }
@@ -64,7 +55,7 @@ export async function readSource(
         `keys that changed after the cut may have lost their earlier values to compaction in ${tables.join(', ')}`,
       )
     }
-  } else if (next !== null && choices.backup === undefined) {
+  } else if (next !== null) {
     notes.push(
       `this is the last backup before ${textOfTime(choices.atMs!)}. For the records up to that time, add --backup ${next.id}`,
     )
@@ -75,19 +66,6 @@ export async function readSource(
 
 export function textOfTime(timeMs: number): string {
   return dateOf(timeMs).toISOString()
-}
-
-/** `next` is the backup after the chosen one. */
-async function chooseBackup(store: ObjectStore, { backup, atMs = Infinity }: SourceChoices, signal?: AbortSignal) {
-  let next: BackupName | null = null
-  for await (const name of listBackups(store, signal)) {
-    const isChosen = backup === undefined ? name.timeMs <= atMs : isNamedBy(name, backup)
-    if (isChosen) return { chosen: name, next }
-    next = name
-  }
-  if (next === null) throw new Failure(`there is no completed backup in ${store.url}`)
-  if (backup !== undefined) throw new Failure(`there is no backup ${backup} in ${store.url}: see \`ottla backup list\``)
-  return { chosen: next, next: null }
 }
 
 function isCoherent(topics: readonly SavedTopic[]): boolean {

@@ -10,17 +10,17 @@ import type { Partitions } from './partitions.js'
 import type { Report } from './report.js'
 import { isSelected, matches, type Selection } from './selection.js'
 
-/** Reports the topics that a user would expect in the backup, but that are not among `saved`. */
+/** Reports the topics that a user would expect, but that are not among `saved`. Returns those that are refused. */
 export async function reportAbsentTopics(
   { client, visibleNames, forbidden }: Partitions,
   selection: Selection,
   saved: readonly SavedTopic[],
-  previous: readonly SavedTopic[],
+  previous: readonly string[],
   report: Report,
-): Promise<void> {
+): Promise<string[]> {
   const names = new Set(saved.map(({ name }) => name))
   const isAbsent = (name: string) => !names.has(name) && isSelected(selection, name)
-  const lost = previous.map(({ name }) => name).filter(isAbsent)
+  const lost = previous.filter(isAbsent)
   const named = selection.topics.filter(name => !name.includes('*') && isAbsent(name))
   const hidden = await hiddenOf(client, visibleNames, unique([...lost, ...named]))
   const refused = unique([...forbidden, ...hidden]).filter(isAbsent)
@@ -33,6 +33,7 @@ export async function reportAbsentTopics(
     if ([...names, ...refused].some(name => matches(pattern, name))) continue
     report.problem(`No topic that can be saved matches '${pattern}'.`)
   }
+  return refused
 }
 
 /** A list of all topics silently leaves out those that the user may not describe, so this looks for them. */

@@ -3,6 +3,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { Failure, refusal } from '../../kafka-client/failure.js'
 import { EARLIEST, type Fetched, fetchFromLeader, LATEST } from '../../kafka-client/leader-requests.js'
+import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import { recycleFrame } from '../../peers/spare-frames.js'
 import { LogCopy, type Taken } from '../log-copy.js'
 import type { ObjectWriter } from '../object-writer.js'
@@ -152,10 +153,7 @@ export class Copier {
   /** Reports the records that no backup has. The cut does not need them, unless the copy `isOvertaken`. */
   #startAt(log: LogCopy, offset: number): void {
     if (offset > log.offset && log.offset > 0) this.markVolatile(log)
-    if (offset > log.offset && !log.isFirstCopy && !REPARTITION_TOPIC.test(log.topic)) {
-      const offsets = `offsets ${log.offset} to ${offset - 1}`
-      this.#parts.report.problem(`${log.name}: ${offsets} were deleted before they were saved.`)
-    }
+    if (!log.isFirstCopy) reportUnsaved(this.#parts.report, log, log.offset, offset)
     log.startAt(offset)
   }
 
@@ -265,6 +263,12 @@ export class Copier {
     // The log has this offset, so tiered storage does not find its segment.
     throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
   }
+}
+
+/** Reports the records between the end of a saved log and the start offset that the source has now. */
+export function reportUnsaved(report: Report, id: TopicPartition, savedEnd: number, startOffset: number): void {
+  if (startOffset <= savedEnd || REPARTITION_TOPIC.test(id.topic)) return
+  report.problem(`${nameOf(id)}: offsets ${savedEnd} to ${startOffset - 1} were deleted before they were saved.`)
 }
 
 /** An empty copy that aims at the offsets which `log` has. */

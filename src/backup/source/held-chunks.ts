@@ -27,7 +27,7 @@ export class HeldChunks {
 
   async write(log: LogCopy, taken: Taken): Promise<void> {
     await this.#release(log)
-    await this.#writer.add(log.lifetime, taken)
+    await this.#writer.add(log.lifetime, taken, log)
   }
 
   async flush(): Promise<void> {
@@ -37,7 +37,7 @@ export class HeldChunks {
 
   async #release(log: LogCopy): Promise<void> {
     for (const taken of this.#held.get(log) ?? []) {
-      await this.#writer.add(log.lifetime, taken)
+      await this.#writer.add(log.lifetime, taken, log)
       this.#bytes -= taken.bytes.length
     }
     this.#held.delete(log)

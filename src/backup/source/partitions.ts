@@ -257,6 +257,7 @@ export class Partitions {
         return copy
       })
       log.isCompacted = isCompacted
+      log.topicOptions = { options, inherited }
       log.holes.limitTombstones(tombstoneMsOf(current))
       return log
     })

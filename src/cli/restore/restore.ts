@@ -1,11 +1,12 @@
 /** `ottla restore`. docs/restore.md describes it. */
 import { nodeDisk } from '#storage/node-disk.js'
+import { isDamage } from '../../backup/format/document.js'
 import { Restore } from '../../backup/restore/restore.js'
 import { textOfTime } from '../../backup/restore/source.js'
 import { sum } from '../../base/lists.js'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
 import { integer, listed, nonEmpty, position, refusal } from '../../kafka-client/values.js'
-import { isDamage, withDestination } from '../admin/backup/destination.js'
+import { withDestination } from '../admin/backup/destination.js'
 import { reportFailure } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'

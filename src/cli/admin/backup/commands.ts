@@ -1,12 +1,13 @@
 /** The definitions of `ottla backup` and its subcommands. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { parseKeep } from '../../../backup/keep.js'
 import { duration, listed, nonEmpty, once } from '../../../kafka-client/values.js'
 import { careful, lazy, type Run, registryOption } from '../definition.js'
 import { addAgainst } from './against-command.js'
 
 const PARTS = ['groups', 'acls', 'quotas', 'users']
 const PLACE = 'a folder, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
-const KEEP = 'delete the backups that are older, but never the newest'
+const KEEP = 'delete the backups that are older, such as 30d, but not the last copy of anything'
 const INTERVAL_MS_MAX = 7 * 86_400_000
 
 /** `runAlone` is for the commands that need no cluster. */
@@ -20,7 +21,7 @@ export function addBackup(backup: Command, run: Run, runAlone: Run): void {
     .addOption(
       new Option('--follow [interval]', 'make a backup after each interval').argParser(intervalOf).preset('1m'),
     )
-    .option('--keep <duration>', KEEP, once(duration))
+    .option('--keep <duration>', KEEP, once(parseKeep))
     .option('--full', 'copy all records again, instead of continuing the newest backup')
     .option('--take-over', 'continue the backups of another cluster, which this one replaces')
     .option('--name <name>', 'of the group ottla-backup.NAME (default: the last part of the destination)', nonEmpty)
@@ -41,7 +42,9 @@ export function addBackup(backup: Command, run: Run, runAlone: Run): void {
     .addOption(new Option('--all', 'all backups').conflicts('backup'))
   addAgainst(verify, run, runAlone)
   // Commander gives the value to the parent, which has the same option.
-  careful(subcommand('prune', 'delete old backups, and what no other backup needs')).option('--keep <duration>', KEEP)
+  careful(subcommand('prune', 'delete old backups, and what no other backup needs'))
+    .option('--keep <duration>', KEEP)
+    .option('--drop-last-copies', 'also delete old backups that have something that the newer ones lack')
 }
 
 /** Otherwise `ottla backup prune --topics orders` would silently prune all topics. */

@@ -1,3 +1,4 @@
+import { selectionOf, selectionText } from '../../../backup/coverage.js'
 import type { Manifest } from '../../../backup/format/manifest.js'
 import type { PrunePlan } from '../../../backup/prune.js'
 import { sum } from '../../../base/lists.js'
@@ -8,12 +9,6 @@ import { openStore } from '../../../object-store/open-store.js'
 import { StoreFailure } from '../../../object-store/store-failure.js'
 import { interruptible } from '../session.js'
 import { counted, instantText, sizeText } from '../table.js'
-
-export const FULL_REMEDY = 'To make a backup that does not need it, add --full to `ottla backup`'
-
-export function isDamage(error: unknown): error is StoreFailure & { readonly kind: 'missing' | 'damaged' } {
-  return error instanceof StoreFailure && (error.kind === 'missing' || error.kind === 'damaged')
-}
 
 /** Opens the store for `work`, which Ctrl-C interrupts. */
 export async function withDestination(url: string, work: (store: ObjectStore, signal: AbortSignal) => Promise<void>) {
@@ -42,6 +37,7 @@ export function summaryOf(manifest: Manifest) {
     topics: topics.length,
     partitions: partitions.length,
     offsets: sum(partitions.map(({ startOffset, endOffset }) => endOffset - startOffset)),
+    selection: selectionText(selectionOf(manifest)),
     groups: manifest.groups.length,
     acls: manifest.acls.length,
     quotas: manifest.quotas.length,
@@ -53,8 +49,13 @@ export function summaryOf(manifest: Manifest) {
   }
 }
 
-export function prunedOf({ expired, kept, objects, bytes }: PrunePlan) {
-  const data = { backups: expired.map(({ id }) => id), kept, objects: objects.length, bytes }
+export function prunedOf({ expired, lastCopies, kept, objects, bytes }: PrunePlan) {
+  const data = { backups: expired.map(({ id }) => id), lastCopies, kept, objects: objects.length, bytes }
   const text = `${counted(expired.length, 'backup')} and ${counted(objects.length, 'object')} (${sizeText(bytes)})`
-  return { data, text }
+  const notes = lastCopies.map(({ id, reason }) =>
+    data.backups.includes(id)
+      ? `Backup ${id} goes although ${reason}.`
+      : `Backup ${id} stays, because ${reason}. To delete it, use \`ottla backup prune --drop-last-copies\`.`,
+  )
+  return { data, text, notes }
 }

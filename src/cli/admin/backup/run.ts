@@ -1,21 +1,21 @@
 /** `ottla backup DESTINATION` */
-import { backUp, OtherClusterError } from '../../../backup/back-up.js'
+import { OtherClusterError } from '../../../backup/chain.js'
+import { FULL_REMEDY, isDamage } from '../../../backup/format/document.js'
 import { type Manifest, NewerFormatError } from '../../../backup/format/manifest.js'
+import { BackupJob, PruneError } from '../../../backup/job.js'
+import { type Keep, monthsAdvice } from '../../../backup/keep.js'
 import { commitMark } from '../../../backup/mark.js'
-import { planPrune, prune } from '../../../backup/prune.js'
+import type { PrunePlan } from '../../../backup/prune.js'
 import { backupGroupOf } from '../../../kafka-client/backup-groups.js'
-import { Failure, Status, suggestion, usage } from '../../../kafka-client/failure.js'
+import { Failure, suggestion, usage } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/store-failure.js'
 import { pause } from '../../../runtime/node/pause.js'
 import { now, wallTime } from '../../../runtime/node/real-time.js'
 import type { Session } from '../session.js'
 import { counted, sizeText } from '../table.js'
-import { FULL_REMEDY, isDamage, prunedOf, summaryOf, withDestination } from './destination.js'
+import { prunedOf, summaryOf, withDestination } from './destination.js'
 
 const INCOMPLETE_STATUS = 4
-/** A prune reads all manifests that it keeps, so `--follow` prunes only this often within the time of `--keep`. */
-const PRUNES_PER_KEEP = 20
 const RETRY_MS_MAX = 60_000
 
 interface Options {
@@ -23,7 +23,7 @@ interface Options {
   readonly exclude?: readonly string[]
   readonly without?: readonly string[]
   readonly follow?: number
-  readonly keep?: number
+  readonly keep?: Keep
   readonly full?: boolean
   readonly takeOver?: boolean
   readonly name?: string
@@ -33,6 +33,8 @@ interface Options {
 export async function run(session: Session, options: Options, destination: string): Promise<void> {
   const similar = /^[a-z]+$/.test(destination) ? suggestion(destination, ['list', 'verify', 'prune']) : ''
   if (similar) throw usage(`for a folder of this name, write ./${destination}${similar}`)
+  const advice = options.keep && monthsAdvice(options.keep)
+  if (advice) session.terminal.note(`Note: --keep ${options.keep!.text} is read as minutes. The ${advice}.`)
   await withDestination(destination, async (store, signal) => {
     // This ends the requests in progress.
     signal.addEventListener('abort', () => session.client.close())
@@ -53,8 +55,7 @@ class Rounds {
   readonly #options: Options
   readonly #store: ObjectStore
   readonly #signal: AbortSignal
-  #isFirst = true
-  #pruneAtMs = 0
+  readonly #job: BackupJob
   /** Those of the previous round, which are not repeated. */
   #warnings = new Set<string>()
 
@@ -63,6 +64,19 @@ class Rounds {
     this.#options = options
     this.#store = store
     this.#signal = signal
+    const { topics = [], exclude = [], without = [], full = false, takeOver = false, keep } = options
+    const flags = { topics, exclude, without, isFull: full, takesOver: takeOver, keep }
+    const onProgress = (bytes: number) => session.terminal.progress(`Saved ${sizeText(bytes)}`)
+    const ports = { registry: () => session.registry(), signal, wallTime, onProgress }
+    this.#job = new BackupJob(
+      session.client,
+      store,
+      { ...flags, ...ports },
+      {
+        onBackup: manifest => this.#announce(manifest),
+        onPruned: plan => this.#announcePrune(plan),
+      },
+    )
   }
 
   /** A failure of the first backup ends the command, because it is usually a mistake in the arguments. */
@@ -70,10 +84,13 @@ class Rounds {
     while (!this.#signal.aborted) {
       let nextAtMs = now() + intervalMs
       try {
-        await this.next()
+        await this.next().catch(error => {
+          if (!(error instanceof PruneError)) throw error
+          this.#session.terminal.note(`Problem: ${error.message}`)
+        })
       } catch (error) {
         const isFinal = error instanceof OtherClusterError || error instanceof NewerFormatError
-        if (this.#isFirst || isFinal || this.#signal.aborted) throw error
+        if (this.#job.isFirst || isFinal || this.#signal.aborted) throw error
         this.#session.terminal.note(`The backup has failed, and will be tried again: ${(error as Error).message}`)
         nextAtMs = now() + Math.min(intervalMs, RETRY_MS_MAX)
       }
@@ -81,23 +98,14 @@ class Rounds {
     }
   }
 
-  async next(): Promise<Manifest> {
-    const session = this.#session
-    const { topics = [], exclude = [], without = [], full = false, takeOver = false } = this.#options
-    const manifest = await backUp(session.client, this.#store, {
-      topics,
-      exclude,
-      without,
-      isFull: full && this.#isFirst,
-      takesOver: takeOver && this.#isFirst,
-      registry: () => session.registry(),
-      signal: this.#signal,
-      wallTime,
-      onProgress: bytes => session.terminal.progress(`Saved ${sizeText(bytes)}`),
-    }).catch(error => {
+  next(): Promise<Manifest> {
+    return this.#job.next().catch(error => {
       throw isDamage(error) ? new Failure(`${error.message}. ${FULL_REMEDY}`) : error
     })
-    this.#isFirst = false
+  }
+
+  async #announce(manifest: Manifest): Promise<void> {
+    const session = this.#session
     const summary = summaryOf(manifest)
     const contents = [counted(summary.topics, 'topic'), counted(summary.groups, 'group')].join(' and ')
     const line = `Backup ${summary.id} has ${contents} as of ${summary.time}. It added ${sizeText(summary.addedBytes)}.`
@@ -106,8 +114,6 @@ class Rounds {
     const warnings = [...manifest.problems.map(text => `Problem: ${text}`), ...notes.map(text => `Note: ${text}`)]
     for (const warning of warnings) if (!this.#warnings.has(warning)) session.terminal.note(warning)
     this.#warnings = new Set(warnings)
-    await this.#prune()
-    return manifest
   }
 
   /** Resolves with a note if it fails. */
@@ -126,22 +132,10 @@ class Rounds {
     }
   }
 
-  async #prune(): Promise<void> {
-    const { keep, follow } = this.#options
-    if (keep === undefined || now() < this.#pruneAtMs) return
-    this.#pruneAtMs = now() + keep / PRUNES_PER_KEEP
+  #announcePrune(plan: PrunePlan): void {
     const { terminal } = this.#session
-    try {
-      const plan = await planPrune(this.#store, keep, wallTime(), this.#signal)
-      await prune(this.#store, plan, this.#signal)
-      if (plan.expired.length + plan.objects.length > 0) terminal.note(`Deleted ${prunedOf(plan).text}.`)
-    } catch (error) {
-      if (!(error instanceof StoreFailure)) throw error
-      const message = isDamage(error)
-        ? `old backups were not pruned, because one that stays cannot be restored: ${error.message}. ${FULL_REMEDY}`
-        : `the backup is complete, but old ones were not pruned: ${error.message}`
-      if (follow === undefined) throw new Failure(message, Status.FAILED)
-      terminal.note(`Problem: ${message}`)
-    }
+    const { text, notes } = prunedOf(plan)
+    if (plan.expired.length + plan.objects.length > 0) terminal.note(`Deleted ${text}.`)
+    for (const note of notes) terminal.note(`Note: ${note}`)
   }
 }

@@ -1,15 +1,18 @@
 /** `ottla backup list`, `verify` and `prune`. Only `verify --against` uses a cluster. */
+import { FULL_REMEDY, isDamage, nullIfDamaged } from '../../../backup/format/document.js'
 import { type BackupName, isNamedBy } from '../../../backup/format/keys.js'
 import { listBackups, readManifest } from '../../../backup/format/manifest.js'
 import { ahead } from '../../../backup/format/read-batches.js'
-import { allBackups, prune as carryOut, planPrune } from '../../../backup/prune.js'
+import { expectMeant, type Keep } from '../../../backup/keep.js'
+import { allBackups, prune as carryOut, isEmptyPlan, planPrune } from '../../../backup/prune.js'
+import { chooseBackup } from '../../../backup/restore/choice.js'
 import { type Fault, Verifier } from '../../../backup/verify.js'
 import { Failure, missing, usage } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import type { Session } from '../session.js'
 import { counted, sizeText, table } from '../table.js'
-import { FULL_REMEDY, isDamage, prunedOf, summaryOf, withDestination } from './destination.js'
+import { prunedOf, summaryOf, withDestination } from './destination.js'
 
 const LISTED_MAX = 20
 const DAMAGED_STATUS = 4
@@ -42,6 +45,7 @@ export function list(session: Session, options: { readonly all?: boolean }, dest
       GROUPS: ({ groups }) => groups,
       ADDED: ({ addedBytes }) => sizeText(addedBytes),
       PROBLEMS: ({ problems }) => problems.length,
+      ...(rows.some(({ selection }) => selection !== '') && { ONLY: ({ selection }) => selection }),
     })
     await session.show(rows, names.length > 0 ? lines : [`There is no backup in ${store.url}.`])
     if (hasMore) session.terminal.note('There are older backups. To see them, add --all.')
@@ -62,7 +66,12 @@ export function verify(
   return withDestination(destination, async (store, signal) => {
     const all = await existingBackups(store, signal)
     const ids = all.map(({ id }) => id)
-    const names = options.all ? all : all.filter(name => isNamedBy(name, options.backup ?? ids[0]!))
+    const { backup } = options
+    const names = options.all
+      ? all
+      : backup === undefined
+        ? await currentBackups(store, all[0]!, signal)
+        : all.filter(name => isNamedBy(name, backup))
     if (names.length === 0) throw missing('backup', options.backup!, ids)
     const verifier = new Verifier(store, signal, () => session.terminal.progress(`Read ${sizeText(verifier.bytes)}`))
     for (const name of names) await verifier.verify(name)
@@ -81,19 +90,33 @@ export function verify(
   })
 }
 
+/** The backup that a restore takes, and the newest one if that is another. */
+async function currentBackups(store: ObjectStore, newest: BackupName, signal: AbortSignal): Promise<BackupName[]> {
+  const chosen = await chooseBackup(store, { allowsAnyAge: true }, signal).catch(nullIfDamaged)
+  return chosen === null || chosen.name.id === newest.id ? [newest] : [chosen.name, newest]
+}
+
 function lineOf({ kind, key, backup, topics }: Fault): string {
   return `${kind}: ${key} (needed by backup ${backup}${topics.length > 0 ? ` for ${topics.join(', ')}` : ''})`
 }
 
-export function prune(session: Session, { keep }: { readonly keep?: number }, destination: string): Promise<void> {
+export function prune(
+  session: Session,
+  { keep, dropLastCopies }: { readonly keep?: Keep; readonly dropLastCopies?: boolean },
+  destination: string,
+): Promise<void> {
   if (keep === undefined) throw usage('add --keep DURATION, such as --keep 30d')
   return withDestination(destination, async (store, signal) => {
     session.terminal.progress('Reading the manifests')
-    const plan = await planPrune(store, keep, wallTime(), signal).catch(error => {
-      throw isDamage(error) ? new Failure(`${error.message}. Nothing was deleted. ${FULL_REMEDY}`) : error
-    })
-    const { data, text } = prunedOf(plan)
-    if (plan.expired.length + plan.objects.length + plan.uploads.length === 0) {
+    const plan = await planPrune(store, keep.ms, wallTime(), signal, { dropsLastCopies: dropLastCopies }).catch(
+      error => {
+        throw isDamage(error) ? new Failure(`${error.message}. Nothing was deleted. ${FULL_REMEDY}`) : error
+      },
+    )
+    expectMeant(keep, plan.expired, wallTime())
+    const { data, text, notes } = prunedOf(plan)
+    for (const note of notes) session.terminal.note(note)
+    if (isEmptyPlan(plan)) {
       return session.show(data, [`There is nothing to delete in ${store.url}.`])
     }
     const lines = [`${counted(plan.kept, 'backup')} will remain.`]

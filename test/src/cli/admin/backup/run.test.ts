@@ -121,9 +121,8 @@ test('list, verify and prune need no cluster', async () => {
   await alone.ok(`backup verify ${folder} --all`)
 
   rmSync(join(folder, 'data'), { recursive: true })
-  await fails(`backup ${folder} --keep 1ms`, 1, /not pruned.*cannot be restored.*does not exist.*--full/)
   await alone.fails(`backup prune ${folder} --keep 1ms -y`, 1, /Nothing was deleted.*--full/)
-  await ok(`backup ${folder} --keep 1ms --full`)
+  await fails(`backup ${folder} --keep 1ms`, 0, /Earlier backups of 'orders' cannot be restored, so it is copied again/)
   await alone.ok(`backup verify ${folder} --all`)
 })
 

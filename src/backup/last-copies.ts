@@ -1,0 +1,28 @@
+/**
+ * Finds the backups that no newer one replaces. `prune` keeps them whatever their age, and only they are continued.
+ * A backup with problems never replaces one without, because a problem can be about anything.
+ */
+import { covers, findOmissions, omissionsText, selectionOf, selectionText } from './coverage.js'
+import { type BackupName, sequenceOf } from './format/keys.js'
+import type { Manifest } from './format/manifest.js'
+
+export class LastCopies {
+  readonly #found: { readonly name: BackupName; readonly manifest: Manifest }[] = []
+
+  /** Takes the backups from the newest to the oldest. Returns the one that replaces this one, or why none does. */
+  judge(name: BackupName, manifest: Manifest): { readonly successor: BackupName } | { readonly reason: string } {
+    const selection = selectionOf(manifest)
+    const flags = selectionText(selection)
+    let reason = flags === '' ? 'it is the last one of the whole cluster' : `it is the last one with ${flags}`
+    for (const { name: successor, manifest: newer } of this.#found) {
+      if (sequenceOf(newer.id) === sequenceOf(name.id) || !covers(selectionOf(newer), selection)) continue
+      if (newer.problems.length === 0) return { successor }
+      const omissions = findOmissions(newer, manifest)
+      if (omissions.length > 0) reason = `later ones lack ${omissionsText(omissions)}`
+      else if (manifest.problems.length === 0) reason = 'it is the last one without problems'
+      else return { successor }
+    }
+    this.#found.push({ name, manifest })
+    return { reason }
+  }
+}
