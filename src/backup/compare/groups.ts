@@ -44,7 +44,10 @@ export async function compareGroups(context: Context, pairs: readonly TopicPair[
         saved?.partitions.map((log, partition) => [nameOf({ topic: saved.name, partition }), log] as const) ?? [],
     ),
   )
-  const byName = (offsets: readonly Committed[] = []) => new Map(offsets.map(one => [nameOf(one), one.offset]))
+  // The start offset of a share group may stay behind records that it has acknowledged. Its lag does not count them.
+  const nextOffset = (one: Committed) =>
+    one.lag === 0 ? Math.max(one.offset, logs.get(nameOf(one))?.endOffset ?? 0) : one.offset
+  const byName = (offsets: readonly Committed[] = []) => new Map(offsets.map(one => [nameOf(one), nextOffset(one)]))
   for (const id of ids) {
     const [then, now] = [byName(saved.get(id)?.offsets), byName(live?.get(id))]
     const names = unique([...then.keys(), ...now.keys()]).filter(name => logs.has(name))

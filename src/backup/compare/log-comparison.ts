@@ -77,10 +77,12 @@ export class LogComparison {
     await this.#judgeEnd()
     await this.#judgeTable()
     const deletedEnd = Math.min(live.start, this.#end)
+    // A restore adds an ABORT marker for each open transaction.
+    const end = this.#end + (this.#context.isSource ? 0 : (this.#parts.saved?.openTransactions.length ?? 0))
     const changes = [
       ...(deletedEnd > this.#start ? [`deleted ${offsetsText(this.#start, deletedEnd)}`] : []),
       ...(this.#compacted.count > 0 ? [`compacted ${this.#compacted.text('record')}`] : []),
-      ...(live.end > this.#end ? [`added ${offsetsText(this.#end, live.end)}`] : []),
+      ...(live.end > end ? [`added ${offsetsText(end, live.end)}`] : []),
     ]
     const isExplained = this.verdicts.every(([verdict]) => verdict !== 'wrong')
     if (isExplained && changes.length > 0) this.#say('changed', `the cluster has ${changes.join(', and ')}`)

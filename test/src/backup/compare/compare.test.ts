@@ -133,6 +133,23 @@ test('a group must not continue before the saved records, unless it does so in t
   assert.match(await wrong(withPartition(manifest, { startOffset: 3 })), /^Group 'app' .* offsets 1 to 2 .* lacks\.$/)
 })
 
+test('a share group without lag is at the end, wherever its start offset is', async () => {
+  const { cluster, write, compare, backUp } = setUp('delete')
+  write('a b c')
+  const manifest = await backUp()
+  const partitions = [{ partitionIndex: 0, startOffset: 0, lag: 0, errorCode: 0 }]
+  const groups = [{ groupId: 'q', groupType: 'share', errorCode: 0, topics: [{ topicName: 't', partitions }] }]
+  const { toBroker } = cluster.client
+  cluster.client.toBroker = async (id, api, request) =>
+    api.name.includes('Group') ? ({ errorCode: 0, groups } as never) : toBroker(id, api, request)
+  const changesFrom = async (offset: number) => {
+    const offsets = [{ topic: 't', partition: 0, offset, leaderEpoch: -1, metadata: '' }]
+    return (await compare({ ...manifest, groups: [{ id: 'q', type: 'share', options: {}, offsets }] })).changed
+  }
+  assert.deepEqual(await changesFrom(3), [])
+  assert.deepEqual(await changesFrom(0), ["Group 'q' has moved from 0 to 3 in t-0."])
+})
+
 test('a topic is missing if an earlier backup has it, but old timestamps alone prove nothing', async () => {
   const { cluster, write, wrong, backUp } = setUp()
   write('a=1')

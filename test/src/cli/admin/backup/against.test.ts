@@ -57,6 +57,7 @@ test('a backup matches its source after compaction and retention, and the cluste
   await using restored = await startBroker({ restore: folder })
   const { comparison } = await alone.json(`${verify} ${restored.bootstrapServers}`)
   assert.deepEqual([comparison.records, comparison.unchecked], [5, []])
+  assert.doesNotMatch(String(comparison.changed), /added|Group/)
   await commandsFor(restored).ok('topics delete table --yes')
   await alone.fails(`${verify} ${restored.bootstrapServers}`, 4, /not its source/)
 })
