@@ -142,6 +142,7 @@ export class Auditor {
     groups.showTransactions()
     topics.expectNothingMissing()
     if (command.hasGroups) groups.expectSame()
+    topics.expectStartOffsets()
     expectReadableEnds(restored)
     if (!command.isFull || !command.isWhole || problems.length > 0) return
     if (this.hasDamage) this.#world.count('check: full backup after damage')

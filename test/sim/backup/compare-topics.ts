@@ -6,7 +6,7 @@
  * If a topic was made again or a log was truncated meanwhile, the restore may match either version.
  */
 import { type Batch, findMarkers, isEmpty, isMarker, type Row, rowsFrom } from './batches.js'
-import { isExcused } from './excuses.js'
+import { isExcused, isReportedUnread } from './excuses.js'
 import type { Restored, RestoredLog, RestoredTopic } from './restored.js'
 import { KAFKA_DEFAULTS, type SourceCluster, type SourceTopic } from './source/cluster.js'
 import type { SourceBatch, SourceLog, Transaction } from './source/log.js'
@@ -80,6 +80,17 @@ export class TopicComparison {
       )
   }
 
+  /** Records that were deleted before the run stay deleted, and those that the source had at the named time are there. */
+  expectStartOffsets(): void {
+    for (const [name, matches] of this.matches) {
+      const latestMs = isExcused(this.#restored.told.problems, 'deleted', name) ? Infinity : this.#timeMs + 1
+      passing(matches, ({ log, restored: { start } }) => {
+        if (start >= log.start.at(this.#request.startedMs) && start <= log.start.at(latestMs)) return
+        throw new Violation('records', `${name} starts at ${start} instead of ${log.start.at(this.#timeMs)}`)
+      })
+    }
+  }
+
   #matchTopic(topic: SourceTopic, restored: RestoredTopic): Match[] {
     const least = topic.logs.filter(({ createdMs }) => createdMs < this.#timeMs).length
     if (restored.logs.length < least || restored.logs.length > topic.logs.length) {
@@ -107,9 +118,7 @@ export class TopicComparison {
   #expectComplete(match: Match): Match {
     const { log, branch, restored } = match
     const { start, rows } = restored
-    if (start > log.start.value || start < log.start.at(this.#request.startedMs)) {
-      throw new Violation('records', `${log.name} starts at ${start} instead of ${log.start.at(this.#timeMs)}`)
-    }
+    const { problems } = this.#restored.told
     const leastEnd = branch.findLast(({ timestamp }) => timestamp < this.#timeMs)?.endOffset ?? 0
     if (restored.end < leastEnd)
       throw new Violation('records', `${log.name} ends at ${restored.end} instead of ${leastEnd}`)
@@ -121,13 +130,20 @@ export class TopicComparison {
       if (marker?.kind !== 'COMMIT') return batch.kind === 'plain' && batch.endOffset <= end
       return this.isKept(marker.transaction!) || batch.rows.some(({ offset }) => rows.has(offset))
     })
+    const isDue = ({ offset }: Row) =>
+      offset >= start && (rows.has(offset) || !isReportedUnread(problems, log.name, offset))
     for (const batch of expected) {
-      const lost = batch.rows.find(row => row.offset >= start && !rows.has(row.offset) && !log.cleaned.has(row))
+      const lost = batch.rows.find(row => !rows.has(row.offset) && !log.cleaned.has(row) && isDue(row))
       if (lost === undefined) continue
       throw new Violation(batch.transaction ? 'transactions' : 'records', `${log.name} lacks offset ${lost.offset}`)
     }
-    if (!isExcused(this.#restored.told.problems, 'overtaken'))
-      expectTable(log.name, [...rows.values()], rowsFrom(expected, start))
+    const table = lastRows(rows.values())
+    for (const { key, value, offset } of lastRows(rowsFrom(expected, start).filter(isDue)).values()) {
+      const found = table.get(key)?.value ?? null
+      if (found === value || isExcused(problems, 'overtaken', log.name)) continue
+      if (value === null && isExcused(problems, 'undeleted', log.name)) continue
+      throw new Violation('tables', `${log.name} has ${key}=${found} instead of ${value} from offset ${offset}`)
+    }
     return match
   }
 }
@@ -179,12 +195,8 @@ export function isSameRow(row: Row, other: Row | undefined): boolean {
   return row.key === other?.key && row.value === other.value
 }
 
-function expectTable(name: string, found: readonly Row[], expected: readonly Row[]): void {
-  const table = new Map(found.map(({ key, value }) => [key, value]))
-  for (const { key, value, offset } of new Map(expected.map(row => [row.key, row])).values()) {
-    if ((table.get(key) ?? null) === value) continue
-    throw new Violation('tables', `${name} has ${key}=${table.get(key)} instead of ${value} from offset ${offset}`)
-  }
+function lastRows(rows: Iterable<Row>): Map<string, Row> {
+  return new Map([...rows].map(row => [row.key, row]))
 }
 
 /** KafkaJS stops at a batch without records, and each consumer of committed records at an open transaction. */
