@@ -27,8 +27,7 @@ const SELECTIONS: readonly Flags[] = [
   { without: ['groups'] },
 ]
 const SLOW: Conditions = { store: { latencyMs: 150 }, objectBytes: 1000 }
-/** After this time, all faults of the source and all late requests to the store have ended. */
-const SETTLE_MS = 15_000
+
 
 export class Operator {
   readonly #world: BackupWorld
@@ -108,7 +107,7 @@ export class Operator {
   /** The scheduled backups go on while a full one replaces a damaged object. */
   async #healDamage(): Promise<void> {
     const commands = this.#commands
-    await this.#world.sleep(SETTLE_MS)
+    await this.#source.settle()
     const key = this.#random.pick(
       [...(commands.auditor.newestWhole?.needs.keys() ?? [])].filter(one => one.startsWith('data/')),
     )
@@ -149,7 +148,7 @@ export class Operator {
   /** The source stands still, so that the uploads can be compared with its size. */
   async #interruptFirstBackup(): Promise<void> {
     const commands = this.#commands
-    await this.#world.sleep(SETTLE_MS)
+    await this.#source.settle()
     const [log] = this.#cluster.topic('archive')!.logs
     for (let count = 0; count < 60; count++) log!.write([{ key: 'bulk', value: String(count).padEnd(400, '.') }])
     const end = { signal: this.#random.pick(['SIGKILL', 'SIGINT'] as const), afterChanges: 50 }
@@ -168,15 +167,17 @@ export class Operator {
   async #recover(): Promise<void> {
     const commands = this.#commands
     this.#source.isDisturbed = false
-    await this.#source.pass(SETTLE_MS, 20)
+    await this.#source.settle()
     const fillsStore = this.#random.below(5) === 0
     const first = await this.#backUp(commands.auditor.hasDamage ? { isFull: true } : {})
     if (first.status !== 'status 4') expectSuccess(first, 'after the faults')
     if (!fillsStore) return expectSuccess(await this.#backUp({ keep: KEEP_DAY }), 'of a healthy cluster')
-    // Two more copies make sure that the expired backups take more room than the next one needs.
+    await this.#source.settle()
+// Two more copies make sure that the expired backups take more room than the next one needs.
     for (let count = 0; count < 2; count++)
       expectSuccess(await commands.backUp({ isFull: true }), 'of a healthy cluster')
     await this.#source.pass(2 * DAY_MS, 10)
+await this.#source.settle()
     commands.capacityBytes = commands.usedBytes + this.#random.pick([0, 200])
     this.#world.count('check: store full of expired backups', `${commands.usedBytes} bytes`)
     expectSuccess(await commands.backUp({ keep: KEEP_DAY }), 'into a store full of expired ones')

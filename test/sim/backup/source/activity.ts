@@ -5,6 +5,9 @@ import { BROKERS, type SourceCluster, type SourceTopic } from './cluster.js'
 import type { SourceLog } from './log.js'
 import { TOPICS, Workload } from './workload.js'
 
+/** After this time, all faults of the source and all late requests to the store have ended. */
+const SETTLE_MS = 15_000
+
 /** Values for topics and for the defaults of brokers. */
 const OPTION_VALUES: readonly (readonly [string, string])[] = [
   ['min.insync.replicas', '2'],
@@ -70,14 +73,14 @@ export class Activity {
     cluster.defaults.set(Object.fromEntries(OPTION_VALUES.filter(() => random.below(3) === 0)))
   }
 
-  /** The source takes steps until `work` ends. They become rarer after the first hundred, to bound the cost of a seed. */
+  /** The source takes steps until `work` ends. With faults, they become rarer after a hundred, to bound the cost. */
   async during<T>(work: Promise<T>): Promise<T> {
     const { scheduler } = this.#cluster.world
     const gapMs = this.#random.pick([4, 10, 30])
     let steps = 0
     const step = (): void => {
       this.#step()
-      next = scheduler.after(this.#random.next() * gapMs * Math.max(1, ++steps / 100) ** 4, null, 'source', step)
+      next = scheduler.after(this.#random.next() * gapMs * (this.isDisturbed ? Math.max(1, ++steps / 100) ** 4 : 1), null, 'source', step)
     }
     let next = scheduler.after(1, null, 'source', step)
     return work.finally(() => scheduler.cancel(next))
@@ -91,7 +94,15 @@ export class Activity {
     }
   }
 
-  #step(): void {
+  /** Ends all faults, and lets the coordinators write their markers, so that the source is healthy while it stands still. */
+async settle(): Promise<void> {
+const { world, transactionStates } = this.#cluster
+await world.sleep(SETTLE_MS)
+while ([...transactionStates.values()].some(state => state.startsWith('Prepare'))) this.workload.step()
+await world.sleep(1)
+}
+
+#step(): void {
     const random = this.#random
     const disturbs = this.isDisturbed && this.#disturbances.length > 0 && random.below(this.#stepsPerDisturbance) === 0
     if (disturbs) this.#change(random.pick(this.#disturbances))
@@ -215,7 +226,7 @@ export class Activity {
     if (log === undefined) return null
     const shared = [...cluster.groups.values()].map(({ shares }) => shares.get(log)?.value)
     const acknowledged = shared.map(state => (state ? state.storedStart + state.completeCount + 1 : 0))
-    const least = Math.max(log.start.value, log.localStart, isElection ? 0 : log.cleanedUntil, ...acknowledged)
+    const least = Math.max(log.start.value, log.localStart, isElection ? 0 : log.settledUntil, ...acknowledged)
     const first = this.#random.pick(log.branch.value.slice(-10).filter(({ baseOffset }) => baseOffset >= least))
     if (first === undefined) return null
     const detail = `${log.name} from ${log.end} to ${first.baseOffset}`
