@@ -6,19 +6,21 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { BackupName } from '#src/backup/format/keys.js'
 import { listBackups } from '#src/backup/format/manifest.js'
+import { readSource } from '#src/backup/restore/source.js'
 import { MemoryStore } from '../../support/memory-store.js'
 import type { BucketObject, SimBucket } from '../bucket.js'
 import { committed, rowsFrom } from './batches.js'
 import { GroupComparison } from './compare-groups.js'
 import { expectReadableEnds, isSameRow, type Request, TopicComparison } from './compare-topics.js'
-import { prepareRestore, type Restored, restore } from './restored.js'
+import { type Restored, restore } from './restored.js'
 import type { SourceCluster } from './source/cluster.js'
-import { type BackupWorld, Violation } from './world.js'
+import { type BackupWorld, DAY_MS, Violation } from './world.js'
 
 /** A command of the operator. */
 export interface Command extends Request {
   /** Whether it saves all topics and groups. */
   readonly isWhole: boolean
+  readonly namesTopics: boolean
   readonly isFull: boolean
   /** For how long the operator wants backups to stay, whatever the text of `--keep` means. */
   readonly keepMs: number
@@ -45,6 +47,10 @@ export class Auditor {
   readonly #damage = new Map<string, Damage>()
   /** Damage from before this time was followed by a full backup. */
   #healedMs = 0
+  /** The latest time of a backup of the whole cluster that was announced as complete. */
+  #announcedMs = 0
+  /** By id. */
+  readonly #everListed = new Map<string, Audited>()
   #isDue = false
   readonly #world: BackupWorld
   readonly #cluster: SourceCluster
@@ -68,7 +74,22 @@ export class Auditor {
   changing(key: string, command: Command): void {
     this.#commands.set(key, command)
     const matters = key.startsWith('manifests/') || [...this.listed.values()].some(({ needs }) => needs.has(key))
-    if (this.#isDue || !matters) return
+    if (matters) this.#auditSoon()
+  }
+
+  /** A command has told its user that this backup is complete. */
+  announce(id: string): void {
+    const { command, restored, timeMs } = this.#everListed.get(id)!
+    if (!command.isWhole) return
+    this.#announcedMs = Math.max(this.#announcedMs, timeMs)
+    this.#auditSoon()
+    if (!command.isFull || restored.told.problems.length > 0) return
+    if (this.hasDamage) this.#world.count('check: full backup after damage')
+    this.#healedMs = Math.max(this.#healedMs, command.startedMs)
+  }
+
+  #auditSoon(): void {
+    if (this.#isDue) return
     this.#isDue = true
     this.#world.scheduler.after(0, null, 'audit', () => void this.#audit().catch(this.#world.fail))
   }
@@ -105,6 +126,7 @@ export class Auditor {
         throw Object.assign(error, { message: `${error.message} (backup ${name.id})` })
       })
       this.listed.set(name.key, audited)
+      this.#everListed.set(name.id, audited)
     }
     for (const [key, backup] of before) if (!this.listed.has(key)) this.#expectDispensable(backup)
     await this.#expectRightDefault(store)
@@ -144,9 +166,6 @@ export class Auditor {
     if (command.hasGroups) groups.expectSame()
     topics.expectStartOffsets()
     expectReadableEnds(restored)
-    if (!command.isFull || !command.isWhole || problems.length > 0) return
-    if (this.hasDamage) this.#world.count('check: full backup after damage')
-    this.#healedMs = Math.max(this.#healedMs, command.startedMs)
   }
 
   /** A backup may go if it has expired, and if others have all of it that the source still has. */
@@ -179,15 +198,26 @@ export class Auditor {
     }
   }
 
+  /** A backup with `--topics` never stands for the cluster. One that only leaves something out may, with a note. */
   async #expectRightDefault(store: MemoryStore): Promise<void> {
-    const newest = this.newestWhole
-    if (newest === undefined) return
-    const { manifest } = await prepareRestore(store, {})
+    const whole = this.newestWhole
+    if (whole === undefined) return
+    const isAmbiguous = [...this.listed.values()].some(
+      one => one.command.namesTopics && one.timeMs > whole.timeMs + DAY_MS,
+    )
+    const source = await readSource(store, {}, '_schemas').catch(error => {
+      if (isAmbiguous && error.message.endsWith('Choose one with --backup')) return null
+      throw new Violation('newest by default', error.message)
+    })
+    if (source === null) return
+    const { manifest, notes } = source
     const chosen = [...this.listed.values()].find(({ id }) => id === manifest.id)!
-    if (!chosen.command.isWhole) throw new Violation('newest by default', `${chosen.id} has only a part of the cluster`)
+    const isTold = !chosen.command.namesTopics && notes.some(note => note.includes('only a part of the cluster'))
+    if (!chosen.command.isWhole && !isTold)
+      throw new Violation('newest by default', `${chosen.id} has only a part of the cluster`)
     const old = [...chosen.needs.keys()].find(key => (this.#damage.get(key)?.atMs ?? Infinity) <= this.#healedMs)
     if (old !== undefined) throw new Violation('full heals', `a restore chooses ${chosen.id}, which needs ${old}`)
-    if (chosen.timeMs < newest.timeMs)
-      throw new Violation('newest by default', `${chosen.id} is older than ${newest.id}`)
+    const behindMs = this.#announcedMs - chosen.timeMs
+    if (behindMs > 0) throw new Violation('newest by default', `${chosen.id} is ${behindMs} ms older than another`)
   }
 }

@@ -1,9 +1,11 @@
 /** Runs `ottla backup` and `ottla backup prune` as processes that can be killed. */
-import { backUp } from '#src/backup/back-up.js'
+import { BackupJob, PruneError } from '#src/backup/job.js'
+import { expectMeant, parseKeep } from '#src/backup/keep.js'
 import { planPrune, prune } from '#src/backup/prune.js'
 import { sum } from '#src/base/lists.js'
 import { Failure } from '#src/kafka-client/failure.js'
 import { StoreFailure } from '#src/object-store/store-failure.js'
+import { pause } from '#src/runtime/node/pause.js'
 import { wallTime } from '#src/runtime/node/real-time.js'
 import type { SeededRandom } from '../../support/random.js'
 import { CALM_STORE, SimBucket, type StoreMood } from '../bucket.js'
@@ -20,6 +22,8 @@ export interface Flags {
   readonly topics?: readonly string[]
   readonly exclude?: readonly string[]
   readonly without?: readonly string[]
+  /** The interval, ms. The command ends after its second backup. */
+  readonly follow?: number
   readonly keep?: { readonly text: string; readonly meantMs: number }
 }
 
@@ -91,10 +95,20 @@ export class Commands {
     if (this.runningBackups++ > 0) this.#world.count('backup: overlaps another')
     const result = await this.#run('backup', flags, conditions, async ({ process, store, signal }) => {
       const fixed = { takesOver: false, registry: async () => null, onProgress() {}, wallTime }
-      const options = { isFull, topics, exclude, without, objectBytes, signal, ...fixed }
-      const { problems } = await backUp(connect(this.#cluster, process, link), store, options)
-      if (keep) await prune(store, await planPrune(store, OLD[keep.text] ?? keep.meantMs, wallTime(), signal), signal)
-      return problems
+      const options = {
+        isFull,
+        topics,
+        exclude,
+        without,
+        objectBytes,
+        signal,
+        keep: keep && parseKeep(keep.text),
+        ...fixed,
+      }
+      const onBackup = ({ id }: { id: string }) => this.auditor.announce(id)
+      const job = new BackupJob(connect(this.#cluster, process, link), store, options, { onBackup })
+      if (flags.follow !== undefined) await job.next().then(() => pause(flags.follow!, signal))
+      return (await job.next()).problems
     })
     this.runningBackups--
     return result
@@ -102,7 +116,10 @@ export class Commands {
 
   prune(keep: NonNullable<Flags['keep']>, conditions: Conditions = {}): Promise<Result> {
     return this.#run('prune', { keep }, conditions, async ({ store, signal }) => {
-      await prune(store, await planPrune(store, OLD[keep.text] ?? keep.meantMs, wallTime(), signal), signal)
+      const parsed = parseKeep(keep.text)
+      const plan = await planPrune(store, parsed.ms, wallTime(), signal)
+      expectMeant(parsed, plan.expired, wallTime())
+      await prune(store, plan, signal)
       return []
     })
   }
@@ -133,7 +150,7 @@ export class Commands {
         work({ process, store: new SimStore(client, ''), signal: interrupt.signal }).then(
           problems => resolve({ status: problems.length === 0 ? 'status 0' : 'status 4', text: problems.join(' ') }),
           error =>
-            error instanceof Failure || error instanceof StoreFailure
+            [Failure, StoreFailure, PruneError].some(kind => error instanceof kind)
               ? resolve({ status: 'failed', text: error.message })
               : world.fail(error),
         )
@@ -153,7 +170,6 @@ export class Commands {
     this.auditor.changing(key, this.#processes.get(process)!.command)
   }
 }
-const OLD: Record<string, number> = { 30: 30, '6m': 360000 }
 
 function describe({ isFull = false, topics, exclude, without, keep }: Flags, startedMs: number): Command {
   const names = (patterns: readonly string[], name: string) =>
@@ -161,6 +177,7 @@ function describe({ isFull = false, topics, exclude, without, keep }: Flags, sta
   return {
     startedMs,
     isFull,
+    namesTopics: topics !== undefined,
     isWhole: !topics && !exclude && !without,
     keepMs: keep?.meantMs ?? Infinity,
     hasGroups: !without?.includes('groups'),

@@ -19,6 +19,7 @@ export const OCCURRENCES = [
   'flag: exclude',
   'flag: without',
   'flag: keep',
+  'flag: follow',
   'operator: mistaken --keep',
   'operator: full backup of an unreadable segment',
   'backup: status 0',

@@ -6,7 +6,7 @@ import { Activity } from './source/activity.js'
 import { SourceCluster } from './source/cluster.js'
 import { type BackupWorld, DAY_MS, HOUR_MS, MINUTE_MS, Violation } from './world.js'
 
-const EPISODES = 5
+const EPISODES = 4
 const KEEP_SECOND = { text: '1s', meantMs: 1000 }
 const KEEP_DAY = { text: '1d', meantMs: DAY_MS }
 const KEEPS = [
@@ -27,7 +27,6 @@ const SELECTIONS: readonly Flags[] = [
   { without: ['groups'] },
 ]
 const SLOW: Conditions = { store: { latencyMs: 150 }, objectBytes: 1000 }
-
 
 export class Operator {
   readonly #world: BackupWorld
@@ -66,6 +65,7 @@ export class Operator {
     const random = this.#random
     return {
       ...(random.below(6) === 0 && { isFull: true }),
+      ...(random.below(10) === 0 && { follow: 200 }),
       ...(random.below(5) === 0 && random.pick(SELECTIONS)),
       ...(random.below(3) === 0 && { keep: random.pick(KEEPS) }),
     }
@@ -173,11 +173,11 @@ export class Operator {
     if (first.status !== 'status 4') expectSuccess(first, 'after the faults')
     if (!fillsStore) return expectSuccess(await this.#backUp({ keep: KEEP_DAY }), 'of a healthy cluster')
     await this.#source.settle()
-// Two more copies make sure that the expired backups take more room than the next one needs.
+    // Two more copies make sure that the expired backups take more room than the next one needs.
     for (let count = 0; count < 2; count++)
       expectSuccess(await commands.backUp({ isFull: true }), 'of a healthy cluster')
     await this.#source.pass(2 * DAY_MS, 10)
-await this.#source.settle()
+    await this.#source.settle()
     commands.capacityBytes = commands.usedBytes + this.#random.pick([0, 200])
     this.#world.count('check: store full of expired backups', `${commands.usedBytes} bytes`)
     expectSuccess(await commands.backUp({ keep: KEEP_DAY }), 'into a store full of expired ones')

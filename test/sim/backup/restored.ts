@@ -55,18 +55,17 @@ export interface Restored {
   readonly told: Pick<Restore['manifest'], 'timeMs' | 'problems' | 'hasExactOffsets'>
 }
 
-export function prepareRestore(
-  store: ObjectStore,
-  choices: Partial<RestoreOptions>,
-  disk = new SimDisk(),
-): Promise<Restore> {
-  const brokers = BROKERS.map(id => ({ id, rack: null }))
-  return Restore.prepare({ store, disk, nodes: [NODE], brokers, label: 'today', keepsOldRecords: false, ...choices })
-}
-
 export async function restore(store: ObjectStore, choices: Partial<RestoreOptions> = {}): Promise<Restored> {
   const disk = Object.assign(new SimDisk(), { keepsTrace: false })
-  const prepared = await prepareRestore(store, choices, disk)
+  const cluster = { nodes: [NODE], brokers: BROKERS.map(id => ({ id, rack: null })) }
+  const prepared = await Restore.prepare({
+    store,
+    disk,
+    ...cluster,
+    label: 'today',
+    keepsOldRecords: false,
+    ...choices,
+  })
   await prepared.run()
   const image = readStoredImage(disk, '/data/__cluster_metadata-0')
   const starts = readOffsetCheckpoint(disk, `/data/${logStartCheckpointName}`)

@@ -76,11 +76,17 @@ export class Activity {
   /** The source takes steps until `work` ends. With faults, they become rarer after a hundred, to bound the cost. */
   async during<T>(work: Promise<T>): Promise<T> {
     const { scheduler } = this.#cluster.world
-    const gapMs = this.#random.pick([4, 10, 30])
+    // At the fastest pace, the source purges and compacts every few round trips, so a backup may have to give up.
+    const gapMs = this.isDisturbed ? this.#random.pick([4, 10, 30]) : 30
     let steps = 0
     const step = (): void => {
       this.#step()
-      next = scheduler.after(this.#random.next() * gapMs * (this.isDisturbed ? Math.max(1, ++steps / 100) ** 4 : 1), null, 'source', step)
+      next = scheduler.after(
+        this.#random.next() * gapMs * (this.isDisturbed ? Math.max(1, ++steps / 100) ** 4 : 1),
+        null,
+        'source',
+        step,
+      )
     }
     let next = scheduler.after(1, null, 'source', step)
     return work.finally(() => scheduler.cancel(next))
@@ -95,14 +101,14 @@ export class Activity {
   }
 
   /** Ends all faults, and lets the coordinators write their markers, so that the source is healthy while it stands still. */
-async settle(): Promise<void> {
-const { world, transactionStates } = this.#cluster
-await world.sleep(SETTLE_MS)
-while ([...transactionStates.values()].some(state => state.startsWith('Prepare'))) this.workload.step()
-await world.sleep(1)
-}
+  async settle(): Promise<void> {
+    const { world, transactionStates } = this.#cluster
+    await world.sleep(SETTLE_MS)
+    while ([...transactionStates.values()].some(state => state.startsWith('Prepare'))) this.workload.step()
+    await world.sleep(1)
+  }
 
-#step(): void {
+  #step(): void {
     const random = this.#random
     const disturbs = this.isDisturbed && this.#disturbances.length > 0 && random.below(this.#stepsPerDisturbance) === 0
     if (disturbs) this.#change(random.pick(this.#disturbances))

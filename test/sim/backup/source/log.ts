@@ -39,8 +39,8 @@ export class SourceLog {
   /** Compaction has seen the offsets before this one. */
   cleanedUntil = 0
   /** Compaction has relied on the offsets before this one, which include the markers of the batches that it has seen. */
-settledUntil = 0
-#epochs = [{ epoch: 0, startOffset: 0 }]
+  settledUntil = 0
+  #epochs = [{ epoch: 0, startOffset: 0 }]
   /** By base offset: from when on compaction may remove the tombstones or the marker of a batch. */
   readonly #deleteHorizons = new Map<number, number>()
   readonly #world: BackupWorld
@@ -117,7 +117,7 @@ settledUntil = 0
   truncate(end: number, leader: number): void {
     this.branch.set(this.branch.value.filter(({ endOffset }) => endOffset <= end))
     if (end < this.settledUntil) {
-this.settledUntil = 0
+      this.settledUntil = 0
       this.batches = this.branch.value
       this.cleanedUntil = 0
       this.#deleteHorizons.clear()
@@ -139,7 +139,7 @@ this.settledUntil = 0
     const valid = committed(this.batches).filter(({ endOffset }) => endOffset <= until)
     const latest = new Map(rowsFrom(valid, 0).map(row => [row.key, row]))
     const markers = findMarkers(this.batches)
-const neededMarkers = new Set(markers.values())
+    const neededMarkers = new Set(markers.values())
     const lastOfProducers = this.#lastOfActiveProducers()
     const isExpired = ({ baseOffset }: Batch): boolean => {
       const horizonMs = this.#deleteHorizons.get(baseOffset)
@@ -158,7 +158,7 @@ const neededMarkers = new Set(markers.values())
       !isEmpty(batch) || batch.endOffset === this.end || lastOfProducers.has(batch.baseOffset)
     this.batches = [...range.map(clean).filter(stays), ...this.batches.slice(range.length)]
     this.cleanedUntil = until
-this.settledUntil = Math.max(this.settledUntil, until, ...range.map(batch => markers.get(batch)?.endOffset ?? 0))
+    this.settledUntil = Math.max(this.settledUntil, until, ...range.map(batch => markers.get(batch)?.endOffset ?? 0))
   }
 
   /** The base offsets of their last records, or of their markers if those have begun a new producer epoch. */
