@@ -8,6 +8,7 @@ import { Chain } from './chain.js'
 import { manifestKey, sequenceOf } from './format/keys.js'
 import type { Manifest, SavedSelection } from './format/manifest.js'
 import { Lease } from './lease.js'
+import { findMark } from './mark.js'
 import { findProgress } from './progress.js'
 import { Report } from './source/report.js'
 import { StartingPoint } from './starting-point.js'
@@ -21,6 +22,8 @@ export interface BackupOptions extends SavedSelection {
   readonly takesOver: boolean
   /** Do not check that the objects of the previous backup still exist. */
   readonly trustsObjects?: boolean
+  /** The name under which the caller commits the mark of each backup, if it does. */
+  readonly markName?: string | undefined
   /** It is used if the cluster has no topic of schemas that can be read. */
   registry(): Promise<RegistryAccess | null>
   readonly signal: AbortSignal
@@ -61,7 +64,9 @@ async function runOnce(client: Client, store: ObjectStore, clusterId: string, op
     await from.resume(progress.runs)
     if (!options.trustsObjects || from.parent !== null) await from.dropBrokenLogs()
     const start = { ...wanted, base: progress.base, parent: from.parent }
-    return await new BackupRun({ client, options, chain, lease, report, start, from, previous }).complete()
+    const { markName } = options
+    const mark = base === null || markName === undefined ? 'unknown' : await findMark(client, markName, base)
+    return await new BackupRun({ client, options, chain, lease, report, start, from, previous, mark }).complete()
   } finally {
     await lease.end(progress.replaced)
   }

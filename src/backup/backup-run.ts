@@ -12,6 +12,7 @@ import { startOffsetsOf } from './format/read-batches.js'
 import type { RunStart } from './format/receipt.js'
 import { IndexWriter } from './index-writer.js'
 import type { Lease } from './lease.js'
+import type { MarkState } from './mark.js'
 import { OBJECT_BYTES, ObjectWriter } from './object-writer.js'
 import { addedTo, savedGroups, savedTopics } from './saved-state.js'
 import { reportAbsentTopics } from './source/absent-topics.js'
@@ -39,6 +40,8 @@ export interface RunParts {
   readonly from: StartingPoint
   /** The newest backup that could be continued, even if this run copies everything. */
   readonly previous: Manifest | null
+  /** Of the backup that this run continues. */
+  readonly mark: MarkState
 }
 
 type Contents = Omit<Manifest, 'id' | 'completedMs' | 'index' | 'indexChunksMax'>
@@ -52,7 +55,7 @@ export class BackupRun {
   constructor(parts: RunParts) {
     const { client, options, lease, report, start, from } = parts
     const writer = new ObjectWriter(lease, start, options.objectBytes ?? OBJECT_BYTES)
-    const partitions = new Partitions(client, options, from.topics, report, options.signal)
+    const partitions = new Partitions(client, options, from.topics, parts.mark, report, options.signal)
     const onProgress = () => options.onProgress(writer.bytes)
     const copierParts = { partitions, writer, report, wallTime: options.wallTime, onProgress }
     this.#parts = parts

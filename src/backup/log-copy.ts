@@ -46,6 +46,8 @@ export class LogCopy implements TopicPartition {
   lifetime = ''
   /** Whether the next fetch must first show that the source still has the saved history. */
   needsCheck = false
+  /** Whether the cluster may have returned to an earlier state since the history was last checked. */
+  mayBeRolledBack = false
   /** Is called for each batch that is taken, with the part of a transaction to which its records belong. */
   onBatch: ((bytes: Uint8Array, position: number, part: Part | null) => void) | null = null
   producerIdMax: number
@@ -292,6 +294,7 @@ export class LogCopy implements TopicPartition {
       if (this.leaderEpoch !== this.#provenEpoch) this.holes.changeLeader(this.isCompacted)
     }
     this.needsCheck = false
+    this.mayBeRolledBack = false
     this.#provenEpoch = this.leaderEpoch
     return 'same'
   }

@@ -1,9 +1,12 @@
 /** Tells the cluster about a completed backup. kafka-client/backup-groups.ts describes how. */
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
-import { batches } from '../base/lists.js'
-import { type BackupMark, backupGroupOf, encodeBackupMark } from '../kafka-client/backup-groups.js'
+import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { batches, unique } from '../base/lists.js'
+import { type BackupMark, backupGroupOf, decodeBackupMark, encodeBackupMark } from '../kafka-client/backup-groups.js'
 import type { Client } from '../kafka-client/client.js'
+import { Failure } from '../kafka-client/failure.js'
+import { offsetFetchOf, outcomesOf } from '../kafka-client/group-offsets.js'
 import { byTopic } from '../kafka-client/partitions.js'
 import type { Manifest } from './format/manifest.js'
 
@@ -25,5 +28,24 @@ export async function commitMark(client: Client, name: string, { topics }: Manif
     await client.toCoordinator(groupId, OffsetCommit, { groupId, memberId: '', topics }, response =>
       response.topics.flatMap(({ partitions }) => partitions).filter(({ errorCode }) => !HARMLESS.includes(errorCode)),
     )
+  }
+}
+
+/** With 'unknown', no marks are written, or they cannot be read. */
+export type MarkState = 'found' | 'missing' | 'unknown'
+
+/** A cluster that still has the mark of a backup has not returned to a state from before that backup. */
+export async function findMark(client: Client, name: string, { completedMs }: Manifest): Promise<MarkState> {
+  const groupId = backupGroupOf(name)
+  try {
+    const response = await client.toCoordinator(groupId, OffsetFetch, offsetFetchOf([groupId]), whole =>
+      outcomesOf(whole.groups[0] ?? whole),
+    )
+    const { topics } = response.groups[0] ?? response
+    const texts = unique(topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
+    return texts.some(text => decodeBackupMark(text)?.completedMs === completedMs) ? 'found' : 'missing'
+  } catch (error) {
+    if (error instanceof Failure) return 'unknown'
+    throw error
   }
 }

@@ -9,6 +9,9 @@
  *   - The batch is later, or there is none, because compaction has removed the offset. Then the leader epoch of the
  *     partition must be unchanged, or the batch must be from an epoch whose leader had the saved records.
  *
+ * Epochs do repeat after the whole cluster has returned to a snapshot of its disks. The cluster then also lacks the
+ * mark that the previous backup has committed. So without that mark, only the unchanged last batch is a proof.
+ *
  * OffsetForLeaderEpoch would prove no more. A broker that recovers or copies a compacted log learns the epochs from the
  * remaining batches, so it may place the start of an epoch after the records that have replaced the saved ones.
  */
@@ -28,6 +31,7 @@ interface SourceLog {
   readonly knownTopicId: string | null
   readonly leaderEpoch: number
   readonly isCompacted: boolean
+  readonly mayBeRolledBack: boolean
 }
 
 /** `found` is the first batch of a fetch at the last saved offset. */
@@ -38,7 +42,8 @@ export function compareHistory(
 ): 'same' | OtherHistory {
   const last = lastBatch?.endOffset === endOffset ? lastBatch : null
   // The epochs of a topic that is created again start at 0.
-  const trustsEpochs = source.isCompacted && source.knownTopicId !== null && source.leaderEpoch >= leaderEpoch
+  const mayRepeatEpochs = source.knownTopicId === null || source.mayBeRolledBack
+  const trustsEpochs = source.isCompacted && !mayRepeatEpochs && source.leaderEpoch >= leaderEpoch
   const isProof = (epoch = -1) => trustsEpochs && epoch >= 0 && (epoch === leaderEpoch || epoch === last?.leaderEpoch)
   if (found !== null && found.baseOffset < endOffset) {
     if (found.endOffset !== last?.endOffset || found.leaderEpoch !== last.leaderEpoch) return 'diverged'

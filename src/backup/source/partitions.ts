@@ -8,6 +8,7 @@ import { listFromLeader } from '../../kafka-client/leader-requests.js'
 import { byLeader } from '../../kafka-client/partitions.js'
 import type { SavedTopic } from '../format/manifest.js'
 import { LogCopy } from '../log-copy.js'
+import type { MarkState } from '../mark.js'
 import { lifetimeOf, mayBeCompacted, type Options, readOptions, tombstoneMsOf } from './options.js'
 import type { Report } from './report.js'
 import { isSelected, OFFSETS_TOPIC, type Selection } from './selection.js'
@@ -39,6 +40,7 @@ export class Partitions {
   readonly signal: AbortSignal
   readonly #selection: Selection
   readonly #report: Report
+  readonly #mark: MarkState
   readonly #previous: ReadonlyMap<string, SavedTopic>
   /** All copies of this backup. Stale metadata may hide a partition for a while, and it must not get a second one. */
   readonly #copies = new Map<string, LogCopy>()
@@ -51,6 +53,7 @@ export class Partitions {
     client: Client,
     selection: Selection,
     previous: readonly SavedTopic[],
+    mark: MarkState,
     report: Report,
     signal: AbortSignal,
   ) {
@@ -58,6 +61,7 @@ export class Partitions {
     this.signal = signal
     this.#selection = selection
     this.#report = report
+    this.#mark = mark
     this.#previous = new Map(previous.map(topic => [topic.name, topic]))
   }
 
@@ -254,6 +258,9 @@ export class Partitions {
         const copy = new LogCopy({ topic: name, knownTopicId: id, partition }, isCompacted && hasDoubled ? null : saved)
         copy.lifetime = lifetimeOf(current)
         copy.holes.limitTombstones(tombstoneMsOf(previous ?? current))
+        copy.needsCheck = this.#mark === 'missing'
+        // An interrupted run writes no mark, and its first copies must be continued.
+        copy.mayBeRolledBack = this.#mark === 'missing' || (this.#mark === 'unknown' && !copy.isFirstCopy)
         return copy
       })
       log.isCompacted = isCompacted

@@ -106,6 +106,7 @@ export class ModelCluster {
     this.client = Object.assign(client, {
       retry,
       toAny: send,
+      toCoordinator: (_: string, api: Api, request: never) => send(api, request),
       toBroker: (_: number, api: Api, request: never) => send(api, request),
     })
   }

@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import type { Api } from '#protocol/schema.js'
 import { backUp } from '#src/backup/back-up.js'
+import { commitMark } from '#src/backup/mark.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { settingsOf } from '#src/kafka-client/settings.js'
@@ -61,18 +62,24 @@ test('the table of a single node is right after a crash has taken its tail, and 
   const write = async (keys: string) => {
     for (const key of keys) await kafka.produce('t', { key, value: 'v' })
   }
+  const backUpAndMark = async () => {
+    const manifest = await backUp(client, store, { ...DEFAULTS, markName: 'x' })
+    const mark = { completedMs: manifest.completedMs, destination: '', intervalMs: null, problems: 0 }
+    await commitMark(client, 'x', manifest, mark)
+    return manifest
+  }
   const compactAndBackUp = async () => {
     await kafka.clock.advance('1h')
     await write('z')
     await kafka.clock.advance('1h')
-    return backUp(client, store, DEFAULTS)
+    return backUpAndMark()
   }
   await write('a')
   const files = readdirSync(dataDirectory, { recursive: true, encoding: 'utf8' })
   const segment = join(dataDirectory, files.find(path => /\bt-0.0+\.log$/.test(path))!)
   const { size } = statSync(segment)
   await write('bc')
-  await backUp(client, store, DEFAULTS)
+  await backUpAndMark()
   await kafka.nodes[0]!.kill()
   truncateSync(segment, size)
   await kafka.nodes[0]!.start()

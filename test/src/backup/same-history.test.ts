@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
+import { encodeBackupMark } from '#src/kafka-client/backup-groups.js'
 import { MemoryStore } from '../../support/memory-store.js'
 import { ModelCluster, type ModelLog } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
@@ -12,12 +13,19 @@ function writeAndCompact(log: ModelLog, ...texts: string[]): void {
   log.compact()
 }
 
+async function backUpAndMark(cluster: ModelCluster, store: MemoryStore) {
+  const manifest = await cluster.backUp(store, { markName: 'x' })
+  const metadata = encodeBackupMark({ completedMs: cluster.nowMs++, destination: '', intervalMs: null, problems: 0 })
+  cluster.groups.set('ottla-backup.x', [{ topic: 't', partition: 0, offset: 0, leaderEpoch: -1, metadata }])
+  return manifest
+}
+
 async function backUpTable(...texts: string[]) {
   const cluster = new ModelCluster()
   const store = new MemoryStore()
   const log = cluster.create('t', 1, COMPACTED)[0]!
   writeAndCompact(log, ...texts)
-  await cluster.backUp(store)
+  await backUpAndMark(cluster, store)
   return { cluster, store, log }
 }
 
@@ -37,7 +45,7 @@ test('a lost tail is not taken for compaction, before or during a backup', async
         log.truncate(1)
         writeAndCompact(log, ...written)
       }
-      assert.deepEqual((await cluster.backUp(store)).problems, [])
+      assert.deepEqual((await backUpAndMark(cluster, store)).problems, [])
       assert.deepEqual(await savedRecords(store), { 't-0': ['0:a=1', ...expected] })
     }
   }
@@ -48,34 +56,54 @@ test('another whole batch in the place of the last one is noticed, even in the s
   log.truncate(1)
   log.epoch--
   writeAndCompact(log, 'x=1', 'y=1')
-  await cluster.backUp(store)
+  await backUpAndMark(cluster, store)
   assert.deepEqual(await savedRecords(store), { 't-0': ['0:a=1', '1:x=1', '2:y=1'] })
+})
+
+test('a return to a snapshot of all disks is noticed, although the leader epoch repeats', async () => {
+  const cases = [
+    { markName: 'x', written: ['x=1', 'y=1', 'y=2'], last: '3:y=2' },
+    { markName: 'x', written: ['x=1', 'y=1'], last: '2:y=1' },
+    { markName: undefined, written: ['x=1', 'y=1', 'y=2'], last: '3:y=2' },
+  ]
+  for (const { markName, written, last } of cases) {
+    const { cluster, store, log } = await backUpTable('a=1')
+    const earlierMark = cluster.groups.get('ottla-backup.x')!
+    writeAndCompact(log, 'b=1', 'c=1')
+    await backUpAndMark(cluster, store)
+    cluster.groups.set('ottla-backup.x', earlierMark)
+    log.truncate(1)
+    log.epoch--
+    writeAndCompact(log, ...written)
+    await cluster.backUp(store, { markName })
+    assert.deepEqual(await savedRecords(store), { 't-0': ['0:a=1', '1:x=1', last] })
+  }
 })
 
 test('without topic ids, a topic that was created again is not taken for a compacted one', async () => {
   const { cluster, store } = await backUpTable('a=1')
   cluster.isModern = false
-  await cluster.backUp(store)
+  await backUpAndMark(cluster, store)
   writeAndCompact(cluster.create('t', 1, COMPACTED)[0]!, 'x=1', 'x=2')
-  await cluster.backUp(store)
+  await backUpAndMark(cluster, store)
   assert.deepEqual(await savedRecords(store), { 't-0': ['1:x=2'] })
 })
 
 test('deleted records that a crash has brought back are saved', async () => {
   const { cluster, store, log } = await backUpTable('a=1', 'b=1')
   log.start = 2
-  await cluster.backUp(store)
+  await backUpAndMark(cluster, store)
   log.start = 0
   log.truncate(1)
   log.write(['x=1'])
-  await cluster.backUp(store)
+  await backUpAndMark(cluster, store)
   assert.deepEqual(await savedRecords(store), { 't-0': ['0:a=1', '1:x=1'] })
 })
 
 test('a compacted topic stays incremental if its last saved batch is removed or thinned, also with new leaders', async () => {
   const { cluster, store, log } = await backUpTable('a=1', 'b=1')
   const expectOneBatch = async () => {
-    const { addedBytes, notes } = await cluster.backUp(store)
+    const { addedBytes, notes } = await backUpAndMark(cluster, store)
     assert.deepEqual([addedBytes, notes], [log.batches.at(-1)!.bytes.length, []])
   }
   for (const elections of [0, 1, 1, 0]) {

@@ -65,7 +65,7 @@ class Rounds {
     this.#store = store
     this.#signal = signal
     const { topics = [], exclude = [], without = [], full = false, takeOver = false, keep } = options
-    const flags = { topics, exclude, without, isFull: full, takesOver: takeOver, keep }
+    const flags = { topics, exclude, without, isFull: full, takesOver: takeOver, keep, markName: this.#markName }
     const onProgress = (bytes: number) => session.terminal.progress(`Saved ${sizeText(bytes)}`)
     const ports = { registry: () => session.registry(), signal, wallTime, onProgress }
     this.#job = new BackupJob(
@@ -116,11 +116,17 @@ class Rounds {
     this.#warnings = new Set(warnings)
   }
 
+  get #markName(): string | undefined {
+    const { group, name = this.#store.url.split('?')[0]!.split(/[/\\]/).findLast(Boolean) ?? 'root' } = this.#options
+    return group ? name : undefined
+  }
+
   /** Resolves with a note if it fails. */
   async #mark(manifest: Manifest): Promise<string[]> {
     const { url } = this.#store
-    const { group, follow = null, name = url.split('?')[0]!.split(/[/\\]/).findLast(Boolean) ?? 'root' } = this.#options
-    if (!group) return []
+    const { follow = null } = this.#options
+    const name = this.#markName
+    if (name === undefined) return []
     const { completedMs, problems } = manifest
     const mark = { completedMs, destination: url, intervalMs: follow, problems: problems.length }
     try {
