@@ -229,20 +229,20 @@ const TOPIC = recordOf<SavedTopic>({
 
 const DELIVERY = recordOf({ firstOffset: count, lastOffset: count, deliveryState: integer, deliveryCount: integer })
 
+const OFFSET = recordOf<SavedOffset>({
+  topic: text,
+  partition: count,
+  offset: count,
+  leaderEpoch: integer,
+  metadata: text,
+  deliveries: optional(listOf(DELIVERY)),
+})
+
 const GROUP = recordOf<SavedGroup>({
   id: text,
   type: text,
   options: mapOf(text),
-  offsets: listOf(
-    recordOf<SavedOffset>({
-      topic: text,
-      partition: count,
-      offset: count,
-      leaderEpoch: integer,
-      metadata: text,
-      deliveries: optional(listOf(DELIVERY)),
-    }),
-  ),
+  offsets: listOf(OFFSET),
 })
 
 const ACL = recordOf<SavedAcl>({
