@@ -35,13 +35,16 @@ export interface BackupOptions extends SavedSelection {
 export async function backUp(client: Client, store: ObjectStore, options: BackupOptions): Promise<Manifest> {
   const clusterId = (await client.metadata([])).clusterId ?? ''
   for (let count = 0; count < RUNS_MAX; count++) {
-    const manifest = await runOnce(client, store, clusterId, options)
-    if (manifest !== null) return manifest
+    const { manifest, isBehind } = await runOnce(client, store, clusterId, options)
+    if (manifest === null) continue
+    if (!isBehind) return manifest
+    const next = await backUp(client, store, { ...options, isFull: false })
+    return { ...next, addedBytes: manifest.addedBytes + next.addedBytes }
   }
   throw new Failure(`other backups have overtaken this one ${RUNS_MAX} times`)
 }
 
-/** Resolves with null if another backup has taken the place of the one that this run has chosen to continue. */
+/** The manifest is null if another backup has taken the place of the one that this run has chosen to continue. */
 async function runOnce(client: Client, store: ObjectStore, clusterId: string, options: BackupOptions) {
   const { topics, exclude, without, signal, wallTime } = options
   const selection = { topics, exclude, without }
@@ -56,7 +59,7 @@ async function runOnce(client: Client, store: ObjectStore, clusterId: string, op
   try {
     // The choice must still be right now that the lease protects it.
     if (base !== null && (isBaseOlder || (await chain.hasGrown(sequence)))) {
-      if ((await chain.findHead(selection)).base?.id !== base.id) return null
+      if ((await chain.findHead(selection)).base?.id !== base.id) return { manifest: null, isBehind: false }
     }
     const report = new Report()
     for (const note of notes) report.note(note)
@@ -66,7 +69,8 @@ async function runOnce(client: Client, store: ObjectStore, clusterId: string, op
     const start = { ...wanted, base: progress.base, parent: from.parent }
     const { markName } = options
     const mark = base === null || markName === undefined ? 'unknown' : await findMark(client, markName, base)
-    return await new BackupRun({ client, options, chain, lease, report, start, from, previous, mark }).complete()
+    const run = new BackupRun({ client, options, chain, lease, report, start, from, previous, mark })
+    return { manifest: await run.complete(), isBehind: run.isBehind }
   } finally {
     await lease.end(progress.replaced)
   }

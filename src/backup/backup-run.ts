@@ -47,6 +47,8 @@ export interface RunParts {
 type Contents = Omit<Manifest, 'id' | 'completedMs' | 'index' | 'indexChunksMax'>
 
 export class BackupRun {
+  /** Whether this full backup has taken a place above backups that may have later records. */
+  isBehind = false
   readonly #parts: RunParts
   readonly #writer: ObjectWriter
   readonly #partitions: Partitions
@@ -76,6 +78,7 @@ export class BackupRun {
         // Without another snapshot, only the clocks tell its place. But a full backup must become the newest.
         const earlier = isLast && !options.isFull ? rivals.filter(({ timeMs }) => timeMs <= contents.timeMs) : rivals
         highest = earlier[0]?.sequence ?? highest
+        this.isBehind = options.isFull && rivals.length > 0
         if (isLast) return await this.#publish(contents, highest + 1)
       }
     } finally {
@@ -160,6 +163,7 @@ export class BackupRun {
       if (!rivals.some(one => one.fullSequence < sequence && covers(start.selection, one.selection))) return manifest
       const lead = SEQUENCE_LEADS[count]
       if (lead === undefined) throw new Failure('other backups keep overtaking this one. Stop them, and run it again')
+      this.isBehind = true
       sequence = rivals[0]!.sequence + lead
     }
   }

@@ -15,7 +15,8 @@ export class LastCopies {
     const flags = selectionText(selection)
     let reason = flags === '' ? 'it is the last one of the whole cluster' : `it is the last one with ${flags}`
     for (const { name: successor, manifest: newer } of this.#found) {
-      if (sequenceOf(newer.id) === sequenceOf(name.id) || !covers(selectionOf(newer), selection)) continue
+      const isLater = sequenceOf(newer.id) > sequenceOf(name.id) && newer.timeMs >= manifest.timeMs
+      if (!isLater || !covers(selectionOf(newer), selection)) continue
       if (newer.problems.length === 0) return { successor }
       const omissions = findOmissions(newer, manifest)
       if (omissions.length > 0) reason = `later ones lack ${omissionsText(omissions)}`
