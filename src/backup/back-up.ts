@@ -5,7 +5,7 @@ import type { ObjectStore } from '../object-store/object-store.js'
 import type { RegistryAccess } from '../serde/registry/access.js'
 import { BackupRun } from './backup-run.js'
 import { Chain } from './chain.js'
-import { manifestKey, sequenceOf } from './format/keys.js'
+import { MANIFESTS, manifestKey, sequenceOf } from './format/keys.js'
 import type { Manifest, SavedSelection } from './format/manifest.js'
 import { Lease } from './lease.js'
 import { findMark } from './mark.js'
@@ -13,7 +13,9 @@ import { findProgress } from './progress.js'
 import { Report } from './source/report.js'
 import { StartingPoint } from './starting-point.js'
 
-const RUNS_MAX = 50
+const RUNS_MAX = 20
+const GUARDED_RUN = 3
+const GUARD_TERMS = { sequence: 1, needs: [MANIFESTS] }
 
 export interface BackupOptions extends SavedSelection {
   /** Copy everything again. */
@@ -32,21 +34,30 @@ export interface BackupOptions extends SavedSelection {
   readonly objectBytes?: number
 }
 
+interface RunOptions extends BackupOptions {
+  readonly clusterId: string
+  /** Whether another lease already protects the objects of all backups. */
+  readonly isGuarded: boolean
+}
+
 export async function backUp(client: Client, store: ObjectStore, options: BackupOptions): Promise<Manifest> {
   const clusterId = (await client.metadata([])).clusterId ?? ''
-  for (let count = 0; count < RUNS_MAX; count++) {
-    const { manifest, isBehind } = await runOnce(client, store, clusterId, options)
+  for (let count = 1; count <= RUNS_MAX; count++) {
+    // Faster backups may replace each choice before its lease is written. So later runs first protect all backups.
+    const guard = count < GUARDED_RUN ? null : await Lease.take(store, options.signal, options.wallTime, GUARD_TERMS)
+    const running = runOnce(client, store, { ...options, clusterId, isGuarded: guard !== null })
+    const { manifest, isBehind } = await running.finally(() => guard?.end())
     if (manifest === null) continue
     if (!isBehind) return manifest
     const next = await backUp(client, store, { ...options, isFull: false })
     return { ...next, addedBytes: manifest.addedBytes + next.addedBytes }
   }
-  throw new Failure(`other backups have overtaken this one ${RUNS_MAX} times`)
+  throw new Failure(`other backups have replaced what this one continues ${RUNS_MAX} times`)
 }
 
 /** The manifest is null if another backup has taken the place of the one that this run has chosen to continue. */
-async function runOnce(client: Client, store: ObjectStore, clusterId: string, options: BackupOptions) {
-  const { topics, exclude, without, signal, wallTime } = options
+async function runOnce(client: Client, store: ObjectStore, options: RunOptions) {
+  const { clusterId, isGuarded, topics, exclude, without, signal, wallTime } = options
   const selection = { topics, exclude, without }
   const chain = new Chain(store, clusterId, options.takesOver, signal)
   const { sequence, base: previous, fullSequence, notes } = await chain.findHead(selection)
@@ -58,7 +69,7 @@ async function runOnce(client: Client, store: ObjectStore, clusterId: string, op
   const lease = await Lease.take(store, signal, wallTime, { sequence: sequence + 1, needs })
   try {
     // The choice must still be right now that the lease protects it.
-    if (base !== null && (isBaseOlder || (await chain.hasGrown(sequence)))) {
+    if (base !== null && !isGuarded && (isBaseOlder || (await chain.hasGrown(sequence)))) {
       if ((await chain.findHead(selection)).base?.id !== base.id) return { manifest: null, isBehind: false }
     }
     const report = new Report()

@@ -22,7 +22,10 @@ const CLEANUP_MS_PER_RECEIPT = 20
 export interface LeaseTerms {
   /** One more than the highest sequence at the start. */
   readonly sequence: number
-  /** What this run continues: the key of a manifest that is not the newest, and the ids of interrupted runs. */
+  /**
+   * What this run continues: the key of a manifest that is not the newest, and the ids of interrupted runs. The folder
+   * of the manifests stands for any of them.
+   */
   readonly needs: readonly string[]
 }
 

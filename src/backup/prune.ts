@@ -95,7 +95,7 @@ export async function planPrune(
   const isRecent = ({ key, modifiedMs }: StoredObject) =>
     !isStoreFull && modifiedMs > deadBeforeMs && sequenceOf(writerOf(key)!) > sequenceOf(backups[0]?.id ?? '0')
   const keptKeys = keySet(kept)
-  // A running backup continues a last copy that was dropped, so nothing tells which objects it needs.
+  // A running backup continues an unnamed backup, or a last copy that was dropped, so it may need any object.
   const isBlind = [...needs].some(key => key.startsWith(MANIFESTS) && !keptKeys.has(key))
   const garbage = [
     ...objects.filter(one => !isBlind && !needed.has(one.key) && !resumable.has(writerOf(one.key)!) && !isRecent(one)),
