@@ -11,6 +11,7 @@ import { Lease } from './lease.js'
 import { findMark } from './mark.js'
 import { findProgress } from './progress.js'
 import { Report } from './source/report.js'
+import { isSelected } from './source/selection.js'
 import { StartingPoint } from './starting-point.js'
 
 const RUNS_MAX = 20
@@ -60,7 +61,7 @@ async function runOnce(client: Client, store: ObjectStore, options: RunOptions) 
   const { clusterId, isGuarded, topics, exclude, without, signal, wallTime } = options
   const selection = { topics, exclude, without }
   const chain = new Chain(store, clusterId, options.takesOver, signal)
-  const { sequence, base: previous, fullSequence, notes } = await chain.findHead(selection)
+  const { sequence, base: previous, fullSequence, repairs, notes } = await chain.findHead(selection)
   const wanted = { clusterId, selection, fullSequence, base: options.isFull ? null : (previous?.id ?? null) }
   const progress = await findProgress(store, wanted, signal)
   const base = progress.base === null ? null : previous
@@ -76,11 +77,13 @@ async function runOnce(client: Client, store: ObjectStore, options: RunOptions) 
     for (const note of notes) report.note(note)
     const from = new StartingPoint(lease, base, report, wallTime())
     await from.resume(progress.runs)
+    from.dropTopics(name => repairs.some(one => isSelected(one.selection, name)))
     if (!options.trustsObjects || from.parent !== null) await from.dropBrokenLogs()
     const start = { ...wanted, base: progress.base, parent: from.parent }
     const { markName } = options
     const mark = base === null || markName === undefined ? 'unknown' : await findMark(client, markName, base)
-    const run = new BackupRun({ client, options, chain, lease, report, start, from, previous, mark })
+    const generation = Math.max(previous?.fullSequence ?? 0, ...repairs.map(one => one.fullSequence))
+    const run = new BackupRun({ client, options, chain, lease, report, start, from, previous, generation, mark })
     return { manifest: await run.complete(), isBehind: run.isBehind }
   } finally {
     await lease.end(progress.replaced)

@@ -5,7 +5,7 @@ import { Failure } from '../kafka-client/failure.js'
 import { SCHEMAS_TOPIC } from '../kafka-client/topics.js'
 import type { BackupOptions } from './back-up.js'
 import type { Chain, Rival } from './chain.js'
-import { covers, findOmissions, omissionsText, selectionText } from './coverage.js'
+import { findOmissions, omissionsText, selectionText } from './coverage.js'
 import { sequenceOf } from './format/keys.js'
 import type { Manifest, SavedTopic } from './format/manifest.js'
 import { startOffsetsOf } from './format/read-batches.js'
@@ -40,6 +40,8 @@ export interface RunParts {
   readonly from: StartingPoint
   /** The newest backup that could be continued, even if this run copies everything. */
   readonly previous: Manifest | null
+  /** The highest `fullSequence` at the start. */
+  readonly generation: number
   /** Of the backup that this run continues. */
   readonly mark: MarkState
 }
@@ -86,15 +88,9 @@ export class BackupRun {
     }
   }
 
-  get #fullSequence(): number {
-    return this.#parts.previous?.fullSequence ?? 0
-  }
-
   #isReplaced(rivals: readonly Rival[]): boolean {
-    const { options, start } = this.#parts
-    const replaces = (rival: Rival) =>
-      rival.fullSequence > this.#fullSequence && covers(rival.selection, start.selection)
-    return !options.isFull && rivals.some(replaces)
+    const { options, generation } = this.#parts
+    return !options.isFull && rivals.some(({ fullSequence }) => fullSequence > generation)
   }
 
   /** Takes a snapshot, and resolves when its records are durable. A second call copies only what is new. */
@@ -154,13 +150,13 @@ export class BackupRun {
     await from.expectObjects()
     if (((await client.metadata([])).clusterId ?? '') !== start.clusterId) throw new Failure('the cluster was replaced')
     for (let count = 0, sequence = firstSequence; ; count++) {
-      const fullSequence = options.isFull ? sequence : this.#fullSequence
+      const fullSequence = options.isFull ? sequence : this.#parts.generation
       const place = { id: lease.idAt(sequence), completedMs: options.wallTime(), fullSequence }
       const manifest = this.#withOmissions({ ...place, ...contents, ...index })
       await lease.publish(manifest)
       const rivals = await chain.findRivals(sequence - 1, manifest.id)
       if (!options.isFull) return this.#isReplaced(rivals) ? null : manifest
-      if (!rivals.some(one => one.fullSequence < sequence && covers(start.selection, one.selection))) return manifest
+      if (!rivals.some(one => one.fullSequence < sequence)) return manifest
       const lead = SEQUENCE_LEADS[count]
       if (lead === undefined) throw new Failure('other backups keep overtaking this one. Stop them, and run it again')
       this.isBehind = true

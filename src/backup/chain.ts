@@ -7,6 +7,7 @@
  *
  * `--full` begins a new generation, because the objects of the earlier backups may be damaged. Each manifest names its
  * generation in `fullSequence`. Within a sequence the later generation comes first, and then the later time.
+ * All later backups join the new generation. If the full backup has only some topics, a wider one copies those again.
  */
 import { sortedBy } from '../base/lists.js'
 import type { ObjectStore } from '../object-store/object-store.js'
@@ -28,6 +29,11 @@ export interface ChainEntry {
   readonly manifest: Manifest | StoreFailure
 }
 
+export interface Generation {
+  readonly selection: SavedSelection
+  readonly fullSequence: number
+}
+
 export interface ChainHead {
   /** The highest sequence; 0 if there is no backup. */
   readonly sequence: number
@@ -35,6 +41,8 @@ export interface ChainHead {
   readonly base: Manifest | null
   /** The generation of `base`. Null unless it covers the selection. */
   readonly fullSequence: number | null
+  /** The narrower backups after `base` that are of a later generation. */
+  readonly repairs: readonly Generation[]
   readonly notes: readonly string[]
 }
 
@@ -76,7 +84,8 @@ export class Chain {
     const notes: string[] = []
     let newest: Manifest | null = null
     let sequence = 0
-    let count = 0
+    const passed: Generation[] = []
+    const after = (base: Manifest | null) => passed.filter(one => one.fullSequence > (base?.fullSequence ?? 0))
     for await (const { name, manifest } of readChain(this.#store, this.#signal)) {
       sequence ||= sequenceOf(name.id)
       if (manifest instanceof StoreFailure) {
@@ -87,13 +96,14 @@ export class Chain {
       }
       if (newest === null) this.#expectOwn(manifest)
       // A damaged manifest may have replaced the ones before it.
-      if (manifest.clusterId !== this.#clusterId || notes.length > 0 || ++count > SEARCHED_BACKUPS_MAX) break
+      if (manifest.clusterId !== this.#clusterId || notes.length > 0 || passed.length === SEARCHED_BACKUPS_MAX) break
       if (covers(selectionOf(manifest), selection)) {
-        return { sequence, base: manifest, fullSequence: manifest.fullSequence ?? 0, notes }
+        return { sequence, base: manifest, fullSequence: manifest.fullSequence ?? 0, repairs: after(manifest), notes }
       }
       newest ??= manifest
+      passed.push({ selection: selectionOf(manifest), fullSequence: manifest.fullSequence ?? 0 })
     }
-    return { sequence, base: newest, fullSequence: null, notes }
+    return { sequence, base: newest, fullSequence: null, repairs: after(newest), notes }
   }
 
   /** Whether there is a backup with a higher sequence. */
@@ -109,10 +119,9 @@ export class Chain {
     for await (const { name, manifest } of readChain(this.#store, this.#signal, filter)) {
       const found = manifest instanceof StoreFailure ? null : manifest
       if (found !== null && rivals.length === 0) this.#expectOwn(found)
-      const selection = selectionOf(found ?? {})
       const isOwn = found?.clusterId === this.#clusterId
       const fullSequence = isOwn ? (found.fullSequence ?? 0) : -1
-      rivals.push({ sequence: sequenceOf(name.id), timeMs: name.timeMs, selection, fullSequence })
+      rivals.push({ sequence: sequenceOf(name.id), timeMs: name.timeMs, fullSequence })
     }
     return rivals
   }
@@ -130,7 +139,6 @@ export class Chain {
 export interface Rival {
   readonly sequence: number
   readonly timeMs: number
-  readonly selection: SavedSelection
   /** -1 if it is of another cluster, or cannot be read. */
   readonly fullSequence: number
 }

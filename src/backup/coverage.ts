@@ -57,9 +57,14 @@ export function findOmissions(newer: Manifest, older: Manifest): string[] {
   const hasProblems = newer.problems.length > 0
   const newerTopics = new Map(newer.topics.map(topic => [topic.name, topic]))
   const refused = new Set(newer.refusedTopics)
+  // Without a selection, only a note tells a deleted topic from one that `--topics` has left out.
+  const isDeleted = (name: string) =>
+    newer.selection === undefined
+      ? newer.notes.includes(`Topic '${name}' was deleted.`)
+      : isSelected(selection, name) && !refused.has(name)
   const ofTopics = older.topics.flatMap(({ name, id, partitions }) => {
     const topic = newerTopics.get(name)
-    if (topic === undefined) return isSelected(selection, name) && !refused.has(name) ? [] : `topic ${name}`
+    if (topic === undefined) return isDeleted(name) ? [] : `topic ${name}`
     if (topic.id !== id || !hasProblems) return []
     return partitions.flatMap((old, at) => (lacksRecords(topic.partitions[at], old) ? `records of ${name}-${at}` : []))
   })

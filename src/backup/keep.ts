@@ -23,7 +23,9 @@ export function parseKeep(text: string): Keep {
 /** Throws if `keep` is probably a mistake. `expired` are the backups that it would delete. */
 export function expectMeant({ ms, text }: Keep, expired: readonly BackupName[], nowMs: number): void {
   if (/^-?\d+$/.test(text) && ms < HOUR_MS) {
-    throw new Failure(`--keep ${text} means ${ms} milliseconds; write ${ms}d for days, or ${ms}ms`, Status.USAGE)
+    const advice =
+      ms === 0 ? 'write 0ms to keep only the newest, or no --keep to keep all' : `write ${ms}d for days, or ${ms}ms`
+    throw new Failure(`--keep ${text} means ${ms} milliseconds; ${advice}`, Status.USAGE)
   }
   const advice = monthsAdvice({ ms, text })
   if (advice !== null && expired.some(({ timeMs }) => nowMs - timeMs >= YESTERDAY_MS)) {

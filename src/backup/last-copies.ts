@@ -17,10 +17,10 @@ export class LastCopies {
     for (const { name: successor, manifest: newer } of this.#found) {
       const isLater = sequenceOf(newer.id) > sequenceOf(name.id) && newer.timeMs >= manifest.timeMs
       if (!isLater || !covers(selectionOf(newer), selection)) continue
-      if (newer.problems.length === 0) return { successor }
       const omissions = findOmissions(newer, manifest)
       if (omissions.length > 0) reason = `later ones lack ${omissionsText(omissions)}`
-      else if (manifest.problems.length === 0) reason = 'it is the last one without problems'
+      else if (manifest.problems.length === 0 && newer.problems.length > 0)
+        reason = 'it is the last one without problems'
       else return { successor }
     }
     this.#found.push({ name, manifest })

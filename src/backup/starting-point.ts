@@ -1,7 +1,6 @@
 /** What a backup need not copy: the records of the backup that it continues, and those of interrupted runs. */
 import { sum } from '../base/lists.js'
 import { Failure } from '../kafka-client/failure.js'
-import { counted } from '../runtime/counted.js'
 import { isDamage } from './format/document.js'
 import { type DataObject, neededPart } from './format/index-pages.js'
 import { chunkEnd, listDataSizes } from './format/listing.js'
@@ -49,8 +48,16 @@ export class StartingPoint {
       this.parent = prefix
     }
     if (this.parent === null) return
-    const bytes = sum(this.objects.map(({ size }) => size))
-    this.#report.note(`This backup continues an unfinished one, which had uploaded ${counted(bytes, 'byte')}.`)
+    const mebibytes = (sum(this.objects.map(({ size }) => size)) / 2 ** 20).toFixed(1)
+    this.#report.note(`This backup continues an unfinished one, which had uploaded ${mebibytes} MiB.`)
+  }
+
+  /** Forgets the logs that the base has of some topics. New copies of interrupted runs stay. */
+  dropTopics(isDropped: (name: string) => boolean): void {
+    const logs = startOffsetsOf(this.#base?.topics.filter(({ name }) => isDropped(name)) ?? [])
+    for (const { name, partitions } of this.#topics.values()) {
+      for (const [at, { log }] of partitions.entries()) if (logs.has(log)) partitions[at] = this.#uncopied(name, at)
+    }
   }
 
   /** Forgets the logs that need a missing or shortened object, so that they are copied again. It reads no records. */

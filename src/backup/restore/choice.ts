@@ -87,7 +87,7 @@ async function lookBack(newest: Found, earlier: AsyncIterable<ChainEntry>, wante
       elsewhere = null
       continue
     }
-    const omissions = [...findOmissions(chosen.manifest, older), ...unexplainedTopics(chosen.manifest, older, count)]
+    const omissions = findOmissions(chosen.manifest, older)
     if (omissions.length > 0)
       elsewhere ??= `this backup lacks what ${describe(manifest)} has: ${omissionsText(omissions)}`
   }
@@ -115,14 +115,6 @@ function isWider(older: Manifest, newer: Manifest, wanted: Selection): boolean {
     older.topics.some(({ name }) => !isNamed(newer, name)) &&
     newer.topics.every(({ name }) => !isSelected(wanted, name) || isNamed(older, name))
   )
-}
-
-/** A manifest that does not tell its selection has a note for each topic that was deleted since the one before it. */
-function unexplainedTopics({ selection, topics, notes }: Manifest, older: Manifest, distance: number): string[] {
-  if (selection !== undefined || distance > 1) return []
-  const names = new Set(topics.map(({ name }) => name))
-  const absent = older.topics.filter(({ name }) => !names.has(name) && !notes.includes(`Topic '${name}' was deleted.`))
-  return absent.map(({ name }) => `topic ${name}`)
 }
 
 function selectionNotes(manifest: Manifest): string[] {

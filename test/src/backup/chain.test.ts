@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { manifestKey } from '#src/backup/format/keys.js'
+import { encodeManifest } from '#src/backup/format/manifest.js'
 import { allBackups, type PruneOptions, planPrune, prune } from '#src/backup/prune.js'
 import { readSource, type SourceChoices } from '#src/backup/restore/source.js'
 import { MemoryStore, type StoreCall } from '../../support/memory-store.js'
@@ -107,6 +109,34 @@ test('a full backup is continued even if others overtake each of its uploads', a
   await cluster.backUp(store)
   await pruneAll()
   assert.deepEqual((await restore()).counts, [end(), end()])
+})
+
+test('a full backup of the damaged topic repairs the backups of the whole cluster, also running ones', async () => {
+  for (let at = 0, calls = 1; at < calls; at++) {
+    const { cluster, store, bucket, pruneAll, restore, interleave, damage } = setUp()
+    await cluster.backUp(store)
+    damage()
+    calls = 0
+    interleave(
+      () => calls++ === at,
+      () => cluster.backUp(store, { isFull: true, topics: ['a'] }),
+    )
+    await cluster.backUp(store)
+    bucket.before = () => {}
+    if (calls <= at) break
+    await cluster.backUp(store)
+    await pruneAll()
+    assert.deepEqual([(await restore()).counts, (await cluster.backUp(store)).addedBytes], [[1, 1], 0], `call ${at}`)
+  }
+})
+
+test('a backup that does not tell its selection replaces none that has more topics', async () => {
+  const { cluster, store, pruneAll, restore } = setUp()
+  await cluster.backUp(store)
+  const { selection: _, ...partial } = await cluster.backUp(store, { topics: ['a'] })
+  await store.put(manifestKey(partial.id, partial.timeMs), await encodeManifest(partial))
+  assert.equal((await pruneAll()).length, 2)
+  assert.match((await restore()).notes, /lacks what backup 1-.* has: topic b/)
 })
 
 test('a backup of one topic does not become the cluster', async () => {
