@@ -7,7 +7,7 @@ import { isReassigning, keyOf } from './state.js'
 export interface Census {
   /** By node. A node without replicas is not listed. */
   readonly replicas: ReadonlyMap<number, number>
-  /** The nodes with a replica other than a copy that balancing has begun, or that leaves before it is in sync. */
+  /** The nodes with a replica. One outside the ISR does not count if it is leaving, or if balancing is adding it. */
   readonly holders: ReadonlySet<number>
   /** The nodes with a replica that is not in sync. */
   readonly lagging: ReadonlySet<number>
