@@ -26,6 +26,8 @@ export interface PlanChoices {
   readonly brokers: readonly PlannedBroker[]
   /** Tells this restore from all others. The ids and the placement follow from it and from the plan. */
   readonly label: string
+  /** Changes the topic ids, but neither the cluster id nor the placement, which a dry run shows. */
+  readonly salt?: string
   /** By default it is a hash of the plan, so that nodes with different plans refuse each other. */
   readonly clusterId?: string | undefined
   /** By default each topic keeps its own, if there are enough brokers. */
@@ -55,11 +57,11 @@ export function planOf(source: Source, node: BrokerConfig, choices: PlanChoices)
     ...draft.records,
     ...draft.topics.map(one => [one.name, one.replicationFactor, one.partitions.length, [...one.options]]),
   ])
-  const random = seededRandom(seed)
-  const contents = planContents(source, broker, choices, random)
-  const topics = placed(contents.topics, brokers, random)
+  const contents = planContents(source, broker, choices, seededRandom(`${seed} ${choices.salt ?? ''}`))
+  const topics = placed(contents.topics, brokers, seededRandom(seed))
   const records = [...contents.records, ...topics.flatMap(topic => topicRecords(topic, broker))]
-  const clusterId = choices.clusterId ?? hashAll([seed, ...records])
+  const clusterId =
+    choices.clusterId ?? hashAll([seed, ...topics.flatMap(one => topicRecords({ ...one, id: '' }, broker))])
   const producerId = unusedProducerId(manifest)
   return [
     { clusterId, timeMs, producerId, defaults: broker.clusterConfig, topics, records },

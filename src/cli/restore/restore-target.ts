@@ -22,7 +22,8 @@ export interface TargetFlags
   readonly label?: string
 }
 
-export interface RestoreTarget extends Pick<RestoreOptions, 'nodes' | 'brokers' | 'folder' | 'label' | 'sharesLabel'> {
+export interface RestoreTarget
+  extends Pick<RestoreOptions, 'nodes' | 'brokers' | 'folder' | 'label' | 'salt' | 'sharesLabel'> {
   /** The command that starts the nodes. */
   readonly startCommand: string
 }
@@ -44,9 +45,10 @@ export async function targetOf(flags: TargetFlags): Promise<RestoreTarget> {
   }
   // The only broker may found a dynamic quorum whose other controllers are restored separately.
   const mayBeJoined = target.nodes[0]!.quorum.kind === 'standalone' && flags.brokers !== undefined
-  // A label may be used twice, so it counts only if other machines need it to find the same ids.
+  // A label may be used twice, so it decides the topic ids only if other machines must find the same ones.
   const sharesLabel = Boolean(flags.label) && (isPartial || mayBeJoined)
-  return { ...target, sharesLabel, label: sharesLabel ? flags.label! : createNodeRandom().uuid() }
+  const drawn = createNodeRandom().uuid()
+  return { ...target, sharesLabel, label: flags.label || drawn, salt: sharesLabel ? '' : drawn }
 }
 
 async function oneNode(flags: TargetFlags) {

@@ -42,9 +42,11 @@ test('nodes agree however they list the same controllers', async () => {
   assert.notEqual(await ofBroker('bootstrap.servers', 'b.staging:9093,a.staging:9093'), id)
 })
 
-test('a command that restores a whole cluster never repeats an id', async () => {
+test('a command that restores a whole cluster never repeats a topic id, but has the cluster id of its dry run', async () => {
   for (const name of ['one', 'two']) await restoreWith(source, { data: join(path, name), label: 'today' })
   assert.notEqual(writtenId('one'), writtenId('two'))
+  const { text } = await restoreWith(source, { data: join(path, 'dry'), label: 'today', dryRun: true })
+  assert.ok(readFileSync(join(path, 'one', 'meta.properties'), 'utf8').includes(/New cluster (\S+)/.exec(text)![1]!))
 })
 
 test('a restore is refused if tiered storage has objects with its topic ids', async () => {
