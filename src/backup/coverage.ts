@@ -64,6 +64,11 @@ export function findOmissions(newer: Manifest, older: Manifest): string[] {
       : isSelected(selection, name) && !refused.has(name)
   const ofTopics = older.topics.flatMap(({ name, id, partitions }) => {
     const topic = newerTopics.get(name)
+    if (newer.clusterId !== older.clusterId) {
+      // A cluster that was restored from a backup has at least its offsets.
+      const isShorter = partitions.some((old, at) => (topic?.partitions[at]?.endOffset ?? -1) < old.endOffset)
+      return isShorter ? `records of ${name} in cluster ${older.clusterId}` : []
+    }
     if (topic === undefined) return isDeleted(name) ? [] : `topic ${name}`
     if (topic.id !== id || !hasProblems) return []
     return partitions.flatMap((old, at) => (lacksRecords(topic.partitions[at], old) ? `records of ${name}-${at}` : []))

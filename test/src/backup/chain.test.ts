@@ -234,3 +234,15 @@ for (const folder of ['data/', 'index/']) {
     assert.match(notes.join(), /Earlier backups of 'a' cannot be restored/)
   })
 }
+
+test('the last backup of a replaced cluster stays while its successor has fewer records', async () => {
+  const { cluster, store, pruneAll } = setUp()
+  await cluster.backUp(store)
+  cluster.clusterId = 'next'
+  const log = cluster.create('b')[0]!
+  await cluster.backUp(store, { takesOver: true })
+  assert.equal((await pruneAll()).length, 2)
+  log.write(['0'])
+  await cluster.backUp(store)
+  assert.equal((await pruneAll()).length, 1)
+})
