@@ -8,7 +8,7 @@ import { Failure } from '../kafka-client/failure.js'
 import type { ObjectStore } from '../object-store/object-store.js'
 import { StoreFailure } from '../object-store/store-failure.js'
 import { startTimer } from '../runtime/node/real-time.js'
-import { INDEX, leaseKey, manifestKey, PROGRESS } from './format/keys.js'
+import { INDEX, leaseKey, manifestKey, PROGRESS, runTokenOf } from './format/keys.js'
 import { encodeManifest, type Manifest } from './format/manifest.js'
 import { expectWrittenBy } from './invariants.js'
 
@@ -72,7 +72,7 @@ export class Lease {
 
   /** The id for a manifest of this run. */
   idAt(sequence: number): string {
-    return `${sequence}-${this.id.split('-')[1]}`
+    return `${sequence}-${runTokenOf(this.id)}`
   }
 
   put(key: string, bytes: Buffer): Promise<void> {

@@ -11,11 +11,12 @@
  * that have receipts. It keeps the objects of a run while that run has receipts, or a lease names it.
  */
 import { groupBy, sortedBy } from '../base/lists.js'
-import type { ObjectStore } from '../object-store/object-store.js'
+import type { ObjectStore, StoredObject } from '../object-store/object-store.js'
 import { covers } from './coverage.js'
 import { nullIfDamaged } from './format/document.js'
-import { dataKey, PROGRESS, receiptKey, writerOf } from './format/keys.js'
+import { dataKey, PROGRESS, receiptKey, runTokenOf, writerOf } from './format/keys.js'
 import { listDataSizes, listOwn } from './format/listing.js'
+import { listBackups } from './format/manifest.js'
 import { ahead } from './format/read-batches.js'
 import { type Receipt, type RunPrefix, type RunStart, readReceipt } from './format/receipt.js'
 
@@ -31,8 +32,13 @@ interface Lineage {
   readonly bytes: number
 }
 
-export function listReceipts(store: ObjectStore, signal: AbortSignal) {
-  return listOwn([PROGRESS], prefix => store.list(prefix, signal))
+/** `spent` are those of runs that have a manifest. They remain after a kill, or if the run may not delete objects. */
+export async function listReceipts(store: ObjectStore, signal: AbortSignal) {
+  const all = await listOwn([PROGRESS], prefix => store.list(prefix, signal))
+  const published = new Set<string>()
+  if (all.length > 0) for await (const { id } of listBackups(store, signal)) published.add(runTokenOf(id))
+  const byKind = groupBy(all, ({ key }) => published.has(runTokenOf(writerOf(key)!)))
+  return { open: byKind.get(false) ?? [], spent: byKind.get(true) ?? [] }
 }
 
 /**
@@ -44,9 +50,10 @@ export async function findProgress(
   own: Omit<RunStart, 'parent'>,
   signal: AbortSignal,
 ): Promise<Progress & Pick<RunStart, 'base'>> {
-  const all = (await listRuns(store, signal)).filter(({ start }) => start.clusterId === own.clusterId)
+  const { open, spent } = await listReceipts(store, signal)
+  const all = (await readRuns(store, open, signal)).filter(({ start }) => start.clusterId === own.clusterId)
   const usable = new Map<string, RunStart>()
-  const replaced: string[][] = []
+  const replaced = [spent.map(({ key }) => key)]
   for (const { id, keys, start } of all) {
     // A copy of everything is of use until a backup of a new generation exists.
     const isOpenCopy = start.base === null && start.fullSequence === own.fullSequence
@@ -110,14 +117,15 @@ export async function* readReceipts(
  * their objects. Resolves with whether there were any.
  */
 export async function dropUnfinishedFull(store: ObjectStore, signal: AbortSignal): Promise<boolean> {
-  const runs = (await listRuns(store, signal)).filter(({ start }) => start.base === null && start.fullSequence !== null)
+  const all = await readRuns(store, (await listReceipts(store, signal)).open, signal)
+  const runs = all.filter(({ start }) => start.base === null && start.fullSequence !== null)
   for (const { keys } of runs) await store.delete(keys, signal)
   return runs.length > 0
 }
 
-/** The runs that have receipts, with the keys of those. */
-async function listRuns(store: ObjectStore, signal: AbortSignal) {
-  const all = (await listReceipts(store, signal)).map(({ key }) => key)
+/** The runs that have written the receipts, each with the keys of its own. */
+async function readRuns(store: ObjectStore, receipts: readonly StoredObject[], signal: AbortSignal) {
+  const all = receipts.map(({ key }) => key)
   const runs: { readonly id: string; readonly keys: string[]; readonly start: RunStart }[] = []
   for (const [id, keys] of groupBy(all, key => writerOf(key)!)) {
     const receipt = await readReceipt(store, keys[0]!, signal).catch(nullIfDamaged)

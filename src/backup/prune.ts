@@ -66,7 +66,7 @@ export async function planPrune(
   const objects = await listOwn([DATA, INDEX], prefix => store.list(prefix, signal))
   const uploads = await listOwn([DATA, INDEX, MANIFESTS, PROGRESS, RUNNING], one => store.listUnfinished(one, signal))
   const candidates = await allBackups(store, signal)
-  const receipts = await listReceipts(store, signal)
+  const { open, spent } = await listReceipts(store, signal)
   const leases = await listOwn([RUNNING], prefix => store.list(prefix, signal))
   // Both clocks must say that a lease is old. The store's has reached at least the time of its newest object.
   const storeMs = Math.max(newestMs([...objects, ...leases]), isStoreFull ? nowMs - CLOCK_ERROR_MS : 0)
@@ -90,7 +90,7 @@ export async function planPrune(
   if ([...needed.keys()].some(isDoubtful))
     for (const name of successors) await expectData(store, name, isDoubtful, signal)
 
-  const resumable = new Set([...needs, ...receipts.map(({ key }) => writerOf(key)!)])
+  const resumable = new Set([...needs, ...[...open, ...spent].map(({ key }) => writerOf(key)!)])
   // This matters only if a listing has left out a new lease or manifest, which a store must not do.
   const isRecent = ({ key, modifiedMs }: StoredObject) =>
     !isStoreFull && modifiedMs > deadBeforeMs && sequenceOf(writerOf(key)!) > sequenceOf(backups[0]?.id ?? '0')
@@ -100,7 +100,8 @@ export async function planPrune(
   const garbage = [
     ...objects.filter(one => !isBlind && !needed.has(one.key) && !resumable.has(writerOf(one.key)!) && !isRecent(one)),
     ...leases,
-    ...(newestMs(receipts) < deadBeforeMs - RECEIPT_MS ? receipts : []),
+    ...spent,
+    ...(newestMs(open) < deadBeforeMs - RECEIPT_MS ? open : []),
   ].filter(({ key }) => !running.has(writerOf(key)!))
   return {
     expired,

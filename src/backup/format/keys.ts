@@ -39,6 +39,11 @@ export function sequenceOf(id: string): number {
   return Number.parseInt(id, 10)
 }
 
+/** The random part of an id. A run and its manifests have the same. */
+export function runTokenOf(id: string): string {
+  return id.split('-')[1]!
+}
+
 /** Whether the user's text is the id of the backup, or the number before its dash. */
 export function isNamedBy({ id }: BackupName, text: string): boolean {
   return text === id || text === String(sequenceOf(id))
@@ -47,7 +52,7 @@ export function isNamedBy({ id }: BackupName, text: string): boolean {
 export function manifestKey(id: string, timeMs: number): string {
   const digits = String(SEQUENCE_MAX - sequenceOf(id)).padStart(10, '0')
   const time = dateOf(timeMs).toISOString().replace(/[-:]/g, '')
-  return `${MANIFESTS}${digits.slice(0, 7)}/${digits.slice(7)}-${time}-${id.split('-')[1]}.json.gz`
+  return `${MANIFESTS}${digits.slice(0, 7)}/${digits.slice(7)}-${time}-${runTokenOf(id)}.json.gz`
 }
 
 /** Null for the key of anything else. */

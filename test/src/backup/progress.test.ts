@@ -130,3 +130,17 @@ test('the uploads of a full backup that nobody continues are deleted after two w
   for (let round = 0; round < 2; round++) await pruneAll()
   assert.deepEqual(['data', 'progress'].map(count), [18, 0])
 })
+
+test('the receipts that a user may not delete neither slow its backups nor stop the prunes of another', async () => {
+  const { cluster, bucket, count, finish, pruneAll } = setUp(1)
+  bucket.before = ({ name }) => name === 'delete' && Promise.reject(new StoreFailure('refused', 'denied'))
+  for (let day = 0; day < 4; day++) {
+    cluster.nowMs += 24 * HOUR_MS
+    await finish({ isFull: true })
+  }
+  assert.ok(!bucket.calls.some(({ name, key }) => name === 'get' && key.startsWith('progress/')))
+  bucket.before = () => {}
+  for (let round = 0; round < 2; round++) await pruneAll()
+  // The lease of the last backup still protects the one before it.
+  assert.deepEqual(['data', 'manifests'].map(count), [6, 2])
+})

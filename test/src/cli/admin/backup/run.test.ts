@@ -126,6 +126,14 @@ test('list, verify and prune need no cluster', async () => {
   await alone.ok(`backup verify ${folder} --all`)
 })
 
+test('a --keep without a unit deletes nothing', async () => {
+  const folder = join(path, 'unitless')
+  await ok(`backup ${folder}`)
+  await fails(`backup ${folder} --keep 3`, 1, /the backup is complete, but .* 3 milliseconds; write 3d for days/)
+  await alone.fails(`backup prune ${folder} --keep 3 -y`, 2, /write 3d/)
+  assert.equal((await alone.json(`backup list ${folder}`)).length, 2)
+})
+
 test('mistakes in the arguments are explained', async () => {
   await fails('backup lists', 2, /Did you mean 'list'/)
   await fails('backup ftp://host/a', 2, /s3:/)
