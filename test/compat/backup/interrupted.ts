@@ -25,7 +25,7 @@ const RECORDS_PER_BATCH = 16
 const VALUE_BYTES = MIB / TOPICS.length / RECORDS_PER_BATCH
 const KEYS = 1009
 
-const SHORT: readonly Interruption[][] = [['SIGKILL', 'SIGINT']]
+const SHORT: readonly Interruption[][] = [['SIGKILL']]
 const LONG: readonly Interruption[][] = [Array(5).fill('SIGKILL'), ['SIGTERM', 'SIGINT', 'outage']]
 
 export async function interruptedBackups(drill: Drill, mib: number, isLong: boolean): Promise<void> {

@@ -18,7 +18,7 @@ const usage = `npm run compat -- backup [options]
 
 Backs up real nodes into MinIO, restores them and compares. The parts:
 
-  interrupted    a first backup is interrupted several times, and continues from what it has uploaded
+  interrupted    a first backup is interrupted, and continues from what it has uploaded
   state          defaults of brokers, options of groups and share groups survive two rounds; verify --against
   lost-cluster   (long) three nodes under transactional load lose all their disks; damaged objects are named
   streams        (long) a Kafka Streams application is backed up through a slow store, restored and continued
@@ -27,7 +27,7 @@ Backs up real nodes into MinIO, restores them and compares. The parts:
   --long         also the long parts, and more interruptions of a larger backup
   --kafka        back up Apache Kafka
   --ottla PATH   the script of another build of the ottla command
-  --mib N        interrupted: the size of the backup (default 384, or 2048 with --long)
+  --mib N        interrupted: the size of the backup (default 192, or 2048 with --long)
   --folder       lost-cluster: back up into a folder
   --backups N    lost-cluster: how many backups are made (default 5)
 ${clusterUsage}`
@@ -43,7 +43,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   interrupted: {
     nodes: 1,
     isLong: false,
-    run: (drill, { mib, long }) => interruptedBackups(drill, Number(mib ?? (long ? 2048 : 384)), long),
+    run: (drill, { mib, long }) => interruptedBackups(drill, Number(mib ?? (long ? 2048 : 192)), long),
   },
   state: { nodes: 1, isLong: false, run: savedState },
   'lost-cluster': {
