@@ -149,12 +149,14 @@ export class Auditor {
   }
 
   #compare({ id }: BackupName, restored: Restored, command: Command): void {
-    const { timeMs, problems, hasExactOffsets } = restored.told
+    const { timeMs, problems, notes, hasExactOffsets } = restored.told
     const { nowMs, scheduler } = this.#world
     this.#world.count(
       'check: backup compared',
       `${id} as of ${Math.round(scheduler.now + timeMs - nowMs)} ${problems.join(' ')}`,
     )
+    if (notes.some(note => note.includes('continues an unfinished')))
+      this.#world.count('backup: continues an unfinished one')
     if (hasExactOffsets) this.#world.count('check: exact offsets')
     if (timeMs < Math.floor(command.startedMs) || timeMs > nowMs)
       throw new Violation('records', 'its time is not within its run')

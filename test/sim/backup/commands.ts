@@ -31,6 +31,8 @@ export interface Flags {
 export interface Conditions {
   readonly store?: Partial<StoreMood>
   readonly losesConnections?: boolean
+  /** The process stands still for a second or two, at a random point. */
+  readonly freezes?: boolean
   readonly objectBytes?: number
   /** The signal comes soon after the process has sent so many changes to the store. */
   readonly end?: { readonly signal: 'SIGKILL' | 'SIGINT'; readonly afterChanges: number }
@@ -128,7 +130,7 @@ export class Commands {
   async #run(
     kind: 'backup' | 'prune',
     flags: Flags,
-    { store: mood, end }: Conditions,
+    { store: mood, end, freezes }: Conditions,
     work: (running: Running) => Promise<readonly string[]>,
   ) {
     const world = this.#world
@@ -137,6 +139,7 @@ export class Commands {
     const client = { bucket: this.bucket, process, mood: { ...CALM_STORE, ...mood }, closing: new AbortController() }
     const interrupt = new AbortController()
     scheduler.note(process.name, `starts with ${JSON.stringify({ ...flags, mood, end })}`)
+    if (freezes) scheduler.after(this.#random.next() * 400, process, 'freeze', () => this.#freeze(process))
     const result = await new Promise<Result>(resolve => {
       const signal = () =>
         end?.signal === 'SIGINT' ? interrupt.abort(new Failure('interrupted')) : resolve({ status: 'killed', text: '' })
@@ -159,6 +162,11 @@ export class Commands {
     process.isDead = true
     world.count(`${kind}: ${result.status}` as Occurrence, `${process.name} ${result.text}`)
     return result
+  }
+
+  #freeze(process: SimProcess): void {
+    process.busyUntil = this.#world.scheduler.now + 500 + this.#random.below(2000)
+    this.#world.count('operator: process frozen', process.name)
   }
 
   #admit(process: SimProcess, key: string, bytes: Buffer): void {

@@ -7,6 +7,7 @@ import { SourceCluster } from './source/cluster.js'
 import { type BackupWorld, DAY_MS, HOUR_MS, MINUTE_MS, Violation } from './world.js'
 
 const EPISODES = 4
+const KEEP_MOMENT = { text: '1ms', meantMs: 1 }
 const KEEP_SECOND = { text: '1s', meantMs: 1000 }
 const KEEP_DAY = { text: '1d', meantMs: DAY_MS }
 const KEEPS = [
@@ -26,6 +27,7 @@ const SELECTIONS: readonly Flags[] = [
   { exclude: ['archive'] },
   { without: ['groups'] },
 ]
+const FREEZING: Conditions = { freezes: true }
 const SLOW: Conditions = { store: { latencyMs: 150 }, objectBytes: 1000 }
 
 export class Operator {
@@ -46,19 +48,24 @@ export class Operator {
 
   async run(): Promise<void> {
     const random = this.#random
-    const usual = [this.#runOne, this.#runOne, this.#runSeveral, this.#runSeveral]
-    const rare = [this.#healDamage, this.#copyUnreadable, this.#mistypeKeep, this.#runOutOfRoom]
+    const usual = [this.#runOne, this.#runOne, this.#runSeveral, this.#runSeveral, this.#killRepeatedly]
+    const rare = [this.#healDamage, this.#copyUnreadable, this.#mistypeKeep, this.#runOutOfRoom, this.#racePrunes]
     await this.#source.pass(MINUTE_MS, 80)
     if (random.below(8) === 0) await this.#interruptFirstBackup()
     for (let count = 0; count < EPISODES; count++) {
       await random.pick(count > 0 && random.below(3) === 0 ? rare : usual).call(this)
-      await this.#source.pass(random.pick([100, 3000, MINUTE_MS, 5 * HOUR_MS, 4 * DAY_MS]), random.pick([5, 40, 100]))
+      await this.#wait()
     }
     await this.#recover()
     const { auditor } = this.#commands
     const [store, newest] = [auditor.repairedStore(), auditor.newestWhole!]
     await expectCut(this.#world, store, newest)
     await random.pick([expectNewTopicIds, expectSecondRound])(this.#world, store, newest)
+  }
+
+  #wait(): Promise<void> {
+    const random = this.#random
+    return this.#source.pass(random.pick([100, 3000, MINUTE_MS, 7 * HOUR_MS, 4 * DAY_MS]), random.pick([5, 40, 100]))
   }
 
   #drawFlags(): Flags {
@@ -78,7 +85,15 @@ export class Operator {
       afterChanges: 1 + random.below(random.pick([2, changesMax])),
     }
     return {
-      ...random.pick([{}, {}, {}, SLOW, SLOW, { store: { failOneIn: 25, lateOneIn: 15 } }, { losesConnections: true }]),
+      ...random.pick([
+        {},
+        {},
+        FREEZING,
+        SLOW,
+        SLOW,
+        { store: { failOneIn: 25, lateOneIn: 15 } },
+        { losesConnections: true },
+      ]),
       ...(random.below(4) === 0 && { end }),
     }
   }
@@ -95,6 +110,28 @@ export class Operator {
     const backUp = () => this.#commands.backUp(this.#drawFlags(), this.#drawConditions())
     const prune = () => this.#commands.prune(this.#random.pick(KEEPS), this.#drawConditions(2))
     await this.#overlap(backUp, ...this.#random.pick([[backUp], [prune], [backUp, prune], [backUp, backUp]]))
+  }
+
+  /** The source changes between the runs, each of which may continue the uploads of the one before. */
+  async #killRepeatedly(): Promise<void> {
+    const flags = this.#random.pick([{}, { isFull: true }])
+    for (let left = 1 + this.#random.below(2); left > 0; left--) {
+      await this.#backUp(flags, {
+        objectBytes: 600,
+        end: { signal: 'SIGKILL', afterChanges: 4 + this.#random.below(16) },
+      })
+      await this.#wait()
+    }
+    await this.#overlap(
+      () => this.#commands.backUp(flags),
+      () => this.#commands.prune(KEEP_SECOND, FREEZING),
+    )
+  }
+
+  /** Each backup expires almost at once, while other runs may still rely on it. */
+  async #racePrunes(): Promise<void> {
+    const backUp = (flags: Flags) => () => this.#commands.backUp({ ...flags, keep: KEEP_MOMENT }, FREEZING)
+    await this.#overlap(backUp({ isFull: true }), backUp({ follow: 10 }), backUp(this.#drawFlags()))
   }
 
   async #overlap(...commands: (() => Promise<unknown>)[]): Promise<void> {
@@ -115,7 +152,7 @@ export class Operator {
     commands.auditor.damage(key, this.#random.below(2) === 0)
     const [ofFull, ofOthers] = this.#random.pick([
       [SLOW, {}],
-      [SLOW, {}],
+      [FREEZING, FREEZING],
       [{}, SLOW],
       [{}, {}],
     ])

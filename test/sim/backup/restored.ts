@@ -52,7 +52,7 @@ export interface Restored {
   /** What a topic has without options of its own. */
   readonly defaults: Options
   /** What the user was told about the backup. */
-  readonly told: Pick<Restore['manifest'], 'timeMs' | 'problems' | 'hasExactOffsets'>
+  readonly told: Pick<Restore['manifest'], 'timeMs' | 'problems' | 'notes' | 'hasExactOffsets'>
 }
 
 export async function restore(store: ObjectStore, choices: Partial<RestoreOptions> = {}): Promise<Restored> {
