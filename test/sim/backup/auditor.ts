@@ -9,7 +9,7 @@ import { listBackups } from '#src/backup/format/manifest.js'
 import { readSource } from '#src/backup/restore/source.js'
 import { MemoryStore } from '../../support/memory-store.js'
 import type { BucketObject, SimBucket } from '../bucket.js'
-import { committed, rowsFrom } from './batches.js'
+import { committed, findMarkers, rowsFrom } from './batches.js'
 import { GroupComparison } from './compare-groups.js'
 import { expectReadableEnds, isSameRow, type Request, TopicComparison } from './compare-topics.js'
 import { type Restored, restore } from './restored.js'
@@ -49,6 +49,7 @@ export class Auditor {
   #healedMs = 0
   /** The latest time of a backup of the whole cluster that was announced as complete. */
   #announcedMs = 0
+  readonly #haveAnnounced = new Set<Command>()
   /** By id. */
   readonly #everListed = new Map<string, Audited>()
   #isDue = false
@@ -80,9 +81,10 @@ export class Auditor {
   /** A command has told its user that this backup is complete. */
   announce(id: string): void {
     const { command, restored, timeMs } = this.#everListed.get(id)!
+    this.#haveAnnounced.add(command)
+    this.#auditSoon()
     if (!command.isWhole) return
     this.#announcedMs = Math.max(this.#announcedMs, timeMs)
-    this.#auditSoon()
     if (!command.isFull || restored.told.problems.length > 0) return
     if (this.hasDamage) this.#world.count('check: full backup after damage')
     this.#healedMs = Math.max(this.#healedMs, command.startedMs)
@@ -182,8 +184,9 @@ export class Auditor {
     for (const log of this.#cluster.logs) {
       const rowAt = ({ topics }: Restored, offset: number) =>
         topics.get(log.topic)?.logs[log.partition]?.rows.get(offset)
+      const markers = findMarkers(log.batches)
       const older = committed(log.batches).filter(
-        ({ timestamp, transaction }) => (transaction?.completedMs ?? timestamp) < gone.timeMs,
+        batch => (markers.get(batch)?.transaction?.completedMs ?? batch.timestamp) < gone.timeMs,
       )
       for (const row of rowsFrom(older, log.start.value)) {
         const isIn = (restored: Restored) => isSameRow(row, rowAt(restored, row.offset))
@@ -191,7 +194,7 @@ export class Auditor {
         throw new Violation('last copy', `only ${gone.id} had offset ${row.offset} of ${log.name}`)
       }
     }
-    for (const { id, commits } of this.#cluster.groups.values()) {
+    for (const { id, commits } of this.#cluster.userGroups) {
       for (const [log, timeline] of commits) {
         const isIn = ({ groups }: Restored) => groups.get(id)?.commits.has(log.name)
         if (timeline.since(gone.timeMs).includes(null) || !isIn(gone.restored) || others.some(isIn)) continue
@@ -219,6 +222,8 @@ export class Auditor {
       throw new Violation('newest by default', `${chosen.id} has only a part of the cluster`)
     const old = [...chosen.needs.keys()].find(key => (this.#damage.get(key)?.atMs ?? Infinity) <= this.#healedMs)
     if (old !== undefined) throw new Violation('full heals', `a restore chooses ${chosen.id}, which needs ${old}`)
+    // A full backup first takes the top of the chain, and then catches up with the backups that it has passed.
+    if (chosen.command.isFull && !this.#haveAnnounced.has(chosen.command)) return
     const behindMs = this.#announcedMs - chosen.timeMs
     if (behindMs > 0) throw new Violation('newest by default', `${chosen.id} is ${behindMs} ms older than another`)
   }

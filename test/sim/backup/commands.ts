@@ -1,8 +1,12 @@
 /** Runs `ottla backup` and `ottla backup prune` as processes that can be killed. */
+
+import type { Manifest } from '#src/backup/format/manifest.js'
 import { BackupJob, PruneError } from '#src/backup/job.js'
 import { expectMeant, parseKeep } from '#src/backup/keep.js'
+import { commitMark } from '#src/backup/mark.js'
 import { planPrune, prune } from '#src/backup/prune.js'
 import { sum } from '#src/base/lists.js'
+import { backupNameOf } from '#src/kafka-client/backup-groups.js'
 import { Failure } from '#src/kafka-client/failure.js'
 import { StoreFailure } from '#src/object-store/store-failure.js'
 import { pause } from '#src/runtime/node/pause.js'
@@ -14,11 +18,12 @@ import { SimProcess } from '../process.js'
 import { Auditor, type Command } from './auditor.js'
 import type { Occurrence } from './coverage.js'
 import { connect } from './source/client.js'
-import type { SourceCluster } from './source/cluster.js'
+import { MARK_GROUP, type SourceCluster } from './source/cluster.js'
 import { type BackupWorld, HOUR_MS, Violation } from './world.js'
 
 export interface Flags {
   readonly isFull?: boolean
+  readonly noGroup?: boolean
   readonly topics?: readonly string[]
   readonly exclude?: readonly string[]
   readonly without?: readonly string[]
@@ -107,8 +112,17 @@ export class Commands {
         keep: keep && parseKeep(keep.text),
         ...fixed,
       }
-      const onBackup = ({ id }: { id: string }) => this.auditor.announce(id)
-      const job = new BackupJob(connect(this.#cluster, process, link), store, options, { onBackup })
+      const client = connect(this.#cluster, process, link)
+      const markName = flags.noGroup ? undefined : backupNameOf(MARK_GROUP)!
+      const onBackup = async (manifest: Manifest): Promise<void> => {
+        this.auditor.announce(manifest.id)
+        if (markName === undefined) return
+        const mark = { completedMs: manifest.completedMs, destination: '', intervalMs: null, problems: 0 }
+        await commitMark(client, markName, manifest, mark).catch(error => {
+          if (!(error instanceof Failure)) throw error
+        })
+      }
+      const job = new BackupJob(client, store, { ...options, markName }, { onBackup })
       if (flags.follow !== undefined) await job.next().then(() => pause(flags.follow!, signal))
       return (await job.next()).problems
     })

@@ -22,7 +22,7 @@ export class GroupComparison {
 
   /** A restored offset shows its transaction, as a restored record does. */
   showTransactions(): void {
-    for (const { id, commits } of this.#cluster.groups.values()) {
+    for (const { id, commits } of this.#cluster.userGroups) {
       for (const [log, timeline] of commits) {
         const { metadata } = this.#restored.groups.get(id)?.commits.get(log.name) ?? {}
         const { transaction } = timeline.since(this.#timeMs).find(commit => commit?.metadata === metadata) ?? {}
@@ -33,7 +33,7 @@ export class GroupComparison {
 
   expectSame(): void {
     if (isExcused(this.#restored.told.problems, 'groups')) return
-    for (const group of this.#cluster.groups.values()) {
+    for (const group of this.#cluster.userGroups) {
       const options = this.#restored.groups.get(group.id)?.options ?? {}
       if (!group.options.since(this.#timeMs).some(one => isDeepStrictEqual(one, options))) {
         throw new Violation('options', `group ${group.id} has ${JSON.stringify(options)}`)

@@ -3,6 +3,8 @@ import { CHANGE_NAMES } from './source/activity.js'
 /** What the seeds count. A long search fails if one of these never occurs, because a check would then prove nothing. */
 export const OCCURRENCES = [
   'source: batch produced',
+  'source: lost tail hidden by compaction',
+  'source: key deleted without a trace',
   'source: transaction of version 1',
   'source: transaction of version 2',
   'source: transaction aborted',
@@ -19,6 +21,7 @@ export const OCCURRENCES = [
   'flag: exclude',
   'flag: without',
   'flag: keep',
+  'flag: noGroup',
   'flag: follow',
   'operator: mistaken --keep',
   'operator: process frozen',

@@ -1,11 +1,13 @@
 /**
- * npm run sim:backup -- [--seed S | --from S --runs N | --kept] [--trace] [--twice] [--until TEXT]
+ * npm run sim:backup -- [--seed S | --from S --runs N | --kept] [--episode NAME] [--trace] [--twice] [--until TEXT]
  *   | --mutants [--only NAME] [--from S] [--runs N]
  * Backs up a model of a cluster, restores each backup, and compares it with the model. See docs/simulator.md.
  */
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { OCCURRENCES } from './coverage.js'
+import { runMutants } from './mutants.js'
+import { EPISODES } from './operator.js'
 import { runSeed } from './run.js'
 import { Violation } from './world.js'
 
@@ -18,6 +20,7 @@ const { values: options } = parseArgs({
     seed: { type: 'string' },
     from: { type: 'string' },
     runs: { type: 'string' },
+    episode: { type: 'string' },
     kept: { type: 'boolean' },
     trace: { type: 'boolean' },
     twice: { type: 'boolean' },
@@ -26,6 +29,9 @@ const { values: options } = parseArgs({
     only: { type: 'string' },
   },
 })
+
+const episode = EPISODES.find(name => name === options.episode)
+if (episode !== options.episode) throw new Error(`--episode takes one of ${EPISODES.join(', ')}`)
 
 function chooseSeeds(): number[] {
   if (options.kept) return readFileSync('test/sim/backup/seeds.txt', 'utf8').match(/^\d+/gm)!.map(Number)
@@ -39,9 +45,9 @@ async function search(seeds: readonly number[]): Promise<boolean> {
   const failed: number[] = []
   for (const [done, seed] of seeds.entries()) {
     if (done > 0 && done % PROGRESS_RUNS === 0) console.log(`${done} of ${seeds.length} seeds, ${failed.length} failed`)
-    const world = await runSeed(seed, options.trace ? console.log : null)
+    const world = await runSeed(seed, { episode, echo: options.trace ? console.log : null })
     for (const [what, total] of totals) totals.set(what, total + (world.counts.get(what) ?? 0))
-    if (options.twice && (await runSeed(seed)).scheduler.hash !== world.scheduler.hash)
+    if (options.twice && (await runSeed(seed, { episode })).scheduler.hash !== world.scheduler.hash)
       world.fail(new Error('it is not deterministic'))
     const { failure } = world
     if (failure === null) continue
@@ -50,12 +56,17 @@ async function search(seeds: readonly number[]): Promise<boolean> {
     if (options.until !== undefined && failure.message.includes(options.until)) return false
   }
   if (seeds.length > 1) for (const [what, total] of totals) console.log(`${String(total).padStart(8)}  ${what}`)
-  const missing = seeds.length < COVERING_RUNS ? [] : OCCURRENCES.filter(what => totals.get(what) === 0)
+  const missing =
+    episode !== undefined || seeds.length < COVERING_RUNS ? [] : OCCURRENCES.filter(what => totals.get(what) === 0)
   if (missing.length > 0) console.log(`never occurred: ${missing.join('; ')}`)
   const { user, system } = process.cpuUsage()
   console.log(`${seeds.length} seeds, ${failed.length} failed, ${((user + system) / 1e6).toFixed(1)} s of CPU time`)
-  if (failed.length > 0) console.log(`to see the first: npm run sim:backup -- --seed ${failed[0]} --trace`)
+  if (failed.length > 0)
+    console.log(
+      `to see the first: npm run sim:backup -- --seed ${failed[0]}${episode ? ` --episode ${episode}` : ''} --trace`,
+    )
   return failed.length + missing.length === 0
 }
 
-process.exitCode = (await search(chooseSeeds())) ? 0 : 1
+const hasPassed = options.mutants ? runMutants(options) : await search(chooseSeeds())
+process.exitCode = hasPassed ? 0 : 1

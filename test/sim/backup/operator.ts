@@ -6,7 +6,21 @@ import { Activity } from './source/activity.js'
 import { SourceCluster } from './source/cluster.js'
 import { type BackupWorld, DAY_MS, HOUR_MS, MINUTE_MS, Violation } from './world.js'
 
-const EPISODES = 4
+const USUAL = ['single', 'overlap', 'single', 'overlap', 'kills'] as const
+const RARE = [
+  'race',
+  'selection',
+  'damage',
+  'unreadable',
+  'mistyped-keep',
+  'no-room',
+  'lost-tail',
+  'tombstone',
+] as const
+export const EPISODES = [...new Set(USUAL), ...RARE, 'interruption', 'expired', 'restores'] as const
+export type Episode = (typeof EPISODES)[number]
+
+const EPISODES_PER_SEED = 4
 const KEEP_MOMENT = { text: '1ms', meantMs: 1 }
 const KEEP_SECOND = { text: '1s', meantMs: 1000 }
 const KEEP_DAY = { text: '1d', meantMs: DAY_MS }
@@ -46,21 +60,48 @@ export class Operator {
     this.#source.isBackupRunning = () => this.#commands.runningBackups > 0
   }
 
+  readonly #episodes: Readonly<Record<Episode, () => Promise<unknown>>> = {
+    single: () => this.#backUp(this.#drawFlags(), this.#drawConditions()),
+    overlap: () => this.#runSeveral(),
+    kills: () => this.#killRepeatedly(),
+    race: () => this.#racePrunes(),
+    selection: () => this.#backUp({ ...this.#random.pick(SELECTIONS), keep: KEEP_MOMENT }),
+    damage: () => this.#healDamage(),
+    unreadable: () => this.#copyUnreadable(),
+    'mistyped-keep': () => this.#mistypeKeep(),
+    'no-room': () => this.#runOutOfRoom(),
+    'lost-tail': () => this.#backUpAfter(() => this.#source.replaceTail()),
+    tombstone: () => this.#backUpAfter(() => this.#source.forgetKey()),
+    interruption: () => this.#interruptFirstBackup(),
+    expired: () => this.#fillWithExpired(),
+    restores: () => this.#restoreOtherwise(),
+  }
+
   async run(): Promise<void> {
     const random = this.#random
-    const usual = [this.#runOne, this.#runOne, this.#runSeveral, this.#runSeveral, this.#killRepeatedly]
-    const rare = [this.#healDamage, this.#copyUnreadable, this.#mistypeKeep, this.#runOutOfRoom, this.#racePrunes]
     await this.#source.pass(MINUTE_MS, 80)
     if (random.below(8) === 0) await this.#interruptFirstBackup()
-    for (let count = 0; count < EPISODES; count++) {
-      await random.pick(count > 0 && random.below(3) === 0 ? rare : usual).call(this)
-      await this.#wait()
+    for (let count = 0; count < EPISODES_PER_SEED; count++) {
+      await this.#episodes[random.pick<Episode>(count > 0 && random.below(2) === 0 ? RARE : USUAL)]()
+      if (random.below(4) > 0) await this.#wait()
     }
     await this.#recover()
+    await this.#restoreOtherwise()
+  }
+
+  /** A short story: the first backup of a healthy source, and one episode. */
+  async runOnly(episode: Episode): Promise<void> {
+    await this.#source.pass(MINUTE_MS, 80)
+    await this.#source.settle()
+    if (episode !== 'interruption') expectSuccess(await this.#commands.backUp(), 'of a healthy cluster')
+    await this.#episodes[episode]()
+  }
+
+  async #restoreOtherwise(): Promise<void> {
     const { auditor } = this.#commands
     const [store, newest] = [auditor.repairedStore(), auditor.newestWhole!]
     await expectCut(this.#world, store, newest)
-    await random.pick([expectNewTopicIds, expectSecondRound])(this.#world, store, newest)
+    await this.#random.pick([expectNewTopicIds, expectSecondRound])(this.#world, store, newest)
   }
 
   #wait(): Promise<void> {
@@ -73,6 +114,7 @@ export class Operator {
     return {
       ...(random.below(6) === 0 && { isFull: true }),
       ...(random.below(10) === 0 && { follow: 200 }),
+      ...(random.below(6) === 0 && { noGroup: true }),
       ...(random.below(5) === 0 && random.pick(SELECTIONS)),
       ...(random.below(3) === 0 && { keep: random.pick(KEEPS) }),
     }
@@ -102,8 +144,9 @@ export class Operator {
     return this.#source.during(this.#commands.backUp(flags, conditions))
   }
 
-  async #runOne(): Promise<void> {
-    await this.#backUp(this.#drawFlags(), this.#drawConditions())
+  async #backUpAfter(change: () => unknown): Promise<void> {
+    await change()
+    await this.#backUp()
   }
 
   async #runSeveral(): Promise<void> {
@@ -149,7 +192,7 @@ export class Operator {
       [...(commands.auditor.newestWhole?.needs.keys() ?? [])].filter(one => one.startsWith('data/')),
     )
     if (key === undefined) return
-    commands.auditor.damage(key, this.#random.below(2) === 0)
+    commands.auditor.damage(key, this.#random.below(3) === 0)
     const [ofFull, ofOthers] = this.#random.pick([
       [SLOW, {}],
       [FREEZING, FREEZING],
@@ -165,7 +208,7 @@ export class Operator {
   async #copyUnreadable(): Promise<void> {
     const detail = this.#source.breakSegment(10_000)
     if (detail !== null) this.#world.count('operator: full backup of an unreadable segment', detail)
-    await this.#backUp({ isFull: true, keep: KEEP_SECOND })
+    await this.#backUp({ isFull: true, keep: KEEP_MOMENT })
   }
 
   /** The unit `m` can be known as a mistake only if there are backups that are days old. */
@@ -205,10 +248,16 @@ export class Operator {
     const commands = this.#commands
     this.#source.isDisturbed = false
     await this.#source.settle()
-    const fillsStore = this.#random.below(5) === 0
+
     const first = await this.#backUp(commands.auditor.hasDamage ? { isFull: true } : {})
     if (first.status !== 'status 4') expectSuccess(first, 'after the faults')
-    if (!fillsStore) return expectSuccess(await this.#backUp({ keep: KEEP_DAY }), 'of a healthy cluster')
+    if (this.#random.below(6) === 0) await this.#fillWithExpired()
+    else expectSuccess(await this.#backUp({ keep: KEEP_DAY }), 'of a healthy cluster')
+  }
+
+  async #fillWithExpired(): Promise<void> {
+    const commands = this.#commands
+    this.#source.isDisturbed = false
     await this.#source.settle()
     // Two more copies make sure that the expired backups take more room than the next one needs.
     for (let count = 0; count < 2; count++)

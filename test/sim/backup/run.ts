@@ -1,13 +1,20 @@
 import { loadCompression } from '#protocol/records/compression.js'
-import { Operator } from './operator.js'
+import { type Episode, Operator } from './operator.js'
 import { BackupWorld } from './world.js'
 
-/** Only one seed may run at a time, because it replaces the clock of the process. `echo` gets the lines of the trace. */
-export async function runSeed(seed: number, echo: ((line: string) => void) | null = null): Promise<BackupWorld> {
+interface RunOptions {
+  readonly episode?: Episode | undefined
+  /** Gets the lines of the trace. */
+  readonly echo?: ((line: string) => void) | null
+}
+
+/** Only one seed may run at a time, because it replaces the clock of the process. */
+export async function runSeed(seed: number, { episode, echo = null }: RunOptions = {}): Promise<BackupWorld> {
   // A backup loads this codec, which takes real time only once.
   await loadCompression('zstd').catch(() => {})
   const world = new BackupWorld(seed)
   world.scheduler.echo = echo
-  await world.run(() => new Operator(world).run())
+  const operator = new Operator(world)
+  await world.run(() => (episode === undefined ? operator.run() : operator.runOnly(episode)))
   return world
 }

@@ -170,9 +170,9 @@ export class Activity {
   }
 
   changeOption(): string {
-    const { topics, groups, defaults } = this.#cluster
+    const { topics, userGroups, defaults } = this.#cluster
     const random = this.#random
-    const [topic, group] = [random.pick(topics), random.pick([...groups.values()])]
+    const [topic, group] = [random.pick(topics), random.pick(userGroups)]
     const [owner, options, [name, value]] = random.pick([
       [topic.name, topic.options, random.pick(OPTION_VALUES)],
       ['the brokers', defaults, random.pick(OPTION_VALUES)],
@@ -226,9 +226,8 @@ export class Activity {
   }
 
   /** A leader that loses power keeps what compaction has synced. Another replica may lack that too. */
-  truncate(isElection: boolean): string | null {
+  truncate(isElection: boolean, log = this.#pickLog(this.#random.pick(['', 'compact']))): string | null {
     const cluster = this.#cluster
-    const log = this.#pickLog(this.#random.pick(['', 'compact']))
     if (log === undefined) return null
     const shared = [...cluster.groups.values()].map(({ shares }) => shares.get(log)?.value)
     const acknowledged = shared.map(state => (state ? state.storedStart + state.completeCount + 1 : 0))
@@ -240,6 +239,29 @@ export class Activity {
     this.#refill(log)
     const compacts = cluster.option(log.topic, 'cleanup.policy').includes('compact') && this.#random.below(2) === 0
     return compacts ? `${detail}, then compaction of ${this.compact(log)}` : detail
+  }
+
+  /** A table loses its tail and gets other records there, which compaction removes. Only a gap shows the loss. */
+  replaceTail(): void {
+    const log = this.#pickLog('compact')
+    const end = log?.end ?? 0
+    const detail = log && this.truncate(this.#random.below(2) === 0, log)
+    if (!detail) return
+    while (log.end < end + 6) log.write([{ key: 'k0', value: `again${log.leaderEpoch}.${log.end}` }])
+    this.#cluster.world.count('source: lost tail hidden by compaction', `${detail}; ${this.compact(log)}`)
+  }
+
+  /** A key of a table is deleted, and compaction has the time to remove its tombstone. */
+  async forgetKey(): Promise<void> {
+    const { world } = this.#cluster
+    const log = this.#pickLog('compact')
+    const row = this.#random.pick(log?.batches.flatMap(({ rows }) => rows) ?? [])
+    if (log === undefined || row === undefined) return
+    log.write([{ key: row.key, value: null }])
+    for (let count = 0; count < 4; count++) this.workload.produce(log)
+    this.compact(log)
+    await world.sleep(Number(this.#cluster.option(log.topic, 'delete.retention.ms')) + 1)
+    world.count('source: key deleted without a trace', `${row.key} of ${this.compact(log)}`)
   }
 
   /** The producers have waited, so other records may soon have the offsets of the lost ones. */

@@ -7,6 +7,7 @@ import type { ListConfigResources } from '#protocol/messages/list-config-resourc
 import type { ListOffsets } from '#protocol/messages/list-offsets.js'
 import type { ListTransactions } from '#protocol/messages/list-transactions.js'
 import type { Metadata } from '#protocol/messages/metadata.js'
+import type { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import type { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { type RequestOf, ZERO_UUID } from '#protocol/schema.js'
 import { groupBy } from '#src/base/lists.js'
@@ -47,6 +48,7 @@ export class SourceBroker {
     DescribeConfigs: request => this.#describeConfigs(request),
     ListConfigResources: request => this.#listConfigResources(request),
     ListGroups: () => this.#listGroups(),
+    OffsetCommit: request => this.#offsetCommit(request),
     OffsetFetch: request => this.#offsetFetch(request),
     DescribeShareGroupOffsets: request => this.#shareOffsets(request),
     ListTransactions: request => this.#listTransactions(request),
@@ -223,6 +225,27 @@ export class SourceBroker {
     const own = [...this.#cluster.groups.values()].filter(({ type, home }) => type !== null && home.leader === this.#id)
     const groups = own.map(({ id, type }) => ({ groupId: id, protocolType: '', groupState: 'Stable', groupType: type }))
     return { errorCode: 0, groups }
+  }
+
+  #offsetCommit(request: RequestOf<typeof OffsetCommit>) {
+    const group = this.#cluster.groups.get(request.groupId)!
+    const topics = request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex, committedOffset: offset, committedMetadata }) => {
+        const log = this.#cluster.topic(name)?.logs[partitionIndex]
+        if (log === undefined) return { partitionIndex, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }
+        if (group.home.leader !== this.#id) return { partitionIndex, errorCode: ErrorCode.NOT_COORDINATOR }
+        this.#cluster.commit(group, log, {
+          offset,
+          metadata: committedMetadata ?? '',
+          transaction: null,
+          inputs: [],
+          outputs: [],
+        })
+        return { partitionIndex, errorCode: 0 }
+      }),
+    }))
+    return { topics }
   }
 
   #offsetFetch(request: RequestOf<typeof OffsetFetch>) {

@@ -12,7 +12,7 @@ import { BROKERS, type SourceCluster } from './cluster.js'
 
 const TIMEOUT_MS = 1500
 /** The highest versions that the real connections use. */
-const VERSIONS: Readonly<Record<string, number>> = { Fetch: 12, Metadata: 12, OffsetFetch: 9 }
+const VERSIONS: Readonly<Record<string, number>> = { Fetch: 12, Metadata: 12, OffsetCommit: 8, OffsetFetch: 9 }
 
 export interface Link {
   /** The longest time for each way of a request. */

@@ -10,6 +10,8 @@ import { Timeline } from './timeline.js'
 
 export const BROKERS = [1, 2]
 export const OFFSETS_TOPIC = '__consumer_offsets'
+/** The group in which backups leave their marks. It is not saved. */
+export const MARK_GROUP = 'ottla-backup.model'
 export const SHARE_TOPIC = '__share_group_state'
 /** The delivery state of a record that a share group has finished. */
 export const ACKNOWLEDGED = 2
@@ -98,6 +100,11 @@ export class SourceCluster {
   /** Without the internal ones. */
   get topics(): SourceTopic[] {
     return [...this.names.values()].map(({ value }) => value).filter(topic => topic !== null)
+  }
+
+  /** The groups that a backup must save. */
+  get userGroups(): SourceGroup[] {
+    return [...this.groups.values()].filter(({ id }) => id !== MARK_GROUP)
   }
 
   get logs(): SourceLog[] {

@@ -8,7 +8,7 @@
 import type { SeededRandom } from '../../../support/random.js'
 import { committed, rowsFrom } from '../batches.js'
 import { DAY_MS, HOUR_MS } from '../world.js'
-import type { Commit, Options, SourceCluster, SourceGroup } from './cluster.js'
+import { type Commit, MARK_GROUP, type Options, type SourceCluster, type SourceGroup } from './cluster.js'
 import type { SourceBatch, SourceLog, Transaction } from './log.js'
 
 export const TOPICS: Readonly<Record<string, Options>> = {
@@ -49,6 +49,7 @@ export class Workload {
       cluster.createGroup('old-readers', 'classic'),
       cluster.createGroup('readers', 'consumer', { 'consumer.session.timeout.ms': '50000' }),
     ]
+    cluster.createGroup(MARK_GROUP, 'classic')
     const workers = cluster.createGroup('workers', 'share')
     cluster.createGroup('future-workers', null, { 'share.auto.offset.reset': 'earliest' })
     this.#clients = [

@@ -1,0 +1,266 @@
+/** Bugs that the checks must find. Each is put into a copy of the compiled code. */
+import { type Edit, MutableBuild } from '../mutable-build.js'
+import type { Episode } from './operator.js'
+import type { Check } from './world.js'
+
+const RUNS = '150'
+
+interface SeededMutant {
+  readonly name: string
+  readonly breaks: Check
+  readonly episode: Episode
+  /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
+  readonly seed: number
+  /** A second edit turns off another protection, which would hide the bug. */
+  readonly edits: readonly Edit[]
+}
+
+/** The model has no HTTP, so a unit test must find this one. */
+interface TestedMutant {
+  readonly name: string
+  /** A path below dist, and a part of the name of a test. */
+  readonly test: readonly [file: string, name: string]
+  readonly edits: readonly Edit[]
+}
+
+export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
+  {
+    name: 'takes --keep 30 as milliseconds',
+    breaks: 'kept backups stay',
+    episode: 'mistyped-keep',
+    seed: 1,
+    edits: [{ file: 'src/backup/keep.js', find: '&& ms < HOUR_MS', put: '&& false' }],
+  },
+  {
+    name: 'takes --keep 6m as minutes',
+    breaks: 'kept backups stay',
+    episode: 'mistyped-keep',
+    seed: 1,
+    edits: [{ file: 'src/backup/keep.js', find: 'advice !== null &&', put: 'false &&' }],
+  },
+  {
+    name: 'overlooks a purge during the copy',
+    breaks: 'pipelines',
+    episode: 'single',
+    seed: 1,
+    edits: [
+      { file: 'src/backup/source/copier.js', find: 'log.isOvertaken = true;', put: '' },
+      {
+        file: 'src/backup/source/copier.js',
+        find: 'this.#volatileTopics.has(topic) || REPARTITION_TOPIC.test(topic)',
+        put: 'false',
+      },
+    ],
+  },
+  {
+    name: 'takes a lost tail for compaction',
+    breaks: 'records',
+    episode: 'lost-tail',
+    seed: 1,
+    edits: [{ file: 'src/backup/same-history.js', find: "? 'same' : 'unproven'", put: "? 'same' : 'same'" }],
+  },
+  {
+    name: 'ignores the backups that have overtaken it',
+    breaks: 'newest by default',
+    episode: 'overlap',
+    seed: 1,
+    edits: [{ file: 'src/backup/backup-run.js', find: 'await chain.findRivals(highest)', put: '[]' }],
+  },
+  {
+    name: 'lets scheduled backups bury a full one',
+    breaks: 'full heals',
+    episode: 'damage',
+    seed: 1,
+    edits: [{ file: 'src/backup/chain.js', find: 'return rivals;', put: 'return [];' }],
+  },
+  {
+    name: 'prunes in favour of a backup with problems',
+    breaks: 'last copy',
+    episode: 'unreadable',
+    seed: 1,
+    edits: [{ file: 'src/backup/last-copies.js', find: 'newer.problems.length === 0', put: 'true' }],
+  },
+  {
+    name: 'restores a backup of some topics as the cluster',
+    breaks: 'newest by default',
+    episode: 'selection',
+    seed: 1,
+    edits: [{ file: 'src/backup/restore/choice.js', find: 'if (isBetter)', put: 'if (false)' }],
+  },
+  {
+    name: 'derives topic ids only from the label',
+    breaks: 'new topic ids',
+    episode: 'restores',
+    seed: 1,
+    edits: [{ file: 'src/backup/restore/plan.js', find: 'seededRandom(seed)', put: 'seededRandom(choices.label)' }],
+  },
+  {
+    name: 'forgets the min.insync.replicas of the brokers',
+    breaks: 'options',
+    episode: 'single',
+    seed: 1,
+    edits: [
+      { file: 'src/backup/restore/cluster-defaults.js', find: 'minIsr > 1', put: 'false' },
+      {
+        file: 'src/backup/restore/topic-options.js',
+        find: 'wasChosen && !isWeaker',
+        put: "name !== 'min.insync.replicas'",
+      },
+    ],
+  },
+  {
+    name: 'forgets the options of groups without offsets',
+    breaks: 'options',
+    episode: 'single',
+    seed: 1,
+    edits: [{ file: 'src/backup/source/cluster-options.js', find: ' || hasOptions(group)', put: '' }],
+  },
+  {
+    name: 'forgets the options of restored groups',
+    breaks: 'second round',
+    episode: 'restores',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/backup/source/cluster-options.js',
+        find: "'group', asked)",
+        put: "'group', asked.filter(id => byId.get(id)?.type !== 'classic'))",
+      },
+    ],
+  },
+  {
+    name: 'saves the stored start offset of a share group',
+    breaks: 'offsets',
+    episode: 'single',
+    seed: 1,
+    edits: [{ file: 'src/backup/source/share-progress.js', find: 'shared.length === 0', put: 'true' }],
+  },
+  {
+    name: 'ends a log with a batch without records',
+    breaks: 'readable end',
+    episode: 'restores',
+    seed: 1,
+    edits: [
+      { file: 'src/backup/restore/log-writer.js', find: 'recordsCount(batches, at) === 0', put: 'false' },
+      {
+        file: 'src/backup/restore/log-writer.js',
+        find: 'this.#fillUpTo(endOffset);',
+        put: `this.write((await import('#protocol/records/build.js')).buildBatch({
+          baseOffset: endOffset - 1, lastOffset: endOffset - 1, maxTimestamp: -1, records: [],
+          partitionLeaderEpoch: this.#planned.leaderEpoch }));`,
+      },
+    ],
+  },
+  {
+    name: 'starts from nothing after an interruption',
+    breaks: 'continuation',
+    episode: 'interruption',
+    seed: 1,
+    edits: [{ file: 'src/backup/progress.js', find: 'usable.size === 0', put: 'true' }],
+  },
+  {
+    name: 'makes no room in a full store',
+    breaks: 'liveness',
+    episode: 'expired',
+    seed: 1,
+    edits: [{ file: 'src/backup/job.js', find: "error.kind !== 'full'", put: 'true' }],
+  },
+  {
+    name: 'misses cleaned tombstones',
+    breaks: 'tables',
+    episode: 'tombstone',
+    seed: 1,
+    edits: [{ file: 'src/backup/holes.js', find: 'this.#holeAgeMs >= this.#tombstoneMs / 2', put: 'false' }],
+  },
+  {
+    name: 'restores commits from after the cut',
+    breaks: 'transactions',
+    episode: 'single',
+    seed: 1,
+    edits: [{ file: 'src/backup/format/read-batches.js', find: 'offsets.size === 0', put: 'true' }],
+  },
+  {
+    name: 'prunes the objects that older backups need',
+    breaks: 'listed backups restore',
+    episode: 'race',
+    seed: 1,
+    edits: [
+      {
+        file: 'src/backup/prune.js',
+        find: 'for (const page of manifest.index)',
+        put: 'for (const page of kept.length > 1 ? [] : manifest.index)',
+      },
+    ],
+  },
+  {
+    name: 'gives up after a lost answer to a completion',
+    test: ['test/src/object-store/s3/uploads.test.js', 'all answers to its completion are lost'],
+    edits: [
+      {
+        file: 'src/object-store/s3/uploads.js',
+        find: '!(await this.#isStored(key, putId, size, signal))',
+        put: 'true',
+      },
+    ],
+  },
+  {
+    name: 'sends an empty object without a checksum',
+    test: ['test/src/object-store/s3/uploads.test.js', 'the checksum that Object Lock demands'],
+    edits: [{ file: 'src/object-store/s3/bucket-client.js', find: " || method === 'PUT'", put: '' }],
+  },
+  {
+    name: 'asks for no encryption of a large object',
+    test: ['test/src/object-store/s3/uploads.test.js', 'create an object ask for encryption'],
+    edits: [{ file: 'src/object-store/s3/uploads.js', find: '...this.#encryption.headers, [PUT_ID]', put: '[PUT_ID]' }],
+  },
+  {
+    name: 'ignores HTTPS_PROXY',
+    test: ['test/src/object-store/s3/proxies.test.js', 'each scheme has its variable'],
+    edits: [{ file: 'src/object-store/s3/proxies.js', find: "['https_proxy', 'HTTPS_PROXY']", put: '[]' }],
+  },
+  {
+    name: 'signs the login of MSK for another service',
+    test: ['test/src/kafka-client/msk/login.test.js', 'tokens are those of'],
+    edits: [{ file: 'src/kafka-client/msk/token.js', find: "service: 'kafka-cluster'", put: "service: 'kafka'" }],
+  },
+]
+
+interface Choices {
+  readonly only?: string | undefined
+  readonly from?: string | undefined
+  readonly runs?: string | undefined
+}
+
+/** Returns whether all were found. */
+export function runMutants(choices: Choices): boolean {
+  const chosen = MUTANTS.filter(({ name }) => name.includes(choices.only ?? ''))
+  const build = new MutableBuild()
+  let count = 0
+  try {
+    for (const mutant of chosen) {
+      const found = 'test' in mutant ? runTest(build, mutant) : runSeeds(build, mutant, choices)
+      console.log(found === undefined ? `NOT FOUND  ${mutant.name}` : `found      ${mutant.name}: ${found}`)
+      if (found !== undefined) count++
+    }
+  } finally {
+    build.remove()
+  }
+  console.log(`${count} of ${chosen.length} mutants were found`)
+  return count > 0 && count === chosen.length
+}
+
+function runSeeds(
+  build: MutableBuild,
+  { edits, seed, breaks, episode }: SeededMutant,
+  { from = String(seed), runs = RUNS }: Choices,
+) {
+  const search = ['--episode', episode, '--from', from, '--runs', runs, '--until', `${breaks}: `]
+  // The optimizing compiler costs more than it saves in a single seed.
+  const output = build.run(edits, ['--no-opt', 'dist/test/sim/backup/main.js', ...search])
+  return output.split('\n').find(line => line.includes(`FAILED ${breaks}: `))
+}
+
+function runTest(build: MutableBuild, { edits, test: [file, name] }: TestedMutant) {
+  const output = build.run(edits, ['--test-reporter=tap', `--test-name-pattern=${name}`, `dist/${file}`])
+  return output.split('\n').find(line => line.startsWith('not ok') && line.includes(name))
+}
