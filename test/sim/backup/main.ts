@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { OCCURRENCES } from './coverage.js'
 import { runMutants } from './mutants.js'
-import { EPISODES } from './operator.js'
+import { EPISODES, type Episode } from './operator.js'
 import { runSeed } from './run.js'
 import { Violation } from './world.js'
 
@@ -30,43 +30,54 @@ const { values: options } = parseArgs({
   },
 })
 
-const episode = EPISODES.find(name => name === options.episode)
-if (episode !== options.episode) throw new Error(`--episode takes one of ${EPISODES.join(', ')}`)
-
-function chooseSeeds(): number[] {
-  if (options.kept) return readFileSync('test/sim/backup/seeds.txt', 'utf8').match(/^\d+/gm)!.map(Number)
-  const [first, length] = [Number(options.seed ?? options.from ?? 1), Number(options.runs ?? 1)]
-  if (!Number.isInteger(first) || !(length >= 1)) throw new Error('--seed, --from and --runs take whole numbers')
-  return Array.from({ length }, (_, at) => first + at)
+interface Run {
+  readonly seed: number
+  readonly episode: Episode | undefined
 }
 
-async function search(seeds: readonly number[]): Promise<boolean> {
+function parseRun(seed: number, name: string | undefined): Run {
+  const episode = EPISODES.find(one => one === name)
+  if (episode !== name) throw new Error(`--episode takes one of ${EPISODES.join(', ')}`)
+  return { seed, episode }
+}
+
+function chooseRuns(): Run[] {
+  if (options.kept) {
+    const lines = readFileSync('test/sim/backup/seeds.txt', 'utf8').matchAll(/^(\d+) *([\w-]+)?/gm)
+    return [...lines].map(([, seed, episode]) => parseRun(Number(seed), episode))
+  }
+  const [first, length] = [Number(options.seed ?? options.from ?? 1), Number(options.runs ?? 1)]
+  if (!Number.isInteger(first) || !(length >= 1)) throw new Error('--seed, --from and --runs take whole numbers')
+  return Array.from({ length }, (_, at) => parseRun(first + at, options.episode))
+}
+
+async function search(runs: readonly Run[]): Promise<boolean> {
   const totals = new Map(OCCURRENCES.map(what => [what, 0]))
-  const failed: number[] = []
-  for (const [done, seed] of seeds.entries()) {
-    if (done > 0 && done % PROGRESS_RUNS === 0) console.log(`${done} of ${seeds.length} seeds, ${failed.length} failed`)
+  const failed: string[] = []
+  for (const [done, { seed, episode }] of runs.entries()) {
+    if (done > 0 && done % PROGRESS_RUNS === 0) console.log(`${done} of ${runs.length} seeds, ${failed.length} failed`)
     const world = await runSeed(seed, { episode, echo: options.trace ? console.log : null })
     for (const [what, total] of totals) totals.set(what, total + (world.counts.get(what) ?? 0))
     if (options.twice && (await runSeed(seed, { episode })).scheduler.hash !== world.scheduler.hash)
       world.fail(new Error('it is not deterministic'))
     const { failure } = world
     if (failure === null) continue
-    failed.push(seed)
+    failed.push(episode === undefined ? `--seed ${seed}` : `--seed ${seed} --episode ${episode}`)
     console.log(`seed ${seed} FAILED ${failure instanceof Violation ? failure.message : failure.stack}`)
     if (options.until !== undefined && failure.message.includes(options.until)) return false
   }
-  if (seeds.length > 1) for (const [what, total] of totals) console.log(`${String(total).padStart(8)}  ${what}`)
+  if (runs.length > 1 && !options.kept)
+    for (const [what, total] of totals) console.log(`${String(total).padStart(8)}  ${what}`)
   const missing =
-    episode !== undefined || seeds.length < COVERING_RUNS ? [] : OCCURRENCES.filter(what => totals.get(what) === 0)
+    options.episode !== undefined || runs.length < COVERING_RUNS
+      ? []
+      : OCCURRENCES.filter(what => totals.get(what) === 0)
   if (missing.length > 0) console.log(`never occurred: ${missing.join('; ')}`)
   const { user, system } = process.cpuUsage()
-  console.log(`${seeds.length} seeds, ${failed.length} failed, ${((user + system) / 1e6).toFixed(1)} s of CPU time`)
-  if (failed.length > 0)
-    console.log(
-      `to see the first: npm run sim:backup -- --seed ${failed[0]}${episode ? ` --episode ${episode}` : ''} --trace`,
-    )
+  console.log(`${runs.length} seeds, ${failed.length} failed, ${((user + system) / 1e6).toFixed(1)} s of CPU time`)
+  if (failed.length > 0) console.log(`to see the first: npm run sim:backup -- ${failed[0]} --trace`)
   return failed.length + missing.length === 0
 }
 
-const hasPassed = options.mutants ? runMutants(options) : await search(chooseSeeds())
+const hasPassed = options.mutants ? runMutants(options) : await search(chooseRuns())
 process.exitCode = hasPassed ? 0 : 1

@@ -11,7 +11,7 @@ interface SeededMutant {
   readonly episode: Episode
   /** The first seed to try. It only saves time: if the code changes, a later seed finds the bug. */
   readonly seed: number
-  /** A second edit turns off another protection, which would hide the bug. */
+  /** Further edits turn off other protections, which would hide the bug. */
   readonly edits: readonly Edit[]
 }
 
@@ -28,23 +28,24 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     name: 'takes --keep 30 as milliseconds',
     breaks: 'kept backups stay',
     episode: 'mistyped-keep',
-    seed: 1,
+    seed: 3,
     edits: [{ file: 'src/backup/keep.js', find: '&& ms < HOUR_MS', put: '&& false' }],
   },
   {
     name: 'takes --keep 6m as minutes',
     breaks: 'kept backups stay',
     episode: 'mistyped-keep',
-    seed: 1,
+    seed: 2,
     edits: [{ file: 'src/backup/keep.js', find: 'advice !== null &&', put: 'false &&' }],
   },
   {
     name: 'overlooks a purge during the copy',
     breaks: 'pipelines',
-    episode: 'single',
-    seed: 1,
+    episode: 'slow',
+    seed: 4,
     edits: [
       { file: 'src/backup/source/copier.js', find: 'log.isOvertaken = true;', put: '' },
+      { file: 'src/backup/source/snapshot.js', find: 'losses.length > 0 ||', put: '' },
       {
         file: 'src/backup/source/copier.js',
         find: 'this.#volatileTopics.has(topic) || REPARTITION_TOPIC.test(topic)',
@@ -62,29 +63,41 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
   {
     name: 'ignores the backups that have overtaken it',
     breaks: 'newest by default',
-    episode: 'overlap',
+    episode: 'overtaking',
     seed: 1,
-    edits: [{ file: 'src/backup/backup-run.js', find: 'await chain.findRivals(highest)', put: '[]' }],
+    edits: [
+      { file: 'src/backup/backup-run.js', find: 'await chain.findRivals(highest)', put: '[]' },
+      { file: 'src/backup/format/manifest.js', find: 'names.unshift(name)', put: 'names.push(name)' },
+    ],
   },
   {
     name: 'lets scheduled backups bury a full one',
     breaks: 'full heals',
     episode: 'damage',
-    seed: 1,
+    seed: 6,
     edits: [{ file: 'src/backup/chain.js', find: 'return rivals;', put: 'return [];' }],
+  },
+  {
+    name: 'leaves a full backup on top of a later one',
+    breaks: 'newest by default',
+    episode: 'damage',
+    seed: 1,
+    edits: [{ file: 'src/backup/back-up.js', find: 'if (!isBehind)', put: 'if (true)' }],
   },
   {
     name: 'prunes in favour of a backup with problems',
     breaks: 'last copy',
     episode: 'unreadable',
-    seed: 1,
-    edits: [{ file: 'src/backup/last-copies.js', find: 'newer.problems.length === 0', put: 'true' }],
+    seed: 4,
+    edits: [
+      { file: 'src/backup/last-copies.js', find: 'const omissions =', put: 'return { successor }; const omissions =' },
+    ],
   },
   {
     name: 'restores a backup of some topics as the cluster',
     breaks: 'newest by default',
     episode: 'selection',
-    seed: 1,
+    seed: 3,
     edits: [{ file: 'src/backup/restore/choice.js', find: 'if (isBetter)', put: 'if (false)' }],
   },
   {
@@ -92,13 +105,13 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'new topic ids',
     episode: 'restores',
     seed: 1,
-    edits: [{ file: 'src/backup/restore/plan.js', find: 'seededRandom(seed)', put: 'seededRandom(choices.label)' }],
+    edits: [{ file: 'src/backup/restore/plan.js', find: 'const seed =', put: 'const seed = choices.label ||' }],
   },
   {
     name: 'forgets the min.insync.replicas of the brokers',
     breaks: 'options',
     episode: 'single',
-    seed: 1,
+    seed: 4,
     edits: [
       { file: 'src/backup/restore/cluster-defaults.js', find: 'minIsr > 1', put: 'false' },
       {
@@ -139,7 +152,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     name: 'ends a log with a batch without records',
     breaks: 'readable end',
     episode: 'restores',
-    seed: 1,
+    seed: 5,
     edits: [
       { file: 'src/backup/restore/log-writer.js', find: 'recordsCount(batches, at) === 0', put: 'false' },
       {
@@ -176,7 +189,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     name: 'restores commits from after the cut',
     breaks: 'transactions',
     episode: 'single',
-    seed: 1,
+    seed: 7,
     edits: [{ file: 'src/backup/format/read-batches.js', find: 'offsets.size === 0', put: 'true' }],
   },
   {

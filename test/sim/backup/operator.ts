@@ -8,6 +8,8 @@ import { type BackupWorld, DAY_MS, HOUR_MS, MINUTE_MS, Violation } from './world
 
 const USUAL = ['single', 'overlap', 'single', 'overlap', 'kills'] as const
 const RARE = [
+  'slow',
+  'overtaking',
   'race',
   'selection',
   'damage',
@@ -64,6 +66,8 @@ export class Operator {
     single: () => this.#backUp(this.#drawFlags(), this.#drawConditions()),
     overlap: () => this.#runSeveral(),
     kills: () => this.#killRepeatedly(),
+    slow: () => this.#backUp({ isFull: true }, { ...SLOW, objectBytes: 300 }),
+    overtaking: () => this.#overtake(),
     race: () => this.#racePrunes(),
     selection: () => this.#backUp({ ...this.#random.pick(SELECTIONS), keep: KEEP_MOMENT }),
     damage: () => this.#healDamage(),
@@ -175,6 +179,12 @@ export class Operator {
   async #racePrunes(): Promise<void> {
     const backUp = (flags: Flags) => () => this.#commands.backUp({ ...flags, keep: KEEP_MOMENT }, FREEZING)
     await this.#overlap(backUp({ isFull: true }), backUp({ follow: 10 }), backUp(this.#drawFlags()))
+  }
+
+  /** A backup begins while a slow one uploads, and ends first. */
+  async #overtake(): Promise<void> {
+    const later = this.#world.sleep(500 + this.#random.below(1000)).then(() => this.#commands.backUp())
+    await Promise.all([this.#backUp({}, SLOW), later])
   }
 
   async #overlap(...commands: (() => Promise<unknown>)[]): Promise<void> {

@@ -11,6 +11,7 @@ import { DAY_MS, HOUR_MS } from '../world.js'
 import { type Commit, MARK_GROUP, type Options, type SourceCluster, type SourceGroup } from './cluster.js'
 import type { SourceBatch, SourceLog, Transaction } from './log.js'
 
+/** A backup copies them in this order, so the repartition topic has the most time to be purged. */
 export const TOPICS: Readonly<Record<string, Options>> = {
   archive: { 'remote.storage.enable': 'true', 'retention.ms': '-1' },
   events: { 'retention.ms': String(DAY_MS) },
