@@ -64,6 +64,7 @@ export class Commands {
   /** Of all data objects that were ever written. */
   uploadedBytes = 0
   runningBackups = 0
+  #onIndex: (() => void) | null = null
   readonly #world: BackupWorld
   readonly #cluster: SourceCluster
   readonly #random: SeededRandom
@@ -178,6 +179,11 @@ export class Commands {
     return result
   }
 
+  /** Freezes the next process that writes an index page, which it does just before its manifest. Then calls `then`. */
+  freezeAtIndex(then: (() => void) | null): void {
+    this.#onIndex = then
+  }
+
   #freeze(process: SimProcess): void {
     process.busyUntil = this.#world.scheduler.now + 500 + this.#random.below(2000)
     this.#world.count('operator: process frozen', process.name)
@@ -187,6 +193,11 @@ export class Commands {
     if (this.capacityBytes < Infinity && this.usedBytes + bytes.length + OVERHEAD_BYTES > this.capacityBytes) {
       this.#world.count('store: full', key)
       throw new StoreFailure('full', `there is no room for ${key}`)
+    }
+    if (key.startsWith('index/') && this.#onIndex !== null) {
+      this.#freeze(process)
+      this.#onIndex()
+      this.#onIndex = null
     }
     if (key.startsWith('data/')) this.uploadedBytes += bytes.length
     this.auditor.changing(key, this.#processes.get(process)!.command)

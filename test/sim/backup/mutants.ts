@@ -80,7 +80,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
   {
     name: 'leaves a full backup on top of a later one',
     breaks: 'newest by default',
-    episode: 'damage',
+    episode: 'last-moment',
     seed: 1,
     edits: [{ file: 'src/backup/back-up.js', find: 'if (!isBehind)', put: 'if (true)' }],
   },
@@ -104,7 +104,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     name: 'derives topic ids only from the label',
     breaks: 'new topic ids',
     episode: 'restores',
-    seed: 1,
+    seed: 3,
     edits: [{ file: 'src/backup/restore/plan.js', find: 'const seed =', put: 'const seed = choices.label ||' }],
   },
   {

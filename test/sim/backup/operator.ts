@@ -10,6 +10,7 @@ const USUAL = ['single', 'overlap', 'single', 'overlap', 'kills'] as const
 const RARE = [
   'slow',
   'overtaking',
+  'last-moment',
   'race',
   'selection',
   'damage',
@@ -68,6 +69,7 @@ export class Operator {
     kills: () => this.#killRepeatedly(),
     slow: () => this.#backUp({ isFull: true }, { ...SLOW, objectBytes: 300 }),
     overtaking: () => this.#overtake(),
+    'last-moment': () => this.#source.during(this.#overtakeAtLastMoment()),
     race: () => this.#racePrunes(),
     selection: () => this.#backUp({ ...this.#random.pick(SELECTIONS), keep: KEEP_MOMENT }),
     damage: () => this.#healDamage(),
@@ -185,6 +187,17 @@ export class Operator {
   async #overtake(): Promise<void> {
     const later = this.#world.sleep(500 + this.#random.below(1000)).then(() => this.#commands.backUp())
     await Promise.all([this.#backUp({}, SLOW), later])
+  }
+
+  /** Another backup runs after this one has chosen its place in the chain, and before it has written its manifest. */
+  async #overtakeAtLastMoment(): Promise<void> {
+    const commands = this.#commands
+    const drawFlags = () => ({ ...this.#drawFlags(), ...this.#random.pick([{}, { isFull: true }]) })
+    let other: Promise<Result> | undefined
+    commands.freezeAtIndex(() => (other = commands.backUp(drawFlags())))
+    await commands.backUp(drawFlags())
+    commands.freezeAtIndex(null)
+    await other
   }
 
   async #overlap(...commands: (() => Promise<unknown>)[]): Promise<void> {
