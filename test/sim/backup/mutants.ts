@@ -81,7 +81,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     name: 'leaves a full backup on top of a later one',
     breaks: 'newest by default',
     episode: 'last-moment',
-    seed: 1,
+    seed: 16,
     edits: [{ file: 'src/backup/back-up.js', find: 'if (!isBehind)', put: 'if (true)' }],
   },
   {
