@@ -15,7 +15,7 @@ import { StoreFailure } from '../object-store/store-failure.js'
 import { covers, selectionOf } from './coverage.js'
 import { isDamage } from './format/document.js'
 import { type BackupName, sequenceOf } from './format/keys.js'
-import { listSequences, type Manifest, readManifest, type SavedSelection } from './format/manifest.js'
+import { findBackup, listSequences, type Manifest, readManifest, type SavedSelection } from './format/manifest.js'
 
 /** A search for a backup with a wider selection reads at most this many manifests. */
 export const SEARCHED_BACKUPS_MAX = 1000
@@ -108,8 +108,8 @@ export class Chain {
 
   /** Whether there is a backup with a higher sequence. */
   async hasGrown(sequence: number): Promise<boolean> {
-    for await (const [name] of listSequences(this.#store, this.#signal)) return sequenceOf(name!.id) > sequence
-    return false
+    const newest = await findBackup(this.#store, () => true, this.#signal)
+    return newest !== null && sequenceOf(newest.id) > sequence
   }
 
   /** The backups with a higher sequence than `above`, the newest first, except for the one with the id `own`. */

@@ -34,7 +34,7 @@ export interface Manifest {
   readonly topics: readonly SavedTopic[]
   /** The groups that have offsets or options. */
   readonly groups: readonly SavedGroup[]
-  /** Absent if the user may not read them, and in backups of the first release. */
+  /** Absent if the user may not read them, and in backups without `selection`. */
   readonly brokerOptions?: SavedBrokerOptions
   /** The options of each client metrics subscription. */
   readonly clientMetrics?: Readonly<Record<string, Readonly<Record<string, string>>>>
@@ -79,7 +79,7 @@ export interface SavedTopic {
   readonly replicationFactor: number
   /** The options that are set for the topic itself. */
   readonly options: Readonly<Record<string, string>>
-  /** The values that the topic takes from its brokers. The first release saved only eight of them. */
+  /** The values that the topic takes from its brokers. Backups without `selection` have only eight of them. */
   readonly inherited: Readonly<Record<string, string>>
   /** In the order of their numbers. */
   readonly partitions: readonly SavedPartition[]
