@@ -10,6 +10,7 @@ import { checked, Failure, hasCode, isTemporary, refusal } from '../../kafka-cli
 import { groupOffsets, offsetFetchOf, outcomesOf } from '../../kafka-client/group-offsets.js'
 import { leaderless } from '../../kafka-client/partitions.js'
 import type { SavedGroup, SavedOffset } from '../format/manifest.js'
+import type { Partitions } from './partitions.js'
 import type { Report } from './report.js'
 import { OFFSETS_TOPIC } from './selection.js'
 import { addShareProgress } from './share-progress.js'
@@ -23,9 +24,9 @@ export interface FoundGroups {
   readonly isComplete: boolean
 }
 
-export async function readGroups(client: Client, report: Report, signal: AbortSignal): Promise<FoundGroups> {
-  const { groups, isComplete } = await askCoordinators(client, report)
-  return { groups: await addShareProgress(client, groups, signal), isComplete }
+export async function readGroups(partitions: Partitions, report: Report): Promise<FoundGroups> {
+  const { groups, isComplete } = await askCoordinators(partitions.client, report)
+  return { groups: await addShareProgress(partitions, groups, report), isComplete }
 }
 
 async function askCoordinators(client: Client, report: Report): Promise<FoundGroups> {

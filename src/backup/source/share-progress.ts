@@ -22,34 +22,46 @@ import { mergeBatches } from '../../coordinator/share/state-batches.js'
 import { updated } from '../../coordinator/share/stored-states.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Consumer } from '../../kafka-client/consumer.js'
-import { Failure } from '../../kafka-client/failure.js'
+import { Failure, hasCode, isTemporary, refusal } from '../../kafka-client/failure.js'
 import { groupOffsets } from '../../kafka-client/group-offsets.js'
-import { LATEST, listOffsets, rangesOf } from '../../kafka-client/offsets.js'
+import { LATEST, rangesOf } from '../../kafka-client/offsets.js'
 import { nameOf } from '../../kafka-client/partitions.js'
 import { InFlight } from '../../share-delivery/partition/in-flight.js'
 import type { SavedGroup, SavedOffset } from '../format/manifest.js'
+import { mayRedeliver } from '../format/saved-offsets.js'
+import type { Partitions } from './partitions.js'
+import type { Report } from './report.js'
 
 /** Coordinators prune their topic every few minutes. Reading more records than this would delay the cut too much. */
 const STATE_RECORDS_MAX = 500_000
-const ONLINE = { skipsOffline: true }
+/** A lag is unknown while its partition has no leader, and always before Kafka 4.2. */
+const LAG_READINGS_MAX = 3
 
 /** Gives the offsets of share groups their `deliveries`, where the cluster tells them. */
 export async function addShareProgress(
-  client: Client,
+  partitions: Partitions,
   groups: readonly SavedGroup[],
-  signal: AbortSignal,
+  report: Report,
 ): Promise<readonly SavedGroup[]> {
-  const shared = groups.filter(({ type, offsets }) => type === 'share' && offsets.length > 0)
+  const { client, signal } = partitions
+  let shared: readonly SavedGroup[] = groups.filter(({ type, offsets }) => type === 'share' && offsets.length > 0)
   if (shared.length === 0) return groups
-  const keepOnFailure =
-    <T>(known: T) =>
-    (error: unknown): T => {
+  let outage: string | null = null
+  for (const apply of [
+    () => client.retrying(() => applyStoredStates(client, shared, signal)),
+    () => applyLags(partitions, shared),
+  ]) {
+    try {
+      shared = await apply()
+    } catch (error) {
       if (signal.aborted || !(error instanceof Failure || error instanceof ProtocolError)) throw error
-      return known
+      if (isTemporary(error)) outage = error.message
     }
-  const stored = await applyStoredStates(client, shared, signal).catch(keepOnFailure(shared))
-  const completed = await mapConcurrently(stored, group => applyLag(client, group).catch(keepOnFailure(group)))
-  const byId = new Map(completed.map(group => [group.id, group]))
+  }
+  for (const { id } of outage === null ? [] : shared.filter(mayRedeliver)) {
+    report.problem(`The acknowledgements of share group '${id}' cannot be read: ${outage}`)
+  }
+  const byId = new Map(shared.map(group => [group.id, group]))
   return groups.map(group => byId.get(group.id) ?? group)
 }
 
@@ -80,12 +92,19 @@ async function readStates(client: Client, keys: ReadonlySet<string>, partitionCo
   const ranges = await rangesOf(
     client,
     numbers.map(partition => ({ topic: SHARE_TOPIC, partition })),
-    ONLINE,
   )
   if (sum(ranges.map(({ start, end }) => end - start)) > STATE_RECORDS_MAX) return states
   const cursors = ranges.map(({ start, ...range }) => ({ ...range, offset: start }))
   // The consumer warns if records were pruned before it read them. Those may have reset a group to an earlier offset.
-  const options = { isCommitted: false, takesNewPartitions: false, signal, warn: () => states.clear() }
+  let wasPruned = false
+  const options = {
+    isCommitted: false,
+    takesNewPartitions: false,
+    signal,
+    warn: () => {
+      wasPruned = true
+    },
+  }
   for await (const portions of new Consumer(client, cursors, options).responses()) {
     for await (const { records } of portions) {
       for (const { key, value } of records) {
@@ -100,24 +119,47 @@ async function readStates(client: Client, keys: ReadonlySet<string>, partitionCo
     }
   }
   signal.throwIfAborted()
+  if (wasPruned) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, SHARE_TOPIC)
   return states
 }
 
-/** The broker computes the lag from an end offset that it does not tell, so this reads the ends before and after. */
-async function applyLag(client: Client, group: SavedGroup): Promise<SavedGroup> {
-  const unknown = group.offsets.filter(({ deliveries }) => deliveries === undefined)
-  if (unknown.length === 0) return group
-  const endsBefore = await listOffsets(client, unknown, LATEST, ONLINE)
-  const positions = new Map((await groupOffsets(client, group.id, 'share').read()).map(one => [nameOf(one), one]))
-  const endsAfter = await listOffsets(client, unknown, LATEST, ONLINE)
-  const offsets = group.offsets.map(one => {
-    const [before, after] = [endsBefore.get(nameOf(one)), endsAfter.get(nameOf(one))]
-    const position = positions.get(nameOf(one))
-    if (position === undefined || before === undefined || after === undefined || after < before) return one
-    const { offset, lag = 0 } = position
-    if (position.lag === 0) return { ...one, offset: Math.max(offset, before), deliveries: [] }
-    const hasFinishedNone = offset + lag >= after
-    return hasFinishedNone ? { ...one, offset, deliveries: [] } : one
+/** The broker computes a lag from an end offset that it does not tell, so this reads the ends before and after. */
+async function applyLags(partitions: Partitions, all: readonly SavedGroup[]): Promise<readonly SavedGroup[]> {
+  let groups = all
+  for (let count = 0, lacksLag = true; lacksLag && count < LAG_READINGS_MAX; count++) {
+    const unknown = new Set(groups.flatMap(({ offsets }) => offsets.filter(one => !one.deliveries).map(nameOf)))
+    const logs = partitions.logs.filter(({ name }) => unknown.has(name))
+    if (logs.length === 0) break
+    const readEnds = async () =>
+      new Map([...(await partitions.offsets(logs, LATEST))].map(([log, end]) => [log.name, end]))
+    const endsBefore = await readEnds()
+    const positions = await mapConcurrently(groups, group => readPositions(partitions.client, group))
+    const endsAfter = await readEnds()
+    lacksLag = false
+    groups = groups.map((group, at) => {
+      const offsets = group.offsets.map(one => {
+        const [before, after] = [endsBefore.get(nameOf(one)), endsAfter.get(nameOf(one))]
+        const position = positions[at]!.get(nameOf(one))
+        if (one.deliveries || position === undefined || before === undefined || after === undefined) return one
+        const { offset, lag = 0 } = position
+        if (after >= before && position.lag === 0) return { ...one, offset: Math.max(offset, before), deliveries: [] }
+        const hasFinishedNone = after >= before && offset + lag >= after
+        if (hasFinishedNone) return { ...one, offset, deliveries: [] }
+        lacksLag ||= position.lag === undefined || after < before
+        return one
+      })
+      return { ...group, offsets }
+    })
+  }
+  return groups
+}
+
+/** The start offsets and lags of a group that needs them, by partition. */
+async function readPositions(client: Client, group: SavedGroup) {
+  const reading = mayRedeliver(group) ? groupOffsets(client, group.id, 'share').read() : Promise.resolve([])
+  const positions = await reading.catch(error => {
+    if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return []
+    throw error
   })
-  return { ...group, offsets }
+  return new Map(positions.map(one => [nameOf(one), one]))
 }

@@ -112,9 +112,7 @@ export class Snapshotter {
     const timeMs = await this.#copier.beginCut(known)
     const commits = new OffsetCommits()
     const offsetLogs = this.#savesGroups ? await this.#offsetLogs(commits) : null
-    const found = this.#savesGroups
-      ? await readGroups(partitions.client, report, partitions.signal)
-      : { groups: [], isComplete: true }
+    const found = this.#savesGroups ? await readGroups(partitions, report) : { groups: [], isComplete: true }
     const sampled = [...(offsetLogs ?? []), ...known]
     const open = known.flatMap(log => log.parts).flatMap(part => (part.marker === null ? part.producerId : []))
     const coordinators = new Coordinators(partitions.client, [...doubtful, ...open])

@@ -123,7 +123,7 @@ export class ModelCluster {
 
   async #respond(api: Api, request: never): Promise<unknown> {
     await this.before(api.name)
-    const response = this.#handlers[api.name]?.(request)
+    const response = this.handlers[api.name]?.(request)
     if (response === undefined) throw new Failure(`no ${api.name}`, Status.FAILED, ErrorCode.UNSUPPORTED_VERSION)
     const codec = responseCodec(api, VERSIONS[api.name] ?? api.versions.to)
     const writer = new Writer()
@@ -131,7 +131,7 @@ export class ModelCluster {
     return codec.read(readerOf(writer.toBuffer()))
   }
 
-  readonly #handlers: Readonly<Record<string, (request: never) => object>> = {
+  readonly handlers: Record<string, (request: never) => object> = {
     Metadata: request => this.#metadata(request),
     ListOffsets: request => this.#listOffsets(request),
     Fetch: request => this.#fetch(request),
