@@ -1,3 +1,4 @@
+import { allFinished } from '../base/concurrency.js'
 import { entryOf, groupBy } from '../base/lists.js'
 import { encodeDocument } from './format/document.js'
 import { type Chunk, checksumOf, type DataObject } from './format/index-pages.js'
@@ -42,6 +43,8 @@ export class ObjectWriter {
   /** Calls of `add` take turns. */
   #lastAdd: Promise<unknown> = Promise.resolve()
   #writesReceipts: boolean | null = null
+  /** No object is written before it, so that a prune which lists an object of this run also lists a receipt. */
+  #firstReceipt: Promise<void> | null = null
   #failure: { readonly error: unknown } | null = null
 
   constructor(lease: Lease, start: RunStart, objectBytes: number) {
@@ -115,10 +118,11 @@ export class ObjectWriter {
     const object = { key: dataKey(lease.id, number), size, chunks }
     this.objects.push(object)
     this.#writesReceipts ??= true
-    if (this.#writesReceipts) {
-      await lease.put(receiptKey(lease.id, number), await encodeDocument(this.#receiptFor(object, draft)))
-    }
-    await lease.put(object.key, buffer.subarray(0, size))
+    const receipt = this.#writesReceipts
+      ? encodeDocument(this.#receiptFor(object, draft)).then(bytes => lease.put(receiptKey(lease.id, number), bytes))
+      : Promise.resolve()
+    this.#firstReceipt ??= receipt
+    await allFinished([receipt, this.#firstReceipt.then(() => lease.put(object.key, buffer.subarray(0, size)))])
     if (buffer.length === this.#objectBytes) this.#spare.push(buffer)
   }
 

@@ -1,5 +1,5 @@
 /*
- * Finds what interrupted runs have uploaded. A run writes a receipt before each data object, so no upload is lost once
+ * Finds what interrupted runs have uploaded. A run writes a receipt with each data object, so no upload is lost once
  * it has arrived. The objects of a run count up to the first that is missing, because later ones continue its logs. A
  * run that continues another one names it as its parent:
  *

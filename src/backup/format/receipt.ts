@@ -1,5 +1,5 @@
 /**
- * A receipt describes one data object of a backup that has no manifest yet. It is written before its object, and has
+ * A receipt describes one data object of a backup that has no manifest yet. It is written with its object, and has
  * the same number. With the receipts, the next backup continues an interrupted one. progress.ts explains how.
  */
 import type { ObjectStore } from '../../object-store/object-store.js'
