@@ -28,7 +28,7 @@ function setUp(objectsMax = Infinity) {
     const options = { ...DEFAULTS, wallTime, isFull, objectBytes: 200, keep: keep ? parseKeep(keep) : undefined }
     return new BackupJob(cluster.client, store, options).next()
   }
-  return { log, store, count, run }
+  return { cluster, log, store, count, run }
 }
 
 for (const [keep, hours, advice] of [
@@ -77,4 +77,22 @@ test('a full backup that does not fit leaves room for the scheduled ones', async
   await assert.rejects(run(0, undefined, true), /no space/)
   await run(0)
   assert.equal((await savedRecords(store))['t-0']!.length, 5)
+})
+
+test('a job prunes nothing if an object was lost since its last check, and its next backup repairs that', async () => {
+  const { cluster, log, store, count } = setUp()
+  const job = new BackupJob(cluster.client, store, {
+    ...DEFAULTS,
+    wallTime: () => cluster.nowMs,
+    keep: parseKeep('1ms'),
+  })
+  log.write(['a'])
+  await job.next()
+  await store.delete(store.bucket.keys().filter(key => key.startsWith('data/')))
+  cluster.nowMs += 1000
+  await assert.rejects(job.next(), /not pruned.*cannot be restored.*does not exist.*--full/)
+  assert.equal(count('manifests'), 2)
+  cluster.nowMs += 1000
+  await job.next()
+  assert.deepEqual([count('manifests'), await savedRecords(store)], [1, { 't-0': ['0:a'] }])
 })
