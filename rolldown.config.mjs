@@ -36,16 +36,16 @@ const external = ['@node-rs/crc32', 'fs-native-extensions', '@bokuweb/zstd-wasm'
  * are loaded only by the nodes that use them, and so are automatic balancing and tiered storage.
  */
 const brokerModules =
-  /dist\/(protocol|storage)\/|dist\/src\/(?!(backup|balance|cli|console|doctor|http|kafka-client|metrics|object-store|planner|replication\/tiered|registry|serde|telemetry|test-controls|testing)\/|index\.|node-servers\.|main\.|broker\/start-(balancer|tiering)\.|controller\/balancer\/|security\/(tls|sasl)\/|runtime\/node\/tls)/
+  /dist\/(protocol|storage)\/|dist\/src\/(?!(cli|kafka-client|object-store|planner|replication\/tiered|serde|services|telemetry|testing|tools)\/|index\.|main\.|broker\/\w+\/start-(balancer|tiering)\.|controller\/balancer\/|security\/(tls|sasl)\/|runtime\/node\/tls)/
 
 /** Other commands use these, too. As scripts of their own, they would make each start read more files. */
 const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|say|signals)\.js/
 
 /** Small modules that each start needs, but that other scripts use too. */
-const startModules = /dist\/src\/(cli\/first-format|kafka-client\/exposure|node-servers)\.js/
+const startModules = /dist\/src\/(cli\/node\/first-format|kafka-client\/exposure|services\/node-servers)\.js/
 /** The same for each embedded broker. */
 const dataModules =
-  /dist\/src\/(kafka-client\/(fetched-batches|leader-requests|partitioner)|test-controls\/data\/(encoding-input|json-input|operation|record-input|topic-input)|testing\/warnings)\.js/
+  /dist\/src\/(kafka-client\/(fetched-batches|leader-requests|partitioner)|testing\/controls\/data\/(encoding-input|json-input|operation|record-input|topic-input)|testing\/warnings)\.js/
 
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {
@@ -225,8 +225,8 @@ export default [
     input: {
       program: 'dist/src/cli/program.js',
       library: 'dist/src/index.js',
-      'schema-worker': 'dist/src/registry/schema-worker.js',
-      'messages-worker': 'dist/src/console/api/messages/thread/messages-worker.js',
+      'schema-worker': 'dist/src/services/registry/schema-worker.js',
+      'messages-worker': 'dist/src/services/console/api/messages/thread/messages-worker.js',
     },
     platform: 'node',
     external,

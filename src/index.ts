@@ -6,7 +6,15 @@
 
 export { ConfigError, OperationError, RefusedError, StartError, TimeoutError } from './base/errors.js'
 export type { Logger } from './runtime/logger.js'
-export type { TestControls } from './test-controls/control-types.js'
+export type {
+  Trace,
+  TracedMessage,
+  TracedRebalance,
+  TracedRequest,
+  TraceOptions,
+} from './services/trace/trace-types.js'
+export type { RestoreArgument } from './testing/control-options.js'
+export type { TestControls } from './testing/controls/control-types.js'
 export type {
   ConsumedOptions,
   GroupStableOptions,
@@ -24,24 +32,16 @@ export type {
   TopicDefinitions,
   TopicRecord,
   WaitOptions,
-} from './test-controls/data/data-types.js'
-export type { Fault, FaultOptions } from './test-controls/faults/fault-types.js'
-export type { BrokerClock, Snapshot } from './test-controls/lifecycle/lifecycle-types.js'
+} from './testing/controls/data/data-types.js'
+export type { Fault, FaultOptions } from './testing/controls/faults/fault-types.js'
+export type { BrokerClock, Snapshot } from './testing/controls/lifecycle/lifecycle-types.js'
 export type {
   ContentFormat,
   ContentWith,
   SchemaDefinitions,
   SchemaInput,
   SubjectDefinition,
-} from './test-controls/schemas/schema-types.js'
-export type {
-  Trace,
-  TracedMessage,
-  TracedRebalance,
-  TracedRequest,
-  TraceOptions,
-} from './test-controls/trace/trace-types.js'
-export type { RestoreArgument } from './testing/control-options.js'
+} from './testing/controls/schemas/schema-types.js'
 export type { ConsoleLogger } from './testing/logger-of.js'
 export type { BrokerOptions, OptionValue } from './testing/option-texts.js'
 export type {

@@ -10,17 +10,17 @@ const LONG_TEXT = /https?:|'[^']{80,}'|`[^`]{80,}`/
 
 /** Where the outside world may be touched without a port. */
 const WORLD = [
-  /^storage\/node-[a-z-]+\.ts$/,
+  /^storage\/system\/node-[a-z-]+\.ts$/,
   /^src\/runtime\/node\//,
-  /^src\/(kafka-client|doctor|balance|backup)\//,
+  /^src\/(kafka-client|tools)\//,
   /^src\/object-store\/(folder|s3)\//,
   /^src\/cli\//,
-  /^src\/serde\//,
-  /^src\/console\//,
-  /^src\/http\/(secure-)?server\.ts$/,
-  /^src\/metrics\/process-metrics\.ts$/,
-  /^src\/registry\/schema-worker\.ts$/,
-  /^src\/testing\//,
+  /^src\/serde\/(?!formats\/)/,
+  /^src\/services\/console\//,
+  /^src\/services\/http\/(secure-)?server\.ts$/,
+  /^src\/services\/metrics\/process-metrics\.ts$/,
+  /^src\/services\/registry\/schema-worker\.ts$/,
+  /^src\/testing\/(?!controls\/)/,
   /^src\/main\.ts$/,
   /^test\//,
 ]
@@ -60,17 +60,18 @@ const FOLDERS = [
   'server',
   'broker',
   'kafka-client',
-  'metrics',
-  'http',
-  'registry',
+  'services/metrics',
+  'services/http',
+  'serde/formats',
+  'services/registry',
   'serde',
-  'balance',
-  'backup',
-  'doctor',
-  'test-controls',
-  'http/controls',
-  'console',
-  'node-servers.ts',
+  'tools/balance',
+  'tools/backup',
+  'tools/doctor',
+  'services/trace',
+  'testing/controls',
+  'services/console',
+  'services/node-servers.ts',
   'testing',
   'index.ts',
   'testing/runners',
@@ -80,7 +81,8 @@ const FOLDERS = [
 
 /** The entry of FOLDERS to which a file of `src` belongs. */
 function folderOf(path: string): string {
-  return FOLDERS.findLast(folder => path.startsWith(`src/${folder}/`)) ?? path.split('/')[1]!
+  const around = FOLDERS.filter(folder => `${path}/`.startsWith(`src/${folder}/`))
+  return around.sort().at(-1) ?? path.split('/')[1]!
 }
 
 interface Source {
@@ -258,7 +260,7 @@ test('clients build Fetch, ListOffsets and Produce requests in one place', () =>
   const allowed = [
     'src/kafka-client/leader-requests.ts',
     // The metrics are part of the start of a node, which must not load the client.
-    'src/metrics/high-watermarks.ts',
+    'src/services/metrics/high-watermarks.ts',
   ]
   const problems = layers
     .filter(({ path }) => path.startsWith('src/') && FOLDERS.indexOf(folderOf(path)) >= FOLDERS.indexOf('kafka-client'))

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib'
 
 /*
- * Bundles the page. src/console/assets.ts serves the result:
+ * Bundles the page. src/services/console/assets.ts serves the result:
  *
  *   index.html.gz, index.html.br
  *   NAME-HASH.js.gz, NAME-HASH.js.br, …   the frame, one script per area, one style sheet, the icon

@@ -1,4 +1,4 @@
-import { crc32c } from './crc32c.js'
+import { crc32c } from './checksum/crc32c.js'
 import { InvalidRecordError } from './error.js'
 
 /*

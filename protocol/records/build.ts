@@ -1,5 +1,5 @@
 import * as batch from './batch.js'
-import { type CompressionType, compress, compressionCodeOf } from './compression.js'
+import { type CompressionType, compress, compressionCodeOf } from './compression/compression.js'
 import type { RecordCursor, RecordHeader } from './record.js'
 
 /** A record for a new batch. */

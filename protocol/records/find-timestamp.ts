@@ -1,5 +1,5 @@
 import * as batch from './batch.js'
-import { compressionTypeOf, inflatedBytesMaxDefault } from './compression.js'
+import { compressionTypeOf, inflatedBytesMaxDefault } from './compression/compression.js'
 import { InvalidRecordError, LargeBatchError } from './error.js'
 import { readLegacyRecords } from './legacy.js'
 import { decompressInPieces } from './pieces.js'

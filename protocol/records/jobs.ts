@@ -4,7 +4,7 @@ import {
   decompress,
   inflatedAtOnceBytesMax,
   inflatedBytesMaxDefault,
-} from './compression.js'
+} from './compression/compression.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError, type RecordError } from './error.js'
 import { type FoundRecord, findTimestamp, type TimestampQuery } from './find-timestamp.js'
 import {

@@ -1,6 +1,6 @@
 import { batchPositions, magic, noTimestamp, readInt32, readInt64, sizeInBytes } from './batch.js'
-import { type CompressionType, compressionTypeOf, decompress } from './compression.js'
-import { crc32 } from './crc32.js'
+import { crc32 } from './checksum/crc32.js'
+import { type CompressionType, compressionTypeOf, decompress } from './compression/compression.js'
 import { InvalidRecordError } from './error.js'
 
 /*

@@ -1,5 +1,5 @@
-import type { CompressionType } from './compression.js'
-import { zstdInflatedBytesMax } from './zstd.js'
+import type { CompressionType } from './compression/compression.js'
+import { zstdInflatedBytesMax } from './compression/zstd.js'
 
 /*
  * How much of one batch the event loop decompresses or compresses in one step. Each limit stands for about 20 ms of the

@@ -5,7 +5,7 @@ import {
   decompress,
   decompressTransient,
   inflatedBytesMaxDefault,
-} from './compression.js'
+} from './compression/compression.js'
 import { InvalidRecordError } from './error.js'
 import {
   type LegacyTimestampType,

@@ -1,4 +1,4 @@
-import { type BlockFormat, makeBlockDecoders, slackBytes } from './blocks-wasm.js'
+import { type BlockFormat, makeBlockDecoders, slackBytes } from './compression/blocks-wasm.js'
 import type { WasmExports } from './wasm.js'
 
 /*

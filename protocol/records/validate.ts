@@ -1,6 +1,11 @@
 import * as batch from './batch.js'
 import { copyRecords } from './build.js'
-import { type CompressionType, compressionTypeOf, compressionTypes, inflatedBytesMaxDefault } from './compression.js'
+import {
+  type CompressionType,
+  compressionTypeOf,
+  compressionTypes,
+  inflatedBytesMaxDefault,
+} from './compression/compression.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError } from './error.js'
 import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax, recordsOnLoopMax } from './loop-limits.js'
 import { decompressInPieces } from './pieces.js'

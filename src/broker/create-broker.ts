@@ -1,11 +1,11 @@
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import { type BoundListener, NodeIdentity } from './identity.js'
+import { type BoundListener, NodeIdentity } from './directories/identity.js'
+import { withinMemory } from './network/serving.js'
 import { Node } from './node.js'
 import { NodeLogger } from './node-logger.js'
 import type { NodeParts } from './node-parts.js'
 import type { BrokerPorts } from './ports.js'
-import { withinMemory } from './serving.js'
 
 /** A node of the cluster: a broker, a controller, or both in one. */
 export interface Broker {

@@ -5,10 +5,10 @@ import { changeWarnings } from '../config/warnings.js'
 import { INTERNAL_TOPICS } from '../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import { type MetadataImage, ResourceType } from '../metadata/image.js'
-import type { PartitionConfig } from '../replication/partition-config.js'
+import type { PartitionConfig } from '../replication/partition/partition-config.js'
 import { ThrottledReplicas } from '../replication/replication-quota.js'
 import type { Logger } from '../runtime/ports.js'
-import { listenersProblem } from './listener-changes.js'
+import { listenersProblem } from './network/listener-changes.js'
 
 /**
  * The current options: the static ones, overridden by the dynamic ones in the metadata. It receives metadata before the

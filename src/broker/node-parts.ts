@@ -12,11 +12,11 @@ import type { Authorizer } from '../security/acl/authorizer.js'
 import type { Dispatcher } from '../server/dispatcher.js'
 import type { Server } from '../server/server.js'
 import type { BrokerRole } from './broker-role.js'
-import type { ControllerRole } from './controller-role.js'
-import type { NodeDirectories } from './directories.js'
+import type { ControllerRole } from './controller/controller-role.js'
+import type { NodeDirectories } from './directories/directories.js'
+import type { NodeSecurity } from './network/security.js'
+import type { NodeServices } from './network/serving.js'
 import type { BrokerPorts } from './ports.js'
-import type { NodeSecurity } from './security.js'
-import type { NodeServices } from './serving.js'
 
 /** The parts of a node, for metrics and test controls. Change their state through requests. */
 export interface NodeParts {

@@ -1,5 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import type { LogDirectory } from '#storage/log-directory.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import type { AdvertisedVersions } from '../handlers/api-versions.js'
 import { type BrokerServices, brokerHandlers } from '../handlers/broker.js'

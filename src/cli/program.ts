@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs'
 import { Command, Option } from 'commander'
-import { parseAddress } from '../http/address.js'
 import { hasFolderCalls } from '../runtime/node/folder-calls.js'
+import { parseAddress } from '../services/http/address.js'
 import type { CertificatesOptions } from './certificates.js'
-import type { ClusterOptions } from './cluster.js'
 import type { ConsoleFlags } from './console.js'
 import type { DoctorOptions } from './doctor/doctor.js'
-import type { FormatOptions } from './format.js'
+import type { ClusterOptions } from './local-cluster/cluster.js'
+import type { FormatOptions } from './node/format.js'
+import type { StartOptions } from './node/start.js'
 import type { RecoverOptions } from './recovery/recover-quorum.js'
 import type { RestoreFlags } from './restore/restore.js'
 import { say } from './say.js'
-import type { StartOptions } from './start.js'
 import { complainOfUsage, USAGE_STATUS } from './usage.js'
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']
@@ -166,7 +166,7 @@ function addStart(program: Command, around: Surroundings): void {
       ),
     )
     .action(async (properties: string | undefined, options: StartOptions) => {
-      const { start } = await import('./start.js')
+      const { start } = await import('./node/start.js')
       process.exitCode = await start(properties, options, around.onReady)
     })
 }
@@ -193,7 +193,7 @@ function addCluster(program: Command, around: Surroundings): Command {
     )
     .addOption(logLevel())
     .action(async (files: string[], options: ClusterOptions) => {
-      const { cluster } = await import('./cluster.js')
+      const { cluster } = await import('./local-cluster/cluster.js')
       process.exitCode = await cluster(files, options, new URL('config/', around.root))
     })
 }
@@ -205,7 +205,7 @@ function addContainer(program: Command): void {
     .description('start a node with the options in KAFKA_* variables, like the apache/kafka image (docs/docker.md)')
     .argument('[assignments...]', 'VARIABLE=value, overrides the environment')
     .action(async (assignments: string[]) => {
-      const { dockerStart } = await import('./docker-start.js')
+      const { dockerStart } = await import('./container/docker-start.js')
       process.exitCode = await dockerStart(assignments)
     })
 
@@ -217,7 +217,7 @@ function addContainer(program: Command): void {
 
   // The containers and hooks of the Helm chart call this command.
   program.command('pod <step>', { hidden: true }).action(async (step: string) => {
-    const { runStep } = await import('./pod/run-step.js')
+    const { runStep } = await import('./container/pod/run-step.js')
     process.exitCode = await runStep(step)
   })
 
@@ -227,7 +227,7 @@ function addContainer(program: Command): void {
     .argument('[address]', 'host:port; default: the node of this container')
     .option('--command-config <file>', "TLS and SASL settings for this address, as for Kafka's tools")
     .action(async (address: string | undefined, options: { commandConfig?: string }) => {
-      const { health } = await import('./health.js')
+      const { health } = await import('./node/health.js')
       process.exitCode = await health(address, options.commandConfig)
     })
 }
@@ -279,7 +279,7 @@ function addTools(program: Command): void {
     .option('-N, --no-initial-controllers', 'join an existing dynamic quorum')
     .option('-S, --add-scram <credential...>', 'initial SCRAM credentials')
     .action(async (properties: string | undefined, options: FormatOptions) => {
-      const { format } = await import('./format.js')
+      const { format } = await import('./node/format.js')
       process.exitCode = await format(properties, options)
     })
 

@@ -1,5 +1,5 @@
 /** Kafka's rules for the local retention and the copy lag, of a topic and of the defaults of a broker. */
-import type { LogTiering } from '#storage/tiering-types.js'
+import type { LogTiering } from '#storage/log/tiering-types.js'
 import { retentionMsOf } from './durations.js'
 import { longText } from './option.js'
 import type { BrokerValues, TopicValues } from './options.js'

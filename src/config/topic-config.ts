@@ -1,5 +1,5 @@
-import type { CompressionType, LogConfig } from '#storage/log-config.js'
-import type { LogTiering } from '#storage/tiering-types.js'
+import type { CompressionType, LogConfig } from '#storage/log/log-config.js'
+import type { LogTiering } from '#storage/log/tiering-types.js'
 import type { BrokerConfig } from './broker-config.js'
 import type { ConfigMap } from './layers.js'
 import { longText, type OptionValue } from './option.js'

@@ -2,9 +2,9 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { AlterClientQuotasRequest, AlterClientQuotasResponse } from '#protocol/messages/alter-client-quotas.js'
 import { hashMapOrder, hashMapSlot, javaHash } from '../base/java-order.js'
 import { inHashOrder } from '../config/java-text.js'
-import { quotaEntityKey } from '../metadata/client-quotas-state.js'
 import type { ClientQuotasImage, QuotaEntityPart } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { quotaEntityKey } from '../metadata/state/client-quotas-state.js'
 import { type Command, type ItemError, itemErrorOf, NO_ERROR, USER_RECORDS_MAX } from './command.js'
 
 type Entity = readonly QuotaEntityPart[]

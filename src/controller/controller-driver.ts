@@ -1,7 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import { activationRecords, minIsrDefaultRecord } from '../metadata/bootstrap-records.js'
 import type { MetadataDelta } from '../metadata/delta.js'
+import { activationRecords, minIsrDefaultRecord } from '../metadata/format/bootstrap-records.js'
 import { type MetadataImage, ResourceType } from '../metadata/image.js'
 import {
   type CommittedBatch,
@@ -12,11 +12,11 @@ import {
   NotLeaderError,
   RecordBatchTooLargeError,
 } from '../metadata/metadata-log.js'
-import type { MetadataState } from '../metadata/metadata-state.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
-import { LeaderRecovery } from '../metadata/partition-state.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import type { MetadataState } from '../metadata/state/metadata-state.js'
+import { LeaderRecovery } from '../metadata/state/partition-state.js'
 import { type Parkable, ParkingPlace } from '../runtime/parked.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
 import type { Command } from './command.js'

@@ -9,9 +9,9 @@ import {
   nameOfCode,
   PatternType,
   PermissionType,
-} from '../metadata/acl-codes.js'
-import { parseRange } from '../metadata/acl-hosts.js'
-import { subjectOf } from '../metadata/acl-index.js'
+} from '../metadata/acl/acl-codes.js'
+import { parseRange } from '../metadata/acl/acl-hosts.js'
+import { subjectOf } from '../metadata/acl/acl-index.js'
 import type { AclEntry, AclsImage } from '../metadata/image.js'
 import { firstLevelOf, metadataAllows, metadataVersionName } from '../metadata/metadata-version.js'
 import type { MetadataRecord } from '../metadata/record.js'

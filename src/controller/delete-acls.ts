@@ -8,8 +8,8 @@ import {
   nameOfCode,
   PatternType,
   PermissionType,
-} from '../metadata/acl-codes.js'
-import { type AclFilter, candidatesOf, matchingAcls } from '../metadata/acl-filter.js'
+} from '../metadata/acl/acl-codes.js'
+import { type AclFilter, candidatesOf, matchingAcls } from '../metadata/acl/acl-filter.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { type Command, itemError, NO_ERROR, USER_RECORDS_MAX } from './command.js'
 

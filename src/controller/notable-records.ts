@@ -1,6 +1,6 @@
 import { type ClusterImage, type MetadataImage, NO_LEADER, type TopicsImage } from '../metadata/image.js'
-import { LeaderRecovery } from '../metadata/partition-state.js'
 import type { MetadataRecord, MetadataRecordValues } from '../metadata/record.js'
+import { LeaderRecovery } from '../metadata/state/partition-state.js'
 import { named } from '../runtime/named.js'
 
 /** A line for the log of the active controller. */

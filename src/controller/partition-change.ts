@@ -1,12 +1,12 @@
 import { NO_LEADER, type PartitionImage } from '../metadata/image.js'
 import { metadataAllows, partitionRecordVersion } from '../metadata/metadata-version.js'
+import type { MetadataRecord } from '../metadata/record.js'
 import {
   LeaderRecovery,
   NO_LEADER_CHANGE,
   NO_PARTITION_CHANGE,
   type PartitionChange,
-} from '../metadata/partition-state.js'
-import type { MetadataRecord } from '../metadata/record.js'
+} from '../metadata/state/partition-state.js'
 
 /**
  * - `preferred`: elect the first replica if it is eligible, otherwise as `online`;

@@ -1,6 +1,6 @@
 import { NO_LEADER, type PartitionImage, type TopicImage } from '../metadata/image.js'
-import { changedPartition } from '../metadata/partition-state.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { changedPartition } from '../metadata/state/partition-state.js'
 import {
   allowsUncleanElection,
   defaultDirectory,

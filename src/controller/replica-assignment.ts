@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { ClusterImage, PartitionImage } from '../metadata/image.js'
-import { LeaderRecovery } from '../metadata/partition-state.js'
+import { LeaderRecovery } from '../metadata/state/partition-state.js'
 import { defaultDirectory, isActiveBroker, isCordoned } from './cluster-view.js'
 
 /**

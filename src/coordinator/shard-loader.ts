@@ -8,7 +8,7 @@ import {
   noProducerId,
   producerId,
 } from '#protocol/records/batch.js'
-import { compressionTypeOf, isCompressionLoaded, loadCompression } from '#protocol/records/compression.js'
+import { compressionTypeOf, isCompressionLoaded, loadCompression } from '#protocol/records/compression/compression.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { legacyLastOffset } from '#protocol/records/legacy.js'

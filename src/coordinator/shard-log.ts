@@ -1,4 +1,4 @@
-import type { VerificationGuard } from '#storage/verification-guards.js'
+import type { VerificationGuard } from '#storage/producers/verification-guards.js'
 import type { ShardLimits } from './shard-machine.js'
 
 export interface AppendedTransaction {

@@ -3,7 +3,7 @@
  * and sends the responses that the machine returns as effects. See the principles in docs/architecture.md.
  */
 import type { ErrorCode } from '#protocol/errors.js'
-import type { VerificationGuard } from '#storage/verification-guards.js'
+import type { VerificationGuard } from '#storage/producers/verification-guards.js'
 import type { Machine, Ticket } from '../runtime/machine.js'
 import type { LogLevel, Millis } from '../runtime/ports.js'
 

@@ -1,7 +1,11 @@
 import { strict as assert } from 'node:assert'
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { type CompressionType, isCompressionLoaded, loadCompression } from '#protocol/records/compression.js'
+import {
+  type CompressionType,
+  isCompressionLoaded,
+  loadCompression,
+} from '#protocol/records/compression/compression.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { Ticket } from '../runtime/machine.js'
 import { Mailbox } from '../runtime/mailbox.js'

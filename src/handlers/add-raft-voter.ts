@@ -1,5 +1,5 @@
 import { AddRaftVoter } from '#protocol/messages/add-raft-voter.js'
-import { answerAddVoter } from '../raft/wire-requests.js'
+import { answerAddVoter } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
 

@@ -1,5 +1,5 @@
 import { BeginQuorumEpoch } from '#protocol/messages/begin-quorum-epoch.js'
-import { answerBeginQuorumEpoch } from '../raft/wire-requests.js'
+import { answerBeginQuorumEpoch } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
 

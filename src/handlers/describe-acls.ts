@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { DescribeAcls } from '#protocol/messages/describe-acls.js'
-import { matchingAcls } from '../metadata/acl-filter.js'
+import { matchingAcls } from '../metadata/acl/acl-filter.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import type { AclEntry } from '../metadata/image.js'
 import { clusterHandler } from '../request/handler.js'

@@ -1,5 +1,5 @@
 import { EndQuorumEpoch } from '#protocol/messages/end-quorum-epoch.js'
-import { answerEndQuorumEpoch } from '../raft/wire-requests.js'
+import { answerEndQuorumEpoch } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
 

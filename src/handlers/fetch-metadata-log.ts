@@ -1,5 +1,5 @@
 import { Fetch } from '#protocol/messages/fetch.js'
-import { answerFetch } from '../raft/wire-requests.js'
+import { answerFetch } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
 import { patientAskerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
 

@@ -1,5 +1,5 @@
 import { FetchSnapshot } from '#protocol/messages/fetch-snapshot.js'
-import { answerFetchSnapshot } from '../raft/wire-requests.js'
+import { answerFetchSnapshot } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
 

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch.js'
-import { lookUpIn } from '../replication/partition-lookup.js'
+import { lookUpIn } from '../replication/partition/partition-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'

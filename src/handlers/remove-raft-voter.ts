@@ -1,5 +1,5 @@
 import { RemoveRaftVoter } from '#protocol/messages/remove-raft-voter.js'
-import { answerRemoveVoter } from '../raft/wire-requests.js'
+import { answerRemoveVoter } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
 

@@ -1,7 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { StreamsGroupHeartbeat } from '#protocol/messages/streams-group-heartbeat.js'
 import { hashMapOrder, javaHash } from '../base/java-order.js'
-import type { StreamsTopics } from '../broker/streams-topics.js'
+import type { StreamsTopics } from '../broker/coordinators/streams-topics.js'
 import { INTERNAL_TOPICS } from '../controller/internal-topics.js'
 import { topicNameProblem } from '../controller/topic-name.js'
 import { clientMessageOf } from '../coordinator/coordinator-error.js'

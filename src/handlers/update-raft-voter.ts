@@ -1,5 +1,5 @@
 import { UpdateRaftVoter } from '#protocol/messages/update-raft-voter.js'
-import { answerUpdateVoter } from '../raft/wire-requests.js'
+import { answerUpdateVoter } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
 

@@ -1,5 +1,5 @@
 import { Vote } from '#protocol/messages/vote.js'
-import { answerVote } from '../raft/wire-requests.js'
+import { answerVote } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
 import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
 

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { loadCompression } from '#protocol/records/compression.js'
+import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { groupBy, sortedBy } from '../base/lists.js'

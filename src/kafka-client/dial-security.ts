@@ -1,6 +1,6 @@
 /** The TLS settings and the login of the commands. All functions reject with a message for the user. */
 import { readFileSync } from 'node:fs'
-import { nodeDisk } from '#storage/node-disk.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { ConfigMap } from '../config/layers.js'
 import { type Endpoint, securityProtocolOf, usesSasl, usesTls } from '../config/listeners.js'

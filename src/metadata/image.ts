@@ -1,4 +1,4 @@
-import type { AclLookup } from './acl-index.js'
+import type { AclLookup } from './acl/acl-index.js'
 
 /**
  * The cluster metadata at one offset of the metadata log. These interfaces are read-only views; metadata-state.ts

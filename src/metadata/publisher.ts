@@ -3,7 +3,7 @@ import { isEmptyDelta, type MetadataDelta, type MetadataSubscriber, type Publish
 import type { MetadataImage } from './image.js'
 import { imageDifference } from './image-difference.js'
 import type { CommittedBatch, LoadedSnapshot, MetadataLogListener } from './metadata-log.js'
-import { MetadataState } from './metadata-state.js'
+import { MetadataState } from './state/metadata-state.js'
 
 interface Loaded {
   readonly state: MetadataState

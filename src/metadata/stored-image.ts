@@ -2,8 +2,8 @@ import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
 import { logSuffix, offsetOfName } from '#storage/file-names.js'
 import type { MetadataImage } from './image.js'
-import { MetadataState } from './metadata-state.js'
 import { batchesOf, compareSnapshots, metadataRecordsOf, openSnapshot, parseSnapshotFileName } from './snapshot-file.js'
+import { MetadataState } from './state/metadata-state.js'
 
 /**
  * The metadata in the folder of a metadata log, committed or not. Unlike the quorum, it takes no lock and repairs

@@ -1,11 +1,11 @@
 import * as batch from '#protocol/records/batch.js'
-import type { ReadResult } from '#storage/log-types.js'
-import { readRecordsOf } from '#storage/unblocked-read.js'
+import type { ReadResult } from '#storage/log/log-types.js'
+import { readRecordsOf } from '#storage/log/unblocked-read.js'
 import type { CommittedBatch, LeaderAndEpoch, MetadataLogListener } from '../metadata/metadata-log.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { metadataRecordsOf, type OpenedSnapshot } from '../metadata/snapshot-file.js'
 import type { RaftLog } from './raft-log.js'
-import type { SnapshotStore } from './snapshot-store.js'
+import type { SnapshotStore } from './snapshots/snapshot-store.js'
 
 const readBytes = 1024 * 1024
 

@@ -10,9 +10,9 @@ import type { CommitFeed } from './commit-feed.js'
 import type { DiskWatch } from './disk-watch.js'
 import type { OwnHistory } from './history/own-history.js'
 import type { EpochEndOffset } from './log-queries.js'
+import type { FetchedRecords } from './network/wire-calls.js'
 import type { ControlRecord, RaftEffect } from './raft-events.js'
 import type { RaftLog } from './raft-log.js'
-import type { FetchedRecords } from './wire-calls.js'
 
 type Effect<T extends RaftEffect['type']> = Extract<RaftEffect, { readonly type: T }>
 

@@ -1,7 +1,7 @@
-import type { PartitionLog } from '#storage/log.js'
-import { defaultLogConfig, type LogConfig } from '#storage/log-config.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { defaultLogConfig, type LogConfig } from '#storage/log/log-config.js'
 import type { LogQueries } from './log-queries.js'
-import type { SnapshotStore } from './snapshot-store.js'
+import type { SnapshotStore } from './snapshots/snapshot-store.js'
 
 /** The log of `__cluster_metadata-0`. */
 export type RaftLog = PartitionLog

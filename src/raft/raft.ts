@@ -2,7 +2,6 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { Address, VoterSet } from '../metadata/voters.js'
 import type { Machine, Ticket } from '../runtime/machine.js'
 import type { Millis } from '../runtime/ports.js'
-import type { CallUnderWay } from './connections.js'
 import { RaftCore } from './core.js'
 import {
   advanceFollower,
@@ -14,6 +13,7 @@ import {
   handleFetchSnapshotResponse,
 } from './fetch-calls.js'
 import type { LogQueries, RaftStart } from './log-queries.js'
+import type { CallUnderWay } from './network/connections.js'
 import { poll } from './poll.js'
 import type {
   CallFailure,

@@ -7,10 +7,10 @@ import { committedSpans, type History } from './history/history.js'
 import { writeHistoryFile } from './history/history-files.js'
 import { HistoryReader } from './history/history-reader.js'
 import type { RaftStart } from './log-queries.js'
+import { quorumChangesOf } from './network/wire-calls.js'
 import { MetadataStartError, readQuorumState } from './quorum-state.js'
 import type { RaftLog } from './raft-log.js'
-import { SnapshotStore } from './snapshot-store.js'
-import { quorumChangesOf } from './wire-calls.js'
+import { SnapshotStore } from './snapshots/snapshot-store.js'
 
 const readBytes = 1024 * 1024
 

@@ -1,4 +1,4 @@
-import type { LogDirectory } from '#storage/log-directory.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { ControllerChannel } from '../peers/controller-channel.js'
 import type { Network } from '../runtime/ports.js'
 import type { Standings } from './health/standings.js'

@@ -1,7 +1,7 @@
-import type { PartitionLog } from '#storage/log.js'
+import type { PartitionLog } from '#storage/log/log.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { expectCopy } from './move-invariants.js'
-import { truncationTarget } from './truncation-target.js'
+import { truncationTarget } from './partition/truncation-target.js'
 
 /**
  * Removes records from a copy in another log directory (AlterReplicaLogDirs) that the log does not have:

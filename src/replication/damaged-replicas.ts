@@ -1,4 +1,4 @@
-import type { LogDirectory } from '#storage/log-directory.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { LogEnds } from '../metadata/log-ends-tag.js'
 import { named } from '../runtime/named.js'

@@ -1,6 +1,6 @@
 /** Invariants of a partition. A violation is a bug and ends the process. */
 import { strict as assert } from 'node:assert'
-import type { PartitionLog } from '#storage/log.js'
+import type { PartitionLog } from '#storage/log/log.js'
 import type { PartitionImage } from '../metadata/image.js'
 
 interface Known {

@@ -2,15 +2,15 @@ import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { AlterPartition, type AlterPartitionRequest } from '#protocol/messages/alter-partition.js'
 import type { ControllerChannel } from '../peers/controller-channel.js'
 import type { Clock, Logger, Timer } from '../runtime/ports.js'
+import type { IsrProposal, IsrResponse } from './partition/isr.js'
+import type { Partition } from './partition/partition.js'
 import {
   type AlterPartitionEvent,
   AlterPartitionQueue,
   type IsrChange,
   RETRY_MS_MAX,
   RETRY_MS_MIN,
-} from './alter-partition-queue.js'
-import type { IsrProposal, IsrResponse } from './isr.js'
-import type { Partition } from './partition.js'
+} from './reports/alter-partition-queue.js'
 
 export interface IsrManagerParts {
   readonly nodeId: number

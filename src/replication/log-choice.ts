@@ -1,6 +1,6 @@
-/** Chooses the replica among several logs of one partition. storage/log-generation.ts says how they come about. */
-import type { PartitionLog } from '#storage/log.js'
-import { readGeneration } from '#storage/log-generation.js'
+/** Chooses the replica among several logs of one partition. storage/log/log-generation.ts says how they come about. */
+import type { PartitionLog } from '#storage/log/log.js'
+import { readGeneration } from '#storage/log/log-generation.js'
 
 /**
  * `named` is the log in the directory that the metadata names. The metadata names none if the replica was handed over,

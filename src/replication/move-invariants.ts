@@ -1,7 +1,7 @@
 /** Preconditions of a move between log directories. A violation is a bug and ends the process. */
 import { strict as assert } from 'node:assert'
-import type { PartitionLog } from '#storage/log.js'
-import type { LogDirectory } from '#storage/log-directory.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+import type { PartitionLog } from '#storage/log/log.js'
 
 /** A move truncates only its copy. */
 export function expectCopy(copy: PartitionLog): void {

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import type { Partition } from './partition.js'
+import type { Partition } from './partition/partition.js'
 import { addTraffic, TopicTraffic } from './topic-traffic.js'
 
 /** A topic of the cluster, with the replicas that this broker has. */

@@ -1,6 +1,6 @@
 import { ApiError } from '#protocol/errors.js'
 import type { Api, Fields, RequestOf, ResponseOf } from '#protocol/schema.js'
-import type { AclOperation } from '../metadata/acl-codes.js'
+import type { AclOperation } from '../metadata/acl/acl-codes.js'
 import {
   ALL_PERMISSIONS,
   type Authorizer,

@@ -1,8 +1,8 @@
 /** Single fields of a record, for the columns of the console and of CSV. Their paths are written as in a filter. */
 import { closestName } from '../config/closest-name.js'
-import { FormatError } from '../registry/formats/format.js'
-import { type Json, JsonNumber, parseJson, printJson } from '../registry/formats/json-text.js'
 import { dateOf } from '../runtime/node/real-time.js'
+import { FormatError } from './formats/format.js'
+import { type Json, JsonNumber, parseJson, printJson } from './formats/json-text.js'
 import { isNumberFormat } from './numbers.js'
 import { bufferOf, plainContent } from './plain.js'
 import type { RecordCodec } from './record-codec.js'

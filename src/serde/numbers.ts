@@ -1,7 +1,7 @@
 /** The big-endian numbers of Kafka's serializers. */
-import { floatProblem, numberInText, scaledInteger } from '../registry/formats/exact-values.js'
-import { FormatError } from '../registry/formats/format.js'
-import { shortestFloat } from '../registry/formats/java-numbers.js'
+import { floatProblem, numberInText, scaledInteger } from './formats/exact-values.js'
+import { FormatError } from './formats/format.js'
+import { shortestFloat } from './formats/java-numbers.js'
 import type { NumberFormat } from './types.js'
 
 export const NUMBER_BYTES: Readonly<Record<NumberFormat, number>> = {

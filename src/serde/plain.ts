@@ -1,9 +1,9 @@
 /** Keys, values and headers without a schema. JSON stays text all the way, so numbers keep their digits. */
 import { isUtf8 } from 'node:buffer'
-import { unicodeProblem } from '../registry/formats/exact-values.js'
-import { FormatError } from '../registry/formats/format.js'
-import { valueOfJsonText } from '../registry/formats/json-values.js'
-import type { Value } from '../registry/formats/values.js'
+import { unicodeProblem } from './formats/exact-values.js'
+import { FormatError } from './formats/format.js'
+import { valueOfJsonText } from './formats/json-values.js'
+import type { Value } from './formats/values.js'
 import { isNumberFormat, NUMBER_BYTES, numberBytes, numberText, readNumber } from './numbers.js'
 import type { Content, Decoding, PlainFormat } from './types.js'
 

@@ -6,8 +6,8 @@ import {
   type ParsedSchema,
   type ResolvedReference,
   type SchemaType,
-} from '../registry/formats/format.js'
-import { memberOf, textOf } from '../registry/formats/json-text.js'
+} from './formats/format.js'
+import { memberOf, textOf } from './formats/json-text.js'
 import { checkFolder, type FindUses, inFile, jsonIn, type SchemaSource, SourceFiles } from './references/sources.js'
 
 export interface SchemaFileOptions {

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { PushTelemetryRequest } from '#protocol/messages/push-telemetry.js'
-import { compressionTypes } from '#protocol/records/compression.js'
+import { compressionTypes } from '#protocol/records/compression/compression.js'
 import type { Millis } from '../runtime/ports.js'
 import type { ClientSubscription } from './subscriptions.js'
 

@@ -2,7 +2,12 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { GetTelemetrySubscriptionsResponse } from '#protocol/messages/get-telemetry-subscriptions.js'
 import type { PushTelemetryRequest } from '#protocol/messages/push-telemetry.js'
 import { ProtocolError } from '#protocol/protocol-error.js'
-import { compressionCodeOf, compressionTypeOf, decompress, loadCompression } from '#protocol/records/compression.js'
+import {
+  compressionCodeOf,
+  compressionTypeOf,
+  decompress,
+  loadCompression,
+} from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { concurrentMapOrder, javaHash } from '../base/java-order.js'

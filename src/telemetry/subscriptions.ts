@@ -1,4 +1,4 @@
-import { crc32c } from '#protocol/records/crc32c.js'
+import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { hashMapOrder, javaHash, uuidHash } from '../base/java-order.js'
 import { clientMetricsOptions } from '../config/client-metrics-options.js'
 import type { ConfigMap } from '../config/layers.js'

@@ -1,5 +1,5 @@
-import type { SeedOptions } from '../test-controls/data/data-types.js'
-import type { ClockOptions } from '../test-controls/lifecycle/lifecycle-types.js'
+import type { SeedOptions } from './controls/data/data-types.js'
+import type { ClockOptions } from './controls/lifecycle/lifecycle-types.js'
 
 /** The arguments of the test controls, the HTTP servers and tiered storage. */
 export interface ControlOptions extends SeedOptions, ClockOptions {

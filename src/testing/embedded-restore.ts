@@ -1,13 +1,13 @@
 /** The argument `restore`. Only brokers that have it load this file. */
 import type { Disk } from '#storage/disk.js'
-import { Restore } from '../backup/restore/restore.js'
-import type { LocalNode } from '../backup/restore/write-nodes.js'
 import type { Broker } from '../broker/create-broker.js'
 import { openStore } from '../object-store/open-store.js'
 import type { Logger } from '../runtime/logger.js'
 import { createNodeRandom } from '../runtime/node/random.js'
-import { NotYet, Operation } from '../test-controls/data/operation.js'
+import { Restore } from '../tools/backup/restore/restore.js'
+import type { LocalNode } from '../tools/backup/restore/write-nodes.js'
 import type { RestoreArgument } from './control-options.js'
+import { NotYet, Operation } from './controls/data/operation.js'
 import { warnOfUnknownArguments } from './warnings.js'
 
 const ARGUMENTS: Readonly<Record<keyof RestoreArgument, true>> = { source: true, backup: true, at: true, topics: true }

@@ -10,7 +10,7 @@ import { USER_RECORDS_MAX } from '../controller/command.js'
 import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS, textSalt } from '../metadata/scram-keys.js'
 import { wallTime } from '../runtime/node/real-time.js'
 import type { CertificateAuthority } from '../security/tls/certificate-authority.js'
-import { aclsOf, principalOfUser } from '../test-controls/acl-rules.js'
+import { aclsOf, principalOfUser } from './controls/acl-rules.js'
 import { type BrokerOptions, optionTexts } from './option-texts.js'
 import type { ClientCertificate, EmbeddedTls, SecurityOptions } from './security-options.js'
 

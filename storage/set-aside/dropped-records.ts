@@ -1,5 +1,5 @@
 import { logSuffix, offsetName } from '../file-names.js'
-import type { LogState } from '../log-state.js'
+import type { LogState } from '../log/log-state.js'
 import type { SetAsideCause } from './entry.js'
 import type { KeptFile } from './write-entry.js'
 

@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { responds } from '../compat/wire.js'
-import { IO_MODES } from '../support/io-modes.js'
+import { IO_MODES } from '../support/disks/io-modes.js'
 import type { ProxyNetwork } from './proxy.js'
 
 /** Options that differ from the defaults: short sessions and small files, so that more happens in a short time. */

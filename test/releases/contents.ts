@@ -11,7 +11,7 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { batchSizeAt } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { compressionTypes, loadCompression } from '#protocol/records/compression.js'
+import { compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { askAddress, until } from '../support/cluster-client.js'
 

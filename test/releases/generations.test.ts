@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { readGeneration } from '#storage/log-generation.js'
+import { readGeneration } from '#storage/log/log-generation.js'
 import { restarted, rig } from '../storage/support.js'
 
 /** The files are empty, so their names are the whole sample. */

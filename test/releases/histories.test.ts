@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readCommittedFile, readHistoryFile } from '#src/raft/history/history-files.js'
-import { SimDisk } from '../support/sim-disk.js'
+import { SimDisk } from '../support/disks/sim-disk.js'
 
 const FILES = {
   'quorum-history': 'AQIAACcTAAAAAAAAADIAAAAABfXhMgAAAZt22qgAAQMAAAACAAAAAwAAGtynEw==',

@@ -1,4 +1,4 @@
-import { crc32c } from '#protocol/records/crc32c.js'
+import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import type { Connection, ConnectionHandler } from '#src/runtime/ports.js'
 import { newLane, type SimNetwork } from './network.js'
 import { ProcessGone, type SimProcess } from './process.js'

@@ -1,4 +1,4 @@
-import { SimDisk } from '../support/sim-disk.js'
+import { SimDisk } from '../support/disks/sim-disk.js'
 
 /** The paths and contents of all files. */
 export function listFiles(disk: SimDisk, folder = ''): [path: string, content: Buffer][] {

@@ -7,12 +7,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { parseArgs } from 'node:util'
-import { loadCompression } from '#protocol/records/compression.js'
+import { loadCompression } from '#protocol/records/compression/compression.js'
 import { Coverage } from './coverage.js'
 import { groupKindsOf } from './group-plan.js'
 import { ioChoiceOf } from './io-plan.js'
 import { type KeptRun, keptRuns } from './kept.js'
-import { runMutants } from './mutants.js'
+import { runMutants } from './mutants/mutants.js'
 import { type RunResult, runSeed } from './run.js'
 
 const { values: options } = parseArgs({

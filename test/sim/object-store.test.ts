@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SeededRandom } from '../support/random.js'
-import { contentOf, failsAs, keysIn, STORE_CONTRACT } from '../support/store-contract.js'
+import { contentOf, failsAs, keysIn, STORE_CONTRACT } from '../support/stores/store-contract.js'
 import { CALM_STORE, SimBucket } from './bucket.js'
 import { SimStore, type StoreClient } from './object-store.js'
 import { SimProcess } from './process.js'

@@ -1,4 +1,4 @@
-import type { CompressionType } from '#protocol/records/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import type { Millis } from '#src/runtime/ports.js'
 import { SeededRandom } from '../support/random.js'
 import { type BalancePlan, drawBalance } from './balance-plan.js'

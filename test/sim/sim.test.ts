@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadCompression } from '#protocol/records/compression.js'
+import { loadCompression } from '#protocol/records/compression/compression.js'
 import { GROUP_KINDS } from './group-plan.js'
 import { runSeed } from './run.js'
 

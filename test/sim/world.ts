@@ -1,7 +1,7 @@
 import type { MetadataDelta } from '#src/metadata/delta.js'
 import type { Millis } from '#src/runtime/ports.js'
+import type { DiskChange } from '../support/disks/sim-disk.js'
 import { SeededRandom } from '../support/random.js'
-import type { DiskChange } from '../support/sim-disk.js'
 import { SimBucket } from './bucket.js'
 import { isReplacedCoordinator } from './checkers/coordinators.js'
 import { FencingChecker } from './checkers/fencing.js'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import * as batch from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
-import { HeaderCursor } from '#storage/header-cursor.js'
-import type { PartitionLog } from '#storage/log.js'
-import { ProducerState } from '#storage/producer-state.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { ProducerState } from '#storage/producers/producer-state.js'
+import { HeaderCursor } from '#storage/segment/header-cursor.js'
 
 export interface CheckOptions {
   /** Batches follow one another without gaps: no compaction. Default true. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
-import type { LogConfig } from '#storage/log-config.js'
-import { SimDisk } from '../support/sim-disk.js'
+import type { LogConfig } from '#storage/log/log-config.js'
+import { SimDisk } from '../support/disks/sim-disk.js'
 import { configOf } from './support.js'
 
 const fixtures = new URL('../../../test/storage/fixtures/', import.meta.url)

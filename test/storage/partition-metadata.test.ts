@@ -5,8 +5,8 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { openLogDirectory } from '#storage/log-directory.js'
-import type { SimDisk } from '../support/sim-disk.js'
+import { openLogDirectory } from '#storage/directory/log-directory.js'
+import type { SimDisk } from '../support/disks/sim-disk.js'
 import { configOf, load, put, type Rig, rig, startMs, topicId, values } from './support.js'
 
 const SEEDS = 60

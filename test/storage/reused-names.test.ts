@@ -1,15 +1,15 @@
 /** A reader gets the bytes that it has located, or an error, whichever file has their name by now. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compact, planCompaction } from '#storage/compaction.js'
+import { compact, planCompaction } from '#storage/compaction/compaction.js'
+import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { IoMode } from '#storage/directory-io.js'
-import type { PartitionLog } from '#storage/log.js'
-import { LogRange } from '#storage/log-range.js'
-import { OffsetMap } from '#storage/offset-map.js'
-import { readLocation } from '#storage/reader.js'
-import { readRecordsOf } from '#storage/unblocked-read.js'
-import { SimDisk } from '../support/sim-disk.js'
-import { StallingDisk } from '../support/stalling-disk.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { LogRange } from '#storage/log/log-range.js'
+import { readLocation } from '#storage/log/reader.js'
+import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import { SimDisk } from '../support/disks/sim-disk.js'
+import { StallingDisk } from '../support/disks/stalling-disk.js'
 import { put, type Rig, rig, startMs, topicId } from './support.js'
 
 const config = { cleanupPolicy: { delete: false, compact: true }, fileDeleteDelayMs: 1000 }

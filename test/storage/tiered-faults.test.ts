@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { IoMode } from '#storage/directory-io.js'
-import type { PartitionLog } from '#storage/log.js'
-import { LogError } from '#storage/log-error.js'
-import { SimDisk } from '../support/sim-disk.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { LogError } from '#storage/log/log-error.js'
+import { SimDisk } from '../support/disks/sim-disk.js'
 import { faultStep, put, type Rig, rig, startMs, values } from './support.js'
 import { tiered } from './tiered-support.js'
 

@@ -1,21 +1,21 @@
 // Repeats the tests that rename, replace and remove files with the rules of Windows.
-import { SimDisk } from '../support/sim-disk.js'
+import { SimDisk } from '../support/disks/sim-disk.js'
 
 SimDisk.defaultSystem = 'windows'
 
 await Promise.all([
-  import('./checkpoint-file.test.js'),
-  import('./compaction.test.js'),
+  import('./directory/checkpoint-file.test.js'),
+  import('./compaction/compaction.test.js'),
   import('./faults.test.js'),
-  import('./log.test.js'),
-  import('./log-directory.test.js'),
-  import('./reader.test.js'),
-  import('./recovery.test.js'),
-  import('./retention.test.js'),
-  import('./syncer.test.js'),
+  import('./log/log.test.js'),
+  import('./directory/log-directory.test.js'),
+  import('./log/reader.test.js'),
+  import('./log/recovery.test.js'),
+  import('./log/retention.test.js'),
+  import('./log/syncer.test.js'),
   import('./tiered-faults.test.js'),
-  import('./tiering-types.test.js'),
-  import('./truncation.test.js'),
+  import('./log/tiering-types.test.js'),
+  import('./log/truncation.test.js'),
   import('../src/handlers/alter-replica-log-dirs.test.js'),
   import('../src/metadata/snapshot-file.test.js'),
   import('../src/raft/damage.test.js'),

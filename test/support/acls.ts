@@ -6,8 +6,8 @@ import {
   CLUSTER_NAME,
   PatternType,
   PermissionType,
-} from '#src/metadata/acl-codes.js'
-import type { AclFilter } from '#src/metadata/acl-filter.js'
+} from '#src/metadata/acl/acl-codes.js'
+import type { AclFilter } from '#src/metadata/acl/acl-filter.js'
 import type { SeededRandom } from './random.js'
 
 export type Creation = CreateAclsRequest['creations'][number]

@@ -2,10 +2,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { loadConfig } from '#src/cli/load-config.js'
-import { writeNodeOptions } from '#src/cli/pod/node-options.js'
-import type { Placement } from '#src/cli/pod/placement.js'
-import { Pod, type PodSettings } from '#src/cli/pod/settings.js'
+import { writeNodeOptions } from '#src/cli/container/pod/node-options.js'
+import type { Placement } from '#src/cli/container/pod/placement.js'
+import { Pod, type PodSettings } from '#src/cli/container/pod/settings.js'
+import { loadConfig } from '#src/cli/node/load-config.js'
 
 export const NOWHERE: Placement = { rack: null, external: null }
 

@@ -1,6 +1,10 @@
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
-import { type CompressionType, inflatedBytesMaxDefault, loadCompression } from '#protocol/records/compression.js'
+import {
+  type CompressionType,
+  inflatedBytesMaxDefault,
+  loadCompression,
+} from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import {
   type BatchDescription,

@@ -15,7 +15,7 @@ const NEEDS_OWN_PROCESS = [
   /^(before|after)(Each)?\(|^(await|(const|let) .*\bawait) /m,
 ]
 /** Their tests check what remains in the process, such as sockets and timers. */
-const FOLDERS_OF_OWN_PROCESSES = /^src\/(cli|runtime\/node|testing)\//
+const FOLDERS_OF_OWN_PROCESSES = /^src\/(cli|runtime\/node|testing(?!\/controls))\//
 
 export function compiledPath(path: string): string {
   return `dist/test/${path.replace(/\.ts$/, '.js')}`

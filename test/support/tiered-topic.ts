@@ -4,10 +4,10 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import { type BackupMark, encodeBackupMark } from '#src/kafka-client/backup-groups.js'
+import { type BackupMark, encodeBackupMark } from '#src/kafka-client/admin/backup-groups.js'
 import { EARLIEST_LOCAL } from '#src/kafka-client/leader-requests.js'
 import { eventually } from '../compat/suite.js'
-import { batchOf, produce } from '../src/metrics/requests.js'
+import { batchOf, produce } from '../src/services/metrics/requests.js'
 import { askAddress } from './cluster-client.js'
 
 /** Each batch of `fillSegment` gets a segment of its own, and only the last one stays local. */

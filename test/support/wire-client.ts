@@ -1,6 +1,6 @@
 import { decodeResponse, encodeRequest } from '#protocol/frame.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
-import type { FakeTransport } from './fake-network.js'
+import type { FakeTransport } from './network/fake-network.js'
 
 /** A client on a connection of the test. It sends requests and decodes responses. */
 export class WireClient {

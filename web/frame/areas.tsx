@@ -4,7 +4,7 @@ import type { IconName } from '../ui/icon.js'
 import { ErrorNotice, Loading, Page } from '../ui/index.js'
 
 export interface Area {
-  /** src/console/assets.ts serves the page at each of these paths. */
+  /** src/services/console/assets.ts serves the page at each of these paths. */
   readonly path: string
   readonly title: string
   readonly icon: IconName

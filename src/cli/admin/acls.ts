@@ -9,7 +9,7 @@ import {
   type Pattern,
   principalOf,
   wordOf,
-} from '../../kafka-client/acls.js'
+} from '../../kafka-client/admin/acls.js'
 import type { Client } from '../../kafka-client/client.js'
 import { suggestion, usage } from '../../kafka-client/failure.js'
 import {
@@ -20,7 +20,7 @@ import {
   PatternType,
   PermissionType,
   WILDCARD,
-} from '../../metadata/acl-codes.js'
+} from '../../metadata/acl/acl-codes.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
 

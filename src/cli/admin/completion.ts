@@ -1,8 +1,8 @@
 /** Shell completion. The scripts only pass the words to `ottla __complete`, so they work with every later version. */
 import { homedir } from 'node:os'
 import { Argument, type Command, type Option } from 'commander'
+import { groupNames } from '../../kafka-client/admin/groups.js'
 import { Client } from '../../kafka-client/client.js'
-import { groupNames } from '../../kafka-client/groups.js'
 import { topicNames } from '../../kafka-client/partitions.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
 import { subjectNames } from '../../serde/registry/subjects.js'

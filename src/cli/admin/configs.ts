@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
-import type { Client } from '../../kafka-client/client.js'
 import {
   type ConfigChange,
   type ConfigResource,
@@ -9,10 +8,11 @@ import {
   plainValueOf,
   SECRET_NAME,
   withOptionHint,
-} from '../../kafka-client/configs.js'
+} from '../../kafka-client/admin/configs.js'
+import { type QuotaOwner, quotaResource } from '../../kafka-client/admin/quotas.js'
+import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, missing, suggestion, usage } from '../../kafka-client/failure.js'
 import { getTopics } from '../../kafka-client/partitions.js'
-import { type QuotaOwner, quotaResource } from '../../kafka-client/quotas.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
 

@@ -1,5 +1,5 @@
 import { sortedBy } from '../../base/lists.js'
-import { allQuotas, DEFAULT_NAME } from '../../kafka-client/quotas.js'
+import { allQuotas, DEFAULT_NAME } from '../../kafka-client/admin/quotas.js'
 import type { Session } from './session.js'
 
 /** The names are those that `ottla configs` takes. */

@@ -2,11 +2,9 @@
 
 import { sum } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
-import { configResource, withOptionHint } from '../../kafka-client/configs.js'
-import { leaderLogs } from '../../kafka-client/leader-logs.js'
-import { EARLIEST } from '../../kafka-client/offsets.js'
-import { getTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
-import { Survey } from '../../kafka-client/survey.js'
+import { configResource, withOptionHint } from '../../kafka-client/admin/configs.js'
+import { leaderLogs } from '../../kafka-client/admin/leader-logs.js'
+import { Survey } from '../../kafka-client/admin/survey.js'
 import {
   type Retention,
   savesSpace,
@@ -14,9 +12,11 @@ import {
   TURN_OFF,
   tieredTopics,
   turnOn,
-} from '../../kafka-client/tier-options.js'
-import { surveyTiers, type Tiers, type TierTotals } from '../../kafka-client/tiers.js'
-import { expectNotInternal } from '../../kafka-client/topics.js'
+} from '../../kafka-client/admin/tier-options.js'
+import { surveyTiers, type Tiers, type TierTotals } from '../../kafka-client/admin/tiers.js'
+import { expectNotInternal } from '../../kafka-client/admin/topics.js'
+import { EARLIEST } from '../../kafka-client/offsets.js'
+import { getTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
 import type { Session } from './session.js'
 import { type Columns, counted, durationText, sizeText } from './table.js'
 

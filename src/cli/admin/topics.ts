@@ -2,24 +2,18 @@ import { ErrorCode } from '#protocol/errors.js'
 import { sum, unique } from '../../base/lists.js'
 import { calendarAdvice } from '../../config/amounts.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
-import { timeHint } from '../../kafka-client/beyond-end.js'
-import type { Client } from '../../kafka-client/client.js'
-import { plainValueOf, topicConfigs } from '../../kafka-client/configs.js'
-import { deletedBy, deleteRecords, keptBy, planEmptying, type Truncation } from '../../kafka-client/delete-records.js'
-import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
-import { listKnownOffsets } from '../../kafka-client/known-offsets.js'
-import { EARLIEST, LATEST, offsetsAt, rangesOf } from '../../kafka-client/offsets.js'
-import { healthOf, worstHealth } from '../../kafka-client/partition-health.js'
+import { timeHint } from '../../kafka-client/admin/beyond-end.js'
+import { plainValueOf, topicConfigs } from '../../kafka-client/admin/configs.js'
 import {
-  findTopics,
-  getPartitions,
-  getTopics,
-  nameOf,
-  type Topic,
-  type TopicPartition,
-} from '../../kafka-client/partitions.js'
-import { tierOptions } from '../../kafka-client/tier-options.js'
-import { totalOfTiers } from '../../kafka-client/tiers.js'
+  deletedBy,
+  deleteRecords,
+  keptBy,
+  planEmptying,
+  type Truncation,
+} from '../../kafka-client/admin/delete-records.js'
+import { healthOf, worstHealth } from '../../kafka-client/admin/partition-health.js'
+import { tierOptions } from '../../kafka-client/admin/tier-options.js'
+import { totalOfTiers } from '../../kafka-client/admin/tiers.js'
 import {
   createPartitions,
   createTopic,
@@ -28,7 +22,19 @@ import {
   SCHEMAS_TOPIC,
   type TopicOptions,
   untilLed,
-} from '../../kafka-client/topics.js'
+} from '../../kafka-client/admin/topics.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
+import { listKnownOffsets } from '../../kafka-client/known-offsets.js'
+import { EARLIEST, LATEST, offsetsAt, rangesOf } from '../../kafka-client/offsets.js'
+import {
+  findTopics,
+  getPartitions,
+  getTopics,
+  nameOf,
+  type Topic,
+  type TopicPartition,
+} from '../../kafka-client/partitions.js'
 import type { Position } from '../../kafka-client/values.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'

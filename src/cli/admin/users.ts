@@ -1,6 +1,6 @@
 import { decodeText } from '../../config/text-file.js'
+import { type Credential, credentials, deleteCredential, setPassword } from '../../kafka-client/admin/users.js'
 import { missing, usage } from '../../kafka-client/failure.js'
-import { type Credential, credentials, deleteCredential, setPassword } from '../../kafka-client/users.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { readAll } from './records/input.js'
 import type { Session } from './session.js'

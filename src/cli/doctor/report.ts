@@ -1,6 +1,6 @@
-import type { Report } from '../../doctor/finding.js'
 import { counted } from '../../runtime/counted.js'
 import { printable } from '../../runtime/printable.js'
+import type { Report } from '../../tools/doctor/finding.js'
 
 /** Up to 100 characters that end with a word, or one longer word. */
 const LINE = /\S.{0,99}(?= |$)|\S+/g

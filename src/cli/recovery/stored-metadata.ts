@@ -6,7 +6,6 @@ import type { Disk } from '#storage/disk.js'
 import { folderName, logSuffix, offsetOfName } from '#storage/file-names.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { METADATA_TOPIC, type SnapshotId } from '../../metadata/metadata-log.js'
-import { MetadataState } from '../../metadata/metadata-state.js'
 import {
   batchesOf,
   compareSnapshots,
@@ -15,10 +14,11 @@ import {
   openSnapshot,
   parseSnapshotFileName,
 } from '../../metadata/snapshot-file.js'
+import { MetadataState } from '../../metadata/state/metadata-state.js'
 import type { VoterSet } from '../../metadata/voters.js'
 import type { History } from '../../raft/history/history.js'
 import { HistoryReader } from '../../raft/history/history-reader.js'
-import { quorumChangesOf } from '../../raft/wire-calls.js'
+import { quorumChangesOf } from '../../raft/network/wire-calls.js'
 
 /** What the metadata log of a node has, committed or not. */
 export interface StoredMetadata {

@@ -1,17 +1,18 @@
 /** The nodes that the flags of `ottla restore` describe. All functions throw messages for the user. */
-import type { PlannedBroker } from '../../backup/restore/plan-types.js'
-import type { RestoreOptions } from '../../backup/restore/restore.js'
+
 import { unique } from '../../base/lists.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { Failure, usage } from '../../kafka-client/failure.js'
 import { shellWord } from '../../kafka-client/shell-word.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
-import { NODES_FILE, writeNodesFile } from '../cluster-directory.js'
-import { layoutOf, type NodesFlags, nodeIdOf } from '../cluster-layout.js'
-import { clusterDirectoryOf, configuredNodes } from '../cluster-nodes.js'
-import { type QuorumFlags, quorumOf } from '../format.js'
-import { loadImageConfig } from '../image-config.js'
-import { type LoadedConfig, loadConfig } from '../load-config.js'
+import type { PlannedBroker } from '../../tools/backup/restore/plan-types.js'
+import type { RestoreOptions } from '../../tools/backup/restore/restore.js'
+import { loadImageConfig } from '../container/image-config.js'
+import { NODES_FILE, writeNodesFile } from '../local-cluster/cluster-directory.js'
+import { layoutOf, type NodesFlags, nodeIdOf } from '../local-cluster/cluster-layout.js'
+import { clusterDirectoryOf, configuredNodes } from '../local-cluster/cluster-nodes.js'
+import { type QuorumFlags, quorumOf } from '../node/format.js'
+import { type LoadedConfig, loadConfig } from '../node/load-config.js'
 
 export interface TargetFlags
   extends QuorumFlags,

@@ -1,6 +1,6 @@
 /** What handlers and the broker can ask of the group coordinator. */
 import type { ErrorCode } from '#protocol/errors.js'
-import type { CompressionType } from '#protocol/records/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import type { Clock, Logger, Millis, Random } from '../../runtime/ports.js'
 import type { ShardLog } from '../shard-log.js'
 import type { TransactionMarker } from '../shard-machine.js'

@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { NotLeaderError } from '../../metadata/metadata-log.js'
-import type { Ask, RequestSource } from '../../raft/wire-requests.js'
+import type { Ask, RequestSource } from '../../raft/network/wire-requests.js'
 import type { RequestContext } from '../../request/request-context.js'
 
 /** What the handlers of the metadata quorum use (see raft/driver.ts). */

@@ -1,6 +1,6 @@
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
-import { isWindows } from '#storage/node-descriptors.js'
+import { isWindows } from '#storage/system/node-descriptors.js'
 import { StoreFailure } from '../store-failure.js'
 import { codeOf, type FileCalls, unlessAbsent } from './file-calls.js'
 

@@ -9,7 +9,7 @@
 import { encodeMessage, messageCodec } from '#protocol/codec.js'
 import { Reader } from '#protocol/reader.js'
 import { readInt64, writeInt64 } from '#protocol/records/batch.js'
-import { crc32c } from '#protocol/records/crc32c.js'
+import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { bool, message } from '#protocol/schema.js'
 import type { Disk, File } from '#storage/disk.js'
 import type { EpochEndOffset } from '../log-queries.js'

@@ -1,10 +1,10 @@
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'
-import { LogRange } from '#storage/log-range.js'
+import { LogRange } from '#storage/log/log-range.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { FileRange } from '../../runtime/ports.js'
-import type { LeaderHint } from '../leader-hint.js'
+import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Loan } from '../tiered/reading/chunk-cache.js'
 import type { FetchPartition } from './fetch-partition.js'
 

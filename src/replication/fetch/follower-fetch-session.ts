@@ -1,5 +1,5 @@
 import type { Millis } from '../../runtime/ports.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 import type { FetchOperation } from './fetch-operation.js'
 import type { FetchPartition } from './fetch-partition.js'
 

@@ -1,5 +1,5 @@
 import type { Clock } from '../../runtime/ports.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import { ReplicationQuota } from '../replication-quota.js'
 import type { FetchPartition } from './fetch-partition.js'

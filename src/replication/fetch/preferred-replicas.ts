@@ -1,6 +1,6 @@
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Clock } from '../../runtime/ports.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import { type ReplicaChoice, selectorOf } from './replica-selector.js'
 

@@ -1,9 +1,9 @@
 import * as batch from '#protocol/records/batch.js'
 import { ColdRead } from '#storage/cold-read.js'
-import { HeldSlice } from '#storage/held-slice.js'
-import type { PartitionLog } from '#storage/log.js'
-import { LogError } from '#storage/log-error.js'
-import type { ReadLocation } from '#storage/log-types.js'
+import { HeldSlice } from '#storage/log/held-slice.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { LogError } from '#storage/log/log-error.js'
+import type { ReadLocation } from '#storage/log/log-types.js'
 import type { Clock } from '../../runtime/ports.js'
 
 /** Larger responses are not read ahead. This is also the memory that ReadAhead uses. */

@@ -1,5 +1,5 @@
 import type { DirectoryIo } from '#storage/directory-io.js'
-import type { PartitionLog } from '#storage/log.js'
+import type { PartitionLog } from '#storage/log/log.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'

@@ -1,7 +1,7 @@
 import { javaHash } from '../../base/java-order.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { OnceLog } from '../../runtime/once-log.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 import { guard } from '../replica-placement.js'
 import { Fetcher, type FetcherParts, type LeaderEndpoint } from './fetcher.js'
 import { FollowerPartition } from './follower-partition.js'

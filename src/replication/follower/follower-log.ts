@@ -1,8 +1,8 @@
 import { batchSizeAt } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { isIntactAt, lastOffsetAt, leaderEpochAt } from '#storage/any-batch.js'
-import { LogError } from '#storage/log-error.js'
-import type { Partition } from '../partition.js'
+import { LogError } from '#storage/log/log-error.js'
+import { isIntactAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
+import type { Partition } from '../partition/partition.js'
 
 /** The leader's response for a partition. */
 export interface LeaderData {

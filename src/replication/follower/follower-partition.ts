@@ -1,5 +1,5 @@
-import type { EpochEnd } from '#storage/log-types.js'
-import type { Partition } from '../partition.js'
+import type { EpochEnd } from '#storage/log/log-types.js'
+import type { Partition } from '../partition/partition.js'
 import type { FollowerReplica } from './follower-replica.js'
 
 /** Gives FetcherMachine access to a partition. */

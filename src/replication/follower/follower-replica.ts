@@ -1,5 +1,5 @@
 import type { Millis } from '../../runtime/ports.js'
-import type { FollowerEpochs } from '../truncation-target.js'
+import type { FollowerEpochs } from '../partition/truncation-target.js'
 import type { Reset } from './reset.js'
 
 /** What FetcherMachine needs to know about a follower's log. */

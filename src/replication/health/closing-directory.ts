@@ -1,4 +1,4 @@
-import type { LogDirectory } from '#storage/log-directory.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { DirectoryWatches } from './directory-watches.js'
 

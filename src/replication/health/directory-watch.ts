@@ -1,5 +1,5 @@
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { IoKind } from '#storage/directory-io.js'
-import type { LogDirectory } from '#storage/log-directory.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import { DirectoryHealth, type DirectoryState } from './directory-health.js'
 import { IoTimes } from './io-times.js'

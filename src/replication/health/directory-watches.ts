@@ -1,4 +1,4 @@
-import type { LogDirectory } from '#storage/log-directory.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { DirectoryState } from './directory-health.js'

@@ -1,7 +1,7 @@
 import { hasOnlineReplica, isActiveBroker } from '../../controller/cluster-view.js'
 import { DirectoryId } from '../../metadata/directory-id.js'
 import { type ClusterImage, NO_LEADER, type PartitionImage } from '../../metadata/image.js'
-import type { PartitionConfig } from '../partition-config.js'
+import type { PartitionConfig } from '../partition/partition-config.js'
 import type { Standing } from './standings.js'
 
 /** A replica of this broker, as the metadata shows it. */

@@ -3,7 +3,7 @@ import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { batches, groupBy } from '../../base/lists.js'
 import type { ControllerChannel } from '../../peers/controller-channel.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 
 export interface PreferredElectionsParts {
   readonly controller: ControllerChannel

@@ -11,7 +11,7 @@
  * after the producer state has expired, after a truncation, and if another producer writes in between.
  */
 import * as batch from '#protocol/records/batch.js'
-import { inflatedAtOnceBytesMax } from '#protocol/records/compression.js'
+import { inflatedAtOnceBytesMax } from '#protocol/records/compression/compression.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { Millis } from '../../runtime/ports.js'
 import { apiError } from '../replication-error.js'

@@ -2,8 +2,8 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { Response } from '../../request/raw-handler.js'
 import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { OffsetWaiter } from '../offset-waiters.js'
-import type { Partition } from '../partition.js'
+import type { OffsetWaiter } from '../partition/offset-waiters.js'
+import type { Partition } from '../partition/partition.js'
 import { changeErrorCode } from './produce-response.js'
 
 /**

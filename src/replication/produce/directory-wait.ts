@@ -1,9 +1,9 @@
 import type { DirectoryIo } from '#storage/directory-io.js'
-import type { PartitionLog } from '#storage/log.js'
+import type { PartitionLog } from '#storage/log/log.js'
 import type { Channel } from '../../request/raw-handler.js'
 import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 
 /** How often a wait looks for changes that do not call it. An operation that takes this long counts as stalled. */
 const CHECK_MS: Millis = 1000

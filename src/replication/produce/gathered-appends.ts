@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { Channel } from '../../request/raw-handler.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 import { changeToError } from './produce-response.js'
 
 /**

@@ -1,7 +1,7 @@
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import type { RecordError } from '#protocol/records/error.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'
-import type { LeaderHint } from '../leader-hint.js'
+import type { LeaderHint } from '../partition/leader-hint.js'
 import type { ProduceRequestReader } from './produce-request.js'
 
 const APPEND_TIME_BYTES = 8

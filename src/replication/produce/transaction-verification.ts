@@ -1,9 +1,9 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
-import type { VerificationGuard } from '#storage/verification-guards.js'
+import type { VerificationGuard } from '#storage/producers/verification-guards.js'
 import { errorForOldClients, type PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 import { errorCodeOf } from '../replication-error.js'
 import { absenceCode, type HostedTopic } from '../topic-index.js'
 

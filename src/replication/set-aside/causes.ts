@@ -6,7 +6,7 @@
  * only evidence for the alert.
  */
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 
 /** For a follower that truncates its log to `offset`. */
 export function truncationCause(

@@ -1,9 +1,9 @@
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { isDiskError } from '#storage/disk-error.js'
-import type { LogDirectory } from '#storage/log-directory.js'
 import type { SetAsideEntry } from '#storage/set-aside/entry.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
-import { type Chore, Housekeeping } from '../housekeeping.js'
+import { type Chore, Housekeeping } from '../housekeeping/housekeeping.js'
 import { entriesToGiveUp, type SetAsideLimits } from './limits.js'
 
 export interface KeeperParts {

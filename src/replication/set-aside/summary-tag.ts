@@ -3,7 +3,7 @@
  * health-tag.ts), as JSON in a tagged field of the whole response, because it covers the metadata directory too.
  */
 import type { UnknownTaggedField } from '#protocol/schema.js'
-import type { LogDirectory } from '#storage/log-directory.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 
 /** The entries of one kind in one directory. */
 export interface SetAsideSummary {

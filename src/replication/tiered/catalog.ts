@@ -1,4 +1,4 @@
-import type { EpochEntry } from '#storage/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epoch-history.js'
 import type { RemoteSegment, TieredPartitionId } from './remote-segment.js'
 
 /** The history of a replica, which decides which remote segments belong to it. */

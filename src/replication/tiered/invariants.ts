@@ -3,7 +3,7 @@
  * and not at the rules that have made it. A violation is a bug: the task stops before the deletion, and reports it.
  */
 import { strict as assert } from 'node:assert'
-import type { LocalBeginning } from '#storage/tiering-types.js'
+import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import type { RemoteTarget } from '../follower/reset.js'
 import type { Lineage } from './catalog.js'
 import { sharedEndOf } from './metadata/lineage.js'

@@ -1,4 +1,4 @@
-import type { EpochEntry } from '#storage/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epoch-history.js'
 
 /** Names a partition in the store and in `__remote_log_metadata`. Only the id and the index identify it. */
 export interface TieredPartitionId {

@@ -5,7 +5,7 @@
  *                                                             .indexes        the files next to it, one after another
  *                                                             .rsm-manifest   their sizes; it is uploaded last
  */
-import type { SegmentCopy, SegmentIndexes } from '#storage/tiering-types.js'
+import type { SegmentCopy, SegmentIndexes } from '#storage/log/tiering-types.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import { customPlaceOf } from './objects/custom-metadata.js'
 import { damaged, objectName } from './objects/damage.js'

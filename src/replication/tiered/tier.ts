@@ -2,10 +2,10 @@
  * What the other parts of a broker know of tiered storage. This file has only types: the code in this folder is loaded
  * only by brokers that have a store.
  */
-import type { LocalBeginning } from '#storage/tiering-types.js'
+import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import type { RemoteTarget } from '../follower/reset.js'
-import type { Partition } from '../partition.js'
+import type { Partition } from '../partition/partition.js'
 import type { Catalog } from './catalog.js'
 import type { RemoteReader } from './reading/remote-reader.js'
 

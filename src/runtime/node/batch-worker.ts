@@ -1,7 +1,7 @@
 /* The script of the threads in batch-threads.ts. An error that is not about the data ends the thread. */
 import { readFileSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
-import { loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
+import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
 import { type JobOutcome, jobSteps } from '#protocol/records/jobs.js'
 import type { SizedJob } from './batch-threads.js'
 import type { JobMessage, OutcomeMessage } from './job-thread.js'

@@ -1,5 +1,5 @@
 import type net from 'node:net'
-import type { LinuxCalls } from '#storage/node-linux-calls.js'
+import type { LinuxCalls } from '#storage/system/node-linux-calls.js'
 import type { FileRange } from '../ports.js'
 
 /** Node.js is given a copy of this much when the socket is full, so that it reports when there is room again. */

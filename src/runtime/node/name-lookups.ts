@@ -1,5 +1,5 @@
 import { isIPv4, type LookupFunction } from 'node:net'
-import { poolShares } from '#storage/node-pool-shares.js'
+import { poolShares } from '#storage/system/node-pool-shares.js'
 import { type Attempt, HostAddresses } from '../host-addresses.js'
 import type { Millis } from '../ports.js'
 import { createNodeClock } from './clock.js'

@@ -1,5 +1,5 @@
 import net from 'node:net'
-import { loadLinuxCalls } from '#storage/node-linux-calls.js'
+import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import type {
   Connection,
   ConnectionHandler,

@@ -1,4 +1,4 @@
-import { AclOperation, type AclResourceType, nameOfCode, PatternType } from '../../metadata/acl-codes.js'
+import { AclOperation, type AclResourceType, nameOfCode, PatternType } from '../../metadata/acl/acl-codes.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import { principalText } from '../principal.js'
 import type { Session } from '../session.js'

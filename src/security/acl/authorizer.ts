@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { AclOperation, type AclResourceType } from '../../metadata/acl-codes.js'
+import { AclOperation, type AclResourceType } from '../../metadata/acl/acl-codes.js'
 import type { PublishedWait } from '../../metadata/publisher.js'
 import type { Session } from '../session.js'
 

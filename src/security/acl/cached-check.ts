@@ -1,4 +1,4 @@
-import type { AclLookup } from '../../metadata/acl-index.js'
+import type { AclLookup } from '../../metadata/acl/acl-index.js'
 import type { Session } from '../session.js'
 import type { RepeatedCheck } from './authorizer.js'
 

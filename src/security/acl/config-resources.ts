@@ -1,4 +1,4 @@
-import type { AclResourceType } from '../../metadata/acl-codes.js'
+import type { AclResourceType } from '../../metadata/acl/acl-codes.js'
 import { ResourceType } from '../../metadata/image.js'
 import { DENIALS, type Denial, type Permissions } from './authorizer.js'
 

@@ -1,5 +1,5 @@
-import { AclOperation, PatternType, PermissionType, WILDCARD } from '../../metadata/acl-codes.js'
-import type { AclLookup, PatternAcls } from '../../metadata/acl-index.js'
+import { AclOperation, PatternType, PermissionType, WILDCARD } from '../../metadata/acl/acl-codes.js'
+import type { AclLookup, PatternAcls } from '../../metadata/acl/acl-index.js'
 import type { AclEntry } from '../../metadata/image.js'
 import { operationBits } from './authorizer.js'
 

@@ -6,8 +6,9 @@
  *   '007        text that could pass for a formula, a number or a date
  *   "a\nb"      a JSON string: for text that is empty, has control characters, or begins with one of the two marks
  */
-import { FormatError } from '../../registry/formats/format.js'
+
 import { printable } from '../../runtime/printable.js'
+import { FormatError } from '../formats/format.js'
 import { isJson } from './json-parts.js'
 
 /** Excel cuts a cell at 32,767 characters. A JSON string that was cut is invalid, so an import notices that. */

@@ -1,6 +1,6 @@
 /** Gives the cells of a column their JSON type: that of the schema's field, or else that of the first rows. */
 import { shown } from '../../base/place.js'
-import type { FieldType } from '../../registry/formats/format.js'
+import type { FieldType } from '../formats/format.js'
 import { type DecimalMark, numberOf, numberWith, provenMark, refuseRounded } from './csv-numbers.js'
 import type { Note } from './entries.js'
 import { isJson } from './json-parts.js'

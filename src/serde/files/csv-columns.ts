@@ -1,7 +1,7 @@
 /** Turns the rows of a CSV file into records. Its columns are the fields of the value, or name parts of the record. */
 import { listed, shown, suggestion } from '../../base/place.js'
-import { type FieldType, FormatError, type ParsedSchema } from '../../registry/formats/format.js'
 import { parseFieldPath } from '../fields.js'
+import { type FieldType, FormatError, type ParsedSchema } from '../formats/format.js'
 import type { Part } from '../types.js'
 import { cellOf, textOfCell } from './cells.js'
 import { areNumbers, type CellReader, typedReader, untypedReader } from './csv-cells.js'

@@ -1,6 +1,6 @@
 /** Input in CSV with a header: a table of any origin, or an export. */
 import { listed, shown } from '../../base/place.js'
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 import { type ColumnOptions, rowReader } from './csv-columns.js'
 import { type CsvLayout, isBlank, type LayoutOptions, layoutOf } from './csv-layout.js'
 import { type CsvRow, CsvSplitter, cellsOf } from './csv-splitter.js'

@@ -1,6 +1,6 @@
 /** Finds the delimiter and the header of a CSV file from its beginning. */
 import { groupBy } from '../../base/lists.js'
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 import { type CsvRow, CsvSplitter, cellsOf } from './csv-splitter.js'
 
 const DELIMITERS = [',', ';', '\t', '|']

@@ -1,5 +1,5 @@
 /** Numbers as spreadsheets save them: with a decimal point or a decimal comma, and with groups of thousands. */
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 
 export type DecimalMark = '.' | ','
 

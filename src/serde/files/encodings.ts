@@ -1,6 +1,6 @@
 /** Converts input to UTF-8. Invalid UTF-8 passes, because lines need not be text and the readers can name the line. */
 import { isUtf8 } from 'node:buffer'
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 import type { Chunks } from './entries.js'
 
 const MARKS = [

@@ -1,5 +1,5 @@
 /** What the readers of all input formats have in common. */
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 import type { RecordInput } from './record-input.js'
 
 /** The size limit for the input of one record. Brokers accept only 1 MiB by default. */

@@ -1,5 +1,5 @@
 /** Reads the rows that csv-writer.ts wrote with its default columns. */
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 import { textOfCell } from './cells.js'
 import { RECORD_COLUMNS } from './csv-writer.js'
 import { isJson, membersOf } from './json-parts.js'

@@ -1,7 +1,7 @@
 /** Input in JSON, where each value is the value of a record or describes a whole record. */
 import { isUtf8 } from 'node:buffer'
 import { DocumentError } from '../../base/document.js'
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 import { utf8Text } from './encodings.js'
 import { brokenEntry, type Chunks, ENTRY_BYTES_MAX, type Entries, type Entry, type Note, TOO_LARGE } from './entries.js'
 import { checkJson, compact, isJson, membersOf } from './json-parts.js'

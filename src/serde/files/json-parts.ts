@@ -2,7 +2,7 @@
 import { DocumentError } from '../../base/document.js'
 import { parseJsonDocument } from '../../base/json-document.js'
 import { shown } from '../../base/place.js'
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 
 const QUOTE = 0x22
 const COMMA = 0x2c

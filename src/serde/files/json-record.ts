@@ -1,7 +1,7 @@
 /** Reads a record that json-writer.ts, `kcat -J` or a person wrote. Errors quote no values, which may be secret. */
 import { listed, shown, suggestion } from '../../base/place.js'
-import { unicodeProblem } from '../../registry/formats/exact-values.js'
-import { FormatError } from '../../registry/formats/format.js'
+import { unicodeProblem } from '../formats/exact-values.js'
+import { FormatError } from '../formats/format.js'
 import { plainBytes } from '../plain.js'
 import { type Part, PLAIN_FORMATS, type RecordBytes } from '../types.js'
 import { compact, itemsOf, membersOf, stringOf } from './json-parts.js'

@@ -1,6 +1,6 @@
 /** Input in which each line is a value, or a key and a value. Lines need not be text. */
 import { isUtf8 } from 'node:buffer'
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 import type { Part } from '../types.js'
 import { NAME_THE_ENCODING, utf8Text } from './encodings.js'
 import { brokenEntry, type Chunks, ENTRY_BYTES_MAX, type Entries, type Note, Pending, TOO_LARGE } from './entries.js'

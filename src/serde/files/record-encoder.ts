@@ -1,5 +1,5 @@
-import { HttpError } from '../../http/route.js'
-import { FormatError, type ParsedSchema } from '../../registry/formats/format.js'
+import { HttpError } from '../../services/http/route.js'
+import { FormatError, type ParsedSchema } from '../formats/format.js'
 import { ID_HEADERS, type SchemaId, schemaIdOf } from '../framing.js'
 import { plainBytes } from '../plain.js'
 import type { RecordCodec } from '../record-codec.js'

@@ -1,5 +1,5 @@
 /** A record as a file gives it, before its key and value are encoded. */
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 import type { ContentInput, RecordBytes } from '../types.js'
 
 /** What a file may say about the encoding of a key or value. */

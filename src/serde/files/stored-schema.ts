@@ -1,6 +1,6 @@
 /** What an export and an import must agree on, so that the readable form of a key or value gives its bytes again. */
 import { createHash } from 'node:crypto'
-import { FormatError, type ParsedSchema } from '../../registry/formats/format.js'
+import { FormatError, type ParsedSchema } from '../formats/format.js'
 import { framed, ID_HEADERS, prefixBytesOf, schemaIdOf } from '../framing.js'
 import { bufferOf } from '../plain.js'
 import type { Part, RecordBytes } from '../types.js'

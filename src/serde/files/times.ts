@@ -1,5 +1,5 @@
-import { FormatError } from '../../registry/formats/format.js'
 import { dateOf } from '../../runtime/node/real-time.js'
+import { FormatError } from '../formats/format.js'
 
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i
 

@@ -1,5 +1,5 @@
 /** The operators + - * / % for numbers, times, durations, texts, bytes and lists. */
-import { Instant } from '../../registry/formats/values.js'
+import { Instant } from '../formats/values.js'
 import { type Arithmetic, calculate, isNumeric, negated, stepsOf } from './decimals.js'
 import { Duration, described, misfit, type Operand, type Result, Unknown } from './operands.js'
 import { CHARACTERS_PER_STEP, type Scope } from './scope.js'

@@ -2,7 +2,7 @@
  * Comparisons. People copy what they see, and JSON shows numbers, times and bytes as text, so a text counts as what it
  * spells. Operands that cannot be compared give Unknown, where CEL's `==` would be false and hide the mistake.
  */
-import { Instant } from '../../registry/formats/values.js'
+import { Instant } from '../formats/values.js'
 import { readNumber } from '../numbers.js'
 import { bufferOf, UUID } from '../plain.js'
 import { compareNumbers, DIGITS_MAX, isNumeric, type Numeric, orderOf, stepsOf } from './decimals.js'

@@ -1,8 +1,8 @@
 /** Turns the syntax tree into closures. No text of the user becomes code. */
 import type { ASTNode } from '@marcbachmann/cel-js'
 import { closestName } from '../../config/closest-name.js'
-import { Instant } from '../../registry/formats/values.js'
 import { wallTime } from '../../runtime/node/real-time.js'
+import { Instant } from '../formats/values.js'
 import { negate, operate } from './arithmetic.js'
 import { compare, equal, isIn, keyOf } from './compare.js'
 import { numberOfText } from './decimals.js'

@@ -2,8 +2,8 @@
  * The numbers of a filter. Integers, decimals and doubles are one type, without overflow and rounding. A double counts
  * as the decimal that is shown for it, so 0.1 equals 0.1 whatever the type of its field.
  */
-import { plainDecimal } from '../../registry/formats/java-numbers.js'
-import { ExactDecimal } from '../../registry/formats/values.js'
+import { plainDecimal } from '../formats/java-numbers.js'
+import { ExactDecimal } from '../formats/values.js'
 import type { Operand } from './operands.js'
 
 export type Numeric = bigint | number | ExactDecimal

@@ -1,5 +1,5 @@
 /** The filter language of the console and of `ottla consume`. docs/filters.md describes it. */
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { PlacedRecord } from '../types.js'
 import { Compiler } from './compiler.js'

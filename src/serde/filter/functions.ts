@@ -1,7 +1,7 @@
 /** The functions of a filter. `a.f(b)` and `f(a, b)` are the same call. */
 import { isUtf8 } from 'node:buffer'
-import { timeText } from '../../registry/formats/readable/times.js'
-import { ExactDecimal, Instant } from '../../registry/formats/values.js'
+import { timeText } from '../formats/readable/times.js'
+import { ExactDecimal, Instant } from '../formats/values.js'
 import { bufferOf } from '../plain.js'
 import { isNumeric, type Numeric, numericText, stepsOf, truncated } from './decimals.js'
 import { Duration, described, misfit, type Operand, type Result, typeOf, Unknown, unwrapped } from './operands.js'

@@ -1,5 +1,5 @@
 /** What the parts of a filter evaluate to. */
-import { ExactDecimal, Instant, type Value } from '../../registry/formats/values.js'
+import { ExactDecimal, Instant, type Value } from '../formats/values.js'
 
 export class Duration {
   readonly nanos: bigint

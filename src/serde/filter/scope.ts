@@ -1,5 +1,5 @@
-import { FormatError } from '../../registry/formats/format.js'
-import { Instant, type Value } from '../../registry/formats/values.js'
+import { FormatError } from '../formats/format.js'
+import { Instant, type Value } from '../formats/values.js'
 import { bufferOf, plainValue, Undecodable } from '../plain.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { Part, PlacedRecord } from '../types.js'

@@ -1,6 +1,6 @@
 /** The text of a filter becomes CEL's syntax tree. Mistakes get a position and a hint. */
 import { type ASTNode, Environment, ParseError } from '@marcbachmann/cel-js'
-import { FormatError } from '../../registry/formats/format.js'
+import { FormatError } from '../formats/format.js'
 
 const LENGTH_MAX = 16_384
 const LIMITS = { maxAstNodes: 2000, maxDepth: 50, maxListElements: 2000 }

@@ -1,8 +1,8 @@
 /** Times and durations in the texts and numbers of a filter. */
 import { BILLION, billionthsOf, isExact, parseTerms, TIME_UNITS, type Units } from '../../config/amounts.js'
-import { timeCount } from '../../registry/formats/readable/times.js'
-import { Instant } from '../../registry/formats/values.js'
 import { dateOf } from '../../runtime/node/real-time.js'
+import { timeCount } from '../formats/readable/times.js'
+import { Instant } from '../formats/values.js'
 import { type Numeric, truncated } from './decimals.js'
 import { Duration } from './operands.js'
 

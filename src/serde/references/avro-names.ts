@@ -1,8 +1,8 @@
 /** Avro has no imports. A type that a file only names is searched in the `.avsc` files around it. */
 import { basename, dirname } from 'node:path'
-import { PRIMITIVES } from '../../registry/formats/avro/types.js'
-import { FormatError } from '../../registry/formats/format.js'
-import { type Json, memberOf, printJson, textOf } from '../../registry/formats/json-text.js'
+import { PRIMITIVES } from '../formats/avro/types.js'
+import { FormatError } from '../formats/format.js'
+import { type Json, memberOf, printJson, textOf } from '../formats/json-text.js'
 import { packageRoot } from './roots.js'
 import { type FindUses, jsonIn, type SchemaSource, type SourceFiles, type Use } from './sources.js'
 

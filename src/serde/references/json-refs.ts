@@ -1,8 +1,8 @@
 /** Finds the files that the `$ref`s of a JSON schema name. A URL is never fetched: a file must have it as its `$id`. */
 import { dirname, join } from 'node:path'
 import { unescape as percentDecoded } from 'node:querystring'
-import { FormatError } from '../../registry/formats/format.js'
-import { type Json, textOf } from '../../registry/formats/json-text.js'
+import { FormatError } from '../formats/format.js'
+import { type Json, textOf } from '../formats/json-text.js'
 import { type FindUses, jsonIn, type SchemaSource, type SourceFiles, type Use } from './sources.js'
 
 const BASE = 'schema://registry/'

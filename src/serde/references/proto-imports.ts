@@ -1,9 +1,9 @@
 /** Finds the files that a `.proto` file imports. */
 import { dirname, join } from 'node:path'
-import { FormatError } from '../../registry/formats/format.js'
-import { builtInFiles } from '../../registry/formats/protobuf/built-ins.js'
-import { budget, TOKENS_MAX } from '../../registry/formats/protobuf/limits.js'
-import { parseProto } from '../../registry/formats/protobuf/parse.js'
+import { FormatError } from '../formats/format.js'
+import { builtInFiles } from '../formats/protobuf/built-ins.js'
+import { budget, TOKENS_MAX } from '../formats/protobuf/limits.js'
+import { parseProto } from '../formats/protobuf/parse.js'
 import { packageRoot, rootsAbove } from './roots.js'
 import { type FindUses, inFile, type SchemaSource, type SourceFiles, type Use } from './sources.js'
 

@@ -2,8 +2,8 @@
 import { opendir, readFile, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeText } from '../../config/text-file.js'
-import { FormatError } from '../../registry/formats/format.js'
-import { type Json, parseJson } from '../../registry/formats/json-text.js'
+import { FormatError } from '../formats/format.js'
+import { type Json, parseJson } from '../formats/json-text.js'
 
 const FILE_BYTES_MAX = 8 * 1024 * 1024
 const TOTAL_BYTES_MAX = 64 * 1024 * 1024

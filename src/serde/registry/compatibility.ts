@@ -1,5 +1,5 @@
 /** Finds out whether a registry would accept a schema, without changing the registry. */
-import { DIFFERENT_TYPE, loadFormat, type ParsedSchema } from '../../registry/formats/format.js'
+import { DIFFERENT_TYPE, loadFormat, type ParsedSchema } from '../formats/format.js'
 import type { RegistryAccess } from './access.js'
 import { findVersion, optionsOf, requestOf, type SchemaTexts, type Step, walk } from './register.js'
 import { callRegistry, nullFor, segment } from './registry-calls.js'

@@ -1,7 +1,7 @@
-import { HttpError } from '../../http/route.js'
-import { FormatError } from '../../registry/formats/format.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
+import { HttpError } from '../../services/http/route.js'
+import { FormatError } from '../formats/format.js'
 import type { SchemaLookup } from './schema-lookup.js'
 
 /** For this long, an id that the subjects did not have counts as foreign. A reader that follows a topic asks again. */

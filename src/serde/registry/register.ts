@@ -1,6 +1,6 @@
 /** Registers schemas with calls that all Confluent-compatible registries have. */
-import { HttpError } from '../../http/route.js'
-import type { ResolvedReference, SchemaType } from '../../registry/formats/format.js'
+import { HttpError } from '../../services/http/route.js'
+import type { ResolvedReference, SchemaType } from '../formats/format.js'
 import type { RegistryAccess } from './access.js'
 import { callRegistry, inContextOf, nullFor, segment } from './registry-calls.js'
 import type { NewVersion, Registered } from './types.js'

@@ -1,7 +1,7 @@
-import { type Credentials, headerOf } from '../../http/credentials.js'
-import { HttpError } from '../../http/route.js'
 import { createNodeWeb } from '../../runtime/node/web.js'
 import type { TlsSettings } from '../../runtime/ports.js'
+import { type Credentials, headerOf } from '../../services/http/credentials.js'
+import { HttpError } from '../../services/http/route.js'
 import type { RegistryAccess } from './access.js'
 
 const CONNECT_TIMEOUT_MS = 3000

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { HttpError } from '../../http/route.js'
+import { HttpError } from '../../services/http/route.js'
 import {
   FormatError,
   isSchemaType,
@@ -7,7 +7,7 @@ import {
   type ParsedSchema,
   type ResolvedReference,
   type SchemaType,
-} from '../../registry/formats/format.js'
+} from '../formats/format.js'
 import type { RegistryAccess } from './access.js'
 import {
   getList,

@@ -1,5 +1,5 @@
 import { compressionCode, currentMagic, lastOffset, magic } from '#protocol/records/batch.js'
-import { compressionTypeOf, loadCompression } from '#protocol/records/compression.js'
+import { compressionTypeOf, loadCompression } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { legacyLastOffset } from '#protocol/records/legacy.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'

@@ -1,6 +1,6 @@
 /** The records of the benchmark: Avro payments of about 100 bytes, with a text as the key. */
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
-import { avroFormat } from '#src/registry/formats/avro/avro-format.js'
+import { avroFormat } from '#src/serde/formats/avro/avro-format.js'
 import { framed } from '#src/serde/framing.js'
 import { SeededRandom } from '../../support/random.js'
 

@@ -2,7 +2,7 @@
  * node dist/test/bench/micro/crc32c.js
  * Prints what the checksum costs with each implementation that works on this machine.
  */
-import { crc32cImplementations } from '#protocol/records/crc32c.js'
+import { crc32cImplementations } from '#protocol/records/checksum/crc32c.js'
 import { measure } from './measure.js'
 
 for (const bytes of [256, 1024, 2048, 4096, 8192, 16_384, 65_536, 1_048_576]) {

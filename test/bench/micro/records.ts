@@ -5,8 +5,8 @@
 import { readFileSync } from 'node:fs'
 import { stamp } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { compressionTypes, loadCompressionsWhenNeeded } from '#protocol/records/compression.js'
-import { crc32cName } from '#protocol/records/crc32c.js'
+import { crc32cName } from '#protocol/records/checksum/crc32c.js'
+import { compressionTypes, loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
 import { checkProduceRecords, newValidatedBatch, validateBatch, validateRecords } from '#protocol/records/validate.js'
 import { measure } from './measure.js'
 

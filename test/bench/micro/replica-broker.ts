@@ -13,7 +13,7 @@ import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { createNodeRandom } from '#src/runtime/node/random.js'
 import type { Logger } from '#src/runtime/ports.js'
-import { nodeDisk } from '#storage/node-disk.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
 import { ReplicaBroker } from '../../support/replica-broker.js'
 
 const { values } = parseArgs({

@@ -1,6 +1,6 @@
 import { stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import type { CompressionType } from '#protocol/records/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { ask, type Step, untilLed } from './step.js'
 
 const LIMITED = 'limited'

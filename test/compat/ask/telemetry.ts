@@ -1,4 +1,4 @@
-import { type CompressionType, compress, compressionCodeOf } from '#protocol/records/compression.js'
+import { type CompressionType, compress, compressionCodeOf } from '#protocol/records/compression/compression.js'
 import { BARRIER } from './barriers.js'
 import { ask, type Step } from './step.js'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
-import { compressionTypes } from '#protocol/records/compression.js'
+import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { commandsFor, numbered } from '../../src/cli/admin/run.js'
 import { oracleScript } from '../broker.js'
 import { run, runOrThrow } from '../process.js'

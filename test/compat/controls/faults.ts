@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { FaultOptions } from '#src/test-controls/faults/fault-types.js'
+import type { FaultOptions } from '#src/testing/controls/faults/fault-types.js'
 import { compatDirectory } from '../broker.js'
 import { compileJava, kafkaClasspath } from '../java.js'
 import { runOrThrow } from '../process.js'

@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { batchPositions, isControl, maxTimestamp } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '#src/metadata/image.js'
-import { MetadataState } from '#src/metadata/metadata-state.js'
 import { decodeFrame } from '#src/metadata/record-frame.js'
+import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import type { MixedNode } from '../mixed/node.js'
 
 /** A partition after a change, which for a new partition is its creation. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { fieldsAt, startMockCollector } from '../../src/metrics/mock-collector.js'
+import { fieldsAt, startMockCollector } from '../../src/services/metrics/mock-collector.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { runOrThrow } from '../process.js'
 import { check, type SuiteContext } from '../suite.js'
@@ -9,7 +9,7 @@ import type { MonitoredNode } from './nodes.js'
 /** The examples of the manual in one language. */
 export function examples(language: string): string[] {
   const blocks = [...readFileSync('docs/monitoring.md', 'utf8').matchAll(/^```(\w+)\n(.*?)^```/gms)]
-  // test/src/http/health.test.ts checks the JSON, and the suite `telemetry` runs the text.
+  // test/src/services/http/health.test.ts checks the JSON, and the suite `telemetry` runs the text.
   assert.deepEqual(
     blocks.map(block => block[1]).filter(name => name !== 'sh'),
     ['json', 'yaml', 'yaml', 'text'],

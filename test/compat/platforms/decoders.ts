@@ -4,7 +4,7 @@ import { runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 
-const TESTS = ['kept-decoders', 'compression'].map(name => `dist/test/protocol/records/${name}.test.js`)
+const TESTS = ['kept-decoders', 'compression'].map(name => `dist/test/protocol/records/compression/${name}.test.js`)
 
 function checkOf(version: string): ProjectCheck {
   return {

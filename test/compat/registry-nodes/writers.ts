@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
-import { askRegistry, numberedSchema, registryJson } from '../../support/registry-request.js'
+import { askRegistry, numberedSchema, registryJson } from '../../support/registry/registry-request.js'
 import { SETTLE_MS } from '../mixed/mixed-cluster.js'
 import { eventually } from '../suite.js'
 

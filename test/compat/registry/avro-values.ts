@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { RecordCodec } from '#src/serde/record-codec.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
-import { registryJson } from '../../support/registry-request.js'
+import { registryJson } from '../../support/registry/registry-request.js'
 import { compatDirectory } from '../broker.js'
 import { type ClientProgram, check, runClientProgram, type SuiteContext } from '../suite.js'
 

@@ -1,6 +1,6 @@
 /** One Produce request that takes a node about a second of CPU time. */
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
-import { loadCompression } from '#protocol/records/compression.js'
+import { loadCompression } from '#protocol/records/compression/compression.js'
 import { SeededRandom } from '../../support/random.js'
 import { observe, prepareBystanders } from './bystanders.js'
 import { SlowCluster } from './cluster.js'

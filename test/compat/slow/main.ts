@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { IO_MODES, ioModeOf } from '../../support/io-modes.js'
+import { IO_MODES, ioModeOf } from '../../support/disks/io-modes.js'
 import { projectDirectory } from '../broker.js'
 import { logDirectory } from '../cache.js'
 import { largeBatches } from './batches.js'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { crc32c } from '#protocol/records/crc32c.js'
+import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { readRecords } from '#protocol/records/reader.js'
 

@@ -9,7 +9,7 @@ import {
   varintBytes,
   writeVarint,
 } from '#protocol/records/build.js'
-import { compressionTypes, loadCompression } from '#protocol/records/compression.js'
+import { compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
 import { describeBatch, openRecords, readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { readRecord, recordCursor } from '#protocol/records/record.js'
 import { SeededRandom } from '../../support/random.js'

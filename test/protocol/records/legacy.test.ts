@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
-import { type CompressionType, compress, compressionCodeOf } from '#protocol/records/compression.js'
-import { crc32 } from '#protocol/records/crc32.js'
+import { crc32 } from '#protocol/records/checksum/crc32.js'
+import { type CompressionType, compress, compressionCodeOf } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import {
   legacyBaseOffset,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { constants, gzipSync } from 'node:zlib'
-import { type CompressionType, compress, loadCompression } from '#protocol/records/compression.js'
+import { type CompressionType, compress, loadCompression } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { decompressInPieces } from '#protocol/records/pieces.js'
 import { heapTest, liveMemory } from '../../support/heap.js'

@@ -3,7 +3,12 @@ import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import * as batch from '#protocol/records/batch.js'
 import { type BatchOptions, buildBatch, type NewRecord, writeVarint } from '#protocol/records/build.js'
-import { type CompressionType, compress, compressionCodeOf, loadCompression } from '#protocol/records/compression.js'
+import {
+  type CompressionType,
+  compress,
+  compressionCodeOf,
+  loadCompression,
+} from '#protocol/records/compression/compression.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError } from '#protocol/records/error.js'
 import { describeBatch, readRecords } from '#protocol/records/reader.js'

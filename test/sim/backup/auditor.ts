@@ -4,10 +4,10 @@
  * has read a changed object. An audit takes no virtual time, and sees no faults of the store.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { BackupName } from '#src/backup/format/keys.js'
-import { listBackups } from '#src/backup/format/manifest.js'
-import { readSource } from '#src/backup/restore/source.js'
-import { MemoryStore } from '../../support/memory-store.js'
+import type { BackupName } from '#src/tools/backup/format/keys.js'
+import { listBackups } from '#src/tools/backup/format/manifest.js'
+import { readSource } from '#src/tools/backup/restore/source.js'
+import { MemoryStore } from '../../support/stores/memory-store.js'
 import type { BucketObject, SimBucket } from '../bucket.js'
 import { committed, findMarkers, rowsFrom } from './batches.js'
 import { GroupComparison } from './compare-groups.js'

@@ -1,5 +1,5 @@
 /** Bugs that the checks must find. Each is put into a copy of the compiled code. */
-import { type Edit, MutableBuild } from '../mutable-build.js'
+import { type Edit, MutableBuild } from '../mutants/mutable-build.js'
 import type { Episode } from './operator.js'
 import type { Check } from './world.js'
 
@@ -29,14 +29,14 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'kept backups stay',
     episode: 'mistyped-keep',
     seed: 3,
-    edits: [{ file: 'src/backup/keep.js', find: '&& ms < HOUR_MS', put: '&& false' }],
+    edits: [{ file: 'src/tools/backup/keep.js', find: '&& ms < HOUR_MS', put: '&& false' }],
   },
   {
     name: 'takes --keep 6m as minutes',
     breaks: 'kept backups stay',
     episode: 'mistyped-keep',
     seed: 2,
-    edits: [{ file: 'src/backup/keep.js', find: 'advice !== null &&', put: 'false &&' }],
+    edits: [{ file: 'src/tools/backup/keep.js', find: 'advice !== null &&', put: 'false &&' }],
   },
   {
     name: 'overlooks a purge during the copy',
@@ -44,10 +44,10 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     episode: 'slow',
     seed: 4,
     edits: [
-      { file: 'src/backup/source/copier.js', find: 'log.isOvertaken = true;', put: '' },
-      { file: 'src/backup/source/snapshot.js', find: 'losses.length > 0 ||', put: '' },
+      { file: 'src/tools/backup/source/copier.js', find: 'log.isOvertaken = true;', put: '' },
+      { file: 'src/tools/backup/source/snapshot.js', find: 'losses.length > 0 ||', put: '' },
       {
-        file: 'src/backup/source/copier.js',
+        file: 'src/tools/backup/source/copier.js',
         find: 'this.#volatileTopics.has(topic) || REPARTITION_TOPIC.test(topic)',
         put: 'false',
       },
@@ -58,7 +58,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'records',
     episode: 'lost-tail',
     seed: 1,
-    edits: [{ file: 'src/backup/same-history.js', find: "? 'same' : 'unproven'", put: "? 'same' : 'same'" }],
+    edits: [{ file: 'src/tools/backup/same-history.js', find: "? 'same' : 'unproven'", put: "? 'same' : 'same'" }],
   },
   {
     name: 'ignores the backups that have overtaken it',
@@ -66,8 +66,8 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     episode: 'overtaking',
     seed: 1,
     edits: [
-      { file: 'src/backup/backup-run.js', find: 'await chain.findRivals(highest)', put: '[]' },
-      { file: 'src/backup/format/manifest.js', find: 'names.unshift(name)', put: 'names.push(name)' },
+      { file: 'src/tools/backup/backup-run.js', find: 'await chain.findRivals(highest)', put: '[]' },
+      { file: 'src/tools/backup/format/manifest.js', find: 'names.unshift(name)', put: 'names.push(name)' },
     ],
   },
   {
@@ -75,14 +75,14 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'full heals',
     episode: 'damage',
     seed: 6,
-    edits: [{ file: 'src/backup/chain.js', find: 'return rivals;', put: 'return [];' }],
+    edits: [{ file: 'src/tools/backup/chain.js', find: 'return rivals;', put: 'return [];' }],
   },
   {
     name: 'leaves a full backup on top of a later one',
     breaks: 'newest by default',
     episode: 'last-moment',
     seed: 16,
-    edits: [{ file: 'src/backup/back-up.js', find: 'if (!isBehind)', put: 'if (true)' }],
+    edits: [{ file: 'src/tools/backup/back-up.js', find: 'if (!isBehind)', put: 'if (true)' }],
   },
   {
     name: 'prunes in favour of a backup with problems',
@@ -90,7 +90,11 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     episode: 'unreadable',
     seed: 4,
     edits: [
-      { file: 'src/backup/last-copies.js', find: 'const omissions =', put: 'return { successor }; const omissions =' },
+      {
+        file: 'src/tools/backup/last-copies.js',
+        find: 'const omissions =',
+        put: 'return { successor }; const omissions =',
+      },
     ],
   },
   {
@@ -98,14 +102,14 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'newest by default',
     episode: 'selection',
     seed: 3,
-    edits: [{ file: 'src/backup/restore/choice.js', find: 'if (isBetter)', put: 'if (false)' }],
+    edits: [{ file: 'src/tools/backup/restore/choice.js', find: 'if (isBetter)', put: 'if (false)' }],
   },
   {
     name: 'derives topic ids only from the label',
     breaks: 'new topic ids',
     episode: 'restores',
     seed: 3,
-    edits: [{ file: 'src/backup/restore/plan.js', find: 'const seed =', put: 'const seed = choices.label ||' }],
+    edits: [{ file: 'src/tools/backup/restore/plan.js', find: 'const seed =', put: 'const seed = choices.label ||' }],
   },
   {
     name: 'forgets the min.insync.replicas of the brokers',
@@ -113,9 +117,9 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     episode: 'single',
     seed: 4,
     edits: [
-      { file: 'src/backup/restore/cluster-defaults.js', find: 'minIsr > 1', put: 'false' },
+      { file: 'src/tools/backup/restore/cluster-defaults.js', find: 'minIsr > 1', put: 'false' },
       {
-        file: 'src/backup/restore/topic-options.js',
+        file: 'src/tools/backup/restore/topic-options.js',
         find: 'wasChosen && !isWeaker',
         put: "name !== 'min.insync.replicas'",
       },
@@ -126,7 +130,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'options',
     episode: 'single',
     seed: 1,
-    edits: [{ file: 'src/backup/source/cluster-options.js', find: ' || hasOptions(group)', put: '' }],
+    edits: [{ file: 'src/tools/backup/source/cluster-options.js', find: ' || hasOptions(group)', put: '' }],
   },
   {
     name: 'forgets the options of restored groups',
@@ -135,7 +139,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     seed: 1,
     edits: [
       {
-        file: 'src/backup/source/cluster-options.js',
+        file: 'src/tools/backup/source/cluster-options.js',
         find: "'group', asked)",
         put: "'group', asked.filter(id => byId.get(id)?.type !== 'classic'))",
       },
@@ -146,7 +150,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'offsets',
     episode: 'single',
     seed: 1,
-    edits: [{ file: 'src/backup/source/share-progress.js', find: 'shared.length === 0', put: 'true' }],
+    edits: [{ file: 'src/tools/backup/source/share-progress.js', find: 'shared.length === 0', put: 'true' }],
   },
   {
     name: 'ends a log with a batch without records',
@@ -154,9 +158,9 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     episode: 'restores',
     seed: 5,
     edits: [
-      { file: 'src/backup/restore/log-writer.js', find: 'recordsCount(batches, at) === 0', put: 'false' },
+      { file: 'src/tools/backup/restore/log-writer.js', find: 'recordsCount(batches, at) === 0', put: 'false' },
       {
-        file: 'src/backup/restore/log-writer.js',
+        file: 'src/tools/backup/restore/log-writer.js',
         find: 'this.#fillUpTo(endOffset);',
         put: `this.write((await import('#protocol/records/build.js')).buildBatch({
           baseOffset: endOffset - 1, lastOffset: endOffset - 1, maxTimestamp: -1, records: [],
@@ -169,28 +173,28 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'continuation',
     episode: 'interruption',
     seed: 1,
-    edits: [{ file: 'src/backup/progress.js', find: 'usable.size === 0', put: 'true' }],
+    edits: [{ file: 'src/tools/backup/progress.js', find: 'usable.size === 0', put: 'true' }],
   },
   {
     name: 'makes no room in a full store',
     breaks: 'liveness',
     episode: 'expired',
     seed: 1,
-    edits: [{ file: 'src/backup/job.js', find: "error.kind !== 'full'", put: 'true' }],
+    edits: [{ file: 'src/tools/backup/job.js', find: "error.kind !== 'full'", put: 'true' }],
   },
   {
     name: 'misses cleaned tombstones',
     breaks: 'tables',
     episode: 'tombstone',
     seed: 1,
-    edits: [{ file: 'src/backup/holes.js', find: 'this.#holeAgeMs >= this.#tombstoneMs / 2', put: 'false' }],
+    edits: [{ file: 'src/tools/backup/holes.js', find: 'this.#holeAgeMs >= this.#tombstoneMs / 2', put: 'false' }],
   },
   {
     name: 'restores commits from after the cut',
     breaks: 'transactions',
     episode: 'single',
     seed: 7,
-    edits: [{ file: 'src/backup/format/read-batches.js', find: 'offsets.size === 0', put: 'true' }],
+    edits: [{ file: 'src/tools/backup/format/read-batches.js', find: 'offsets.size === 0', put: 'true' }],
   },
   {
     name: 'prunes the objects that older backups need',
@@ -199,7 +203,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     seed: 1,
     edits: [
       {
-        file: 'src/backup/prune.js',
+        file: 'src/tools/backup/prune.js',
         find: 'for (const page of manifest.index)',
         put: 'for (const page of kept.length > 1 ? [] : manifest.index)',
       },

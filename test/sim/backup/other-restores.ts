@@ -1,9 +1,9 @@
 /** Restores with other flags, and of a restored cluster. Each is compared with a plain restore that has passed its audit. */
 import { isDeepStrictEqual } from 'node:util'
-import { backUp } from '#src/backup/back-up.js'
 import { wallTime } from '#src/runtime/node/real-time.js'
-import { DEFAULTS } from '../../src/backup/model-cluster.js'
-import type { MemoryStore } from '../../support/memory-store.js'
+import { backUp } from '#src/tools/backup/back-up.js'
+import { DEFAULTS } from '../../src/tools/backup/model-cluster.js'
+import type { MemoryStore } from '../../support/stores/memory-store.js'
 import { SimProcess } from '../process.js'
 import type { Audited } from './auditor.js'
 import { expectReadableEnds, isSameRow } from './compare-topics.js'

@@ -1,5 +1,5 @@
 /** Runs the real restore onto a disk in memory, and reads the files that a node would start with. */
-import { Restore, type RestoreOptions } from '#src/backup/restore/restore.js'
+
 import { entryOf } from '#src/base/lists.js'
 import { type TopicOptionName, topicDefaults } from '#src/config/topic-config.js'
 import { decodeGroupRecord } from '#src/coordinator/group/records.js'
@@ -7,9 +7,10 @@ import { decodeShareRecord } from '#src/coordinator/share/records.js'
 import { type MetadataImage, ResourceType } from '#src/metadata/image.js'
 import { readStoredImage } from '#src/metadata/stored-image.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
-import { logStartCheckpointName, readOffsetCheckpoint } from '#storage/checkpoint.js'
-import { nodeWith } from '../../src/backup/restore/restoring.js'
-import { SimDisk } from '../../support/sim-disk.js'
+import { Restore, type RestoreOptions } from '#src/tools/backup/restore/restore.js'
+import { logStartCheckpointName, readOffsetCheckpoint } from '#storage/directory/checkpoint.js'
+import { nodeWith } from '../../src/tools/backup/restore/restoring.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { type Batch, committed, decodeBatches, type Row, rowsFrom, toBytes } from './batches.js'
 import { ACKNOWLEDGED, BROKERS, KAFKA_DEFAULTS, OFFSETS_TOPIC, type Options, SHARE_TOPIC } from './source/cluster.js'
 

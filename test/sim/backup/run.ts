@@ -1,4 +1,4 @@
-import { loadCompression } from '#protocol/records/compression.js'
+import { loadCompression } from '#protocol/records/compression/compression.js'
 import { type Episode, Operator } from './operator.js'
 import { BackupWorld } from './world.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
-import { SimDisk } from '../../support/sim-disk.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { CommittedLog } from './committed-log.js'
 import { LogWatcher } from './logs.js'
 

@@ -1,7 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
 import { cleanedSuffix } from '#storage/file-names.js'
-import type { DiskChange, SimDisk } from '../../support/sim-disk.js'
+import type { DiskChange, SimDisk } from '../../support/disks/sim-disk.js'
 import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import { Ancestry } from './ancestry.js'
 import { Violation } from './history.js'

@@ -1,6 +1,6 @@
 import { entryOf } from '#src/base/lists.js'
 import type { PartitionImage } from '#src/metadata/image.js'
-import { Partition } from '#src/replication/partition.js'
+import { Partition } from '#src/replication/partition/partition.js'
 import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import type { World } from '../world.js'
 import { CommittedLog } from './committed-log.js'

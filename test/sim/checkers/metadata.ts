@@ -6,7 +6,6 @@ import { readStoredMetadata } from '#src/cli/recovery/stored-metadata.js'
 import { isEmptyDelta, type MetadataDelta } from '#src/metadata/delta.js'
 import { imageDifference } from '#src/metadata/image-difference.js'
 import { imageToRecords } from '#src/metadata/image-to-records.js'
-import { MetadataState } from '#src/metadata/metadata-state.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import {
   controlRecordsOf,
@@ -14,7 +13,8 @@ import {
   openSnapshot,
   parseSnapshotFileName,
 } from '#src/metadata/snapshot-file.js'
-import type { SimDisk } from '../../support/sim-disk.js'
+import { MetadataState } from '#src/metadata/state/metadata-state.js'
+import type { SimDisk } from '../../support/disks/sim-disk.js'
 import type { Coverage } from '../coverage.js'
 import { Violation } from './history.js'
 import type { LoggedBatch, LogWatcher } from './logs.js'

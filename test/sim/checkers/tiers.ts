@@ -1,6 +1,6 @@
 import { batchPositions } from '#protocol/records/batch.js'
 import { ResourceType } from '#src/metadata/image.js'
-import type { PartitionLog } from '#storage/log.js'
+import type { PartitionLog } from '#storage/log/log.js'
 import type { SimBucket } from '../bucket.js'
 import type { SimNode } from '../node.js'
 import { WALL_ZERO } from '../process.js'

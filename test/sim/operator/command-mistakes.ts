@@ -1,5 +1,5 @@
 /** Mistakes with commands: they run twice, at the wrong time or against the wrong node. */
-import { SimDisk } from '../../support/sim-disk.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { Violation } from '../checkers/history.js'
 import { copyDisk } from '../disk-files.js'
 import type { SimNode } from '../node.js'

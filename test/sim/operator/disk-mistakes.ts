@@ -1,5 +1,5 @@
 /** Mistakes with which a node starts on the wrong disk. */
-import { SimDisk } from '../../support/sim-disk.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { Violation } from '../checkers/history.js'
 import { copyDisk, listFiles } from '../disk-files.js'
 import type { SimNode } from '../node.js'

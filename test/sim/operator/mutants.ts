@@ -1,4 +1,4 @@
-import type { Mutant } from '../mutants.js'
+import type { Mutant } from '../mutants/mutants.js'
 
 const RECOVERY = 'src/controller/unclean-recovery.js'
 const LAST_COPY = 'the last copy is kept'
@@ -76,7 +76,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   {
     ...CALM,
     name: 'guard: starts on the disk of another node',
-    file: 'storage/meta-properties.js',
+    file: 'storage/directory/meta-properties.js',
     find: 'nodeId !== null && nodeId !== owner.nodeId',
     put: 'false',
     mistake: 'swapped-disks',
@@ -85,7 +85,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     ...CALM,
     name: 'guard: dials only the stored addresses of voters',
     seed: 2,
-    file: 'src/raft/voter-routes.js',
+    file: 'src/raft/network/voter-routes.js',
     find: 'this.#routes.size === 0 ? named',
     put: 'true ? named',
     mistake: 'new-addresses',

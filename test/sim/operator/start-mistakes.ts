@@ -1,5 +1,5 @@
 /** Mistakes with which nodes start at the wrong time, or with the wrong options. */
-import { SimDisk } from '../../support/sim-disk.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { Violation } from '../checkers/history.js'
 import type { SimNode } from '../node.js'
 import type { Operator } from './operator.js'

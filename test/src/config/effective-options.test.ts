@@ -31,7 +31,9 @@ function codeOf(path: string): string {
 const sources = ['src', 'storage']
   .flatMap(folder => readdirSync(folder, { recursive: true }).map(name => `${folder}/${name}`))
   .filter(path => path.endsWith('.ts'))
-const users = sources.filter(path => !path.startsWith('src/config/') && path !== 'storage/log-config.ts').map(codeOf)
+const users = sources
+  .filter(path => !path.startsWith('src/config/') && path !== 'storage/log/log-config.ts')
+  .map(codeOf)
 const accessors = ACCESSORS.map(codeOf)
 const topicAccessors = codeOf(TOPIC_ACCESSORS)
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { topicConfigOf } from '#src/config/topic-config.js'
-import { defaultLogConfig, type LogConfig } from '#storage/log-config.js'
+import { defaultLogConfig, type LogConfig } from '#storage/log/log-config.js'
 import { RECORDED_PROPERTIES, started } from './recorded.js'
 
 const NONE = new Map<string, string>()

@@ -13,7 +13,7 @@ import { electLeaders } from '#src/controller/elect-leaders.js'
 import { alterPartitionReassignments } from '#src/controller/reassignment.js'
 import { unregisterBroker } from '#src/controller/register-broker.js'
 import { NO_LEADER, type PartitionImage, ResourceType, type TopicImage } from '#src/metadata/image.js'
-import { changedPartition, partitionOfRecord } from '#src/metadata/partition-state.js'
+import { changedPartition, partitionOfRecord } from '#src/metadata/state/partition-state.js'
 import { SeededRandom } from '../../support/random.js'
 import { TestController } from './support.js'
 

@@ -7,7 +7,7 @@ import {
   type Recovery,
 } from '#src/controller/partition-change.js'
 import type { PartitionImage } from '#src/metadata/image.js'
-import { NO_PARTITION_CHANGE, type PartitionChange } from '#src/metadata/partition-state.js'
+import { NO_PARTITION_CHANGE, type PartitionChange } from '#src/metadata/state/partition-state.js'
 
 const directory = (broker: number): string => `d${broker}`
 

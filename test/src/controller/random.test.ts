@@ -17,7 +17,7 @@ import { unregisterBroker } from '#src/controller/register-broker.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
 import { NO_LEADER, type PartitionImage } from '#src/metadata/image.js'
 import { imageToRecords } from '#src/metadata/image-to-records.js'
-import { MetadataState } from '#src/metadata/metadata-state.js'
+import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { SeededRandom } from '../../support/random.js'
 import { directoryOf, TestController, throughTheLog } from './support.js'
 

@@ -6,8 +6,8 @@ import type { Command, ControllerIdentity, Outcome } from '#src/controller/comma
 import { Controller } from '#src/controller/controller.js'
 import { type Notable, notableIn } from '#src/controller/notable-records.js'
 import { registerBroker } from '#src/controller/register-broker.js'
-import { bootstrapFeatureRecords } from '#src/metadata/bootstrap-records.js'
 import type { MetadataDelta } from '#src/metadata/delta.js'
+import { bootstrapFeatureRecords } from '#src/metadata/format/bootstrap-records.js'
 import {
   type AppendedRange,
   type LeaderAndEpoch,
@@ -16,9 +16,9 @@ import {
   NotLeaderError,
   RecordBatchTooLargeError,
 } from '#src/metadata/metadata-log.js'
-import { MetadataState } from '#src/metadata/metadata-state.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { decodeFrame, encodeFrame } from '#src/metadata/record-frame.js'
+import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
 import type { Clock, Millis, Random, Timer } from '#src/runtime/ports.js'
 import { SeededRandom } from '../../support/random.js'

@@ -5,7 +5,7 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { SimDisk, type SimSystem } from '../../support/sim-disk.js'
+import { SimDisk, type SimSystem } from '../../support/disks/sim-disk.js'
 import { startVirtualNode } from '../../support/virtual-node.js'
 
 const INVALID = ErrorCode.INVALID_TOPIC_EXCEPTION

@@ -10,7 +10,7 @@ import {
   recordsCount,
 } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { loadCompression } from '#protocol/records/compression.js'
+import { loadCompression } from '#protocol/records/compression/compression.js'
 import { buildEndTransactionMarker, coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import type { ShardKind } from '#src/coordinator/shard.js'
 import {
@@ -24,7 +24,7 @@ import {
 } from '#src/coordinator/shard-machine.js'
 import { ShardRuntime } from '#src/coordinator/shard-runtime.js'
 import type { Millis } from '#src/runtime/ports.js'
-import { VerificationGuard } from '#storage/verification-guards.js'
+import { VerificationGuard } from '#storage/producers/verification-guards.js'
 import { type LogLine, MemoryLog, memoryLogger, VirtualClock } from './support.js'
 
 /** Keeps texts in order: put adds some, get tells all, wait is answered when it is due. */

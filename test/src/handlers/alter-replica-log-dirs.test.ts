@@ -5,9 +5,9 @@ import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.j
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
-import type { PartitionConfig } from '#src/replication/partition-config.js'
-import { LogError } from '#storage/log-error.js'
-import { SimDisk } from '../../support/sim-disk.js'
+import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
+import { LogError } from '#storage/log/log-error.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import type { WireClient } from '../../support/wire-client.js'
 import {
   batchOf,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type ConfigChoices, loadConfig } from '#src/cli/load-config.js'
+import { type ConfigChoices, loadConfig } from '#src/cli/node/load-config.js'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { exposureWarnings, whoCanConnect } from '#src/kafka-client/exposure.js'
 

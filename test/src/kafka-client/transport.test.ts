@@ -12,7 +12,7 @@ import { Producer } from '#src/kafka-client/producer.js'
 import { settingsOf } from '#src/kafka-client/settings.js'
 import type { Transport } from '#src/kafka-client/transport.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
-import { startNodes } from '../../support/schemas-topic.js'
+import { startNodes } from '../../support/registry/schemas-topic.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 
 type Nodes = Awaited<ReturnType<typeof startNodes>>

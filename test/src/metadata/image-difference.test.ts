@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { isEmptyDelta } from '#src/metadata/delta.js'
 import { imageDifference } from '#src/metadata/image-difference.js'
 import { imageToRecords } from '#src/metadata/image-to-records.js'
-import { MetadataState } from '#src/metadata/metadata-state.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
+import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { exampleRecords, exampleTopicId, record } from './examples.js'
 
 function replayed(...parts: readonly Iterable<MetadataRecord>[]): MetadataState {

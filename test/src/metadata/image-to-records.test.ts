@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { imageToRecords } from '#src/metadata/image-to-records.js'
-import { MetadataState } from '#src/metadata/metadata-state.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { decodeFrame, encodeFrame } from '#src/metadata/record-frame.js'
+import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { exampleRecords, exampleTopicId, record } from './examples.js'
 
 function replayed(records: Iterable<MetadataRecord>): MetadataState {

@@ -11,7 +11,7 @@ import {
   snapshotFileName,
 } from '#src/metadata/snapshot-file.js'
 import { replicaKey } from '#src/metadata/voters.js'
-import { SimDisk } from '../../support/sim-disk.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 
 const id = { endOffset: 1234, epoch: 7 }
 const plain: SnapshotContent = { id, lastContainedLogTimestamp: 1_600_000_000_000, kraftVersion: 0, voters: null }

@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { openStore } from '#src/object-store/open-store.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-import { MemoryBucket, MemoryStore } from '../../support/memory-store.js'
-import { STORE_CONTRACT, type StoreUnderTest } from '../../support/store-contract.js'
+import { MemoryBucket, MemoryStore } from '../../support/stores/memory-store.js'
+import { STORE_CONTRACT, type StoreUnderTest } from '../../support/stores/store-contract.js'
 import { mockBucket } from './s3/support.js'
 
 const STORES: Record<string, (context: TestContext) => Promise<StoreUnderTest>> = {

@@ -7,8 +7,8 @@ import type { Decoded, Fields } from '#protocol/schema.js'
 import { ConnectedBrokers } from '#src/peers/broker-clients.js'
 import { PeerError } from '#src/peers/peer.js'
 import { UnsupportedVersionError } from '#src/peers/versioned-peer.js'
-import { AnsweringNetwork, answerer } from '../../support/answering-network.js'
 import { ClusterMetadata } from '../../support/cluster-metadata.js'
+import { AnsweringNetwork, answerer } from '../../support/network/answering-network.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 
 const responds = answerer(WriteTxnMarkers, () => ({ markers: [] }))

@@ -7,7 +7,7 @@ import type { Decoded, Fields } from '#protocol/schema.js'
 import { type ControllerPlace, QuorumControllerChannel } from '#src/peers/controller-channel.js'
 import { pauseUntil } from '#src/runtime/pause.js'
 import type { ConnectOptions } from '#src/runtime/ports.js'
-import { AnsweringNetwork, answerer } from '../../support/answering-network.js'
+import { AnsweringNetwork, answerer } from '../../support/network/answering-network.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 

@@ -5,7 +5,7 @@ import { SaslAuthenticate } from '#protocol/messages/sasl-authenticate.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
 import { SaslConnection } from '#src/peers/sasl-connection.js'
 import { plainClient } from '#src/security/sasl/plain.js'
-import { FakeTransport } from '../../support/fake-network.js'
+import { FakeTransport } from '../../support/network/fake-network.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 
 function setting() {

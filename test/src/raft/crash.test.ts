@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NotLeaderError } from '#src/metadata/metadata-log.js'
-import { SimDisk } from '../../support/sim-disk.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 import {
   MemoryNetwork,

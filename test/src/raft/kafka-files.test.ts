@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import * as batch from '#protocol/records/batch.js'
 import { metadataRecordsOf } from '#src/metadata/snapshot-file.js'
 import { readQuorumState } from '#src/raft/quorum-state.js'
-import { SimDisk } from '../../support/sim-disk.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { directoryPath, openNode, partitionPath, type RaftNode, staticVoters } from './support/rig.js'
 
 const fixtures = fileURLToPath(new URL('../../../../test/src/raft/fixtures/', import.meta.url))

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DirectoryId } from '#src/metadata/directory-id.js'
 import { put, values } from '../../storage/support.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import type { ReplicaBroker } from '../../support/replica-broker.js'
-import { SimDisk } from '../../support/sim-disk.js'
 import { replicaSetting } from '../handlers/replica-support.js'
 
 const BOTH = ['/one', '/two']

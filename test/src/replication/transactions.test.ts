@@ -7,7 +7,7 @@ import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { batchPositions, lastOffset } from '#protocol/records/batch.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
-import type { Partition } from '#src/replication/partition.js'
+import type { Partition } from '#src/replication/partition/partition.js'
 import { ReplicaCluster } from '../../support/replica-cluster.js'
 import type { WireClient } from '../../support/wire-client.js'
 import {

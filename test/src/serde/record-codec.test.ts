@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { loadFormat } from '#src/registry/formats/format.js'
+import { loadFormat } from '#src/serde/formats/format.js'
 import { type CodecOptions, inputOf, RecordCodec } from '#src/serde/record-codec.js'
 import type { RegistryAccess, RegistryResponse } from '#src/serde/registry/access.js'
 import { callRegistry } from '#src/serde/registry/registry-calls.js'

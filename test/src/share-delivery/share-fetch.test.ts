@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ShareAcknowledge } from '#protocol/messages/share-acknowledge.js'
 import { ShareFetch } from '#protocol/messages/share-fetch.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
+import { StallingDisk } from '../../support/disks/stalling-disk.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
-import { SimDisk } from '../../support/sim-disk.js'
-import { StallingDisk } from '../../support/stalling-disk.js'
 import { FETCH, shareSetting, summaryOf, topicsOf } from './support.js'
 
 test('waiting members get records in the order of their arrival', async t => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compress, compressionTypes, loadCompression } from '#protocol/records/compression.js'
+import { compress, compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { ClientTelemetry, INSTANCES_MAX } from '#src/telemetry/client-telemetry.js'
 import { keepingLogger } from '../../support/quiet-logger.js'

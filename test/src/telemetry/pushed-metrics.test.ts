@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ProtocolError } from '#protocol/protocol-error.js'
-import { reportClients } from '#src/metrics/client-metrics.js'
-import { PrometheusText } from '#src/metrics/prometheus-text.js'
+import { reportClients } from '#src/services/metrics/client-metrics.js'
+import { PrometheusText } from '#src/services/metrics/prometheus-text.js'
 import { PushedMetrics, SERIES_PER_CLIENT_MAX } from '#src/telemetry/pushed-metrics.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
-import { parseSeries } from '../metrics/scrape.js'
+import { parseSeries } from '../services/metrics/scrape.js'
 import { metricsData, type TestPoint } from './support.js'
 
 const PUSH = { instanceId: 'i', clientId: 'c', prefixes: ['*'], expiresAt: 60_000 }

@@ -10,8 +10,8 @@ import { askAddress, until } from '../../support/cluster-client.js'
 import { heartbeatMember } from '../../support/heartbeat-member.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
 import { committedOffset, TransactionalProducer } from '../../support/transactional-producer.js'
-import { data, group, saveBackup, THEN } from '../backup/restore/saved.js'
 import { testFolder } from '../cli/admin/folder.js'
+import { data, group, saveBackup, THEN } from '../tools/backup/restore/saved.js'
 
 const folder = testFolder()
 const source = join(folder.path, 'backup')

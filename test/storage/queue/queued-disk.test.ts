@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DirectoryIo } from '#storage/directory-io.js'
 import type { Disk, File } from '#storage/disk.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { SeededRandom } from '../../support/random.js'
-import { SimDisk } from '../../support/sim-disk.js'
 import { HeldThreads, queueOn } from './support.js'
 
 const seeds = Number(process.env.STORAGE_SEEDS ?? 40)

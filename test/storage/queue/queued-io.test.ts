@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ColdRead } from '#storage/cold-read.js'
 import type { DirectoryIo } from '#storage/directory-io.js'
 import type { Disk, File } from '#storage/disk.js'
-import { SimDisk } from '../../support/sim-disk.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { HeldThreads, queueOn } from './support.js'
 
 const bytes = (text: string): Buffer => Buffer.from(text)

@@ -1,6 +1,6 @@
 import type { DirectoryIo } from '#storage/directory-io.js'
 import { QueuedIo } from '#storage/queue/queued-io.js'
-import type { SimDisk } from '../../support/sim-disk.js'
+import type { SimDisk } from '../../support/disks/sim-disk.js'
 
 /** Lets all promises settle that do not wait for a held operation. */
 function settled(): Promise<void> {

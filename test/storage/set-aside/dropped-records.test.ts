@@ -6,7 +6,7 @@ import type { IoMode } from '#storage/directory-io.js'
 import { runJobNow } from '#storage/file-job.js'
 import { isSegmentName, listEntries, manifestName, type SetAsideCause, setAsideName } from '#storage/set-aside/entry.js'
 import { setFolderAside } from '#storage/set-aside/write-entry.js'
-import { SimDisk, type SimSystem } from '../../support/sim-disk.js'
+import { SimDisk, type SimSystem } from '../../support/disks/sim-disk.js'
 import { names, put, type Rig, rig, startMs, topicId, values } from '../support.js'
 
 const cause: SetAsideCause = { kind: 'loss', reason: 'a test', timeMs: startMs }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { AclRow } from '#src/console/api/access/types.js'
+import type { AclRow } from '#src/services/console/api/access/types.js'
 import { api, Dialog, formatCount, notify, Select, TextField } from '../../ui/index.js'
 import { Choices } from '../shared/choices.js'
 import type { EditorProps } from './editable-table.js'

@@ -1,4 +1,4 @@
-import type { AclListing, AclRow } from '#src/console/api/access/types.js'
+import type { AclListing, AclRow } from '#src/services/console/api/access/types.js'
 import { api, Badge, Card, Loaded, useData } from '../../ui/index.js'
 import { AclDialog } from './acl-dialog.js'
 import { EditableTable, type Kind } from './editable-table.js'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Quota } from '#src/console/api/access/types.js'
+import type { Quota } from '#src/services/console/api/access/types.js'
 import { api, Dialog, formatBytes, Loaded, notify, Select, TextField, useData } from '../../ui/index.js'
 import { EditableTable, type EditorProps, type Kind } from './editable-table.js'
 

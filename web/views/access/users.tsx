@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { ScramUser } from '#src/console/api/access/types.js'
+import type { ScramUser } from '#src/services/console/api/access/types.js'
 import { api, Dialog, Loaded, notify, TextField, url, useData } from '../../ui/index.js'
 import { Choices } from '../shared/choices.js'
 import { EditableTable, type EditorProps, type Kind } from './editable-table.js'

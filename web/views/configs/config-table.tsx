@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { ConfigListing, ConfigOption, ConfigType } from '#src/console/api/configs/types.js'
+import type { ConfigListing, ConfigOption, ConfigType } from '#src/services/console/api/configs/types.js'
 import {
   Badge,
   Button,

@@ -1,4 +1,4 @@
-import type { ConfigType } from '#src/console/api/configs/types.js'
+import type { ConfigType } from '#src/services/console/api/configs/types.js'
 import {
   Empty,
   Loaded,

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { ConfigOption, ConfigOutcome, ConfigType } from '#src/console/api/configs/types.js'
+import type { ConfigOption, ConfigOutcome, ConfigType } from '#src/services/console/api/configs/types.js'
 import { api, Badge, Checkbox, Dialog, Facts, Notice, notify, TextArea, TextField } from '../../ui/index.js'
 import { inUnits, sourceText, unitHint, Value } from './setting.js'
 

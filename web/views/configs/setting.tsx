@@ -1,4 +1,4 @@
-import type { Setting } from '#src/console/api/configs/types.js'
+import type { Setting } from '#src/services/console/api/configs/types.js'
 import { formatBytes, formatDuration } from '../../ui/index.js'
 
 const SOURCES: Readonly<Record<string, string>> = {

@@ -1,4 +1,4 @@
-import type { GroupListing, GroupRow } from '#src/console/api/groups/types.js'
+import type { GroupListing, GroupRow } from '#src/services/console/api/groups/types.js'
 import {
   Badge,
   type Column,

@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks'
-import type { GroupDetail, GroupMember, GroupPartition } from '#src/console/api/groups/types.js'
+import type { GroupDetail, GroupMember, GroupPartition } from '#src/services/console/api/groups/types.js'
 import {
   api,
   Button,

@@ -1,5 +1,5 @@
 import { useLayoutEffect } from 'preact/hooks'
-import type { NextMessage, Skipped } from '#src/console/api/groups/types.js'
+import type { NextMessage, Skipped } from '#src/services/console/api/groups/types.js'
 import { formatNumber, Loaded, links, Notice, navigate, notify, Page, url, useData } from '../../ui/index.js'
 import { linkTo } from '../messages/query.js'
 import { NO_NAME } from './group-list.js'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { GroupDetail, ResetKind, ResetPlan, ResetRow } from '#src/console/api/groups/types.js'
+import type { GroupDetail, ResetKind, ResetPlan, ResetRow } from '#src/services/console/api/groups/types.js'
 import {
   api,
   Button,

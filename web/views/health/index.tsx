@@ -1,5 +1,5 @@
-import type { Overview, Report } from '#src/console/api/health/types.js'
-import type { TopicRow } from '#src/console/api/topics/types.js'
+import type { Overview, Report } from '#src/services/console/api/health/types.js'
+import type { TopicRow } from '#src/services/console/api/topics/types.js'
 import {
   Card,
   Empty,

@@ -1,4 +1,4 @@
-import type { Check, Finding, Report } from '#src/console/api/health/types.js'
+import type { Check, Finding, Report } from '#src/services/console/api/health/types.js'
 import { Badge, Card, type Column, formatCount, Notice, Table, type Tone } from '../../ui/index.js'
 
 const STATUSES: Record<Check['status'], { readonly label: string; readonly tone: Tone }> = {

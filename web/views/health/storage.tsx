@@ -1,4 +1,4 @@
-import type { Overview, RecordedBackup } from '#src/console/api/health/types.js'
+import type { Overview, RecordedBackup } from '#src/services/console/api/health/types.js'
 import {
   Badge,
   Card,

@@ -1,5 +1,5 @@
 /** Writes paths and conditions in the filter language, for a field of an open message. */
-import type { Content } from '#src/console/api/messages/types.js'
+import type { Content } from '#src/services/console/api/messages/types.js'
 import { visible } from '../../ui/index.js'
 import { isJsonFormat } from './code.js'
 import type { Steps } from './json-text.js'

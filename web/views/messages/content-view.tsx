@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks'
-import type { Content, Part } from '#src/console/api/messages/types.js'
+import type { Content, Part } from '#src/services/console/api/messages/types.js'
 import { Button, useParams } from '../../ui/index.js'
 import { colored, isJsonFormat, marked, matchIn } from './code.js'
 import type { Columns } from './columns.js'

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { Message, MessageDetails, Part } from '#src/console/api/messages/types.js'
+import type { Message, MessageDetails, Part } from '#src/services/console/api/messages/types.js'
 import { restoreFocus } from '../../ui/focus.js'
 import {
   Badge,

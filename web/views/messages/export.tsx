@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ExportFormat, ExportProgress, ScanRequest } from '#src/console/api/messages/types.js'
+import type { ExportFormat, ExportProgress, ScanRequest } from '#src/services/console/api/messages/types.js'
 import {
   api,
   Button,

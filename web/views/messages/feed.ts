@@ -1,4 +1,4 @@
-import type { Cursor, Message, ScanRequest, ScanStep } from '#src/console/api/messages/types.js'
+import type { Cursor, Message, ScanRequest, ScanStep } from '#src/services/console/api/messages/types.js'
 import { ApiError, api, url } from '../../ui/index.js'
 import { isTemporary } from '../../ui/poller.js'
 import { joinedPaths } from './known-paths.js'

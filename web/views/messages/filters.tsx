@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Decoding } from '#src/console/api/messages/types.js'
+import type { Decoding } from '#src/services/console/api/messages/types.js'
 import { Button, Checkbox, type Params, Select, setParams, TextField, useParams } from '../../ui/index.js'
 import { FilterField } from './filter-field.js'
 import { FIRST_PAGE } from './query.js'

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { MessageDetails } from '#src/console/api/messages/types.js'
+import type { MessageDetails } from '#src/services/console/api/messages/types.js'
 import { Button, Empty, Loaded, links, Page, setParams, Table, TopicTabs, useData, useParams } from '../../ui/index.js'
 import { ColumnsButton, useColumns } from './columns.js'
 import { Details } from './details.js'

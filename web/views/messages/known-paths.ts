@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { ScanStep } from '#src/console/api/messages/types.js'
+import type { ScanStep } from '#src/services/console/api/messages/types.js'
 import { api, url } from '../../ui/index.js'
 import type { Query } from './query.js'
 

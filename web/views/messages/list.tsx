@@ -1,4 +1,4 @@
-import type { Message, ScanStep } from '#src/console/api/messages/types.js'
+import type { Message, ScanStep } from '#src/services/console/api/messages/types.js'
 import {
   Badge,
   Button,

@@ -6,7 +6,7 @@ import type {
   Position,
   ScanRequest,
   SearchScope,
-} from '#src/console/api/messages/types.js'
+} from '#src/services/console/api/messages/types.js'
 import { links } from '../../ui/index.js'
 
 export const PAGE_SIZE = 50

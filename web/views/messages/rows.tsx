@@ -1,5 +1,5 @@
 import { useLayoutEffect } from 'preact/hooks'
-import type { Content, Message, ScanRequest } from '#src/console/api/messages/types.js'
+import type { Content, Message, ScanRequest } from '#src/services/console/api/messages/types.js'
 import { Badge, formatBytes, NONE, urlWith, useParams, visible } from '../../ui/index.js'
 import { colored, isJsonFormat, marked, matchIn } from './code.js'
 import { tokensOf } from './json-text.js'

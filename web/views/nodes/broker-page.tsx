@@ -1,4 +1,4 @@
-import type { BrokerRow, Disk } from '#src/console/api/nodes/types.js'
+import type { BrokerRow, Disk } from '#src/services/console/api/nodes/types.js'
 import {
   Badge,
   Card,

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { BrokerListing, BrokerRow } from '#src/console/api/nodes/types.js'
+import type { BrokerListing, BrokerRow } from '#src/services/console/api/nodes/types.js'
 import {
   api,
   Badge,

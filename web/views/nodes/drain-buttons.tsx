@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { BrokerRow, Disk } from '#src/console/api/nodes/types.js'
+import type { BrokerRow, Disk } from '#src/services/console/api/nodes/types.js'
 import { api, Button, Dialog, Loaded, notify, Select } from '../../ui/index.js'
 import { useBrokers } from './brokers.js'
 import { placeName, TaskButton, TaskDialog } from './task-dialog.js'

@@ -1,4 +1,4 @@
-import type { Load, LoadChange, TaskPreview } from '#src/console/api/nodes/types.js'
+import type { Load, LoadChange, TaskPreview } from '#src/services/console/api/nodes/types.js'
 import { type Column, formatBytes, formatCount, formatNumber, Notice, Table } from '../../ui/index.js'
 import { partitionName } from '../shared/lists.js'
 

@@ -1,4 +1,4 @@
-import type { Quorum, QuorumNode } from '#src/console/api/nodes/types.js'
+import type { Quorum, QuorumNode } from '#src/services/console/api/nodes/types.js'
 import {
   Badge,
   type Column,

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { MovePlan, PlannedMove } from '#src/console/api/nodes/types.js'
+import type { MovePlan, PlannedMove } from '#src/services/console/api/nodes/types.js'
 import {
   api,
   Badge,

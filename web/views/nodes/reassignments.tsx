@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Move, MoveListing } from '#src/console/api/nodes/types.js'
+import type { Move, MoveListing } from '#src/services/console/api/nodes/types.js'
 import {
   api,
   Button,

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Run, RunStatus, Task } from '#src/console/api/nodes/types.js'
+import type { Run, RunStatus, Task } from '#src/services/console/api/nodes/types.js'
 import {
   api,
   Button,

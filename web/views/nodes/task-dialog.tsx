@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Pace, Task, TaskPreview } from '#src/console/api/nodes/types.js'
+import type { Pace, Task, TaskPreview } from '#src/services/console/api/nodes/types.js'
 import { api, Button, Dialog, formatDuration, Loaded, Select, TextField, useData } from '../../ui/index.js'
 import { PlanView } from './plan-view.js'
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { ClientList, ConnectedClient } from '#src/console/api/timeline/types.js'
+import type { ClientList, ConnectedClient } from '#src/services/console/api/timeline/types.js'
 import {
   Card,
   type Column,

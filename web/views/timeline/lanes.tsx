@@ -1,4 +1,4 @@
-import type { TimelineEntry } from '#src/console/api/timeline/types.js'
+import type { TimelineEntry } from '#src/services/console/api/timeline/types.js'
 import { formatCount, formatTime } from '../../ui/index.js'
 
 export function timeOfDay(timestamp: number): string {

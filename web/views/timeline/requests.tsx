@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Names, Timeline, TimelineEntry } from '#src/console/api/timeline/types.js'
+import type { Names, Timeline, TimelineEntry } from '#src/services/console/api/timeline/types.js'
 import {
   Badge,
   Button,

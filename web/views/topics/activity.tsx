@@ -1,5 +1,5 @@
 /** What the pages about topics share with the health page. */
-import type { HistoryPoint, TopicGroup, TopicRow } from '#src/console/api/topics/types.js'
+import type { HistoryPoint, TopicGroup, TopicRow } from '#src/services/console/api/topics/types.js'
 import { Badge, Card, Chart, type Column, formatBytes, formatRate, links, type Tone } from '../../ui/index.js'
 
 type Health = TopicRow['health']

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { EmptyingPreview, TopicChange, TopicDetail } from '#src/console/api/topics/types.js'
+import type { EmptyingPreview, TopicChange, TopicDetail } from '#src/services/console/api/topics/types.js'
 import {
   api,
   Dialog,

@@ -1,4 +1,4 @@
-import type { Retention, TopicRetention, TopicSchema, TopicSchemas } from '#src/console/api/topics/types.js'
+import type { Retention, TopicRetention, TopicSchema, TopicSchemas } from '#src/services/console/api/topics/types.js'
 import {
   formatBytes,
   formatDuration,

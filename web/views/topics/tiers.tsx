@@ -1,6 +1,6 @@
 /** What the pages show of tiered topics. */
 import { useState } from 'preact/hooks'
-import type { PartitionRow, TierTotals, TopicChange, TopicDetail } from '#src/console/api/topics/types.js'
+import type { PartitionRow, TierTotals, TopicChange, TopicDetail } from '#src/services/console/api/topics/types.js'
 import {
   api,
   type Column,

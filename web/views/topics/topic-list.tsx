@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { TopicList, TopicRow } from '#src/console/api/topics/types.js'
+import type { TopicList, TopicRow } from '#src/services/console/api/topics/types.js'
 import {
   Button,
   Checkbox,

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { PartitionRow, TopicDetail } from '#src/console/api/topics/types.js'
+import type { PartitionRow, TopicDetail } from '#src/services/console/api/topics/types.js'
 import {
   Button,
   Card,

@@ -74,7 +74,7 @@
 {{- end -}}
 
 {{/*
-The other settings of `ottla pod`, as JSON. PodSettings in src/cli/pod/settings.ts describes the fields. They are an
+The other settings of `ottla pod`, as JSON. PodSettings in src/cli/container/pod/settings.ts describes the fields. They are an
 annotation of the pod, so a pod that restarts during an upgrade keeps its old options until its turn has come.
 */}}
 {{- define "ottla.settings" -}}

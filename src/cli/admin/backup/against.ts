@@ -1,8 +1,9 @@
 /** The second half of `ottla backup verify --against`, after the objects have been found intact. */
-import { compareBackup } from '../../../backup/compare/compare.js'
-import type { Manifest } from '../../../backup/format/manifest.js'
+
 import { Failure } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
+import { compareBackup } from '../../../tools/backup/compare/compare.js'
+import type { Manifest } from '../../../tools/backup/format/manifest.js'
 import type { Session } from '../session.js'
 import { counted, instantText } from '../table.js'
 

@@ -1,8 +1,8 @@
 import { unique } from '../../../base/lists.js'
-import { topicConfigs } from '../../../kafka-client/configs.js'
-import { healthOf } from '../../../kafka-client/partition-health.js'
+import { topicConfigs } from '../../../kafka-client/admin/configs.js'
+import { healthOf } from '../../../kafka-client/admin/partition-health.js'
+import { firstOf } from '../../../kafka-client/admin/stop-risks.js'
 import { findTopics } from '../../../kafka-client/partitions.js'
-import { firstOf } from '../../../kafka-client/stop-risks.js'
 import type { Session } from '../session.js'
 
 /** Names the topics that have leaders, but will refuse writes even when all running replicas have caught up. */

@@ -1,5 +1,5 @@
 import { errorName } from '#protocol/errors.js'
-import { electPreferred, lacksPreferredLeader } from '../../../kafka-client/elections.js'
+import { electPreferred, lacksPreferredLeader } from '../../../kafka-client/admin/elections.js'
 import { checked } from '../../../kafka-client/failure.js'
 import { choosePartitions, nameOf } from '../../../kafka-client/partitions.js'
 import type { Session } from '../session.js'

@@ -1,10 +1,11 @@
 /** Plans and their progress, as people read them. */
-import type { Progress } from '../../../balance/progress.js'
-import type { Summary } from '../../../balance/summary.js'
+
 import { nameOf } from '../../../kafka-client/partitions.js'
 import type { Move } from '../../../planner/goal.js'
 import { copiedBytes } from '../../../planner/outcome.js'
 import { copiesOf } from '../../../planner/schedule.js'
+import type { Progress } from '../../../tools/balance/progress.js'
+import type { Summary } from '../../../tools/balance/summary.js'
 import { counted, sizeText, table } from '../table.js'
 
 const SHOWN_MOVES_MAX = 10

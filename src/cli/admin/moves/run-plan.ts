@@ -1,21 +1,21 @@
 /** What all commands that move replicas do: show the plan, ask, carry it out, and show the progress. */
 import { writeFile } from 'node:fs/promises'
-import { assignmentText } from '../../../balance/assignment-file.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import type { Plan } from '../../../planner/goal.js'
+import { now } from '../../../runtime/node/real-time.js'
+import { assignmentText } from '../../../tools/balance/assignment-file.js'
 import {
   type AnyPlanOf,
   type Carried,
   type CarryOptions,
   carryOut,
   expectNoObstacles,
-} from '../../../balance/carry-out.js'
-import { isClaimed, removeRates, unlessDenied } from '../../../balance/claim.js'
-import type { Progress } from '../../../balance/progress.js'
-import { type ClusterLayout, readLayout } from '../../../balance/read-layout.js'
-import { DEFAULT_THROTTLE } from '../../../balance/settings.js'
-import { summaryOf } from '../../../balance/summary.js'
-import { Failure } from '../../../kafka-client/failure.js'
-import type { Plan } from '../../../planner/goal.js'
-import { now } from '../../../runtime/node/real-time.js'
+} from '../../../tools/balance/carry-out.js'
+import { isClaimed, removeRates, unlessDenied } from '../../../tools/balance/claim.js'
+import type { Progress } from '../../../tools/balance/progress.js'
+import { type ClusterLayout, readLayout } from '../../../tools/balance/read-layout.js'
+import { DEFAULT_THROTTLE } from '../../../tools/balance/settings.js'
+import { summaryOf } from '../../../tools/balance/summary.js'
 import { interruptible, type Session } from '../session.js'
 import { counted, sizeText } from '../table.js'
 import type { Terminal } from '../terminal.js'

@@ -3,11 +3,17 @@
 import { ascending } from '../../../base/lists.js'
 import { nodesText } from '../../../base/nodes-text.js'
 import { poll } from '../../../base/retry.js'
+import { endpointText, nodeOptionsOf, registeredControllers } from '../../../kafka-client/admin/controllers.js'
+import { currentQuorum, votersOf, type WatchedMember, type WatchedQuorum } from '../../../kafka-client/admin/quorum.js'
+import {
+  addVoter,
+  expectMajority,
+  expectUpgradable,
+  makeDynamic,
+  removeVoter,
+} from '../../../kafka-client/admin/voters.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { endpointText, nodeOptionsOf, registeredControllers } from '../../../kafka-client/controllers.js'
 import { Failure } from '../../../kafka-client/failure.js'
-import { currentQuorum, votersOf, type WatchedMember, type WatchedQuorum } from '../../../kafka-client/quorum.js'
-import { addVoter, expectMajority, expectUpgradable, makeDynamic, removeVoter } from '../../../kafka-client/voters.js'
 import type { RaftEndpoint } from '../../../metadata/voters.js'
 import type { Session } from '../session.js'
 

@@ -1,6 +1,6 @@
 /** The codec that the options of codec-flags.ts describe. */
 import { Failure, usage } from '../../../kafka-client/failure.js'
-import { FormatError } from '../../../registry/formats/format.js'
+import { FormatError } from '../../../serde/formats/format.js'
 import { type PartChoice, RecordCodec } from '../../../serde/record-codec.js'
 import { registeredId } from '../../../serde/registry/register.js'
 import { nullFor } from '../../../serde/registry/registry-calls.js'

@@ -1,7 +1,7 @@
 import { usage } from '../../../kafka-client/failure.js'
 import type { Pair } from '../../../kafka-client/values.js'
-import { FormatError } from '../../../registry/formats/format.js'
 import { compact } from '../../../serde/files/json-parts.js'
+import { FormatError } from '../../../serde/formats/format.js'
 import { bufferOf, plainText } from '../../../serde/plain.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
 import type { PlacedRecord } from '../../../serde/types.js'

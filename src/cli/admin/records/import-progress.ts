@@ -1,7 +1,7 @@
 import type { NewRecord } from '#protocol/records/build.js'
 import type { Producer } from '../../../kafka-client/producer.js'
-import { FormatError } from '../../../registry/formats/format.js'
 import type { Entry } from '../../../serde/files/entries.js'
+import { FormatError } from '../../../serde/formats/format.js'
 import { counted } from '../table.js'
 import { type InputPlace, placeText } from './import-options.js'
 

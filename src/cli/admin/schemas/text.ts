@@ -1,6 +1,6 @@
 /** The text of a schema in lines. */
-import { FormatError } from '../../../registry/formats/format.js'
-import { type Json, parseJson, printJson } from '../../../registry/formats/json-text.js'
+import { FormatError } from '../../../serde/formats/format.js'
+import { type Json, parseJson, printJson } from '../../../serde/formats/json-text.js'
 import type { Terminal } from '../terminal.js'
 
 /** A nested list or object of at most this many characters stays on one line, as most fields of a schema do. */

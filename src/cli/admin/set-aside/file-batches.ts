@@ -1,6 +1,6 @@
 import { currentMagic, magic } from '#protocol/records/batch.js'
-import { baseOffsetAt, completeSizeAt, headerBytesMax, isIntactAt } from '#storage/any-batch.js'
 import type { File } from '#storage/disk.js'
+import { baseOffsetAt, completeSizeAt, headerBytesMax, isIntactAt } from '#storage/segment/any-batch.js'
 
 const CHUNK_BYTES = 1024 * 1024
 /** A greater size in a header means damage. */

@@ -1,9 +1,8 @@
 import { realpathSync, statSync } from 'node:fs'
+import { metaPropertiesName } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { runJobNow } from '#storage/file-job.js'
 import { metadataTopic } from '#storage/file-names.js'
-import { metaPropertiesName } from '#storage/meta-properties.js'
-import { nodeDisk } from '#storage/node-disk.js'
 import {
   listEntries,
   removeEntry,
@@ -11,9 +10,10 @@ import {
   type SetAsideKind,
   setAsideName,
 } from '#storage/set-aside/entry.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
 import { sum, unique } from '../../../base/lists.js'
 import { Failure, usage } from '../../../kafka-client/failure.js'
-import { loadConfig } from '../../load-config.js'
+import { loadConfig } from '../../node/load-config.js'
 import { RecordPrinter } from '../records/printer.js'
 import { counted, instantText, sizeText, table } from '../table.js'
 import type { Terminal } from '../terminal.js'

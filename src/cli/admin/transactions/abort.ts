@@ -1,5 +1,3 @@
-import type { Client } from '../../../kafka-client/client.js'
-import { Failure, usage } from '../../../kafka-client/failure.js'
 import {
   type JudgedTransaction,
   judge,
@@ -7,10 +5,12 @@ import {
   mayContinue,
   openTransactions,
   writeAbortMarker,
-} from '../../../kafka-client/hanging-transactions.js'
+} from '../../../kafka-client/admin/hanging-transactions.js'
+import { fenceProducer, subjectOf } from '../../../kafka-client/admin/transactions.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { Failure, usage } from '../../../kafka-client/failure.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { shellWord } from '../../../kafka-client/shell-word.js'
-import { fenceProducer, subjectOf } from '../../../kafka-client/transactions.js'
 import type { Session } from '../session.js'
 import { getTransaction } from './inspect.js'
 import { hangingLines, hangingRow, transactionLines, withAge } from './tables.js'

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { OPEN_STATES, TRANSACTION_STATES } from '../../../kafka-client/transaction-states.js'
+import { OPEN_STATES, TRANSACTION_STATES } from '../../../kafka-client/admin/transaction-states.js'
 import { duration, integer, listed, nonEmpty, once } from '../../../kafka-client/values.js'
 import { careful, lazy, numbers, type Run } from '../definition.js'
 

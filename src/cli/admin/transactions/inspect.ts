@@ -1,12 +1,12 @@
 /** The subcommands of `ottla transactions` that only read. */
 
+import { abortCommandOf, findHanging } from '../../../kafka-client/admin/hanging-transactions.js'
+import { Survey } from '../../../kafka-client/admin/survey.js'
+import { OPEN_STATES } from '../../../kafka-client/admin/transaction-states.js'
+import { findTransaction, listTransactions, type Transaction } from '../../../kafka-client/admin/transactions.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, missing, Status } from '../../../kafka-client/failure.js'
-import { abortCommandOf, findHanging } from '../../../kafka-client/hanging-transactions.js'
 import { choosePartitions } from '../../../kafka-client/partitions.js'
-import { Survey } from '../../../kafka-client/survey.js'
-import { OPEN_STATES } from '../../../kafka-client/transaction-states.js'
-import { findTransaction, listTransactions, type Transaction } from '../../../kafka-client/transactions.js'
 import type { Session } from '../session.js'
 import { counted, durationText } from '../table.js'
 import { hangingLines, hangingRow, transactionLines, withAge } from './tables.js'

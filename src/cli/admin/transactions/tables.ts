@@ -1,6 +1,6 @@
-import type { JudgedTransaction } from '../../../kafka-client/hanging-transactions.js'
+import type { JudgedTransaction } from '../../../kafka-client/admin/hanging-transactions.js'
+import type { Transaction } from '../../../kafka-client/admin/transactions.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
-import type { Transaction } from '../../../kafka-client/transactions.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import { durationText, instantText, table } from '../table.js'
 

@@ -6,7 +6,7 @@
  *   segment          [ epoch 0 ........... | epoch 1 .... ]
  *                    |-- shared --|
  */
-import type { EpochEntry } from '#storage/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epoch-history.js'
 import type { Lineage } from '../catalog.js'
 import type { RemoteSegment } from '../remote-segment.js'
 

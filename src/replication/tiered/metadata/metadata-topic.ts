@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode, errorName, isRetriable } from '#protocol/errors.js'
 import { batchPositions } from '#protocol/records/batch.js'
-import { isCompressionLoaded, loadCompression } from '#protocol/records/compression.js'
+import { isCompressionLoaded, loadCompression } from '#protocol/records/compression/compression.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import { groupBy } from '../../../base/lists.js'
 import { Deadline, Retry } from '../../../base/retry.js'

@@ -8,7 +8,7 @@ import {
 } from '#protocol/internal/remote-log-records.js'
 import { Reader } from '#protocol/reader.js'
 import { Writer } from '#protocol/writer.js'
-import type { EpochEntry } from '#storage/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epoch-history.js'
 import { murmur2 } from '../../../base/murmur2.js'
 import { type RemoteSegment, SegmentState, type TieredPartitionId } from '../remote-segment.js'
 

@@ -3,7 +3,7 @@
  * entry could hide records or show aborted ones, so an index is refused as a whole if one entry cannot be right.
  */
 import { readInt16, readInt32, readInt64 } from '#protocol/records/batch.js'
-import type { AbortedTransaction } from '#storage/log-types.js'
+import type { AbortedTransaction } from '#storage/log/log-types.js'
 import type { RemoteSegment } from '../remote-segment.js'
 import { damaged } from './damage.js'
 

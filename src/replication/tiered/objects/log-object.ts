@@ -4,9 +4,10 @@
  *   segment   | chunk 0    | chunk 1    | chunk 2 |
  *   object    | frame 0 | frame 1 | frame 2 |
  */
+
+import { zstdInflatedBytesMax } from '#protocol/records/compression/zstd.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import { zstdInflatedBytesMax } from '#protocol/records/zstd.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { StoreFailure } from '../../../object-store/store-failure.js'
 import { damaged, objectName, readExactly } from './damage.js'

@@ -1,7 +1,7 @@
 /*
  * The `.rsm-manifest` of Aiven's plugin. The plugin refuses fields that it does not know, so nothing may be added.
  */
-import type { SegmentIndexes } from '#storage/tiering-types.js'
+import type { SegmentIndexes } from '#storage/log/tiering-types.js'
 import { StoreFailure } from '../../../object-store/store-failure.js'
 import type { RemoteSegment } from '../remote-segment.js'
 import { damaged } from './damage.js'

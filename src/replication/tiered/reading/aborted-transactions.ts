@@ -1,5 +1,5 @@
-import type { AbortedTransaction } from '#storage/log-types.js'
-import { lookUpIn } from '../../partition-lookup.js'
+import type { AbortedTransaction } from '#storage/log/log-types.js'
+import { lookUpIn } from '../../partition/partition-lookup.js'
 import { abortedBetween } from '../objects/indexes.js'
 import type { ReadTools } from './read-tools.js'
 import type { SegmentSpans } from './segment-spans.js'

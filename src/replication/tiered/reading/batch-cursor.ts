@@ -1,4 +1,4 @@
-import { baseOffsetAt, completeSizeAt, headerBytesMax, lastOffsetAt } from '#storage/any-batch.js'
+import { baseOffsetAt, completeSizeAt, headerBytesMax, lastOffsetAt } from '#storage/segment/any-batch.js'
 import { damaged } from '../objects/damage.js'
 import { positionsAround } from '../objects/indexes.js'
 import type { ChunkLease } from './chunk-lease.js'

@@ -1,4 +1,4 @@
-import { headerBytesMax } from '#storage/any-batch.js'
+import { headerBytesMax } from '#storage/segment/any-batch.js'
 
 /** The bytes `[start, end)` of a segment are at the beginning of `buffer`. */
 export interface Piece {

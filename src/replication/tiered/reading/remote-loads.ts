@@ -1,5 +1,5 @@
 import type { Clock, Millis, Timer } from '../../../runtime/ports.js'
-import type { Partition } from '../../partition.js'
+import type { Partition } from '../../partition/partition.js'
 import type { ChunkCache } from './chunk-cache.js'
 import { AHEAD_SHARE, ChunkLease } from './chunk-lease.js'
 import type { Window } from './read-ahead.js'

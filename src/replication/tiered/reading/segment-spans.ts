@@ -6,9 +6,9 @@
  *   segment       | epoch 3              | epoch 4 |
  *   span          |--------------|
  */
-import type { EpochEntry } from '#storage/epoch-history.js'
-import type { Partition } from '../../partition.js'
-import { lookUpIn } from '../../partition-lookup.js'
+import type { EpochEntry } from '#storage/log/epoch-history.js'
+import type { Partition } from '../../partition/partition.js'
+import { lookUpIn } from '../../partition/partition-lookup.js'
 import { apiError } from '../../replication-error.js'
 import type { Catalog, Lineage } from '../catalog.js'
 import type { RemoteSegment, TieredPartitionId } from '../remote-segment.js'

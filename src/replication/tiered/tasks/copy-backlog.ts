@@ -1,4 +1,4 @@
-import type { ClosedSegment } from '#storage/tiering-types.js'
+import type { ClosedSegment } from '#storage/log/tiering-types.js'
 import type { Millis } from '../../../runtime/ports.js'
 
 /** The closed segments of a partition that are not copied yet, and since when they have been due. */

@@ -1,4 +1,4 @@
-import type { ClosedSegment, LogTiering } from '#storage/tiering-types.js'
+import type { ClosedSegment, LogTiering } from '#storage/log/tiering-types.js'
 
 /**
  * The segments that the copy lag no longer holds back. `closed` are those that are not copied yet, and `activeBytes` is

@@ -1,6 +1,6 @@
-import { ScramState } from '../../../metadata/access-state.js'
 import type { ScramImage } from '../../../metadata/image.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
+import { ScramState } from '../../../metadata/state/access-state.js'
 
 /** The metadata on this node's disk. */
 export interface StoredMetadata {

@@ -1,5 +1,5 @@
 /** CreateAcls, DescribeAcls and DeleteAcls, and the decisions that follow from random ACLs. */
-import { ANY, MATCH, PatternType } from '#src/metadata/acl-codes.js'
+import { ANY, MATCH, PatternType } from '#src/metadata/acl/acl-codes.js'
 import { ALL_ACLS, allow, type Creation, deny, filterOf, RANDOM_NAMES, randomAcl } from '../../../support/acls.js'
 import { SeededRandom } from '../../../support/random.js'
 import { ask, inVersions, type Step } from '../step.js'

@@ -1,7 +1,7 @@
 /** Every API on both listeners: for a client without permissions, and with each single permission. */
 import { encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
-import { AclOperation, type AclResourceType } from '#src/metadata/acl-codes.js'
+import { AclOperation, type AclResourceType } from '#src/metadata/acl/acl-codes.js'
 import { SUPPORTED_OPERATIONS } from '#src/security/acl/authorizer.js'
 import { encodePrincipal, userPrincipal } from '#src/security/principal.js'
 import { allow, type Creation, deny } from '../../../support/acls.js'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type ConfigType, configResource } from '#src/kafka-client/configs.js'
+import { type ConfigType, configResource } from '#src/kafka-client/admin/configs.js'
 import { eventually } from '../../suite.js'
 import type { ConsoleSuite } from '../suite.js'
 import { MARKUP } from '../tab.js'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { groupOffsets } from '#src/kafka-client/group-offsets.js'
-import { findGroup } from '#src/kafka-client/groups.js'
+import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
+import { findGroup } from '#src/kafka-client/admin/groups.js'
 import { GROUP_TYPES, joinIdle } from '../../../support/idle-member.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import type { ConsoleSuite } from '../suite.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import type { Overview } from '#src/console/api/health/types.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { pause } from '#src/runtime/node/pause.js'
+import type { Overview } from '#src/services/console/api/health/types.js'
 import type { ConsoleSuite } from '../suite.js'
 
 export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {

@@ -1,5 +1,5 @@
 import { startBroker } from '#src/index.js'
-import { commit } from '../../../src/metrics/requests.js'
+import { commit } from '../../../src/services/metrics/requests.js'
 import {
   breakStore,
   fillSegment,

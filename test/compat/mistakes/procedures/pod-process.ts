@@ -52,7 +52,7 @@ Object.assign(Socket.prototype, {
 
 const [command, step = ''] = process.argv.slice(2)
 if (command === 'pod') {
-  const { runStep } = await import('#src/cli/pod/run-step.js')
-  const { Pod } = await import('#src/cli/pod/settings.js')
+  const { runStep } = await import('#src/cli/container/pod/run-step.js')
+  const { Pod } = await import('#src/cli/container/pod/settings.js')
   process.exitCode = await runStep(step, new Pod(join(POD_FOLDER, 'mounts'), POD_FOLDER))
 } else createRequire(import.meta.url)(POD_SCRIPT)

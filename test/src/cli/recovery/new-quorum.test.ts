@@ -6,7 +6,7 @@ import { SnapshotWriter, snapshotFileName } from '#src/metadata/snapshot-file.js
 import { replicaKey } from '#src/metadata/voters.js'
 import { runJobNow } from '#storage/file-job.js'
 import { listEntries } from '#storage/set-aside/entry.js'
-import { SimDisk } from '../../../support/sim-disk.js'
+import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { record } from '../../metadata/examples.js'
 
 const folder = metadataFolderOf('/data')

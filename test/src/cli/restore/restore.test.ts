@@ -13,7 +13,7 @@ import { eventually } from '../../../compat/suite.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { freePort } from '../../../support/spawned-broker.js'
 import { committedOffset, readCommitted } from '../../../support/transactional-producer.js'
-import { data, group, saveBackup } from '../../backup/restore/saved.js'
+import { data, group, saveBackup } from '../../tools/backup/restore/saved.js'
 import { testFolder } from '../admin/folder.js'
 
 const MAIN = 'dist/bundle/main.js'

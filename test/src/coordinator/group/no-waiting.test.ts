@@ -17,7 +17,7 @@ import { noWaitingProfile } from '#src/config/profiles.js'
 import { kafkaTimingProfile } from '../../../support/kafka-timing.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
 import type { WireClient } from '../../../support/wire-client.js'
-import { fetchRequest } from '../../test-controls/faults/support.js'
+import { fetchRequest } from '../../testing/controls/faults/support.js'
 
 /** A node with the topic 'a'. All clients have the same client id, as they have with the defaults of kafkajs. */
 async function setUp(t: TestContext, { profile = noWaitingProfile, isStatic = false } = {}) {

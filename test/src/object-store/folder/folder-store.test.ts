@@ -7,9 +7,9 @@ import { openFolderStore } from '#src/object-store/folder/folder-store.js'
 import { folderCallsEnded } from '#src/runtime/node/folder-calls.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-import { offLoop } from '#storage/node-calls.js'
+import { offLoop } from '#storage/system/node-calls.js'
 import { eventually } from '../../../compat/suite.js'
-import { failsAs, keysIn } from '../../../support/store-contract.js'
+import { failsAs, keysIn } from '../../../support/stores/store-contract.js'
 
 const ONE = Buffer.from('1')
 

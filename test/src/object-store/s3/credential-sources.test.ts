@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CredentialCache } from '#src/object-store/s3/credential-cache.js'
 import { findCredentials } from '#src/object-store/s3/credential-sources.js'
-import { answerError } from '../../../support/mock-s3.js'
-import { failsAs } from '../../../support/store-contract.js'
+import { answerError } from '../../../support/stores/mock-s3.js'
+import { failsAs } from '../../../support/stores/store-contract.js'
 import { KEY, mockBucket, signerOf } from './support.js'
 
 const jsonKey = (id: string): string =>

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import type { ServerResponse } from 'node:http'
 import { type TestContext, test } from 'node:test'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
-import { answerError, type MockS3 } from '../../../support/mock-s3.js'
 import { SeededRandom } from '../../../support/random.js'
-import { failsAs } from '../../../support/store-contract.js'
+import { answerError, type MockS3 } from '../../../support/stores/mock-s3.js'
+import { failsAs } from '../../../support/stores/store-contract.js'
 import { KEY, mockBucket } from './support.js'
 
 const BYTES = new SeededRandom(1).bytes(700_000)

@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import type { Variables } from '#src/object-store/s3/aws-settings.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
-import { startForwardProxy } from '../../../support/forward-proxy.js'
-import { failsAs } from '../../../support/store-contract.js'
+import { startForwardProxy } from '../../../support/network/forward-proxy.js'
+import { failsAs } from '../../../support/stores/store-contract.js'
 import { KEY, mockBucket, mockNames } from './support.js'
 
 /** A bucket at s3.test, which only the proxy can find. The name agent.test leads to the same mock directly. */

@@ -6,8 +6,8 @@ import { poll } from '#src/base/retry.js'
 import { urlOf } from '#src/object-store/s3/bucket-client.js'
 import { partBytesOf } from '#src/object-store/s3/uploads.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
-import { answerError, type MockRequest, type MockS3 } from '../../../support/mock-s3.js'
-import { allOf, failsAs, keysIn } from '../../../support/store-contract.js'
+import { answerError, type MockRequest, type MockS3 } from '../../../support/stores/mock-s3.js'
+import { allOf, failsAs, keysIn } from '../../../support/stores/store-contract.js'
 import { KEY, mockBucket, signerOf } from './support.js'
 
 const MIB = 2 ** 20

@@ -7,7 +7,7 @@ import type { Variables } from '#src/object-store/s3/aws-settings.js'
 import type { S3Limits } from '#src/object-store/s3/bucket-client.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-import { type MockRequest, MockS3 } from '../../../support/mock-s3.js'
+import { type MockRequest, MockS3 } from '../../../support/stores/mock-s3.js'
 
 export const KEY = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'hunter2' }
 

@@ -3,8 +3,8 @@ import type { ServerResponse } from 'node:http'
 import { test } from 'node:test'
 import { poll } from '#src/base/retry.js'
 import { type BucketLocation, parseStoreUrl } from '#src/config/store-url.js'
-import { answerError, type MockRequest } from '../../../support/mock-s3.js'
-import { failsAs } from '../../../support/store-contract.js'
+import { answerError, type MockRequest } from '../../../support/stores/mock-s3.js'
+import { failsAs } from '../../../support/stores/store-contract.js'
 import { mockBucket } from './support.js'
 
 /** Two parts. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CommittedFile, readCommittedFile, readHistoryFile, writeHistoryFile } from '#src/raft/history/history-files.js'
 import { HistoryReader } from '#src/raft/history/history-reader.js'
-import { SimDisk } from '../../../support/sim-disk.js'
+import { SimDisk } from '../../../support/disks/sim-disk.js'
 
 const span = { epoch: 5, startOffset: 0, endOffset: 90, timeMs: 1, isFromStart: true, lost: null }
 

@@ -1,6 +1,6 @@
 import { requestCodec, responseCodec } from '#protocol/codec.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
-import { CallFailedError, type RaftChannel } from '#src/raft/channel.js'
+import { CallFailedError, type RaftChannel } from '#src/raft/network/channel.js'
 import type { SeededRandom } from '../../../support/random.js'
 import type { VirtualClock } from '../../../support/virtual-clock.js'
 import { answer, type RaftNode, roundTrip } from './rig.js'

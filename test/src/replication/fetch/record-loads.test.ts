@@ -4,7 +4,7 @@ import { errorName } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { batchPositions, lastOffset } from '#protocol/records/batch.js'
 import type { File } from '#storage/disk.js'
-import type { SimDisk } from '../../../support/sim-disk.js'
+import type { SimDisk } from '../../../support/disks/sim-disk.js'
 import type { WireClient } from '../../../support/wire-client.js'
 import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
 

@@ -7,7 +7,7 @@ import {
   FetcherMachine,
 } from '#src/replication/follower/fetcher-machine.js'
 import type { FollowerFetchState, FollowerReplica } from '#src/replication/follower/follower-replica.js'
-import type { EpochEnd } from '#storage/log-types.js'
+import type { EpochEnd } from '#storage/log/log-types.js'
 import { sourceFolder, testTranscripts } from '../../../support/transcript.js'
 
 /** A log without records: only offsets and leader epochs. */

@@ -4,7 +4,7 @@ import { LeaderConnection } from '#src/replication/follower/leader-connection.js
 import { BufferPool } from '#src/runtime/buffer-pool.js'
 import { MemoryBudget } from '#src/runtime/memory-budget.js'
 import { Turn } from '#src/runtime/turn.js'
-import { FakeTransport } from '../../../support/fake-network.js'
+import { FakeTransport } from '../../../support/network/fake-network.js'
 import { SeededRandom } from '../../../support/random.js'
 
 function setting() {

@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { DirectoryWatch } from '#src/replication/health/directory-watch.js'
 import type { Clock } from '#src/runtime/ports.js'
 import { type DirectoryIo, type IoKind, inlineIo } from '#storage/directory-io.js'
+import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
-import { SimDisk } from '../../../support/sim-disk.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 
 /** A watch on a directory whose operations take as long as the test says. */

@@ -4,10 +4,10 @@ import { ErrorCode } from '#protocol/errors.js'
 import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
-import { diskFindings } from '#src/doctor/disks.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
-import { reportDisks } from '#src/metrics/disk-metrics.js'
 import { ASK_FOR_HEALTH } from '#src/replication/health/health-tag.js'
+import { reportDisks } from '#src/services/metrics/disk-metrics.js'
+import { diskFindings } from '#src/tools/doctor/disks.js'
 import { StallingCluster } from './stalling-cluster.js'
 
 const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NO_PARTITION_CHANGE } from '#src/metadata/partition-state.js'
+import { NO_PARTITION_CHANGE } from '#src/metadata/state/partition-state.js'
 import { restartCause, truncationCause } from '#src/replication/set-aside/causes.js'
 import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
 

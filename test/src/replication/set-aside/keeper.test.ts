@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { test } from 'node:test'
-import { setAsideFindings } from '#src/doctor/set-aside.js'
 import { SetAsideKeeper } from '#src/replication/set-aside/keeper.js'
 import { summaryFields } from '#src/replication/set-aside/summary-tag.js'
 import { silentLogger } from '#src/runtime/silent-logger.js'
+import { setAsideFindings } from '#src/tools/doctor/set-aside.js'
 import { put, rig } from '../../../storage/support.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 

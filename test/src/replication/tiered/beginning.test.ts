@@ -4,7 +4,7 @@ import { Beginnings } from '#src/replication/tiered/beginning.js'
 import type { Catalog } from '#src/replication/tiered/catalog.js'
 import type { RemoteSegment } from '#src/replication/tiered/remote-segment.js'
 import { keysOf } from '#src/replication/tiered/segment-objects.js'
-import { decodeSnapshot } from '#storage/snapshot.js'
+import { decodeSnapshot } from '#storage/producers/snapshot.js'
 import { changeObject, compressSegment, markerOf, tieredSetting, transactionalBatch } from './reading/support.js'
 
 /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
-import { compress, loadCompression } from '#protocol/records/compression.js'
+import { compress, loadCompression } from '#protocol/records/compression/compression.js'
 import { completeJob, jobSteps, type RunBatchJob } from '#protocol/records/jobs.js'
 import { openLogObject } from '#src/replication/tiered/objects/log-object.js'
 import { decodeManifest, encodeManifest } from '#src/replication/tiered/objects/manifest.js'
@@ -15,7 +15,7 @@ import {
   readIndexes,
   uploadSegment,
 } from '#src/replication/tiered/segment-objects.js'
-import { MemoryBucket, MemoryStore } from '../../../support/memory-store.js'
+import { MemoryBucket, MemoryStore } from '../../../support/stores/memory-store.js'
 
 const TAR_BLOCK = 512
 

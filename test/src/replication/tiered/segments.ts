@@ -1,7 +1,7 @@
 import type { Lineage } from '#src/replication/tiered/catalog.js'
 import { PartitionSegments } from '#src/replication/tiered/metadata/partition-segments.js'
 import { type RemoteSegment, SegmentState } from '#src/replication/tiered/remote-segment.js'
-import type { EpochEntry } from '#storage/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epoch-history.js'
 
 export const ORDERS = { topic: 'orders', topicId: 'lZ6vvmajTWKDBUTV6SQAtQ', partition: 0 }
 

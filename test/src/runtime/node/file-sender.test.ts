@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import type { Connection, FileRange } from '#src/runtime/ports.js'
-import { nodeDisk } from '#storage/node-disk.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
 import { Recorder } from './recorder.js'
 
 const onLinux = { skip: process.platform !== 'linux' }

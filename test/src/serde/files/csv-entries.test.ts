@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadFormat, type SchemaType } from '#src/registry/formats/format.js'
 import type { RecordInput } from '#src/serde/files/record-input.js'
+import { loadFormat, type SchemaType } from '#src/serde/formats/format.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { damaged, onlyFormatError, type ReadOptions, read, saved, textOfInput } from './read.js'
 

@@ -1,7 +1,7 @@
-import type { ParsedSchema } from '#src/registry/formats/format.js'
-import { FormatError } from '#src/registry/formats/format.js'
 import { entriesOf, type InputOptions } from '#src/serde/files/input-formats.js'
 import type { PartInput, RecordInput } from '#src/serde/files/record-input.js'
+import type { ParsedSchema } from '#src/serde/formats/format.js'
+import { FormatError } from '#src/serde/formats/format.js'
 import type { SeededRandom } from '../../../support/random.js'
 
 export type ReadOptions = Partial<InputOptions> & Pick<InputOptions, 'format'> & { readonly schema?: ParsedSchema }

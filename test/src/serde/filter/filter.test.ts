@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { loadFormat } from '#src/registry/formats/format.js'
-import { memberOf, parseJson, printJson } from '#src/registry/formats/json-text.js'
 import { compileFilter } from '#src/serde/filter/filter.js'
+import { loadFormat } from '#src/serde/formats/format.js'
+import { memberOf, parseJson, printJson } from '#src/serde/formats/json-text.js'
 import { codecWith, recordOf, resultOf, type Sample } from './samples.js'
 
 const PAYMENT: Sample = {

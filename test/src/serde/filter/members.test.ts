@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadFormat } from '#src/registry/formats/format.js'
+import { loadFormat } from '#src/serde/formats/format.js'
 import { codecWith, resultOf } from './samples.js'
 
 test('a Protobuf field that is not set is null or has its default, and only an unknown one is reported', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ParsedSchema } from '#src/registry/formats/format.js'
-import { avro, record } from '../../registry/formats/examples.js'
+import type { ParsedSchema } from '#src/serde/formats/format.js'
+import { avro, record } from '../formats/examples.js'
 import { codecWith, resultOf } from './samples.js'
 
 test('a filter asks only for the fields of the value that it names, unless it uses the whole value', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FormatError } from '#src/registry/formats/format.js'
 import { compileFilter } from '#src/serde/filter/filter.js'
+import { FormatError } from '#src/serde/formats/format.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { codecWith, recordOf, resultOf } from './samples.js'
 

@@ -11,7 +11,7 @@ import { until } from '../../../../support/cluster-client.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../../../../support/heartbeat-member.js'
 import { securedOptions } from '../../../../support/secured-options.js'
 import { freePort } from '../../../../support/spawned-broker.js'
-import { newestManifest, savedRecords } from '../../../backup/saved-records.js'
+import { newestManifest, savedRecords } from '../../../tools/backup/saved-records.js'
 import { testFolder } from '../folder.js'
 import { commandsFor, numbered } from '../run.js'
 

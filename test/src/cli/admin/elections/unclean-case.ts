@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
+import { reassign } from '#src/kafka-client/admin/reassignments.js'
 import { Client } from '#src/kafka-client/client.js'
-import { reassign } from '#src/kafka-client/reassignments.js'
 import { settingsOf } from '#src/kafka-client/settings.js'
 import { eventually } from '../../../../compat/suite.js'
 import { commandsFor, numbered } from '../run.js'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { renameSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { reassign } from '#src/kafka-client/reassignments.js'
+import { reassign } from '#src/kafka-client/admin/reassignments.js'
 import { eventually } from '../../../../compat/suite.js'
-import { CRAWL, movingCluster, WAIT_MS } from '../../../balance/support.js'
+import { CRAWL, movingCluster, WAIT_MS } from '../../../tools/balance/support.js'
 import { numbered } from '../run.js'
 
 test('a node is drained, stays empty, and is filled again, and no record is lost', async context => {

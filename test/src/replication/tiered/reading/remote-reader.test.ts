@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
 import { StoreFailure } from '#src/object-store/store-failure.js'
 import { keysOf } from '#src/replication/tiered/segment-objects.js'
+import { SimDisk } from '../../../../support/disks/sim-disk.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
-import { SimDisk } from '../../../../support/sim-disk.js'
 import {
   changeManifest,
   changeObject,

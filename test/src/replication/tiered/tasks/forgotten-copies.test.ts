@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { SegmentState } from '#src/replication/tiered/remote-segment.js'
 import { keysOf } from '#src/replication/tiered/segment-objects.js'
 import { findForgottenCopy } from '#src/replication/tiered/tasks/forgotten-copies.js'
-import { MemoryBucket, MemoryStore } from '../../../../support/memory-store.js'
+import { MemoryBucket, MemoryStore } from '../../../../support/stores/memory-store.js'
 import { finished, replay, segmentOf } from '../segments.js'
 
 const { COPY_FINISHED, DELETE_STARTED, DELETE_FINISHED } = SegmentState

@@ -1,0 +1,158 @@
+import { type Code, instantiate, op, type WasmExports, type WasmFunction } from '../wasm.js'
+
+/*
+ * Decompresses blocks of lz4 and snappy in WebAssembly with SIMD.
+ *
+ * These decoders only say that a block is invalid. The decoders in lz4.ts and snappy.ts then read the same block, so
+ * they define the errors and limits. A decoder here must never accept a block that they refuse.
+ *
+ * Bytes are copied in whole vectors, so a decoder reads and writes up to `slackBytes` beyond the end of its input and
+ * output. Those bytes never become part of the result: a match may only begin in what this block has written.
+ *
+ * Most choices that depend on the data are computed, not branched on. With JSON, the processor mispredicts such
+ * branches so often that they take more time than the copies.
+ */
+
+/** The room that the decoders need after their input and after their output. */
+export const slackBytes = 128
+
+const { local, set, advance, add, subtract, and, or, shiftLeft, shiftRight, select, when, either, repeat } = op
+const { equal, less, greater, atLeast, atLeastUnsigned, load8, load16, load32, loadVector, storeVector, sequence } = op
+
+/** The parameters: a decoder reads `[at, end)` and writes `[to, toEnd)`. It returns the end of its output, or -1. */
+const [at, end, to, toEnd] = [local(0), local(1), local(2), local(3)]
+/** The start of the output, and the source and the end of the current copy. */
+const [start, from, stop] = [local(4), local(5), local(6)]
+const [token, length, distance, byte, kind] = [local(7), local(8), local(9), local(10), local(11)]
+const signature = { parameters: 4, locals: 8, hasResult: true }
+
+const refuseIf = (condition: Code) => when(condition, op.return(-1))
+const copyVector = (offset: number) => storeVector(to, offset, loadVector(from, offset))
+const copyStep = () => sequence(copyVector(0), copyVector(16))
+
+/** Copies from `from` to `[to, stop)`, and moves `to` there. The source must not begin in the 15 bytes before `to`. */
+function copy(): Code {
+  const rest = repeat([advance(to, 32), advance(from, 32), copyStep()], less(add(to, 32), stop))
+  return sequence(copyStep(), when(less(add(to, 32), stop), rest), set(to, stop))
+}
+
+/** Repeats the pattern of a near match, which doubles its distance each time, until `copy` can take over. */
+function widenPattern(): Code {
+  const double = [copyVector(0), advance(to, distance), advance(distance, distance)]
+  return when(less(distance, 16), repeat(double, less(distance, 16)))
+}
+
+const refuseMatchBeforeStart = () => refuseIf(atLeastUnsigned(subtract(distance, 1), subtract(to, start)))
+
+/** Adds the bytes that continue an lz4 `length`, up to the first one below 255. `at` may then be beyond `end`. */
+function addLengthBytes(): Code {
+  return repeat([set(byte, load8(at)), advance(at, 1), advance(length, byte)], and(equal(byte, 255), less(at, end)))
+}
+
+/** Continues a `length` of 15. Long matches are frequent and irregular, so the first byte needs no branch. */
+function extendMatchLength(): Code {
+  return sequence(
+    set(kind, equal(length, 15)),
+    set(byte, and(load8(at), subtract(0, kind))),
+    advance(at, kind),
+    advance(length, byte),
+    when(equal(byte, 255), addLengthBytes()),
+  )
+}
+
+/** A block is a series of: token (two lengths of four bits) | literals | distance u16. The last one has no match. */
+function lz4Decoder(): WasmFunction {
+  const literals = sequence(
+    set(token, load8(at)),
+    advance(at, 1),
+    set(length, shiftRight(token, 4)),
+    when(equal(length, 15), addLengthBytes()),
+    set(from, at),
+    advance(at, length),
+    set(stop, add(to, length)),
+    refuseIf(greater(at, end)),
+    refuseIf(greater(stop, toEnd)),
+    copy(),
+  )
+  const match = sequence(
+    set(distance, load16(at)),
+    advance(at, 2),
+    set(length, and(token, 15)),
+    extendMatchLength(),
+    set(from, subtract(to, distance)),
+    set(stop, add(add(to, 4), length)),
+    refuseMatchBeforeStart(),
+    refuseIf(greater(stop, toEnd)),
+    widenPattern(),
+    copy(),
+  )
+  const all = repeat([literals, when(equal(at, end), op.return(to)), match], less(at, end))
+  return { ...signature, body: sequence(set(start, to), all, op.return(-1)) }
+}
+
+/** Reads the rare elements of snappy: a literal of more than 60 bytes, and a copy with a distance of four bytes. */
+function rareSnappyElement(): Code {
+  // `byte` is the number of bytes of the length. No block that fits into the memory needs the highest bits.
+  const longLiteral = sequence(
+    set(byte, subtract(length, 60)),
+    set(length, and(load32(at, 1), shiftRight(-1, subtract(32, shiftLeft(byte, 3))))),
+    refuseIf(atLeastUnsigned(length, 1 << 30)),
+    advance(length, 1),
+    set(from, add(add(at, 1), byte)),
+    set(at, add(from, length)),
+    refuseIf(greater(at, end)),
+    set(distance, 16),
+  )
+  const farCopy = sequence(
+    set(distance, load32(at, 1)),
+    advance(at, 5),
+    refuseMatchBeforeStart(),
+    set(from, subtract(to, distance)),
+  )
+  return either(kind, farCopy, longLiteral)
+}
+
+/** Reads a short literal (kind 0), or a copy with a distance of 11 bits (kind 1) or 16 bits (kind 2). */
+function commonSnappyElement(): Code {
+  const nearDistance = or(shiftLeft(and(token, 0xe0), 3), load8(at, 1))
+  return sequence(
+    set(byte, add(at, 1)),
+    set(distance, select(equal(kind, 1), nearDistance, load16(at, 1))),
+    set(at, add(byte, select(kind, kind, length))),
+    set(length, select(equal(kind, 1), add(and(shiftRight(token, 2), 7), 4), length)),
+    set(from, select(kind, subtract(to, distance), byte)),
+    // A literal counts as a copy from far enough away. The input lies after the output, so it passes both checks.
+    set(distance, select(kind, distance, 16)),
+    refuseIf(less(from, start)),
+    refuseIf(equal(distance, 0)),
+  )
+}
+
+/** A block, after its length, is a series of elements. The lowest two bits of their first byte give their kind. */
+function snappyDecoder(): WasmFunction {
+  const isRare = or(equal(kind, 3), equal(and(token, 0xf3), 0xf0))
+  const element = [
+    set(token, load8(at)),
+    set(kind, and(token, 3)),
+    set(length, add(shiftRight(token, 2), 1)),
+    either(isRare, rareSnappyElement(), commonSnappyElement()),
+    set(stop, add(to, length)),
+    refuseIf(greater(stop, toEnd)),
+    widenPattern(),
+    copy(),
+  ]
+  const body = sequence(
+    set(start, to),
+    refuseIf(atLeast(at, end)),
+    repeat(element, less(at, end)),
+    op.return(select(equal(at, end), to, -1)),
+  )
+  return { ...signature, body }
+}
+
+export type BlockFormat = 'lz4' | 'snappy'
+
+/** Compiles the decoders. Their input must lie after their output in the memory. Throws like `instantiate`. */
+export function makeBlockDecoders(memoryBytes: number): WasmExports<BlockFormat> {
+  return instantiate({ lz4: lz4Decoder(), snappy: snappyDecoder() }, memoryBytes)
+}

@@ -1,0 +1,194 @@
+import { constants, gunzipSync, gzipSync } from 'node:zlib'
+import { InvalidRecordError } from '../error.js'
+import { decompressInPieces } from '../pieces.js'
+import { isScratch, scratchBytesMax, takeScratch } from '../scratch.js'
+import { tooLarge } from './inflate-limit.js'
+import { enableKeptDecoders, hasKeptDecoder, inflateKept, type RuntimeVersions } from './kept-decoders.js'
+import { lz4Deflate, lz4DeflatedBytesMax, lz4Inflate, lz4LevelFast } from './lz4.js'
+import { snappyDeflate, snappyDeflatedBytesMax, snappyInflate, snappyInflatedBytes } from './snappy.js'
+import {
+  isZstdAtHand,
+  isZstdLoaded,
+  loadZstd,
+  loadZstdWhenNeeded,
+  zstdDeflate,
+  zstdInflate,
+  zstdLevelDefault,
+  zstdLevelMax,
+  zstdLevelMin,
+} from './zstd.js'
+
+/** The compression types. The index is the code in the batch header. */
+export const compressionTypes = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
+export type CompressionType = (typeof compressionTypes)[number]
+
+/** The largest batch that a leader decompresses at once. Larger ones are checked in pieces to limit memory. */
+export const inflatedAtOnceBytesMax = 16 * 1024 * 1024
+
+/** The limit for work that needs all records of a batch at once, such as compaction. */
+export const inflatedBytesMaxDefault = 2 ** 30
+
+/** The compression type for a code in a header. Throws UNSUPPORTED_COMPRESSION_TYPE for undefined codes. */
+export function compressionTypeOf(code: number): CompressionType {
+  const type = compressionTypes[code]
+  if (type !== undefined) return type
+  throw new InvalidRecordError('UNSUPPORTED_COMPRESSION_TYPE', `Unknown compression type id: ${code}`)
+}
+
+export function compressionCodeOf(type: CompressionType): number {
+  return compressionTypes.indexOf(type)
+}
+
+/** Whether `compress` and `decompress` can be called for this type now. Only zstd has to be loaded before. */
+export function isCompressionLoaded(type: CompressionType): boolean {
+  return type !== 'zstd' || isZstdLoaded()
+}
+
+/** Whether all types can be loaded without waiting. */
+export function areCompressionsAtHand(): boolean {
+  return isZstdAtHand()
+}
+
+/**
+ * Loads compression types on first use, without `loadCompression`. `read` reads a file of a package. `versions` decide
+ * whether the fastest decoders of gzip and zstd can be used.
+ */
+export function loadCompressionsWhenNeeded(read: (path: string) => Uint8Array, versions: RuntimeVersions): void {
+  loadZstdWhenNeeded(read)
+  enableKeptDecoders(versions)
+}
+
+/** Loads a compression type. If a package is missing, rejects with a message that names it. May be called often. */
+export function loadCompression(type: CompressionType): Promise<void> {
+  return type === 'zstd' ? loadZstd() : Promise.resolve()
+}
+
+function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
+  // The last four bytes are the size of the decompressed data. Trust them only up to the highest possible ratio.
+  const hint =
+    source.length < 18 ? 0 : new DataView(source.buffer, source.byteOffset + source.length - 4).getUint32(0, true)
+  if (hint > 0 && hint <= bytesMax && hint < scratchBytesMax && hasKeptDecoder('gzip')) {
+    const target = takeScratch(hint + 1)
+    const length = inflateKept('gzip', source, target, hint + 1)
+    if (length >= 0) return target.subarray(0, length)
+  }
+  const chunkSize = Math.max(64, Math.min(hint + 1, source.length * 1032, bytesMax, scratchBytesMax))
+  try {
+    const plain = gunzipSync(source, { maxOutputLength: Math.max(1, bytesMax), chunkSize })
+    if (plain.length <= bytesMax) return plain
+  } catch (error) {
+    if ((error as { code?: string }).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge('gzip', bytesMax)
+    // Like Kafka, ignore bytes after the last member.
+    if (!headerErrors.has((error as Error).message)) throw corruptGzip(error as Error)
+    return inflateGzipInPieces(source, bytesMax)
+  }
+  throw tooLarge('gzip', bytesMax)
+}
+
+/** The error of node:zlib if no gzip member begins at a position. */
+const headerErrors = new Set(['incorrect header check', 'unknown compression method', 'unknown header flags set'])
+
+function corruptGzip(error: Error): InvalidRecordError {
+  return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid gzip data: ${error.message}`)
+}
+
+function inflateGzipInPieces(source: Uint8Array, bytesMax: number): Buffer {
+  const pieces: Buffer[] = []
+  let length = 0
+  for (const piece of decompressInPieces('gzip', source)) {
+    length += piece.length
+    if (length > bytesMax) throw tooLarge('gzip', bytesMax)
+    pieces.push(Buffer.from(piece))
+  }
+  return Buffer.concat(pieces, length)
+}
+
+function inflateSnappy(source: Uint8Array, bytesMax: number): Buffer {
+  const bytes = snappyInflatedBytes(source)
+  if (bytes > bytesMax) throw tooLarge('snappy', bytesMax)
+  const target = takeScratch(bytes)
+  return target.subarray(0, snappyInflate(source, target))
+}
+
+function inflateLz4(source: Uint8Array, bytesMax: number, ignoreHeaderChecksum: boolean): Uint8Array {
+  const { target, length } = lz4Inflate(source, bytesMax, ignoreHeaderChecksum)
+  return target.subarray(0, length)
+}
+
+/**
+ * Like `decompress`, but the next call of any function of this module may overwrite the result. For data that is only
+ * looked at.
+ */
+export function decompressTransient(
+  type: CompressionType,
+  source: Uint8Array,
+  bytesMax: number,
+  ignoreLz4HeaderChecksum = false,
+): Uint8Array {
+  switch (type) {
+    case 'none':
+      return source
+    case 'gzip':
+      return inflateGzip(source, bytesMax)
+    case 'snappy':
+      return inflateSnappy(source, bytesMax)
+    case 'lz4':
+      return inflateLz4(source, bytesMax, ignoreLz4HeaderChecksum)
+    case 'zstd':
+      return zstdInflate(source, bytesMax)
+  }
+}
+
+/**
+ * Decompresses the records of a batch or wrapper message. Allocates at most `bytesMax`, and the working memory of the
+ * compression type. Throws CORRUPT_MESSAGE for invalid data, MESSAGE_TOO_LARGE if the result exceeds `bytesMax`, and
+ * UNSUPPORTED_COMPRESSION_TYPE if the type is not loaded.
+ */
+export function decompress(
+  type: CompressionType,
+  source: Uint8Array,
+  bytesMax: number,
+  ignoreLz4HeaderChecksum = false,
+): Buffer {
+  const plain = decompressTransient(type, source, bytesMax, ignoreLz4HeaderChecksum)
+  return isScratch(plain) ? Buffer.from(plain) : asBuffer(plain)
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}
+
+/** The allowed and default values of `compression.gzip.level` and so on. */
+const compressionLevels = {
+  gzip: { min: 1, max: 9, default: -1 },
+  lz4: { min: 1, max: 17, default: lz4LevelFast },
+  zstd: { min: zstdLevelMin, max: zstdLevelMax, default: zstdLevelDefault },
+} as const
+
+function clamp(level: number | undefined, bounds: { min: number; max: number; default: number }): number {
+  if (level === undefined || level === bounds.default) return bounds.default
+  return Math.max(bounds.min, Math.min(bounds.max, level))
+}
+
+/** Compresses `source` into new memory. `level` is limited to the range of the type. Snappy has no levels. */
+export function compress(type: CompressionType, source: Uint8Array, level?: number): Buffer {
+  if (isScratch(source)) source = Buffer.from(source)
+  switch (type) {
+    case 'none':
+      return asBuffer(source)
+    case 'gzip': {
+      const gzipLevel = clamp(level, compressionLevels.gzip)
+      return gzipSync(source, { level: gzipLevel === -1 ? constants.Z_DEFAULT_COMPRESSION : gzipLevel })
+    }
+    case 'snappy': {
+      const target = takeScratch(snappyDeflatedBytesMax(source.length))
+      return Buffer.from(target.subarray(0, snappyDeflate(source, target, 0)))
+    }
+    case 'lz4': {
+      const target = takeScratch(lz4DeflatedBytesMax(source.length))
+      return Buffer.from(target.subarray(0, lz4Deflate(source, target, 0, clamp(level, compressionLevels.lz4))))
+    }
+    case 'zstd':
+      return asBuffer(zstdDeflate(source, clamp(level, compressionLevels.zstd)))
+  }
+}

@@ -1,0 +1,179 @@
+import { viewOf } from '../copy.js'
+
+/*
+ * The high-compression levels of LZ4 for one block of at most 64 KiB. The format is that of the fast level; only the
+ * choice of matches differs:
+ *
+ *   1. from the first byte to the last, find the longest earlier match at each position (hash chains)
+ *   2. from the last byte to the first, compute the cheapest encoding of the rest: one literal, or a match
+ *   3. from the first byte to the last, write what was chosen
+ *
+ * The cost of a match does not depend on its distance, so the longest match at a position stands for all others there.
+ */
+const blockBytesMax = 65_536
+const hashBits = 15
+const lengthMin = 4
+/** Matches may not begin in the last twelve bytes of a block, nor reach into the last five. */
+const startMargin = 12
+const endMargin = 5
+
+/** How much effort a level makes. */
+interface Effort {
+  /** Earlier positions that are compared at each position. */
+  readonly attempts: number
+  /** A match of this length is taken as it is: no search for a longer one, no attempt to shorten it. */
+  readonly lengthSufficient: number
+}
+
+/**
+ * The effort of each level, from level 0. Higher levels have the effort of the last one, as in Kafka. Level 9 is never
+ * looked up here, because it selects the fast compressor.
+ */
+const efforts: readonly Effort[] = [
+  { attempts: 2, lengthSufficient: 24 },
+  { attempts: 2, lengthSufficient: 24 },
+  { attempts: 2, lengthSufficient: 24 },
+  { attempts: 4, lengthSufficient: 32 },
+  { attempts: 8, lengthSufficient: 32 },
+  { attempts: 12, lengthSufficient: 48 },
+  { attempts: 16, lengthSufficient: 48 },
+  { attempts: 24, lengthSufficient: 64 },
+  { attempts: 32, lengthSufficient: 64 },
+  { attempts: 48, lengthSufficient: 64 },
+  { attempts: 64, lengthSufficient: 96 },
+  { attempts: 96, lengthSufficient: 96 },
+  { attempts: 128, lengthSufficient: 128 },
+]
+
+/** Working memory for one block. */
+interface Workspace {
+  /** The last position of each hash, and for each position the one before it with the same hash; -1: none. */
+  readonly lastSeen: Int32Array
+  readonly previous: Int32Array
+  /** The match at each position; a length of 0 means a literal. */
+  readonly lengths: Int32Array
+  readonly distances: Int32Array
+  /** Bytes that the encoding takes from a position on, and the literals that it begins with. */
+  readonly costs: Int32Array
+  readonly literalRuns: Int32Array
+}
+
+/** Allocated on first use: most brokers never need these 1.5 MiB. */
+let workspace: Workspace | undefined
+
+function newWorkspace(): Workspace {
+  return {
+    lastSeen: new Int32Array(1 << hashBits),
+    previous: new Int32Array(blockBytesMax),
+    lengths: new Int32Array(blockBytesMax),
+    distances: new Int32Array(blockBytesMax),
+    costs: new Int32Array(blockBytesMax + 1),
+    literalRuns: new Int32Array(blockBytesMax + 1),
+  }
+}
+
+/** Receives the chosen encoding: literals up to `at`, then a match. Returns false to stop. */
+export type SequenceWriter = (literalsStart: number, at: number, distance: number, length: number) => boolean
+
+/**
+ * Chooses the encoding of `source[start, end)` and passes each match to `write`. Returns where the last match ends: the
+ * literals from there on are left to the caller. -1 if `write` returned false.
+ */
+export function chooseMatches(
+  source: Uint8Array,
+  start: number,
+  end: number,
+  level: number,
+  write: SequenceWriter,
+): number {
+  const size = end - start
+  const effort = efforts[Math.min(level, efforts.length - 1)]!
+  workspace ??= newWorkspace()
+  findLongest(source, start, size, effort, workspace)
+  chooseCheapest(size, effort.lengthSufficient, workspace)
+  const { lengths, distances } = workspace
+  let literalsStart = start
+  for (let at = 0; at < size; ) {
+    const length = lengths[at]!
+    if (length === 0) {
+      at++
+      continue
+    }
+    if (!write(literalsStart, start + at, distances[at]!, length)) return -1
+    at += length
+    literalsStart = start + at
+  }
+  return literalsStart
+}
+
+/** Fills in `lengths` and `distances`: the longest match at each position, 0 if there is none. */
+function findLongest(
+  source: Uint8Array,
+  start: number,
+  size: number,
+  effort: Effort,
+  { lastSeen, previous, lengths, distances }: Workspace,
+): void {
+  const { attempts: attemptsMax, lengthSufficient } = effort
+  const view = viewOf(source)
+  const lastStart = size - startMargin
+  const lastEnd = start + size - endMargin
+  lastSeen.fill(-1)
+  lengths.fill(0, 0, size)
+  for (let at = 0; at <= lastStart; at++) {
+    const from = start + at
+    const word = view.getInt32(from, true)
+    const slot = Math.imul(word, 0x9e3779b1) >>> (32 - hashBits)
+    let candidate = lastSeen[slot]!
+    previous[at] = candidate
+    lastSeen[slot] = at
+    const before = at === 0 ? 0 : lengths[at - 1]!
+    if (before > lengthSufficient) {
+      lengths[at] = before - 1
+      distances[at] = distances[at - 1]!
+      continue
+    }
+    let longest = lengthMin - 1
+    for (let attempts = attemptsMax; candidate >= 0 && attempts > 0; attempts--) {
+      const other = start + candidate
+      if (source[other + longest] === source[from + longest] && view.getInt32(other, true) === word) {
+        const distance = at - candidate
+        let matched = from + lengthMin
+        while (matched + 4 <= lastEnd && view.getInt32(matched, true) === view.getInt32(matched - distance, true))
+          matched += 4
+        while (matched < lastEnd && source[matched] === source[matched - distance]) matched++
+        if (matched - from > longest) {
+          longest = matched - from
+          distances[at] = distance
+          if (longest >= lengthSufficient || matched === lastEnd) break
+        }
+      }
+      candidate = previous[candidate]!
+    }
+    if (longest >= lengthMin) lengths[at] = longest
+  }
+}
+
+/** Shortens each match to its best length, and sets it to 0 where a literal is cheaper. */
+function chooseCheapest(size: number, lengthSufficient: number, { lengths, costs, literalRuns }: Workspace): void {
+  costs[size] = 0
+  literalRuns[size] = 0
+  for (let at = size - 1; at >= 0; at--) {
+    const run = literalRuns[at + 1]! + 1
+    // The token counts up to 14 literals. One more byte follows for the 15th, and for every 255 after it.
+    let cheapest = costs[at + 1]! + (run >= 15 && (run - 15) % 255 === 0 ? 2 : 1)
+    const longest = lengths[at]!
+    let chosen = 0
+    const shortest = longest >= lengthSufficient ? longest : lengthMin
+    for (let length = longest; length >= shortest; length--) {
+      const cost = costs[at + length]! + (length < 19 ? 3 : 4 + Math.floor((length - 19) / 255))
+      if (cost < cheapest) {
+        cheapest = cost
+        chosen = length
+      }
+    }
+    costs[at] = cheapest
+    lengths[at] = chosen
+    literalRuns[at] = chosen === 0 ? run : 0
+  }
+}

@@ -1,0 +1,327 @@
+import { createRequire } from 'node:module'
+import * as zlib from 'node:zlib'
+import { InvalidRecordError } from '../error.js'
+import { isScratch, takeScratch } from '../scratch.js'
+import { webAssembly } from '../wasm.js'
+import { tooLarge } from './inflate-limit.js'
+import { hasKeptDecoder, inflateKept } from './kept-decoders.js'
+
+/*
+ * Zstandard with node:zlib if Node.js has it (22.15 and later), or with @bokuweb/zstd-wasm. Decompression uses the
+ * first of these that is available: a native decoder that is kept (kept-decoders.ts), the package, and
+ * `zstdDecompressSync`. A frame that the kept decoder refuses goes to the next one, which defines the error. Native
+ * code, like Kafka's, overlooks some damage in Huffman-coded literals that the package refuses.
+ *
+ * All of them trust the sizes in the data, and some versions of node:zlib stop after the first frame. So this module
+ * first reads the block sizes, which gives the end and the largest possible result of each frame.
+ *
+ *   frame  28 B5 2F FD | descriptor | [window] | [dictionary id] | [content size]
+ *          | blocks: u24 (bit 0 last, bits 1-2 type, then size), data | [checksum u32]
+ */
+const frameMagic = 0xfd2fb528
+const skippableMagic = 0x184d2a50
+const windowCodeAt = 5
+const blockBytesMax = 128 * 1024
+/** The kept decoder keeps its window, too. Levels up to 19 need no larger one. */
+const keptWindowBytesMax = 8 * 1024 * 1024
+
+const zstdPackage = '@bokuweb/zstd-wasm'
+export const zstdLevelMin = -131072
+export const zstdLevelMax = 22
+export const zstdLevelDefault = 3
+
+interface WasmZstd {
+  init(): Promise<void>
+  compress(source: Uint8Array, level: number): Uint8Array
+}
+
+interface ZlibWithZstd {
+  zstdCompressSync?(source: Uint8Array, options: { params: Record<number, number> }): Uint8Array
+  zstdDecompressSync?(source: Uint8Array, options: { maxOutputLength: number }): Uint8Array
+  readonly constants: { readonly ZSTD_c_compressionLevel?: number }
+}
+
+/** The internal part of the package that starts it without a promise, and has the functions of the C library. */
+interface WasmZstdModule {
+  instantiateWasm?: (imports: unknown, received: (instance: object) => unknown) => unknown
+  onRuntimeInitialized?: () => void
+  init(bytes: Uint8Array): void
+  /** The memory of the module. The view is replaced when the memory grows. */
+  readonly HEAPU8: Uint8Array
+  _malloc(bytes: number): number
+  _free(at: number): void
+  _ZSTD_decompress(to: number, room: number, at: number, bytes: number): number
+  _ZSTD_isError(result: number): number
+}
+
+interface WasmPackage {
+  readonly api: WasmZstd
+  readonly module: WasmZstdModule
+}
+
+const builtIn = zlib as unknown as ZlibWithZstd
+let wasm: WasmPackage | null = null
+let loading: Promise<void> | null = null
+let readFile: ((path: string) => Uint8Array) | null = null
+
+/**
+ * Loads zstd with the first batch that needs it, which saves memory until then. `read` reads a file of a package.
+ * Otherwise, `loadZstd` must be called before.
+ */
+export function loadZstdWhenNeeded(read: (path: string) => Uint8Array): void {
+  readFile = read
+}
+
+/** Whether zstd can be used now. Loads it if that is possible without waiting. */
+export function isZstdLoaded(): boolean {
+  return wasm !== null || loadAtOnce() || builtIn.zstdDecompressSync !== undefined
+}
+
+/** Whether `isZstdLoaded` would return true, without loading anything. */
+export function isZstdAtHand(): boolean {
+  return wasm !== null || readFile !== null || builtIn.zstdDecompressSync !== undefined
+}
+
+/** The path of a file next to the main file of the package. */
+function siblingOf(require: NodeJS.Require, name: string): string {
+  return require.resolve(zstdPackage).replace(/[^/\\]+$/, name)
+}
+
+function requirePackage(require: NodeJS.Require): WasmPackage {
+  const api = require(zstdPackage) as WasmZstd
+  return { api, module: (require(siblingOf(require, 'module.js')) as { Module: WasmZstdModule }).Module }
+}
+
+function loadAtOnce(): boolean {
+  if (readFile === null) return false
+  const read = readFile
+  readFile = null
+  try {
+    const require = createRequire(import.meta.url)
+    const found = withOwnModules(require, siblingOf(require, ''), () => requirePackage(require))
+    const Module = found.module
+    let isReady = false
+    Module.onRuntimeInitialized = () => {
+      isReady = true
+    }
+    const WebAssembly = webAssembly()
+    const bytes = read(siblingOf(require, 'zstd.wasm'))
+    const compiled = new WebAssembly.Module(bytes)
+    Module.instantiateWasm = (imports, received) => received(new WebAssembly.Instance(compiled, imports))
+    Module.init(bytes)
+    if (isReady) wasm = found
+  } catch {
+    // The package is not installed or has another version. The first use reports this.
+  }
+  return wasm !== null
+}
+
+/**
+ * Calls `load` with new instances of the modules in a folder, which nobody else gets. The program around an embedded
+ * broker may use the same package for its Kafka client, and an instance of that package can be started only once.
+ */
+function withOwnModules<T>({ cache }: NodeJS.Require, folder: string, load: () => T): T {
+  const paths = () => Object.keys(cache).filter(path => path.startsWith(folder))
+  const shared = Object.fromEntries(paths().map(path => [path, cache[path]]))
+  for (const path of paths()) delete cache[path]
+  try {
+    return load()
+  } finally {
+    for (const path of paths()) delete cache[path]
+    Object.assign(cache, shared)
+  }
+}
+
+async function load(): Promise<void> {
+  if (wasm !== null || loadAtOnce()) return
+  let found: WasmPackage
+  try {
+    found = requirePackage(createRequire(import.meta.url))
+  } catch (cause) {
+    if (builtIn.zstdDecompressSync !== undefined) return
+    throw new Error(missingZstd, { cause })
+  }
+  await found.api.init()
+  wasm = found
+}
+
+/** Loads zstd. If it is missing, rejects with a message that names the package. May be called often. */
+export function loadZstd(): Promise<void> {
+  loading ??= load().catch(error => {
+    loading = null
+    throw error
+  })
+  return loading
+}
+
+const missingZstd = `zstd needs the package ${zstdPackage} (npm install ${zstdPackage}) or Node 22.15 and later`
+
+function corrupt(what: string): InvalidRecordError {
+  return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid zstd data: ${what}`)
+}
+
+interface Frame {
+  readonly start: number
+  readonly end: number
+  readonly isSkippable: boolean
+  /** The largest possible decompressed size. */
+  readonly bound: number
+  /** Whether the header has the size, which is then `bound`. */
+  readonly isSizeKnown: boolean
+  /** The memory that a decoder needs for earlier bytes. Null if the size is known, because it then uses the result. */
+  readonly windowBytes: number | null
+}
+
+function uintAt(source: Uint8Array, at: number, bytes: number): number {
+  if (at + bytes > source.length) throw corrupt('a frame is incomplete')
+  let value = 0
+  for (let index = 0; index < bytes; index++) value += source[at + index]! * 2 ** (8 * index)
+  return value
+}
+
+const contentSizeBytes = [0, 2, 4, 8]
+const dictionaryIdBytes = [0, 1, 2, 4]
+
+/** Reads the headers of the frame at `start` and of its blocks, without decompressing them. */
+function walkFrame(source: Uint8Array, start: number): Frame {
+  const word = uintAt(source, start, 4)
+  if (word - (word % 16) === skippableMagic) {
+    const end = start + 8 + uintAt(source, start + 4, 4)
+    if (end > source.length) throw corrupt('a skippable frame is incomplete')
+    return { start, end, isSkippable: true, bound: 0, isSizeKnown: true, windowBytes: null }
+  }
+  if (word !== frameMagic) throw corrupt('no frame header')
+  const descriptor = uintAt(source, start + 4, 1)
+  if (descriptor & 8) throw corrupt('a reserved bit of the frame header is set')
+  const isSingleSegment = (descriptor & 0x20) !== 0
+  let at = start + 5
+  let window = 0
+  if (!isSingleSegment) {
+    const code = uintAt(source, at++, 1)
+    window = 2 ** (10 + (code >> 3)) * (1 + (code & 7) / 8)
+  }
+  const idBytes = dictionaryIdBytes[descriptor & 3]!
+  if (uintAt(source, at, idBytes) !== 0) throw corrupt('it needs a dictionary')
+  at += idBytes
+  const sizeBytes = descriptor >> 6 === 0 && isSingleSegment ? 1 : contentSizeBytes[descriptor >> 6]!
+  const isSizeKnown = sizeBytes !== 0
+  const declared = uintAt(source, at, sizeBytes) + (sizeBytes === 2 ? 256 : 0)
+  at += sizeBytes
+  const blockMax = Math.min(isSingleSegment ? declared : window, blockBytesMax)
+  let bound = 0
+  for (let last = false; !last; ) {
+    const block = uintAt(source, at, 3)
+    const type = (block >> 1) & 3
+    const size = block >>> 3
+    if (type === 3 || size > blockBytesMax) throw corrupt('unknown block type or size')
+    // Decoders disagree on this block: those of streams skip it, and the others refuse it.
+    if (type === 2 && size === 0) throw corrupt('a compressed block is empty')
+    last = (block & 1) === 1
+    bound += type === 2 ? blockMax : size
+    at += 3 + (type === 1 ? 1 : size)
+  }
+  const end = at + (descriptor & 4 ? 4 : 0)
+  if (end > source.length) throw corrupt('a frame is incomplete')
+  if (isSizeKnown && declared > bound) throw corrupt('a frame announces more than it can inflate to')
+  const windowBytes = isSizeKnown ? null : window
+  return { start, end, isSkippable: false, bound: isSizeKnown ? declared : bound, isSizeKnown, windowBytes }
+}
+
+/**
+ * Returns null if the kept decoder cannot be used or refuses the frame. That decoder overwrites its window in a circle,
+ * so a match from beyond the window would get other bytes than from the package. A frame that may be longer than its
+ * window therefore gets a larger one, unless that would also raise the size limit of its blocks.
+ */
+function inflateWithKeptDecoder(bytes: Uint8Array, { bound, windowBytes }: Frame): Uint8Array | null {
+  if (!hasKeptDecoder('zstd')) return null
+  if (windowBytes !== null && Math.max(windowBytes, bound) > keptWindowBytesMax) return null
+  if (windowBytes !== null && bound > windowBytes) {
+    if (windowBytes < blockBytesMax) return null
+    bytes = Buffer.from(bytes)
+    bytes[windowCodeAt] = (Math.log2(keptWindowBytesMax) - 10) << 3
+  }
+  const target = takeScratch(bound + 1)
+  const length = inflateKept('zstd', bytes, target, bound + 1)
+  return length < 0 ? null : target.subarray(0, length)
+}
+
+/** Like `decompress` of the package, which would allocate new memory for each result. */
+function inflateWithPackage(module: WasmZstdModule, bytes: Uint8Array, room: number): Uint8Array {
+  const at = module._malloc(bytes.length + room)
+  if (at === 0) throw new Error('the decoder is out of memory')
+  try {
+    const to = at + bytes.length
+    module.HEAPU8.set(bytes, at)
+    const length = module._ZSTD_decompress(to, room, at, bytes.length)
+    if (module._ZSTD_isError(length)) throw new Error(`the decoder failed with code ${length}`)
+    const target = takeScratch(length).subarray(0, length)
+    target.set(module.HEAPU8.subarray(to, to + length))
+    return target
+  } finally {
+    module._free(at)
+  }
+}
+
+/** The result may be in the scratch memory. */
+function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: number): Uint8Array {
+  if (frame.isSizeKnown && frame.bound > room) throw tooLarge('zstd', bytesMax)
+  const bytes = source.subarray(frame.start, frame.end)
+  const plain = frame.bound <= room ? inflateWithKeptDecoder(bytes, frame) : null
+  if (plain !== null) return plain
+  const target = Math.max(Math.min(frame.bound, room), 1)
+  try {
+    if (wasm !== null || loadAtOnce()) return inflateWithPackage(wasm!.module, bytes, target)
+    return builtIn.zstdDecompressSync!(bytes, { maxOutputLength: target })
+  } catch (error) {
+    if (frame.bound > room) throw tooLarge('zstd', bytesMax)
+    throw corrupt(error instanceof Error ? error.message : String(error))
+  }
+}
+
+/** The largest possible result of `zstdInflate`, from the headers of the blocks; Infinity if they are damaged. */
+export function zstdInflatedBytesMax(source: Uint8Array): number {
+  let bytes = 0
+  try {
+    for (let at = 0; at < source.length; ) {
+      const frame = walkFrame(source, at)
+      bytes += frame.bound
+      at = frame.end
+    }
+    return bytes
+  } catch (error) {
+    if (error instanceof InvalidRecordError) return Infinity
+    throw error
+  }
+}
+
+/**
+ * Decompresses all frames of `source`. The result may be in the scratch memory. Throws CORRUPT_MESSAGE, or
+ * MESSAGE_TOO_LARGE above `bytesMax`.
+ */
+export function zstdInflate(source: Uint8Array, bytesMax: number): Uint8Array {
+  if (!hasKeptDecoder('zstd') && !isZstdLoaded())
+    throw new InvalidRecordError('UNSUPPORTED_COMPRESSION_TYPE', missingZstd)
+  const parts: Uint8Array[] = []
+  let length = 0
+  for (let at = 0; at < source.length; ) {
+    const frame = walkFrame(source, at)
+    at = frame.end
+    if (frame.isSkippable) continue
+    const part = inflateFrame(source, frame, bytesMax - length, bytesMax)
+    length += part.length
+    if (length > bytesMax) throw tooLarge('zstd', bytesMax)
+    parts.push(at < source.length && isScratch(part) ? Buffer.from(part) : part)
+  }
+  const [only] = parts
+  return only !== undefined && parts.length === 1 ? only : Buffer.concat(parts, length)
+}
+
+/** Compresses `source` into one frame. `level` is from -131072 (fastest) to 22 (smallest). */
+export function zstdDeflate(source: Uint8Array, level: number): Uint8Array {
+  if (!isZstdLoaded()) throw new InvalidRecordError('UNSUPPORTED_COMPRESSION_TYPE', missingZstd)
+  const parameter = builtIn.constants.ZSTD_c_compressionLevel
+  if (builtIn.zstdCompressSync !== undefined && parameter !== undefined) {
+    return builtIn.zstdCompressSync(source, { params: { [parameter]: level } })
+  }
+  return wasm!.api.compress(source, level)
+}

@@ -1,0 +1,60 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import type { BalancerDriver } from '../../controller/balancer/balancer-driver.js'
+import type { MoveCounts } from '../../controller/balancer/journal.js'
+import type { ControllerWatcher } from '../../controller/controller-driver.js'
+import type { MetadataDelta } from '../../metadata/delta.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import type { BalancerParts, startBalancer } from './start-balancer.js'
+
+let start: typeof startBalancer | null = null
+
+/** Loads the code of automatic balancing. After that, a controller starts it without waiting. */
+export async function loadBalancer(): Promise<void> {
+  start ??= (await import('./start-balancer.js')).startBalancer
+}
+
+/**
+ * Starts automatic balancing on the active controller when it is enabled, or has left something to remove. Until then,
+ * none of its code is loaded.
+ */
+export class BalancerSwitch implements ControllerWatcher {
+  driver: BalancerDriver | null = null
+  readonly counts: MoveCounts = {}
+  readonly #parts: BalancerParts
+  /** The state of the active controller while the code is loading. */
+  #waiting: { readonly image: MetadataImage; readonly config: BrokerConfig } | null = null
+  #isLoading = false
+
+  constructor(parts: Omit<BalancerParts, 'counts'>) {
+    this.#parts = { ...parts, counts: this.counts }
+  }
+
+  replayed(image: MetadataImage, config: BrokerConfig, delta: MetadataDelta | null): void {
+    if (this.driver !== null) {
+      if (delta !== null) this.driver.replayed(delta, config)
+      return
+    }
+    const isNeeded = config.get('auto.balance.enable') || config.clusterConfig.has('auto.balance.state')
+    this.#waiting = isNeeded ? { image, config } : null
+    if (isNeeded) this.#start()
+  }
+
+  dropped(): void {
+    this.driver?.close()
+    this.driver = null
+    this.#waiting = null
+  }
+
+  #start(): void {
+    if (this.#waiting === null) return
+    if (start !== null) {
+      this.driver = start(this.#parts, this.#waiting.image, this.#waiting.config)
+      this.#waiting = null
+    } else if (!this.#isLoading) {
+      this.#isLoading = true
+      loadBalancer()
+        .then(() => this.#start())
+        .catch((err: unknown) => this.#parts.ports.logger.error({ err }, 'cannot load automatic balancing'))
+    }
+  }
+}

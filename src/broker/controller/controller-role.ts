@@ -1,0 +1,131 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { ControllerRegistration } from '#protocol/messages/controller-registration.js'
+import { ignoresCase } from '#storage/directory/log-directory.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { brokerLooksDead } from '../../controller/broker-looks-dead.js'
+import { brokerSilentSince } from '../../controller/broker-silent-since.js'
+import { ControllerDriver } from '../../controller/controller-driver.js'
+import { ControllerRegistrar } from '../../metadata/controller-registrar.js'
+import type { MetadataSubscriber } from '../../metadata/delta.js'
+import type { LeaderAndEpoch } from '../../metadata/metadata-log.js'
+import type { MetadataPublisher } from '../../metadata/publisher.js'
+import { registeredFeatures } from '../../metadata/supported-features.js'
+import type { QuorumControllerChannel } from '../../peers/controller-channel.js'
+import type { RaftDriver } from '../../raft/driver.js'
+import type { NodeIdentity } from '../directories/identity.js'
+import type { BrokerPorts } from '../ports.js'
+import { BalancerSwitch } from './balancer-switch.js'
+import { DeadBrokers } from './dead-brokers.js'
+import type { BalancerParts } from './start-balancer.js'
+
+/** The maximum number of commands that wait for the controller. Further ones are refused. */
+const CONTROLLER_REQUESTS_MAX = 10_000
+/** Timeout of one attempt to register, ms. */
+const REGISTRATION_MS_MAX = 5000
+
+export interface ControllerRoleParts {
+  readonly config: BrokerConfig
+  readonly ports: BrokerPorts
+  readonly identity: NodeIdentity
+  readonly clusterId: string
+  readonly incarnationId: string
+  readonly quorum: RaftDriver
+  readonly publisher: MetadataPublisher
+  readonly balancing: Pick<BalancerParts, 'config' | 'broker'>
+}
+
+/** The parts of a node with the role `controller`. */
+export class ControllerRole {
+  readonly driver: ControllerDriver
+  /** Null if `dead.process.detection.enable` is false. */
+  readonly deadBrokers: DeadBrokers | null
+  readonly balancing: BalancerSwitch
+  readonly #parts: ControllerRoleParts
+  #registrar: ControllerRegistrar | null = null
+  /** The contact with another leader that was last passed to the controller. */
+  #lastHeard: RaftDriver['lastHeardLeader'] = null
+
+  constructor(parts: ControllerRoleParts) {
+    this.#parts = parts
+    const { config, ports, clusterId, quorum, publisher } = parts
+    const { nodeId, roles, logDirs, metadataLogDir } = config.node
+    const { clock, random, logger, network, disk } = ports
+    this.balancing = new BalancerSwitch({
+      ...parts.balancing,
+      ports,
+      controller: { run: command => driver.run(command) },
+    })
+    const driver: ControllerDriver = new ControllerDriver({
+      identity: {
+        nodeId,
+        clusterId,
+        supportedFeatures: registeredFeatures(),
+        ignoresCase: [...logDirs, metadataLogDir].some(path => ignoresCase(disk, path)),
+      },
+      staticConfig: config,
+      kraftVersion: () => quorum.kraftVersion,
+      random,
+      log: quorum,
+      published: publisher,
+      clock,
+      logger: logger.child({ component: 'controller' }),
+      requestsMax: CONTROLLER_REQUESTS_MAX,
+      watcher: this.balancing,
+    })
+    this.driver = driver
+    this.deadBrokers = config.get('dead.process.detection.enable')
+      ? new DeadBrokers({
+          network,
+          clock,
+          logger,
+          image: () => publisher.image,
+          fence: (brokerId, brokerEpoch, silentSince) =>
+            driver.run(brokerLooksDead(brokerId, brokerEpoch, silentSince)),
+          localId: roles.broker ? nodeId : -1,
+        })
+      : null
+  }
+
+  /** Keeps this controller registered. This is separate from the constructor, because the channel needs the driver. */
+  registerBy(channel: QuorumControllerChannel): MetadataSubscriber {
+    const { config, ports, identity, incarnationId, quorum } = this.#parts
+    const { clock, logger } = ports
+    this.#registrar = new ControllerRegistrar({
+      controllerId: config.node.nodeId,
+      incarnationId,
+      listeners: () => identity.controllerListeners,
+      register: request => channel.call(ControllerRegistration, request, clock.now() + REGISTRATION_MS_MAX),
+      isVoter: () => quorum.voters.some(({ key }) => key.id === config.node.nodeId),
+      clock,
+      logger,
+    })
+    return this.#registrar
+  }
+
+  controllerChanged({ leaderId }: LeaderAndEpoch): void {
+    const { config, quorum } = this.#parts
+    const leads = leaderId === config.node.nodeId
+    this.#registrar?.controllerChanged()
+    this.deadBrokers?.controllerChanged(leads)
+    const last = quorum.lastHeardLeader
+    // A contact from before this node's previous leadership says nothing about the brokers that have registered since.
+    if (!leads || last === null || last.nodeId === leaderId || last === this.#lastHeard) return
+    this.#lastHeard = last
+    this.driver.run(brokerSilentSince(last.nodeId, last.at)).catch((error: unknown) => {
+      // Another node became the active controller meanwhile, and runs this command itself.
+      if (error instanceof ApiError && error.code === ErrorCode.NOT_CONTROLLER) return
+      const fields = { brokerId: last.nodeId, error: String(error) }
+      this.#parts.ports.logger.warn(
+        fields,
+        'cannot note that a broker is silent: it is fenced when its session expires',
+      )
+    })
+  }
+
+  /** Refuses further requests. The quorum continues. */
+  close(): void {
+    this.#registrar?.close()
+    this.deadBrokers?.close()
+    this.driver.close()
+  }
+}

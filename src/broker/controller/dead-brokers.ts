@@ -1,0 +1,171 @@
+import type { HeartbeatWatch } from '../../handlers/broker-heartbeat.js'
+import type { BrokerRegistration, MetadataImage } from '../../metadata/image.js'
+import { isNotListening } from '../../peers/dialer.js'
+import type { RequestContext } from '../../request/request-context.js'
+import type { Clock, Logger, Millis, Network, Timer } from '../../runtime/ports.js'
+
+export interface DeadBrokersParts {
+  readonly network: Network
+  readonly clock: Clock
+  readonly logger: Logger
+  /** The committed metadata. */
+  readonly image: () => MetadataImage
+  /**
+   * Fences a broker whose process has ended, unless it sent a heartbeat after `silentSince`. Resolves with whether the
+   * broker is fenced.
+   */
+  readonly fence: (brokerId: number, brokerEpoch: number, silentSince?: Millis) => Promise<boolean>
+  /** The broker in this process, which needs no check; -1 for none. */
+  readonly localId: number
+}
+
+/** Pauses before each attempt to connect after a heartbeat connection has closed, ms. A listener may close later. */
+const RETRIES_MS: readonly Millis[] = [0, 10, 20, 50, 100, 200, 300, 400]
+/** How often brokers without a heartbeat connection are checked, ms. */
+const SWEEP_MS: Millis = 1000
+const CONNECT_MS_MAX: Millis = 1000
+/** Another process may replace a broker that has no connection and was silent for this long, ms. */
+const SILENT_MS: Millis = 500
+/** The maximum number of concurrent attempts to connect. */
+const TRIES_MAX = 50
+
+interface Contact {
+  readonly epoch: number
+  readonly connectionId: number
+  readonly forget: () => void
+}
+
+/**
+ * Fences brokers whose process has ended, without waiting for their session to expire. If a broker has no heartbeat
+ * connection to this controller, the controller connects to the broker's listener. ECONNREFUSED means that no process
+ * listens there, so the broker is fenced. A wrong decision loses no data: the next heartbeat unfences the broker.
+ */
+export class DeadBrokers implements HeartbeatWatch {
+  readonly #parts: DeadBrokersParts
+  readonly #contacts = new Map<number, Contact>()
+  /** Brokers that are being checked, each with the timer of its next attempt. */
+  readonly #trying = new Map<number, Timer | null>()
+  #sweepTimer: Timer | null = null
+  #closed = false
+
+  constructor(parts: DeadBrokersParts) {
+    this.#parts = parts
+  }
+
+  /** A heartbeat was received. */
+  heard(
+    brokerId: number,
+    epoch: number,
+    { connectionId, onClose }: Pick<RequestContext, 'connectionId' | 'onClose'>,
+  ): void {
+    if (brokerId === this.#parts.localId) return
+    const known = this.#contacts.get(brokerId)
+    if (known?.connectionId === connectionId && known.epoch === epoch) return
+    if (this.#parts.image().cluster.broker(brokerId)?.epoch !== epoch) return
+    known?.forget()
+    const contact = { epoch, connectionId, forget: () => {} }
+    this.#contacts.set(brokerId, contact)
+    // `onClose` calls back at once if the connection has closed meanwhile.
+    contact.forget = onClose(() => {
+      if (this.#contacts.get(brokerId) !== contact) return
+      this.#contacts.delete(brokerId)
+      this.#try(brokerId, 0)
+    })
+  }
+
+  /**
+   * Another process wants to register with this broker id. A running broker has a connection to this controller, or
+   * opens one as soon as it knows the controller.
+   */
+  async registering(brokerId: number, incarnationId: string): Promise<void> {
+    const { image, clock } = this.#parts
+    const broker = image().cluster.broker(brokerId)
+    if (broker === undefined || broker.incarnationId === incarnationId || this.#contacts.has(brokerId)) return
+    await this.#fence(
+      broker,
+      `fenced broker ${brokerId}: another process registers with its id`,
+      clock.now() - SILENT_MS,
+    )
+  }
+
+  /** `leads`: whether this node is the active controller now. */
+  controllerChanged(leads: boolean): void {
+    this.#sweepTimer?.cancel()
+    this.#sweepTimer = null
+    if (leads && !this.#closed) this.#sweep()
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#sweepTimer?.cancel()
+    for (const timer of this.#trying.values()) timer?.cancel()
+    this.#trying.clear()
+    for (const { forget } of this.#contacts.values()) forget()
+    this.#contacts.clear()
+  }
+
+  #sweep(): void {
+    const { clock, image } = this.#parts
+    for (const broker of image().cluster.brokers.values()) {
+      if (!this.#contacts.has(broker.id)) this.#try(broker.id, RETRIES_MS.length - 1)
+    }
+    this.#sweepTimer = clock.at(clock.now() + SWEEP_MS, () => this.#sweep())
+  }
+
+  /** The broker, if it is unfenced and has no heartbeat connection. */
+  #suspect(brokerId: number): BrokerRegistration | null {
+    const broker = this.#parts.image().cluster.broker(brokerId)
+    const isSuspect = broker !== undefined && !broker.fenced && !this.#contacts.has(brokerId)
+    return isSuspect && brokerId !== this.#parts.localId && !this.#closed ? broker : null
+  }
+
+  #try(brokerId: number, attempt: number): void {
+    const broker = this.#suspect(brokerId)
+    if (broker === null || this.#trying.has(brokerId) || this.#trying.size >= TRIES_MAX) return
+    this.#trying.set(brokerId, null)
+    this.#isRefused(broker)
+      .then(isRefused => {
+        const isStill = this.#suspect(brokerId)?.epoch === broker.epoch
+        return isStill && isRefused
+          ? this.#fence(broker, `fenced broker ${brokerId}: its listener refuses connections`)
+          : !isStill
+      })
+      .then(isOver => {
+        this.#trying.delete(brokerId)
+        if (!isOver && attempt + 1 < RETRIES_MS.length) this.#tryLater(brokerId, attempt + 1)
+      })
+  }
+
+  async #fence(
+    { id, epoch: brokerEpoch, fenced }: BrokerRegistration,
+    message: string,
+    silentSince?: Millis,
+  ): Promise<boolean> {
+    const { logger, fence } = this.#parts
+    try {
+      const isFenced = await fence(id, brokerEpoch, silentSince)
+      if (isFenced && !fenced) logger.info({ brokerId: id, brokerEpoch }, message)
+      return isFenced
+    } catch (error) {
+      // The broker will still be fenced when its session expires.
+      logger.debug({ brokerId: id, error: String(error) }, 'cannot fence a broker whose process has ended')
+      return false
+    }
+  }
+
+  #tryLater(brokerId: number, attempt: number): void {
+    const { clock } = this.#parts
+    const timer = clock.at(clock.now() + RETRIES_MS[attempt]!, () => {
+      this.#trying.delete(brokerId)
+      this.#try(brokerId, attempt)
+    })
+    this.#trying.set(brokerId, timer)
+  }
+
+  async #isRefused({ endpoints }: BrokerRegistration): Promise<boolean> {
+    const endpoint = endpoints[0]
+    if (endpoint === undefined) return false
+    const { host, port } = endpoint
+    return await isNotListening(this.#parts.network, { host, port, timeoutMs: CONNECT_MS_MAX })
+  }
+}

@@ -1,0 +1,34 @@
+import { pauseUntil } from '../../runtime/pause.js'
+import type { Clock, Millis } from '../../runtime/ports.js'
+
+/** A request for the controller id waits this long for an election, ms. */
+const WAIT_MS_MAX: Millis = 10_000
+const CHECK_INTERVAL_MS: Millis = 20
+
+/**
+ * The id of the active controller. During an election the response waits: after a response of -1, Kafka's admin client
+ * does not ask again until its metadata expires, and its calls time out. Resolves with -1 if the election takes too
+ * long, or if the connection closes.
+ */
+export async function knownController(
+  clock: Clock,
+  activeController: () => number,
+  onClose: (forget: () => void) => () => void,
+): Promise<number> {
+  const found = activeController()
+  if (found !== -1) return found
+  const deadline = clock.now() + WAIT_MS_MAX
+  let isGone = false
+  let wake: () => void = () => {}
+  const gone = new Promise<void>(resolve => {
+    wake = resolve
+  })
+  const takeBack = onClose(() => {
+    isGone = true
+    wake()
+  })
+  while (activeController() === -1 && !isGone && clock.now() < deadline)
+    await pauseUntil(clock, clock.now() + CHECK_INTERVAL_MS, gone)
+  takeBack()
+  return activeController()
+}

@@ -1,0 +1,75 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { AllocateProducerIds, type AllocateProducerIdsRequest } from '#protocol/messages/allocate-producer-ids.js'
+import { BrokerHeartbeat, type BrokerHeartbeatRequest } from '#protocol/messages/broker-heartbeat.js'
+import { BrokerRegistration, type BrokerRegistrationRequest } from '#protocol/messages/broker-registration.js'
+import {
+  ControllerRegistration,
+  type ControllerRegistrationRequest,
+} from '#protocol/messages/controller-registration.js'
+import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import { allocateProducerIds } from '../../controller/allocate-producer-ids.js'
+import { processHeartbeat } from '../../controller/broker-heartbeat.js'
+import type { Command } from '../../controller/command.js'
+import type { ControllerRequests } from '../../controller/controller-driver.js'
+import { registerBroker } from '../../controller/register-broker.js'
+import { registerController } from '../../controller/register-controller.js'
+import type { LocalRequests } from '../../peers/controller-channel.js'
+import type { Millis } from '../../runtime/ports.js'
+
+/**
+ * Requests of a broker to a controller in the same process. Registration, heartbeats and producer id blocks are direct
+ * calls, which wait until this node has published the change. Other requests take the same path as from the network.
+ */
+export class LocalController implements LocalRequests {
+  readonly #controller: ControllerRequests
+  readonly #others: LocalRequests
+  readonly #timeoutMs: Millis
+  /** The last registration of the broker still waits, or has timed out. */
+  #isRegistrationLate = false
+
+  /** `timeoutMs` is the timeout of the direct calls. */
+  constructor(controller: ControllerRequests, others: LocalRequests, timeoutMs: Millis) {
+    this.#controller = controller
+    this.#others = others
+    this.#timeoutMs = timeoutMs
+  }
+
+  async call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+    const command = directCommand(api.key, request)
+    if (command === null) return this.#others.call(api, request)
+    const isRegistration = api.key === BrokerRegistration.key
+    // Nothing is published while the logs are loaded, which may take longer than a broker tries to register. So a retry
+    // waits only for the commit, as with a controller in another process.
+    const untilPublished = !(isRegistration && this.#isRegistrationLate)
+    let hasTimedOut = false
+    if (isRegistration) this.#isRegistrationLate = true
+    try {
+      const response = await this.#controller.run(command, { untilPublished, timeoutMs: this.#timeoutMs })
+      return response as Decoded<R>
+    } catch (error) {
+      hasTimedOut = error instanceof ApiError && error.code === ErrorCode.REQUEST_TIMED_OUT
+      // The controller refused the request. Return the error code, as a response from the network has it.
+      if (error instanceof ApiError && error.code !== ErrorCode.NOT_CONTROLLER) {
+        return { errorCode: error.code, throttleTimeMs: 0 } as unknown as Decoded<R>
+      }
+      throw error
+    } finally {
+      if (isRegistration) this.#isRegistrationLate = hasTimedOut
+    }
+  }
+}
+
+function directCommand(apiKey: number, request: unknown): Command<unknown> | null {
+  switch (apiKey) {
+    case BrokerRegistration.key:
+      return registerBroker(request as BrokerRegistrationRequest, true)
+    case BrokerHeartbeat.key:
+      return processHeartbeat(request as BrokerHeartbeatRequest, true)
+    case ControllerRegistration.key:
+      return registerController(request as ControllerRegistrationRequest)
+    case AllocateProducerIds.key:
+      return allocateProducerIds(request as AllocateProducerIdsRequest)
+    default:
+      return null
+  }
+}

@@ -1,0 +1,111 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../metadata/metadata-log.js'
+import { type RaftEndpoint, replicaKey, voterSet } from '../../metadata/voters.js'
+import { RaftDriver } from '../../raft/driver.js'
+import { PeerChannel } from '../../raft/network/peer-channel.js'
+import type { RaftConfig } from '../../raft/raft-config.js'
+import { metadataLogConfig } from '../../raft/raft-log.js'
+import type { NodeDirectories } from '../directories/directories.js'
+import type { BrokerPorts } from '../ports.js'
+
+const LINGER = 'controller.quorum.append.linger.ms'
+/** How long a leader delays a fetch of the metadata log that has no new records, ms. A constant in Kafka, too. */
+const FETCH_WAIT_MS_MAX = 500
+/** How much of the metadata log may wait in memory for a stalled disk. That is four batches of the largest size. */
+const UNWRITTEN_BYTES_MAX = 32 * 1024 * 1024
+
+/**
+ * Opens the metadata log and creates the raft driver. Throws LogError or MetadataStartError. `localEndpoints` returns
+ * the advertised controller listeners, and is called once they are open.
+ */
+export function openQuorum(
+  config: BrokerConfig,
+  ports: BrokerPorts,
+  directories: NodeDirectories,
+  localEndpoints: () => readonly RaftEndpoint[],
+  onFault: (error: Error) => void,
+): RaftDriver {
+  const { clock, random, network, logger } = ports
+  const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
+  const { log, recovery } = directories.metadata.openMetadataLog({
+    topic: METADATA_TOPIC,
+    partition: 0,
+    topicId: METADATA_TOPIC_ID,
+    config: metadataLogConfig(
+      config.get('internal.metadata.log.segment.bytes') ?? config.get('metadata.log.segment.bytes'),
+      config.get('metadata.log.segment.ms'),
+    ),
+    nowMs: clock.wallTime(),
+  })
+  if (recovery !== null && recovery.truncated !== null)
+    logger.warn({ ...recovery }, 'truncated the metadata log to its last valid batch')
+  return new RaftDriver({
+    config: raftConfigOf(config, directories.metadata.metaProperties?.directoryId ?? '', localEndpoints),
+    clusterId: directories.clusterId,
+    log,
+    clock,
+    random,
+    logger: logger.child({ component: 'raft' }),
+    channel: new PeerChannel({
+      network,
+      clock,
+      clientId: `raft-client-${config.node.nodeId}`,
+      connectTimeoutMs: requestTimeoutMs,
+      requestTimeoutMs,
+    }),
+    // With 0, the records of one turn of the event loop share one write and one sync. Kafka's default would delay them.
+    lingerMs: config.staticConfig.has(LINGER) ? config.get(LINGER) : 0,
+    snapshotLimits: {
+      recordBytesBetween: config.get('metadata.log.max.record.bytes.between.snapshots'),
+      intervalMs: config.get('metadata.log.max.snapshot.interval.ms'),
+      retentionBytes: config.get('metadata.max.retention.bytes'),
+      retentionMs: config.get('metadata.max.retention.ms'),
+      deleteDelayMs: config.get('internal.metadata.delete.delay.millis'),
+    },
+    unwrittenBytesMax: UNWRITTEN_BYTES_MAX,
+    onFault,
+  })
+}
+
+function raftConfigOf(
+  config: BrokerConfig,
+  directoryId: string,
+  localEndpoints: () => readonly RaftEndpoint[],
+): RaftConfig {
+  const { node } = config
+  const listenerName = node.controllerListenerNames[0] ?? 'CONTROLLER'
+  const voters = node.quorumVoters.map(({ nodeId, host, port }) => ({
+    key: replicaKey(nodeId),
+    endpoints: [{ name: listenerName, host, port }],
+    minKRaftVersion: 0,
+    maxKRaftVersion: 0,
+  }))
+  return {
+    nodeId: node.nodeId,
+    directoryId,
+    isController: node.roles.controller,
+    listenerName,
+    get localEndpoints() {
+      return localEndpoints().map(({ name, host, port }) => ({ name, host, port }))
+    },
+    staticVoters: voterSet(voters),
+    // As in Kafka, the static list leads to the leader also after the log has named other voters.
+    bootstrapServers:
+      node.quorumBootstrapServers.length > 0
+        ? node.quorumBootstrapServers
+        : node.quorumVoters.filter(({ nodeId }) => nodeId !== node.nodeId),
+    electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),
+    electionBackoffMsMax: config.get('controller.quorum.election.backoff.max.ms'),
+    fetchTimeoutMs: config.get('controller.quorum.fetch.timeout.ms'),
+    requestTimeoutMs: config.get('controller.quorum.request.timeout.ms'),
+    retryBackoffMs: config.get('controller.quorum.retry.backoff.ms'),
+    // The response must arrive before the follower's fetch timeout.
+    fetchWaitMsMax: Math.min(FETCH_WAIT_MS_MAX, config.get('controller.quorum.fetch.timeout.ms') / 2),
+    fetchBytesMax: config.get('controller.quorum.fetch.max.bytes'),
+    fetchSnapshotBytesMax: config.get('controller.quorum.fetch.snapshot.max.bytes'),
+    autoJoin: config.get('controller.quorum.auto.join.enable'),
+    electWhenLeaderRefuses: config.get('dead.process.detection.enable'),
+    quickElections: true,
+    shutdownMsMax: config.get('controller.quorum.request.timeout.ms'),
+  }
+}

@@ -1,0 +1,138 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { usesSasl, usesTls } from '../../config/listeners.js'
+import { BalancerDriver } from '../../controller/balancer/balancer-driver.js'
+import type { MoveCounts } from '../../controller/balancer/journal.js'
+import type { ControllerRequests } from '../../controller/controller-driver.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import { type BrokerClients, ConnectedBrokers } from '../../peers/broker-clients.js'
+import type { LocalRequests } from '../../peers/controller-channel.js'
+import { createDialer, type DialSecurity } from '../../peers/dialer.js'
+import { PeerError } from '../../peers/peer.js'
+import type { Millis, Network } from '../../runtime/ports.js'
+import type { BrokerPorts } from '../ports.js'
+
+/** A broker that hangs delays a round of the balancer by this long. */
+const ANSWER_MS_MAX: Millis = 5000
+const CALLS_MAX = 1000
+/** In the order of their numbers in a registration. */
+const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
+
+export interface BalancerParts {
+  readonly ports: BrokerPorts
+  readonly controller: ControllerRequests
+  readonly counts: MoveCounts
+  /** The options in force on this node. */
+  readonly config: () => BrokerConfig
+  /** Only of a node that is a broker too: its connections to other brokers, and its requests to itself. */
+  readonly broker: { readonly network: Network; readonly local: LocalRequests } | null
+}
+
+/** Starts automatic balancing for the active controller that has this state and these options. */
+export function startBalancer(parts: BalancerParts, image: MetadataImage, config: BrokerConfig): BalancerDriver {
+  const { clock, logger } = parts.ports
+  const { nodeId } = config.node
+  const brokers = connectToBrokers(parts, image, config)
+  const { controller, counts } = parts
+  return new BalancerDriver({
+    nodeId,
+    image,
+    config,
+    controller,
+    brokers,
+    counts,
+    clock,
+    logger: logger.child({ component: 'balancer' }),
+  })
+}
+
+/** Own connections, so that no waiting request of another part delays an answer. */
+function connectToBrokers(parts: BalancerParts, image: MetadataImage, config: BrokerConfig): BrokerClients {
+  const { nodeId, interBrokerListenerName, securityProtocols } = config.node
+  const listener = interBrokerListenerName.toUpperCase()
+  const protocol = securityProtocols.get(listener) ?? 'PLAINTEXT'
+  const closing = new AbortController()
+  const idleMs = config.get('connections.max.idle.ms')
+  const brokers = new ConnectedBrokers({
+    nodeId,
+    local: parts.broker?.local ?? { call: () => Promise.reject(new PeerError('this node is no broker')) },
+    image: () => image,
+    interBrokerListener: listener,
+    network: parts.broker?.network ?? controllersNetwork(parts, listener, closing.signal),
+    clock: parts.ports.clock,
+    clientId: `balancer-${nodeId}`,
+    connectTimeoutMs: ANSWER_MS_MAX,
+    requestTimeoutMs: ANSWER_MS_MAX,
+    idleMs: idleMs < 0 ? Infinity : idleMs,
+    callsMax: CALLS_MAX,
+  })
+  return {
+    call: async (id, api, minVersion, request) => {
+      const endpoints = image.cluster.broker(id)?.endpoints
+      if (endpoints?.every(one => one.name !== listener || PROTOCOLS[one.securityProtocol] !== protocol) === true) {
+        throw new PeerError(
+          `broker ${id} has no listener ${listener} with ${protocol}: give this controller the ` +
+            'inter.broker.listener.name of the brokers, with its protocol, stores and login',
+        )
+      }
+      return brokers.call(id, api, minVersion, request)
+    },
+    close: () => {
+      closing.abort()
+      brokers.close()
+    },
+  }
+}
+
+/**
+ * A node that is only a controller has not opened the stores and the login for the brokers' listener, and must start
+ * without them. They are opened for the first connection, and again after a failure or a change of their options.
+ */
+function controllersNetwork({ ports, config }: BalancerParts, listener: string, closed: AbortSignal): Network {
+  let opened: {
+    readonly text: string
+    readonly security: Promise<() => DialSecurity>
+    readonly end: AbortController
+  } | null = null
+  closed.addEventListener('abort', () => opened?.end.abort())
+  const open = (): Promise<() => DialSecurity> => {
+    const text = JSON.stringify([...config().effective].filter(([name]) => /(^|\.)(ssl|sasl)\./.test(name)))
+    if (opened?.text === text && !opened.end.signal.aborted) return opened.security
+    opened?.end.abort()
+    const end = new AbortController()
+    opened = { text, end, security: openSecurity(config(), ports, listener, end.signal) }
+    opened.security.catch(() => end.abort())
+    return opened.security
+  }
+  const { network, clock } = ports
+  return {
+    listen: (options, onConnection) => network.listen(options, onConnection),
+    addressOf: host => network.addressOf(host),
+    connect: async options => createDialer({ network, clock, security: await open() }).connect(options),
+  }
+}
+
+async function openSecurity(config: BrokerConfig, ports: BrokerPorts, listenerName: string, end: AbortSignal) {
+  const protocol = config.node.securityProtocols.get(listenerName) ?? 'PLAINTEXT'
+  const mechanism = usesSasl(protocol) ? await openLogin(config, ports, listenerName, end) : null
+  if (!usesTls(protocol)) return (): DialSecurity => ({ tls: null, mechanism })
+  const { openNodeTls } = await import('../../security/tls/node-tls.js')
+  const use = {
+    name: listenerName,
+    protocol,
+    listens: false,
+    isInterBroker: false,
+    connects: true,
+    advertisedHost: null,
+  }
+  const tls = await openNodeTls(config, ports, [use])
+  if (end.aborted) tls.close()
+  end.addEventListener('abort', () => tls.close())
+  return (): DialSecurity => ({ tls: tls.client(listenerName), mechanism })
+}
+
+async function openLogin(config: BrokerConfig, ports: BrokerPorts, listenerName: string, end: AbortSignal) {
+  const { openLoginAtBrokers } = await import('../../security/sasl/node-sasl.js')
+  const { web, systemProperties = new Map() } = ports
+  if (web === undefined) throw new Error('SASL needs the port web')
+  return openLoginAtBrokers(config, listenerName, { ...ports, web, systemProperties }, end)
+}

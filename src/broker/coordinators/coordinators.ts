@@ -1,0 +1,157 @@
+import { compressionTypeOf } from '#protocol/records/compression/compression.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { GROUP_TOPIC, SHARE_TOPIC, type TopicMaker, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
+import { ClusterView } from '../../coordinator/group/cluster-view.js'
+import type { GroupConfig } from '../../coordinator/group/group-config.js'
+import {
+  createGroupCoordinator,
+  type GroupCoordinator,
+  type GroupCoordinatorControl,
+} from '../../coordinator/group/group-coordinator.js'
+import type { ShardLog } from '../../coordinator/shard-log.js'
+import type { StateBudget } from '../../coordinator/state-budget.js'
+import type { CoordinatorLocator } from '../../handlers/find-coordinator.js'
+import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import type { Partition } from '../../replication/partition/partition.js'
+import type { BrokerPorts } from '../ports.js'
+import { shardLogOf } from './partition-shard-log.js'
+
+/** The maximum number of waiting requests of one coordinator partition. */
+const TICKETS_MAX = 100_000
+/** The internal topics by the key types of FindCoordinator. */
+const TOPICS_BY_KEY_TYPE = [GROUP_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
+const MINUTE_MS = 60_000
+
+export type Groups = GroupCoordinator & GroupCoordinatorControl
+
+/** Creates the group coordinator. */
+export function openGroups(
+  config: () => BrokerConfig,
+  image: () => MetadataImage,
+  budget: StateBudget,
+  { clock, random, logger }: BrokerPorts,
+): Groups {
+  const start = config()
+  return createGroupCoordinator({
+    config: new LiveGroupConfig(config),
+    cluster: new ClusterView(config, image),
+    partitionCount: () =>
+      image().topics.byName(GROUP_TOPIC)?.partitions.length ?? config().get('offsets.topic.num.partitions'),
+    commitTimeoutMs: start.get('offsets.commit.timeout.ms'),
+    loadBytesMax: start.get('offsets.load.buffer.size'),
+    compression: compressionTypeOf(start.get('offsets.topic.compression.codec')),
+    budget,
+    ticketsMax: TICKETS_MAX,
+    clock,
+    random,
+    logger: logger.child({ component: 'groups' }),
+  })
+}
+
+/** The current values of the options that the group coordinator uses. */
+class LiveGroupConfig implements GroupConfig {
+  readonly #config: () => BrokerConfig
+
+  constructor(config: () => BrokerConfig) {
+    this.#config = config
+  }
+
+  get sessionTimeoutMsMin() {
+    return this.#config().get('group.min.session.timeout.ms')
+  }
+
+  get sessionTimeoutMsMax() {
+    return this.#config().get('group.max.session.timeout.ms')
+  }
+
+  get initialRebalanceDelayMs() {
+    return this.#config().get('group.initial.rebalance.delay.ms')
+  }
+
+  get disconnectTimeoutMs() {
+    return this.#config().get('group.disconnect.timeout.ms')
+  }
+
+  get isFastRebalanceEnabled() {
+    return this.#config().get('group.fast.rebalance.enable')
+  }
+
+  get membersMax() {
+    return this.#config().get('group.max.size')
+  }
+
+  get offsetMetadataBytesMax() {
+    return this.#config().get('offset.metadata.max.bytes')
+  }
+
+  get offsetsRetentionMs() {
+    return this.#config().get('offsets.retention.minutes') * MINUTE_MS
+  }
+
+  get offsetsRetentionCheckIntervalMs() {
+    return this.#config().get('offsets.retention.check.interval.ms')
+  }
+}
+
+/** A coordinator with one shard per partition of its internal topic. */
+export interface LedCoordinator {
+  lead(partition: number, log: ShardLog): void
+  resign(partition: number): void
+}
+
+/** Tells each coordinator which partitions of its topic this broker leads, and the groups which topics were deleted. */
+export class CoordinatorLeadership implements MetadataSubscriber {
+  readonly name = 'coordinators'
+  readonly #coordinators: ReadonlyMap<string, LedCoordinator>
+  readonly #groups: Groups
+  readonly #wallTime: () => number
+  /**
+   * The logs of the partitions that this broker leads. A new epoch of this leader gets the same log object, so the
+   * coordinator does not load the partition again.
+   */
+  readonly #led = new Map<Partition, ShardLog>()
+
+  constructor(groups: Groups, transactions: LedCoordinator, wallTime: () => number) {
+    this.#coordinators = new Map([
+      [GROUP_TOPIC, groups],
+      [TRANSACTION_TOPIC, transactions],
+    ])
+    this.#groups = groups
+    this.#wallTime = wallTime
+  }
+
+  onLeadership(partition: Partition, isLeader: boolean): void {
+    const coordinator = this.#coordinators.get(partition.topic.name)
+    if (coordinator === undefined) return
+    if (!isLeader) {
+      this.#led.delete(partition)
+      coordinator.resign(partition.index)
+      return
+    }
+    const log = this.#led.get(partition) ?? shardLogOf(partition, this.#wallTime)
+    this.#led.set(partition, log)
+    coordinator.lead(partition.index, log)
+  }
+
+  onMetadata(delta: MetadataDelta): void {
+    this.#groups.cluster.topics.onMetadata(delta)
+    const deleted = [...delta.topics.values()].filter(({ after }) => after === null)
+    if (deleted.length > 0) this.#groups.topicsDeleted(deleted.map(({ name, id }) => ({ name, topicId: id })))
+  }
+}
+
+/** Finds the leaders of coordinator partitions for FindCoordinator. */
+export function coordinatorLocator(image: () => MetadataImage, topicMaker: TopicMaker): CoordinatorLocator {
+  return {
+    topicOf: keyType => TOPICS_BY_KEY_TYPE[keyType] ?? null,
+    ensureInternalTopic: name => topicMaker.ensureInternalTopic(name),
+    partitionCountOf: topic => image().topics.byName(topic)?.partitions.length ?? 0,
+    leaderOf: (topic, partition, listenerName) => {
+      const leader = image().topics.partition(topic, partition)?.leader ?? -1
+      const broker = image().cluster.broker(leader)
+      const endpoint = broker?.fenced === false ? broker.endpoints.find(({ name }) => name === listenerName) : undefined
+      return endpoint === undefined ? null : { nodeId: leader, host: endpoint.host, port: endpoint.port }
+    },
+  }
+}

@@ -1,0 +1,63 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { LogError } from '#storage/log/log-error.js'
+import type { ReadResult } from '#storage/log/log-types.js'
+import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import type { ShardLog } from '../../coordinator/shard-log.js'
+import type { Partition } from '../../replication/partition/partition.js'
+import { errorCodeOf } from '../../replication/replication-error.js'
+
+/**
+ * What a shard may append while the queue of its directory is full. Producers fill that queue on every slow disk, and
+ * that alone must not make heartbeats and commits fail.
+ */
+const OVERDRAFT_BYTES_MAX = 256 * 1024
+
+/** The log of a partition, as the coordinator shard that is stored in it uses it. */
+export function shardLogOf(partition: Partition, wallTime: () => number): ShardLog {
+  let overdraftBytes = 0
+  const isBehind = (): boolean => partition.log.io.isFull && !partition.log.isWritten
+  return {
+    get directory() {
+      return partition.directory.path
+    },
+    get isFull() {
+      return overdraftBytes >= OVERDRAFT_BYTES_MAX && isBehind()
+    },
+    prepare: () => partition.log.prepare(),
+    get batchBytesMax() {
+      return partition.config.maxMessageBytes
+    },
+    get startOffset() {
+      return partition.log.logStartOffset
+    },
+    get endOffset() {
+      return partition.log.logEndOffset
+    },
+    get leaderEpoch() {
+      return partition.leaderEpoch
+    },
+    read: (offset, bytesMax) => {
+      const bytesOf = (found: ReadResult | null): Uint8Array => found?.buffer ?? new Uint8Array(0)
+      const found = readRecordsOf(partition.log, offset, bytesMax, partition.log.logEndOffset)
+      return found instanceof Promise ? found.then(bytesOf) : bytesOf(found)
+    },
+    append: (batch, { transactionVersion, guard, isUnlimited } = {}) => {
+      overdraftBytes = isBehind() ? overdraftBytes + batch.length : 0
+      try {
+        const info = partition.appendFromCoordinator(batch, wallTime(), transactionVersion, guard, isUnlimited)
+        return { baseOffset: info.baseOffset, lastOffset: info.lastOffset }
+      } catch (error) {
+        throw coordinatorWriteError(error)
+      }
+    },
+    whenCommitted: (endOffset, done) => partition.whenCommitted({ endOffset, onReached: done, onLost: () => {} }),
+  }
+}
+
+function coordinatorWriteError(error: unknown): unknown {
+  if (error instanceof ApiError) return error
+  if (error instanceof LogError) return new ApiError(errorCodeOf(error), error.message)
+  if (error instanceof InvalidRecordError) return new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, error.message)
+  return error
+}

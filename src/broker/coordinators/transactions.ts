@@ -1,0 +1,122 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
+import type { StateBudget } from '../../coordinator/state-budget.js'
+import type { MarkerSender } from '../../coordinator/transaction/marker-order.js'
+import { createMarkerSender } from '../../coordinator/transaction/marker-sender.js'
+import { createPartitionVerifier, type PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
+import type { TransactionConfig } from '../../coordinator/transaction/transaction-config.js'
+import {
+  createTransactionCoordinator,
+  type TransactionCoordinator,
+  type TransactionCoordinatorControl,
+} from '../../coordinator/transaction/transaction-coordinator.js'
+import type { MetadataSubscriber } from '../../metadata/delta.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import { TRANSACTION_VERSION } from '../../metadata/supported-features.js'
+import type { ConnectedBrokers } from '../../peers/broker-clients.js'
+import type { LocalRequests } from '../../peers/controller-channel.js'
+import { connectBrokers } from '../network/broker-connections.js'
+import type { BrokerPorts } from '../ports.js'
+
+export interface TransactionsParts {
+  readonly config: () => BrokerConfig
+  readonly image: () => MetadataImage
+  readonly ports: BrokerPorts
+  readonly budget: StateBudget
+  readonly nextProducerId: () => Promise<number>
+  /** Handles WriteTxnMarkers for the partitions of this broker. */
+  readonly ownRequests: LocalRequests
+}
+
+/** The transaction coordinator of a broker, and what it shares with the leaders of partitions. */
+export class Transactions {
+  readonly coordinator: TransactionCoordinator & TransactionCoordinatorControl
+  readonly verifier: PartitionVerifier
+  readonly #parts: TransactionsParts
+  readonly #markers: MarkerSender & MetadataSubscriber
+  readonly #connections: readonly ConnectedBrokers[]
+
+  constructor(parts: TransactionsParts) {
+    this.#parts = parts
+    const { config, image, budget, nextProducerId } = parts
+    const { clock, logger: ofNode } = parts.ports
+    const logger = ofNode.child({ component: 'transactions' })
+    const start = config()
+    const timeoutMs = start.get('request.timeout.ms')
+    // Markers wait for replication. They must not delay verifications, for which producers wait.
+    const markerConnections = connectBrokers(parts, `markers-${start.node.nodeId}`)
+    const verifierConnections = connectBrokers(parts, `verification-${start.node.nodeId}`)
+    this.#connections = [markerConnections, verifierConnections]
+    this.#markers = createMarkerSender({ clients: markerConnections, image, clock, logger })
+    this.coordinator = createTransactionCoordinator({
+      config: new LiveTransactionConfig(config),
+      partitionCount: () =>
+        image().topics.byName(TRANSACTION_TOPIC)?.partitions.length ??
+        config().get('transaction.state.log.num.partitions'),
+      transactionVersion: () => image().features.level(TRANSACTION_VERSION),
+      nextProducerId,
+      markers: this.#markers,
+      commitTimeoutMs: timeoutMs,
+      loadBytesMax: start.get('transaction.state.log.load.buffer.size'),
+      budget,
+      clock: parts.ports.dataClock ?? clock,
+      logger,
+    })
+    this.verifier = createPartitionVerifier({
+      coordinator: this.coordinator,
+      nodeId: start.node.nodeId,
+      leaderOf: partition => this.#liveLeaderOf(partition),
+      clients: verifierConnections,
+      clock,
+      logger,
+      timeoutMs,
+    })
+  }
+
+  /** In the order in which they must receive metadata. */
+  get subscribers(): readonly MetadataSubscriber[] {
+    return [...this.#connections, this.#markers]
+  }
+
+  /** Closes the coordinator. The next leaders of its partitions continue all transactions. */
+  close(): void {
+    this.coordinator.close()
+    this.#markers.close()
+    for (const connections of this.#connections) connections.close()
+  }
+
+  #liveLeaderOf(partition: number): number {
+    const { topics, cluster } = this.#parts.image()
+    const leader = topics.partition(TRANSACTION_TOPIC, partition)?.leader ?? -1
+    return cluster.broker(leader)?.fenced === false ? leader : -1
+  }
+}
+
+/** The current values of the options that the transaction coordinator uses. */
+class LiveTransactionConfig implements TransactionConfig {
+  readonly #config: () => BrokerConfig
+
+  constructor(config: () => BrokerConfig) {
+    this.#config = config
+  }
+
+  get timeoutMsMax() {
+    return this.#config().get('transaction.max.timeout.ms')
+  }
+
+  get timeoutCheckIntervalMs() {
+    return this.#config().get('transaction.abort.timed.out.transaction.cleanup.interval.ms')
+  }
+
+  get idExpirationMs() {
+    return this.#config().get('transactional.id.expiration.ms')
+  }
+
+  get idExpirationCheckIntervalMs() {
+    return this.#config().get('transaction.remove.expired.transaction.cleanup.interval.ms')
+  }
+
+  get isTwoPhaseCommitEnabled() {
+    return this.#config().get('transaction.two.phase.commit.enable')
+  }
+}

@@ -1,0 +1,212 @@
+import { takeFallbackNotes } from '#protocol/records/native-package.js'
+import { type LogDirectory, offlineLogDirectory, openLogDirectory } from '#storage/directory/log-directory.js'
+import { expectOwner, readMetaProperties, restoringClusterId } from '#storage/directory/meta-properties.js'
+import type { BufferSource, IoMode } from '#storage/directory-io.js'
+import type { Disk } from '#storage/disk.js'
+import { isDiskError } from '#storage/disk-error.js'
+import { LogError } from '#storage/log/log-error.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { isReservedDirectoryId } from '../../metadata/directory-id.js'
+import { format } from '../../metadata/format/bootstrap.js'
+import { FormatError } from '../../metadata/format/format-error.js'
+import { expectNeverRan, type FormatChoices, formatOptionsOf } from '../../metadata/format/node-format.js'
+import type { BrokerPorts } from '../ports.js'
+
+/** The log directories of a node. Those that are online are locked, and their meta.properties name this node. */
+export interface NodeDirectories {
+  readonly clusterId: string
+  /** The directories of `log.dirs`. */
+  readonly data: readonly LogDirectory[]
+  /** The directory of the metadata log; may be one of `data`. */
+  readonly metadata: LogDirectory
+  readonly all: readonly LogDirectory[]
+}
+
+/**
+ * Formats the directories of a new node, then opens them all. Throws LogError or FormatError with the file and the
+ * remedy in the message, and leaves no directory locked.
+ *
+ * A directory that cannot be read or written is offline, as in Kafka, unless it has the metadata log or is the last one
+ * of a broker. A directory of another process, node or cluster ends the start, because then log.dirs is wrong.
+ */
+export function openDirectories(
+  config: BrokerConfig,
+  ports: BrokerPorts,
+  buffers: BufferSource,
+  onFailure: (directory: LogDirectory, error: Error) => void,
+): NodeDirectories {
+  const { node } = config
+  const paths = [...new Set([...node.logDirs, node.metadataLogDir])]
+  const mode = ioModeOf(config, ports)
+  const clusterId = formatIfNew(config, ports, paths)
+  const { disk, clock, logger } = ports
+  const onRestored = (file: string, reason: string): void =>
+    logger.warn({ file, reason }, 'cannot read a checkpoint file: rebuilding its content from the log')
+  const io = { mode, buffers, now: () => clock.now(), wallTime: () => clock.wallTime() }
+  const opened: LogDirectory[] = []
+  const offline = (path: string, error: Error): LogDirectory => {
+    if (path === node.metadataLogDir) throw error
+    return offlineLogDirectory({ disk, path }, error)
+  }
+  const open = (path: string): LogDirectory => {
+    const damage = formatIfEmpty(config, ports, path, clusterId)
+    if (damage !== null) return offline(path, damage)
+    let directory: LogDirectory | undefined
+    // The node cannot handle a failure before it has all its directories.
+    const onLateFailure: typeof onFailure = (failed, error) =>
+      opened.includes(failed) ? onFailure(failed, error) : undefined
+    try {
+      directory = openLogDirectory({ disk, path, io, onFailure: onLateFailure, onRestored })
+      claim(directory, { clusterId, nodeId: node.nodeId }, ports)
+      return directory
+    } catch (error) {
+      directory?.abandon()
+      if (!isDiskError(error) && !isDiskError((error as Error).cause)) throw error
+      return offline(path, error as Error)
+    }
+  }
+  const of = (path: string) => opened.find(directory => directory.path === path)!
+  try {
+    // The metadata directory comes first, so that a node that cannot start formats no other one.
+    for (const path of new Set([node.metadataLogDir, ...paths])) opened.push(open(path))
+    for (const note of takeFallbackNotes()) logger.debug({}, note)
+    expectUsableIds(paths.map(of))
+    if (node.roles.broker) expectOneOnline(node.logDirs.map(of))
+  } catch (error) {
+    for (const directory of opened) directory.abandon()
+    throw error
+  }
+  for (const { path, offline } of opened) {
+    if (offline !== null) logger.error({ directory: path }, `starting with a log directory offline: ${offline.message}`)
+  }
+  return { clusterId, data: node.logDirs.map(of), metadata: of(node.metadataLogDir), all: paths.map(of) }
+}
+
+/** Checks that an open directory belongs to this node, and gives it an id if it has none. */
+function claim(directory: LogDirectory, owner: { clusterId: string; nodeId: number }, ports: BrokerPorts): void {
+  const { path, metaProperties } = directory
+  if (metaProperties === null) throw unformatted(path, owner.clusterId)
+  expectOwner(path, metaProperties, owner)
+  if (metaProperties.directoryId !== null) return
+  // Kafka before 3.7 wrote no directory.id. The metadata needs one to name the directory.
+  directory.writeMetaProperties({ ...metaProperties, ...owner, directoryId: ports.random.uuid() })
+  ports.logger.info({}, `added a directory.id to ${path}/meta.properties`)
+}
+
+function expectOneOnline(data: readonly LogDirectory[]): void {
+  if (data.some(({ offline }) => offline === null)) return
+  const reasons = data.map(({ offline }) => offline!.message).join(' ')
+  throw new LogError('KAFKA_STORAGE_ERROR', `no directory of log.dirs can be used. ${reasons}`)
+}
+
+/** Windows has no queues. The default gives way there, but a mode that somebody has asked for is refused. */
+function ioModeOf(config: BrokerConfig, { disk }: BrokerPorts): IoMode {
+  const mode = config.get('log.dir.io.mode') as IoMode
+  if (mode === 'inline' || (disk.threads?.() ?? null) !== null) return mode
+  if (!config.staticConfig.has('log.dir.io.mode')) return 'inline'
+  const text = `log.dir.io.mode=${mode} is not available on Windows. Remove the option, or set it to inline.`
+  throw new LogError('KAFKA_STORAGE_ERROR', text)
+}
+
+/**
+ * Formats the directories of a new single node. Returns the cluster id. A node counts as new only if all its
+ * directories can be read, because one that cannot may have its data.
+ */
+function formatIfNew(config: BrokerConfig, ports: BrokerPorts, paths: readonly string[]): string {
+  const { metadataLogDir } = config.node
+  for (const path of [metadataLogDir, ...paths]) {
+    const properties = readMetaProperties(ports.disk, path)
+    if (properties === null) continue
+    const { clusterId } = properties
+    if (clusterId === null) throw noClusterId(path)
+    if (path === metadataLogDir) return clusterId
+    // Do not format the metadata directory of a node that has data: with empty metadata it would drop its partitions.
+    throw unformatted(metadataLogDir, clusterId)
+  }
+  expectNeverRan(ports.disk, paths)
+  if (!isAlone(config)) throw neverFormatted(metadataLogDir)
+  const clusterId = ports.random.uuid()
+  formatDirectories(config, ports, paths, clusterId)
+  return clusterId
+}
+
+/** Formats a directory that was added or replaced. Returns why the directory cannot be used; null if it can. */
+function formatIfEmpty(config: BrokerConfig, ports: BrokerPorts, path: string, clusterId: string): Error | null {
+  const { disk, logger } = ports
+  try {
+    const properties = readMetaProperties(disk, path)
+    if (properties !== null) return properties.clusterId === null ? noClusterId(path) : null
+    expectNeverRan(disk, [path])
+    formatDirectories(config, ports, [path], clusterId)
+    logger.info({ directory: path }, 'formatted an empty log directory')
+    return null
+  } catch (error) {
+    const isDamage = error instanceof LogError || error instanceof FormatError || isDiskError(error)
+    if (!isDamage || isRestoring(disk, path)) throw error
+    return error as Error
+  }
+}
+
+/** No node may start before a restore has completed all its directories. */
+function isRestoring(disk: Disk, path: string): boolean {
+  try {
+    return restoringClusterId(disk, path) !== null
+  } catch {
+    return false
+  }
+}
+
+function formatDirectories(
+  config: BrokerConfig,
+  { disk, clock, random, logger }: BrokerPorts,
+  directories: readonly string[],
+  clusterId: string,
+): void {
+  const choices: FormatChoices = { clusterId, quorum: { kind: 'static' }, ignoreFormatted: true }
+  const formatPorts = { disk, wallTime: () => clock.wallTime(), uuid: () => random.uuid() }
+  const { lines } = format({ ...formatOptionsOf(config, choices), directories }, formatPorts)
+  for (const line of lines) logger.debug({}, line)
+}
+
+/** Whether the node is the whole cluster. Only then it may choose the cluster id. */
+function isAlone({ node }: BrokerConfig): boolean {
+  const [voter] = node.quorumVoters
+  return node.roles.broker && node.roles.controller && node.quorumVoters.length === 1 && voter!.nodeId === node.nodeId
+}
+
+function neverFormatted(path: string): LogError {
+  const text =
+    `${path} is not formatted. Run \`ottla format --cluster-id ID\` with the same id for all nodes of the cluster; ` +
+    'on a controller without controller.quorum.voters also --standalone, --initial-controllers or ' +
+    '--no-initial-controllers.'
+  return new LogError('KAFKA_STORAGE_ERROR', text)
+}
+
+function noClusterId(path: string): LogError {
+  const text = `${path}/meta.properties does not name a cluster.id. Restore the file, or format the directory again.`
+  return new LogError('KAFKA_STORAGE_ERROR', text)
+}
+
+function unformatted(path: string, clusterId: string): LogError {
+  const text = `${path} has no meta.properties, but other log directories have one`
+  const command = `ottla format --ignore-formatted --cluster-id ${clusterId}`
+  const remedy = `Restore the file. If the disk was replaced, run \`${command}\`.`
+  return new LogError('KAFKA_STORAGE_ERROR', `${text}. ${remedy}`)
+}
+
+function expectUsableIds(directories: readonly LogDirectory[]): void {
+  const pathOf = new Map<string, string>()
+  for (const { path, metaProperties } of directories) {
+    const id = metaProperties?.directoryId ?? null
+    if (id !== null && isReservedDirectoryId(id)) {
+      const text = `${path}/meta.properties: directory.id ${id} is reserved. Restore the file.`
+      throw new LogError('KAFKA_STORAGE_ERROR', text)
+    }
+    const other = id === null ? undefined : pathOf.get(id)
+    if (other !== undefined) {
+      const text = `${path} and ${other} have the same directory.id, so one is a copy. Remove one from log.dirs.`
+      throw new LogError('KAFKA_STORAGE_ERROR', text)
+    }
+    if (id !== null) pathOf.set(id, path)
+  }
+}

@@ -1,0 +1,43 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { readMap } from '../../config/listeners.js'
+import type { Network } from '../../runtime/ports.js'
+
+const OPTION = 'max.connections.per.ip.overrides'
+
+/** `max.connections.per.ip.overrides` by address. Like Kafka, looks up host names when the option changes. */
+export class AddressOverrides {
+  readonly #network: Network
+  /** The option whose limits are in effect or being looked up; null after a lookup has failed. */
+  #text: string | null = ''
+  #byAddress: ReadonlyMap<string, number> = new Map()
+
+  constructor(network: Network) {
+    this.#network = network
+  }
+
+  get byAddress(): ReadonlyMap<string, number> {
+    return this.#byAddress
+  }
+
+  /**
+   * Throws Error if a host name cannot be resolved. The limits of all other hosts apply anyway, and the next call looks
+   * the names up again.
+   */
+  async update(config: BrokerConfig): Promise<void> {
+    const text = config.get(OPTION)
+    if (text === this.#text) return
+    this.#text = text
+    const read = readMap(OPTION, text)
+    const entries = read.ok ? [...read.value] : []
+    const results = await Promise.allSettled(
+      entries.map(async ([host, count]) => [await this.#network.addressOf(host), Number(count)] as const),
+    )
+    // The option may have changed again meanwhile.
+    if (this.#text !== text) return
+    this.#byAddress = new Map(results.flatMap(result => (result.status === 'fulfilled' ? [result.value] : [])))
+    const errors = results.flatMap(result => (result.status === 'rejected' ? [result.reason as Error] : []))
+    if (errors.length === 0) return
+    this.#text = null
+    throw new Error(`${OPTION}: ${errors.map(({ message }) => message).join('; ')}`, { cause: errors[0] })
+  }
+}

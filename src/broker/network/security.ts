@@ -1,0 +1,162 @@
+import type { NamedValue } from '../../config/alter.js'
+import { variableProblem } from '../../config/broker-change.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { type Endpoint, type SecurityProtocol, usesSasl, usesTls } from '../../config/listeners.js'
+import type { OptionsProblem } from '../../handlers/support/checked-options.js'
+import { createDialer } from '../../peers/dialer.js'
+import { type PeerNetwork, Reachability } from '../../peers/reachability.js'
+import { OnceLog } from '../../runtime/once-log.js'
+import type { Logger } from '../../runtime/ports.js'
+import type { ListenerMechanisms } from '../../security/sasl/mechanism.js'
+import type { NodeSasl, NodeSaslParts } from '../../security/sasl/node-sasl.js'
+import type { NodeTls } from '../../security/tls/node-tls.js'
+import type { ListenerSecurity, ListenerTls } from '../../server/gate.js'
+import type { BrokerPorts } from '../ports.js'
+import { withStoredOptions } from '../stored-options.js'
+import { listenersProblem, prefixProblem } from './listener-changes.js'
+
+/** TLS and SASL of a node, for its listeners and its connections to other nodes. Loads their code on demand. */
+export class NodeSecurity {
+  /** The networks for connections to other brokers and to controllers. They work after `open`. */
+  readonly toBrokers: PeerNetwork
+  readonly toControllers: PeerNetwork
+  readonly #config: BrokerConfig
+  readonly #ports: BrokerPorts
+  readonly #peersLogger: Logger
+  #tls: NodeTls | null = null
+  #sasl: NodeSasl | null = null
+  #isClosed = false
+
+  constructor(config: BrokerConfig, ports: BrokerPorts) {
+    this.#config = config
+    this.#ports = { ...ports, logger: ports.logger.child({ component: 'security' }) }
+    this.#peersLogger = ports.logger.child({ component: 'peers' })
+    const { interBrokerListenerName, controllerListenerNames } = config.node
+    this.toBrokers = this.#dialer(interBrokerListenerName, 'interBroker')
+    this.toControllers = this.#dialer(controllerListenerNames[0] ?? '', 'controller')
+  }
+
+  /** Reads keys, certificates and login settings. Rejects with a message for the operator. */
+  async open(metadata: Pick<NodeSaslParts, 'image' | 'stored'>): Promise<void> {
+    const config = this.#config
+    const { listeners, controllerListenerNames } = config.node
+    const names = [...listeners.map(({ name }) => name), ...controllerListenerNames.slice(0, 1)]
+    const protocols = names.map(name => this.#protocolOf(name))
+    try {
+      if (protocols.some(usesTls)) {
+        const { openNodeTls } = await import('../../security/tls/node-tls.js')
+        this.#tls = await openNodeTls(config, this.#ports)
+      }
+      if (protocols.some(usesSasl)) {
+        const { NodeSasl } = await import('../../security/sasl/node-sasl.js')
+        const { web, systemProperties = new Map() } = this.#ports
+        if (web === undefined) throw new Error('SASL needs the port web')
+        this.#sasl = await NodeSasl.open({ config, ports: { ...this.#ports, web, systemProperties }, ...metadata })
+      }
+      // Controllers log in at each other before any metadata is published. A password or trust store that was replaced
+      // dynamically must not work again until then.
+      if (controllerListenerNames.some(name => this.#protocolOf(name) !== 'PLAINTEXT')) {
+        const stored = withStoredOptions(config, metadata.stored().storedRecords())
+        if (stored !== null) this.onOptions(stored)
+      }
+    } finally {
+      if (this.#isClosed) this.close()
+    }
+    if (this.#isClosed) throw new Error('the node was stopped before it was ready')
+  }
+
+  /** Null before `open`, and without TLS. */
+  get tls(): NodeTls | null {
+    return this.#tls
+  }
+
+  /** Null for PLAINTEXT. */
+  ofListener({ name, securityProtocol: protocol }: Endpoint): ListenerSecurity | null {
+    if (protocol === 'PLAINTEXT') return null
+    return {
+      protocol,
+      tls: usesTls(protocol) ? listenerTls(this.#tls!, name) : null,
+      mechanisms: usesSasl(protocol) ? (): ListenerMechanisms => this.#sasl!.listener(name)! : null,
+      messageBytesMax: this.#config.getForListener(name, 'sasl.server.max.receive.size'),
+      failureDelayMs: this.#config.get('connection.failed.authentication.delay.ms'),
+    }
+  }
+
+  /**
+   * The error for a client that proposes these changes, or null. Only what they affect is checked, so that a missing
+   * file or a bad stored option does not prevent other changes.
+   *
+   * `next`: the resulting configuration; null if the options belong to another node.
+   */
+  checkChange(changes: readonly NamedValue[], next: BrokerConfig | null): OptionsProblem {
+    const changesOf = (pattern: RegExp) => changes.filter(({ name }) => pattern.test(name))
+    const ofSasl = changesOf(/(^|\.)sasl\./)
+    if (next === null) return ofSasl.length === 0 ? null : this.#checkSasl(ofSasl, null)
+    const values = new Map(changes.map(({ name, value }) => [name, value ?? '']))
+    const problem =
+      variableProblem(values, next.staticConfig) ??
+      (changesOf(/^listener(s|\.security\.protocol\.map)$/).length > 0 ? listenersProblem(next) : null) ??
+      this.#checkTls(changesOf(/(^|\.)ssl\./), next)
+    return problem ?? (this.#sasl === null || ofSasl.length === 0 ? null : this.#checkSasl(ofSasl, next))
+  }
+
+  #checkTls(changes: readonly NamedValue[], next: BrokerConfig): string | null {
+    if (this.#tls === null || changes.length === 0) return null
+    const setNames = changes.filter(({ value }) => value !== null).map(({ name }) => name)
+    return (
+      prefixProblem(setNames) ??
+      this.#tls.checkChange(
+        next,
+        changes.map(({ name }) => name),
+      )
+    )
+  }
+
+  async #checkSasl(changes: readonly NamedValue[], next: BrokerConfig | null): Promise<string | null> {
+    const { saslOptionProblem } = await import('../../security/sasl/changed-options.js')
+    const withSasl = [...this.#config.node.securityProtocols].filter(([, protocol]) => usesSasl(protocol))
+    const listenerNames = next === null ? null : withSasl.map(([name]) => name)
+    const problem = changes.map(change => saslOptionProblem(change, listenerNames)).find(text => text !== null)
+    return problem ?? (next === null ? null : this.#sasl!.checkChange(next))
+  }
+
+  onOptions(config: BrokerConfig): void {
+    this.#tls?.onOptions(config)
+    void this.#sasl?.onOptions(config)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#tls?.close()
+    this.#sasl?.close()
+  }
+
+  #protocolOf(listenerName: string): SecurityProtocol {
+    return this.#config.node.securityProtocols.get(listenerName.toUpperCase()) ?? 'PLAINTEXT'
+  }
+
+  #dialer(listenerName: string, peer: 'interBroker' | 'controller'): PeerNetwork {
+    const { network, clock, logger } = this.#ports
+    const protocol = this.#protocolOf(listenerName)
+    const dialer = createDialer({
+      network,
+      clock,
+      log: new OnceLog(clock, (fields, message) => logger.warn({ ...fields, listener: listenerName }, message)),
+      security: () => ({
+        tls: usesTls(protocol) ? this.#tls!.client(listenerName) : null,
+        mechanism: usesSasl(protocol) ? this.#sasl![peer] : null,
+      }),
+    })
+    return {
+      ...dialer,
+      reachability: new Reachability(peer === 'controller' ? peer : 'broker', clock, this.#peersLogger),
+    }
+  }
+}
+
+function listenerTls(tls: NodeTls, name: string): ListenerTls {
+  return {
+    accept: transport => tls.server(name).accept(transport),
+    principalOf: certificate => tls.principalOf(name, certificate),
+  }
+}

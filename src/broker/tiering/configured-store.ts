@@ -1,0 +1,9 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { tieringSettingsOf } from '../../config/tiering-settings.js'
+import type { ObjectStore } from '../../object-store/object-store.js'
+
+/** The port `openObjectStore` of Node.js, for a broker that has tiered storage. */
+export async function openConfiguredStore(config: BrokerConfig): Promise<ObjectStore> {
+  const { openStore } = await import('../../object-store/open-store.js')
+  return openStore(tieringSettingsOf(config)!.location)
+}

@@ -1,0 +1,85 @@
+import { REMOTE_METADATA_TOPIC, type TieringSettings } from '../../config/tiering-settings.js'
+import type { TopicMaker } from '../../controller/internal-topics.js'
+import type { MetadataSubscriber } from '../../metadata/delta.js'
+import { OWN_CLIENT_ID } from '../../peers/broker-clients.js'
+import type { ReplicaManager } from '../../replication/replica-manager.js'
+import { Beginnings } from '../../replication/tiered/beginning.js'
+import { RemoteReader } from '../../replication/tiered/reading/remote-reader.js'
+import { TieredStorage } from '../../replication/tiered/tasks/tiered-storage.js'
+import type { BufferPool } from '../../runtime/buffer-pool.js'
+import type { MemoryBudget } from '../../runtime/memory-budget.js'
+import { type BrokerConnectionParts, connectBrokers } from '../network/broker-connections.js'
+
+export interface TieringParts extends BrokerConnectionParts {
+  readonly settings: TieringSettings
+  readonly replicas: ReplicaManager
+  readonly topicMaker: TopicMaker
+  readonly pool: BufferPool
+  readonly budget: MemoryBudget
+  readonly confirmMetadata: () => Promise<void>
+}
+
+export interface Tiering extends Pick<MetadataSubscriber, 'onMetadata'> {
+  /** Call this when the broker has joined the cluster. */
+  start(): void
+  close(): void
+}
+
+/** Gives the replicas their tier. It sends no request to the store, so one that is down does not delay the start. */
+export async function openTiering(parts: TieringParts): Promise<Tiering> {
+  const { config, ports, replicas, topicMaker, settings } = parts
+  if (ports.openObjectStore === undefined) throw new Error('this node was created without a port for object stores')
+  const store = await ports.openObjectStore(config())
+  const { clock, random } = ports
+  const logger = ports.logger.child({ component: 'tiered-storage' })
+  const reading = connectBrokers(parts, OWN_CLIENT_ID)
+  const writing = connectBrokers(parts, OWN_CLIENT_ID)
+  const createMetadataTopic = () => topicMaker.ensureTopic(metadataTopicOf(settings))
+  const tasks = new TieredStorage({ ...parts, store, reading, writing, createMetadataTopic, clock, random, logger })
+  const { catalog, counts, totals, count } = tasks
+  const reader = new RemoteReader({ ...parts, store, catalog, count, clock, logger, runJob: replicas.runJob })
+  const beginnings = new Beginnings({ store, catalog, count, runJob: replicas.runJob })
+  replicas.tier = {
+    store,
+    catalog,
+    reader,
+    counts,
+    totals,
+    count,
+    statusOf: partition => tasks.statusOf(partition),
+    findBeginning: (partition, target, isOver) => beginnings.find(partition, target, isOver),
+  }
+  logger.info({ store: store.url }, 'tiered storage is on')
+  return {
+    onMetadata: delta => {
+      for (const subscriber of [reading, writing, tasks]) subscriber.onMetadata(delta)
+    },
+    start: () => tasks.start(),
+    close: () => {
+      for (const part of [tasks, reader, reading, writing, store]) part.close()
+    },
+  }
+}
+
+/**
+ * Kafka's options, and three more. Local segments are deleted as soon as a record says that they are copied, so no
+ * power failure, election or default of the broker may lose that record.
+ */
+function metadataTopicOf({ metadataTopic }: TieringSettings): Parameters<TopicMaker['ensureTopic']>[0] {
+  const configs = {
+    'retention.ms': metadataTopic.retentionMs,
+    'retention.bytes': -1,
+    'cleanup.policy': 'delete',
+    'remote.storage.enable': false,
+    'min.insync.replicas': metadataTopic.minInsyncReplicas,
+    'flush.messages': 1,
+    'unclean.leader.election.enable': false,
+  }
+  return {
+    name: REMOTE_METADATA_TOPIC,
+    numPartitions: metadataTopic.partitions,
+    replicationFactor: metadataTopic.replicationFactor,
+    assignments: [],
+    configs: Object.entries(configs).map(([name, value]) => ({ name, value: String(value) })),
+  }
+}

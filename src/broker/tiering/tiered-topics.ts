@@ -1,0 +1,135 @@
+/**
+ * In a tiered topic, the oldest records exist only in the object store. As the leader of such a partition, a broker
+ * without a store would report its first local offset as the start of the log. Consumers would skip the older records,
+ * and the next leader would delete them from the store. So such a broker does not start while it holds a replica of a
+ * tiered topic, as in Kafka.
+ */
+import { logStartCheckpointName, readOffsetCheckpoint } from '#storage/directory/checkpoint.js'
+import type { Disk } from '#storage/disk.js'
+import { folderName, logSuffix, offsetOfName, parseFolderName } from '#storage/file-names.js'
+import { LogError } from '#storage/log/log-error.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { tieringSettingsOf, whyNoStore } from '../../config/tiering-settings.js'
+import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
+import { type MetadataImage, ResourceType } from '../../metadata/image.js'
+import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
+import { readStoredImage } from '../../metadata/stored-image.js'
+import type { Logger } from '../../runtime/ports.js'
+
+/** A message names no more topics than this. */
+const NAMED_MAX = 10
+/** Kafka's index cache, and the topic that lists the remote segments. */
+const TIERING_FOLDER = /^(remote-log-index-cache|__remote_log_metadata-\d+)$/
+const REMEDY =
+  'Start it with remote.log.storage.system.enable=true and the remote.log.storage.url of the store that has the ' +
+  'records, or move these replicas to other brokers.'
+
+/**
+ * Throws LogError if a broker without a store has a tiered topic in its log directories. It only reads, so call it
+ * before they are opened.
+ */
+export function expectNoTieredLogs(config: BrokerConfig, disk: Disk): void {
+  const { node } = config
+  if (!lacksStore(config)) return
+  // Look for signs of tiering first, because reading the metadata twice would slow down every start.
+  const suspects = node.logDirs.filter(path => hasSignsOfTiering(disk, path))
+  if (suspects.length === 0) return
+  const image = readStoredImage(disk, `${node.metadataLogDir}/${folderName(METADATA_TOPIC, 0)}`)
+  for (const path of suspects) {
+    const folders = disk.list(path).flatMap(({ name }) => parseFolderName(name) ?? [])
+    const topics = new Set(
+      folders.filter(({ state }) => state === null || state === 'future').map(({ topic }) => topic),
+    )
+    const tiered = [...topics].filter(topic => isTiered(image, topic))
+    if (tiered.length > 0) throw refusal(config, path, tiered, ' Nothing in the directory was changed.')
+  }
+}
+
+/**
+ * Whether a log in this directory may be tiered. A tiered log is in the checkpoint of log start offsets even if it
+ * starts at or before its first segment. That is rare for other logs.
+ */
+function hasSignsOfTiering(disk: Disk, path: string): boolean {
+  try {
+    if (disk.list(path).some(({ name }) => TIERING_FOLDER.test(name))) return true
+    return [...readOffsetCheckpoint(disk, `${path}/${logStartCheckpointName}`)].some(([folder, startOffset]) => {
+      const segments = disk.exists(`${path}/${folder}`) ? disk.list(`${path}/${folder}`) : []
+      const offsets = segments.filter(({ name }) => name.endsWith(logSuffix)).map(({ name }) => offsetOfName(name))
+      return offsets.length > 0 && offsets.every(offset => offset >= startOffset)
+    })
+  } catch {
+    // The directory is new, or opening it reports the problem. `TieredTopics` still checks the published metadata.
+    return false
+  }
+}
+
+/** The subscribers that keep tiered topics from a broker without a store; none for other nodes. */
+export function tieredTopicChecks(config: BrokerConfig, logger: Logger): MetadataSubscriber[] {
+  return lacksStore(config) ? [new TieredTopics(config, logger)] : []
+}
+
+function lacksStore(config: BrokerConfig): boolean {
+  return config.node.roles.broker && tieringSettingsOf(config) === null
+}
+
+/**
+ * Stops the start if the cluster's metadata gives this broker a replica of a tiered topic. It must come before the
+ * subscribers that load logs.
+ *
+ * A running broker only logs an error, so that one topic does not take all others down. That loses nothing: a replica
+ * that it already has is complete and stays so, and a new one that needs remote records never joins the ISR.
+ */
+class TieredTopics implements MetadataSubscriber {
+  readonly name = 'tiered topics'
+  readonly #config: BrokerConfig
+  readonly #logger: Logger
+  /** The tiered topics with a replica on this broker; null before the first metadata. */
+  #held: Set<string> | null = null
+
+  constructor(config: BrokerConfig, logger: Logger) {
+    this.#config = config
+    this.#logger = logger
+  }
+
+  onMetadata(delta: MetadataDelta, image: MetadataImage): void {
+    const { nodeId } = this.#config.node
+    const isHeld = (topic: string): boolean =>
+      isTiered(image, topic) && image.topics.byName(topic)!.partitions.some(({ replicas }) => replicas.includes(nodeId))
+    if (this.#held === null) {
+      const tiered = image.configs.resourceNames(ResourceType.TOPIC).filter(isHeld)
+      if (tiered.length > 0) throw refusal(this.#config, `broker ${nodeId}`, tiered, '')
+      this.#held = new Set()
+      return
+    }
+    const configured = delta.configs.filter(({ type }) => type === ResourceType.TOPIC)
+    for (const { name } of [...configured, ...delta.topics.values()]) {
+      if (!isHeld(name)) this.#held.delete(name)
+      else if (!this.#held.has(name)) {
+        this.#held.add(name)
+        const text =
+          `topic ${name} has remote.storage.enable=true, but ${noStore(this.#config)}. It copies nothing to the ` +
+          'store, cannot catch up with records that are only there, and will not start again like this while it ' +
+          `has a replica of the topic. ${REMEDY}`
+        this.#logger.error({ topic: name }, text)
+      }
+    }
+  }
+}
+
+function isTiered({ configs, topics }: MetadataImage, topic: string): boolean {
+  const isEnabled = configs.of(ResourceType.TOPIC, topic).get('remote.storage.enable')?.trim().toLowerCase() === 'true'
+  return isEnabled && topics.byName(topic) !== undefined
+}
+
+function noStore(config: BrokerConfig): string {
+  return `this broker has no object store (${whyNoStore(config) ?? 'remote.log.storage.system.enable is false'})`
+}
+
+function refusal(config: BrokerConfig, holder: string, topics: readonly string[], note: string): LogError {
+  const more = topics.length > NAMED_MAX ? ` and ${topics.length - NAMED_MAX} more` : ''
+  const text =
+    `${holder} has replicas of topics with tiered storage (remote.storage.enable=true): ` +
+    `${topics.toSorted().slice(0, NAMED_MAX).join(', ')}${more}. But ${noStore(config)}, so it would lose the ` +
+    `records that are only in the store. ${REMEDY}${note}`
+  return new LogError('KAFKA_STORAGE_ERROR', text)
+}

@@ -1,0 +1,43 @@
+import { tieringSettingsOf } from '../../config/tiering-settings.js'
+import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import type { openTiering, Tiering, TieringParts } from './start-tiering.js'
+
+let open: typeof openTiering | null = null
+
+/** Loads the code of tiered storage. After that, a broker opens it without reading files. */
+export async function loadTiering(): Promise<void> {
+  open ??= (await import('./start-tiering.js')).openTiering
+}
+
+/** Runs tiered storage on a broker that has a store. Other brokers load none of its code. */
+export class TieringSwitch implements MetadataSubscriber {
+  readonly name = 'tiered storage'
+  #tiering: Tiering | null = null
+  #isClosed = false
+
+  /** Call this before the first metadata. Returns null if there is nothing to wait for. */
+  open(parts: Omit<TieringParts, 'settings'>): Promise<void> | null {
+    const settings = tieringSettingsOf(parts.config())
+    return settings === null ? null : this.#open({ ...parts, settings })
+  }
+
+  async #open(parts: TieringParts): Promise<void> {
+    if (open === null) await loadTiering()
+    this.#tiering = await open!(parts)
+    if (this.#isClosed) this.#tiering.close()
+  }
+
+  onMetadata(delta: MetadataDelta, image: MetadataImage): void {
+    this.#tiering?.onMetadata(delta, image)
+  }
+
+  start(): void {
+    this.#tiering?.start()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#tiering?.close()
+  }
+}

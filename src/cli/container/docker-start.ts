@@ -1,0 +1,27 @@
+import { createLogger } from '../node/logger.js'
+import { complain, listenForStop, runBroker } from '../node/start.js'
+import { loadImageConfig } from './image-config.js'
+
+/**
+ * Kafka's own messages at the end of a start. Testcontainers and other tools wait for one of them in the log of the
+ * container.
+ */
+const READY_NOTE = 'Transitioning from RECOVERY to RUNNING; Kafka Server started'
+
+/**
+ * Runs the node of a container with the options from its environment, mounted files and `VARIABLE=value` arguments.
+ * Resolves with the exit status.
+ */
+export async function dockerStart(assignments: readonly string[]): Promise<number> {
+  const stopRequests = listenForStop()
+  const read = loadImageConfig(process.env, assignments)
+  if (!read.ok) return complain(read.lines)
+  const { options, loaded } = read.config
+  // These variables may come from arguments, but the node reads its system properties from the environment.
+  Object.assign(process.env, options.javaVariables)
+  const logging = await createLogger(options.logLevel)
+  for (const line of [...options.warnings, ...loaded.warnings]) logging.logger.warn({}, line)
+  const choices = { readyNote: READY_NOTE, isImage: true, seed: options.seed ?? undefined, clock: options.clock }
+  const clusterId = options.isClusterIdGiven ? { given: options.clusterId } : { assumed: options.clusterId }
+  return runBroker(loaded.config, clusterId, logging, stopRequests, choices)
+}

@@ -1,0 +1,70 @@
+import { hostname } from 'node:os'
+import type { NodeConfig } from '../../config/broker-config.js'
+import { allAddressesOf, nameOfAddress } from '../../runtime/node/name-lookups.js'
+import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
+import type { Millis } from '../../runtime/ports.js'
+
+/**
+ * The timeout of a lookup. The hosts file answers at once, and a name server within a few milliseconds, but a name
+ * server that is down takes ten seconds.
+ */
+const LOOKUP_MS_MAX: Millis = 2000
+
+/** The name service of the operating system. */
+export interface NameService {
+  readonly ownName: string
+  lookup(
+    name: string,
+    options: { all: true },
+  ): Promise<readonly { readonly address: string; readonly family: number }[]>
+  lookupService(address: string, port: number): Promise<{ readonly hostname: string }>
+}
+
+/**
+ * The name that listeners without a host advertise. Like Kafka, it uses the canonical name of this machine, because
+ * other machines often cannot resolve the short one. Nothing is looked up unless a listener needs the name.
+ */
+export async function advertisedHostName(
+  node: NodeConfig,
+  warn: (line: string) => void,
+  given?: NameService,
+): Promise<string> {
+  const ownName = given?.ownName ?? hostname()
+  const advertised = [...node.advertisedListeners, ...node.advertisedControllerListeners]
+  if (advertised.every(({ host }) => host !== null)) return ownName
+  const service = given ?? { ownName, lookup: allAddressesOf, lookupService: nameOfAddress }
+  let cancel = (): void => {}
+  const late = new Promise<never>((_, reject) => {
+    cancel = startTimer(LOOKUP_MS_MAX, () => reject(new Error(`no answer within ${LOOKUP_MS_MAX} ms`)))
+  })
+  const release = keepProcessAlive()
+  try {
+    return await Promise.race([canonicalName(service), late])
+  } catch (error) {
+    const problem = `cannot find the full name of this machine (${(error as Error).message})`
+    warn(`${problem}, so listeners without a host advertise ${ownName}. Set advertised.listeners to choose a name`)
+    return ownName
+  } finally {
+    cancel()
+    release()
+  }
+}
+
+/**
+ * As in Java's `getCanonicalHostName`, this is the name of the machine's address if that name leads back to the
+ * address, and otherwise the address itself. Java prefers IPv4.
+ */
+async function canonicalName(service: NameService): Promise<string> {
+  const addresses = await service.lookup(service.ownName, { all: true })
+  const { address } = addresses.find(({ family }) => family === 4) ?? addresses[0]!
+  const name = await confirmedNameOf(address, service).catch(() => null)
+  // Java would advertise localhost, which leads every other machine to itself. The own name may work for them.
+  if (/^(127\.|::1$)/.test(address) && (name === null || /^(ip6-)?localhost\b/.test(name))) return service.ownName
+  return name ?? address
+}
+
+async function confirmedNameOf(address: string, service: NameService): Promise<string | null> {
+  const { hostname: name } = await service.lookupService(address, 0)
+  const addresses = await service.lookup(name, { all: true })
+  return addresses.some(found => found.address === address) ? name : null
+}

@@ -1,0 +1,57 @@
+import { readFileSync } from 'node:fs'
+import { singleNodeProfile } from '../../config/profiles.js'
+import type { ConfigSource } from '../../config/sources.js'
+import { decodeText } from '../../config/text-file.js'
+import { configOf, devProfile, type LoadedConfig } from '../node/load-config.js'
+import { type Environment, type ImageOptions, readImageOptions } from './image-environment.js'
+
+/** Where the apache/kafka image keeps its data by default. */
+const DATA_DIRECTORY = '/tmp/kraft-combined-logs'
+
+export interface ImageConfig {
+  readonly options: ImageOptions & { readonly ok: true }
+  readonly loaded: LoadedConfig & { readonly ok: true }
+}
+
+/** Returns the options of a node in a container, or messages about invalid ones. */
+export function loadImageConfig(
+  environment: Environment,
+  assignments: readonly string[],
+): { readonly ok: true; readonly config: ImageConfig } | { readonly ok: false; readonly lines: readonly string[] } {
+  const options = readImageOptions(environment, assignments, { read: readIfThere })
+  if (!options.ok) return options
+  // As in the apache/kafka image, any option of Kafka replaces all defaults of the image.
+  const profile = options.sources.every(isOnlyForServers) ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
+  const loaded = configOf(options.sources, options.dev ? { ...profile, ...devProfile } : profile)
+  return loaded.ok ? { ok: true, config: { options, loaded } } : loaded
+}
+
+/**
+ * Returns the options of the node that already runs in this container. Its start script may have set
+ * KAFKA_ADVERTISED_LISTENERS for the node alone, as Testcontainers do. Without it, listeners on 0.0.0.0 are invalid.
+ */
+export function loadRunningConfig(environment: Environment): ReturnType<typeof loadImageConfig> {
+  const { KAFKA_LISTENERS: listeners = '', KAFKA_ADVERTISED_LISTENERS: advertised = '' } = environment
+  if (listeners === '' || advertised !== '' || environment.KAFKA_PROCESS_ROLES === 'controller') {
+    return loadImageConfig(environment, [])
+  }
+  const reachable = listeners.replaceAll('://0.0.0.0:', '://localhost:')
+  return loadImageConfig(environment, [`KAFKA_ADVERTISED_LISTENERS=${reachable}`])
+}
+
+function isOnlyForServers({ properties }: ConfigSource): boolean {
+  return (
+    properties.size > 0 && [...properties.keys()].every(name => /^(http|registry|console|metrics\.otlp)\./.test(name))
+  )
+}
+
+function readIfThere(path: string): string | null {
+  try {
+    return decodeText(readFileSync(path))
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    // Report a file that exists but cannot be read.
+    if (code === 'ENOENT' || code === 'ENOTDIR') return null
+    throw new Error(`cannot read ${path}: ${(error as Error).message}`, { cause: error })
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * Formats the volumes of a new pod, or of one that has lost them.
+ *
+ * The quorum is dynamic. Node 0 founds it as the only voter, and the other controllers add themselves. A pod with empty
+ * volumes cannot tell by itself whether its cluster is new, and silence proves nothing: the others may be restarting.
+ * So it joins if a broker tells it the id of the cluster, and node 0 founds a cluster only if every other pod says that
+ * it is empty too. In all other cases the pod waits. A voter with a new volume gets a new directory id, so it does not
+ * vote before the leader has replaced its entry in the set of voters.
+ */
+
+import { readMetaProperties } from '#storage/directory/meta-properties.js'
+import type { Disk } from '#storage/disk.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { format, type InitialQuorum } from '../../../metadata/format/bootstrap.js'
+import { FormatError } from '../../../metadata/format/format-error.js'
+import { expectNeverRan, formatOptionsOf } from '../../../metadata/format/node-format.js'
+import { createNodeRandom } from '../../../runtime/node/random.js'
+import { idsBelow } from './settings.js'
+
+export interface Peers {
+  /** The id of the running cluster. Rejects if no broker responds. */
+  clusterId(): Promise<string>
+  saysItIsEmpty(nodeId: number): Promise<boolean>
+}
+
+/** `partial`: the volume with the metadata log is new, but another one has partitions. */
+export type Volumes = 'formatted' | 'partial' | 'empty'
+
+export function volumesOf({ node }: BrokerConfig, disk: Disk): Volumes {
+  if (storedId(disk, node.metadataLogDir) !== null) return 'formatted'
+  // Logs without a meta.properties belong to an unknown cluster, so this throws.
+  const unformatted = node.logDirs.filter(path => storedId(disk, path) === null)
+  expectNeverRan(disk, unformatted)
+  try {
+    expectNeverRan(disk, node.logDirs)
+    return 'empty'
+  } catch (error) {
+    if (error instanceof FormatError) return 'partial'
+    throw error
+  }
+}
+
+/** Formats the volumes if it is known to which cluster they belong. Resolves with a line for the log. */
+export async function tryToFormat(
+  config: BrokerConfig,
+  replicas: number,
+  peers: Peers,
+  disk: Disk,
+): Promise<{ readonly isDone: boolean; readonly line: string }> {
+  const { nodeId, logDirs, advertisedControllerListeners } = config.node
+  const { uuid } = createNodeRandom()
+  const formatAs = (clusterId: string, quorum: InitialQuorum, verb: string) => {
+    format(formatOptionsOf(config, { clusterId, quorum, ignoreFormatted: true }), { disk, wallTime: Date.now, uuid })
+    return { isDone: true, line: `${verb} the cluster ${clusterId}` }
+  }
+  const waiting = (why: string) => ({ isDone: false, line: `the volume has no metadata, and ${why}` })
+
+  const mayFound = nodeId === 0 && volumesOf(config, disk) === 'empty'
+  const others = mayFound ? idsBelow(replicas).slice(1) : []
+  const answers = await Promise.all(others.map(id => peers.saysItIsEmpty(id)))
+  const unknown = others.filter((_, index) => !answers[index])
+  if (mayFound && unknown.length === 0) {
+    // An earlier attempt may have ended after it had formatted some of the directories.
+    const clusterId = logDirs.map(path => storedId(disk, path)).find(id => id !== null) ?? uuid()
+    const { host, port } = advertisedControllerListeners[0]!
+    return formatAs(clusterId, { kind: 'standalone', host: host!, port }, 'founding')
+  }
+  const told = await peers.clusterId().catch((error: Error) => error)
+  if (typeof told === 'string') return formatAs(told, { kind: 'noInitialControllers' }, 'joining')
+  const noBroker = `no broker responds (${told.message})`
+  if (!mayFound) return waiting(noBroker)
+  return waiting(`${noBroker}. A new cluster needs all pods, but these are down or have data: ${unknown.join(', ')}`)
+}
+
+function storedId(disk: Disk, path: string): string | null {
+  return disk.exists(path) ? (readMetaProperties(disk, path)?.clusterId ?? null) : null
+}

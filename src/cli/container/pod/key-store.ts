@@ -1,0 +1,59 @@
+import { DAY_MS } from '../../../runtime/x509/validity.js'
+import { CertificateAuthority } from '../../../security/tls/certificate-authority.js'
+import { writeRunFile } from './node-options.js'
+import type { Placement } from './placement.js'
+import { hostOf, type Pod } from './settings.js'
+
+const LIFETIME_DAYS = 90
+const RENEWAL_MS = 30 * DAY_MS
+
+/**
+ * Keeps the key store of a node up to date with the mounted TLS Secret. The node reloads the file when it changes.
+ *
+ * If the Secret has an authority, the pod issues its own certificate. Helm could not do that: it does not know the
+ * address of a load balancer or of the pod's machine, and it does not run when a certificate expires.
+ */
+export class KeyStore {
+  readonly #pod: Pod
+  readonly #name: string
+  /** Null if the Secret has the certificate itself. */
+  readonly #hosts: readonly string[] | null
+  #written: { readonly source: string; readonly at: number } | null = null
+
+  constructor(pod: Pod, nodeId: number, { external }: Placement) {
+    const settings = pod.settings()
+    const hosts = [hostOf(settings, nodeId), ...settings.hosts, ...(external === null ? [] : [external.host])]
+    this.#pod = pod
+    this.#name = `${settings.name}-${nodeId}`
+    this.#hosts = settings.hasAuthority ? hosts : null
+  }
+
+  /** Writes the store if the Secret has changed or a renewal is due. `now` is the wall time. */
+  refresh(now: number): void {
+    const [key, chain] = [this.#read('tls.key'), this.#read('tls.crt')]
+    const source = `${key}\n${chain}`
+    const hosts = this.#hosts
+    if (this.#written?.source === source && (hosts === null || now < this.#written.at + RENEWAL_MS)) return
+    let text = source
+    if (hosts !== null) {
+      const own = authorityOf(chain, key).issue({ name: this.#name, hosts, now, days: LIFETIME_DAYS })
+      text = own.key + own.certificate + chain
+    }
+    writeRunFile(this.#pod, 'node.pem', text)
+    this.#written = { source, at: now }
+  }
+
+  #read(key: string): string {
+    const text = this.#pod.secret('tls', key)
+    if (!text) throw new Error(`the TLS Secret has no value for the key ${key}`)
+    return text
+  }
+}
+
+function authorityOf(chain: string, key: string): CertificateAuthority {
+  try {
+    return CertificateAuthority.fromPem(chain, key)
+  } catch (cause) {
+    throw new Error(`cannot issue a certificate with the TLS Secret: ${(cause as Error).message}`, { cause })
+  }
+}

@@ -1,0 +1,43 @@
+/** Questions to the other pods of a cluster. */
+import { lookup } from 'node:dns/promises'
+import { get, type IncomingMessage } from 'node:http'
+import { json } from 'node:stream/consumers'
+import { Client } from '../../../kafka-client/client.js'
+import { settingsOf } from '../../../kafka-client/settings.js'
+
+const HTTP_TIMEOUT_MS = 3000
+const KAFKA_TIMEOUT_MS = 5000
+
+/** The response to /readyz, of a node or of a pod that has not started its node. */
+export interface Readiness {
+  readonly reasons: readonly { readonly code: string; readonly message: string }[]
+  /** The host name of the pod, if its volumes have no data. An address may have passed to a pod of another cluster. */
+  readonly emptyPod?: string
+}
+
+/** Resolves with null if the pod does not respond. */
+export async function readinessOf(host: string, port: number): Promise<Readiness | null> {
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const signal = AbortSignal.timeout(HTTP_TIMEOUT_MS)
+      get({ host, port, path: '/readyz', agent: false, signal }, resolve).on('error', reject)
+    })
+    return (await json(response)) as Readiness
+  } catch {
+    return null
+  }
+}
+
+/** Whether the name server says that a pod or Service does not exist. A name server that fails says nothing. */
+export function isGone(host: string): Promise<boolean> {
+  // The final dot turns off the search domains, in which a wildcard might match.
+  return lookup(`${host}.`).then(
+    () => false,
+    ({ code }: NodeJS.ErrnoException) => code === 'ENOTFOUND',
+  )
+}
+
+export async function withClient<T>(commandConfig: string, use: (client: Client) => Promise<T>): Promise<T> {
+  const client = new Client(await settingsOf({ commandConfig, timeout: KAFKA_TIMEOUT_MS }), () => {})
+  return use(client).finally(() => client.close())
+}

@@ -1,0 +1,86 @@
+/**
+ * Finds what only Kubernetes knows about a pod: the zone of its node, and its address for clients outside. An init
+ * container does that, so that the container of the node needs no token for the API.
+ */
+import { readFileSync } from 'node:fs'
+import { get } from 'node:https'
+import { json } from 'node:stream/consumers'
+import { addressText } from '../../../kafka-client/address-text.js'
+import type { Address } from '../../../kafka-client/settings.js'
+import type { Environment } from '../image-environment.js'
+import type { Pod, PodSettings } from './settings.js'
+
+const TIMEOUT_MS = 10_000
+
+export interface Placement {
+  readonly rack: string | null
+  readonly external: Address | null
+}
+
+interface KubernetesNode {
+  readonly metadata: { readonly labels?: Readonly<Record<string, string>> }
+  readonly status: { readonly addresses?: readonly { readonly type: string; readonly address: string }[] }
+}
+
+interface KubernetesService {
+  readonly spec: { readonly ports: readonly { readonly nodePort: number }[] }
+  readonly status: { readonly loadBalancer?: { readonly ingress?: readonly { hostname?: string; ip?: string }[] } }
+}
+
+/** Reads the object at a path of the API. */
+export type ReadObject = (path: string) => Promise<unknown>
+
+/** Rejects with a message for the user if something is not known yet. */
+export async function findPlacement(
+  settings: PodSettings,
+  nodeId: number,
+  environment: Environment,
+  read: ReadObject,
+): Promise<Placement> {
+  const { name, namespace, rackLabel, external } = settings
+  const { NODE_NAME: nodeName, NODE_IP: nodeIp = '', POD_RACK: podRack } = environment
+  const serviceName = `${name}-${nodeId}-external`
+  const node = () => read(`/api/v1/nodes/${nodeName}`) as Promise<KubernetesNode>
+  const service = () => read(`/api/v1/namespaces/${namespace}/services/${serviceName}`) as Promise<KubernetesService>
+  const rack = podRack || (rackLabel !== null && (await node()).metadata.labels?.[rackLabel]) || null
+  if (external === null) return { rack, external: null }
+
+  const assignedHost = async (): Promise<string> => {
+    if (external.type === 'LoadBalancer') {
+      const [ingress] = (await service()).status.loadBalancer?.ingress ?? []
+      return ingress?.hostname || ingress?.ip || missing(`the load balancer ${serviceName} has no address`)
+    }
+    if (external.nodeAddress === 'InternalIP') return nodeIp
+    const found = (await node()).status.addresses?.find(({ type }) => type === 'ExternalIP')
+    return found?.address ?? missing(`the Kubernetes node ${nodeName} has no ExternalIP`)
+  }
+  const host = external.host.replaceAll('{id}', String(nodeId)) || (await assignedHost())
+  if (external.type === 'LoadBalancer') return { rack, external: { host, port: external.port } }
+  const { firstNodePort } = external
+  const port = firstNodePort === null ? (await service()).spec.ports[0]!.nodePort : firstNodePort + nodeId
+  return { rack, external: { host, port } }
+}
+
+function missing(message: string): never {
+  throw new Error(message)
+}
+
+/** Reads from the API server of the pod's cluster, with the token of its service account. */
+export function apiOf(pod: Pod, environment: Environment): ReadObject {
+  const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port } = environment
+  return path =>
+    new Promise((resolve, reject) => {
+      const options = {
+        agent: false,
+        ca: readFileSync(`${pod.mounts}/api/ca.crt`),
+        headers: { authorization: `Bearer ${readFileSync(`${pod.mounts}/api/token`, 'utf8')}` },
+        signal: AbortSignal.timeout(TIMEOUT_MS),
+      }
+      const fail = (reason: string): void => reject(new Error(`cannot read ${path} from Kubernetes: ${reason}`))
+      get(`https://${addressText({ host, port: Number(port) })}${path}`, options, response => {
+        if (response.statusCode === 200) return resolve(json(response))
+        response.destroy()
+        fail(`status ${response.statusCode}`)
+      }).on('error', error => fail(error.message))
+    })
+}

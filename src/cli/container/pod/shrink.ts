@@ -1,0 +1,53 @@
+/**
+ * `ottla pod shrink`: the Job that removes the leaving nodes from the cluster before Helm lowers the number of pods.
+ *
+ * Helm renders the hook of a rollback long before it runs, so the chart cannot know whether pods will leave. The Job
+ * runs before every upgrade and asks the cluster. It must not block the upgrade that repairs a broken cluster.
+ */
+import { ascending } from '../../../base/lists.js'
+import { registeredBrokers } from '../../../kafka-client/admin/registrations.js'
+import { say } from '../../say.js'
+import { writeCommandConfig } from './node-options.js'
+import { runOwnCommand } from './own-command.js'
+import { isGone, withClient } from './peers.js'
+import { CONTROLLERS, hostOf, type Pod, type PodSettings } from './settings.js'
+
+export interface ShrinkSteps {
+  /** The registered brokers, fenced ones included. Rejects if the cluster does not respond. */
+  brokers(): Promise<readonly { readonly brokerId: number; readonly host: string }[]>
+  isGone(host: string): Promise<boolean>
+  /** Resolves with the exit status of `ottla cluster remove`. */
+  remove(nodeIds: readonly number[]): Promise<number>
+  say(line: string): void
+}
+
+/** Rejects with a message for the user if the upgrade must not go on. */
+export async function removeLeavingNodes(settings: PodSettings, steps: ShrinkSteps): Promise<void> {
+  const { name, replicas } = settings
+  const brokers = await steps.brokers().catch((error: Error) => error)
+  if (brokers instanceof Error) {
+    const problem = `the cluster does not respond: ${brokers.message}`
+    if (await steps.isGone(hostOf(settings, replicas))) return steps.say(`No running pod leaves, but ${problem}`)
+    throw new Error(`${name}-${replicas} would leave with its data, because ${problem}`)
+  }
+  // Brokers that are no pods of this StatefulSet stay, whatever their ids are.
+  const own = brokers.filter(({ brokerId, host }) => host.startsWith(`${name}-${brokerId}.`))
+  const leaving = ascending(own.map(({ brokerId }) => brokerId).filter(id => id >= replicas))
+  if (leaving.length === 0) return steps.say('No node leaves.')
+  // A controller would add itself to the voters again, and the quorum would lose its majority when the pods stop.
+  if (leaving[0]! < CONTROLLERS) throw new Error(`a cluster with ${CONTROLLERS} controllers cannot shrink to one node`)
+  if ((await steps.remove(leaving)) !== 0) throw new Error(`cannot remove ${leaving.join(', ')}, so all pods stay`)
+}
+
+/** Resolves with the exit status. */
+export async function shrink(pod: Pod): Promise<number> {
+  const settings = pod.settings()
+  const config = (): string => writeCommandConfig(pod, 'node')
+  const remove = (ids: readonly number[]): Promise<number> => {
+    const command = ['cluster', 'remove', ...ids.map(String), '--yes', '--command-config', config()]
+    return runOwnCommand([...command, ...settings.removeArguments])
+  }
+  const brokers = async () => withClient(config(), registeredBrokers)
+  await removeLeavingNodes(settings, { brokers, isGone, remove, say })
+  return 0
+}

@@ -1,0 +1,119 @@
+/** `ottla pod place` and `ottla pod start`: the init container and the main container of a pod. */
+import { readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { nodeDisk } from '#storage/system/node-disk.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import type { Logger } from '../../../runtime/ports.js'
+import { json, type Route } from '../../../services/http/route.js'
+import { startHttpServer } from '../../../services/http/server.js'
+import { loadConfig } from '../../node/load-config.js'
+import { createLogger } from '../../node/logger.js'
+import { complain, listenForStop, runBroker, type StopRequests } from '../../node/start.js'
+import { say } from '../../say.js'
+import { type Peers, tryToFormat, volumesOf } from './founding.js'
+import { KeyStore } from './key-store.js'
+import { writeCommandConfig, writeNodeOptions, writeRunFile } from './node-options.js'
+import { type Readiness, readinessOf, withClient } from './peers.js'
+import { apiOf, findPlacement, type Placement } from './placement.js'
+import { hostOf, nodeIdOf, PORTS, type Pod } from './settings.js'
+
+const ATTEMPT_PAUSE_MS = 1000
+const KEY_STORE_CHECK_MS = 10_000
+
+/** Waits until Kubernetes has told the placement of the pod, and stores it. Resolves with the exit status. */
+export async function place(pod: Pod): Promise<number> {
+  const { env } = process
+  const nodeId = nodeIdOf(pod.settings(), env.POD_NAME)
+  await repeat(listenForStop(), say, async () => {
+    try {
+      const placement = JSON.stringify(await findPlacement(pod.settings(), nodeId, env, apiOf(pod, env)))
+      writeRunFile(pod, 'placement.json', placement)
+      return { isDone: true, line: placement }
+    } catch (error) {
+      return { isDone: false, line: `waiting: ${(error as Error).message}` }
+    }
+  })
+  return 0
+}
+
+/** Runs the node of a pod. Resolves with the exit status. */
+export async function start(pod: Pod): Promise<number> {
+  const stopRequests = listenForStop()
+  const settings = pod.settings()
+  const nodeId = nodeIdOf(settings, process.env.POD_NAME)
+  const placement = JSON.parse(readFileSync(`${pod.run}/placement.json`, 'utf8')) as Placement
+  const keyStore = new KeyStore(pod, nodeId, placement)
+  keyStore.refresh(Date.now())
+  writeCommandConfig(pod, 'admin')
+  writeCommandConfig(pod, 'node')
+  const loaded = loadConfig(writeNodeOptions(pod, nodeId, placement), { override: {} })
+  if (!loaded.ok) return complain(loaded.lines)
+  const logging = await createLogger(settings.logLevel)
+  const { logger } = logging
+  for (const line of loaded.warnings) logger.warn({}, line)
+  setInterval(() => {
+    try {
+      keyStore.refresh(Date.now())
+    } catch (error) {
+      logger.warn({}, `keeping the current certificate: ${(error as Error).message}`)
+    }
+  }, KEY_STORE_CHECK_MS).unref()
+  if (!(await prepareVolumes(pod, loaded.config, logger, stopRequests))) return 0
+  const seed = settings.hasSeed ? `${pod.mounts}/seed/seed.yaml` : undefined
+  return runBroker(loaded.config, {}, logging, stopRequests, { seed, isImage: true })
+}
+
+/**
+ * Waits until the node may start: it is not paused, and its volumes are formatted. Meanwhile it answers the probes of
+ * Kubernetes and the questions of node 0. Resolves with false if the pod is stopped first.
+ */
+async function prepareVolumes(pod: Pod, config: BrokerConfig, logger: Logger, stop: StopRequests): Promise<boolean> {
+  const { nodeId } = config.node
+  const disk = nodeDisk()
+  const isPaused = (): boolean => pod.settings().paused.includes(nodeId)
+  if (!isPaused() && volumesOf(config, disk) === 'formatted') return true
+  const readiness = (): Readiness => ({
+    reasons: [{ code: 'starting', message: 'the pod has not started its node: see its log' }],
+    ...(!isPaused() && volumesOf(config, disk) === 'empty' ? { emptyPod: hostOf(pod.settings(), nodeId) } : {}),
+  })
+  const routes: Route[] = [
+    { method: 'GET', path: '/livez', isPublic: true, handle: () => json({ ok: true, reasons: [] }) },
+    { method: 'GET', path: '/readyz', isPublic: true, handle: () => json({ ok: false, ...readiness() }, 503) },
+  ]
+  const server = await startHttpServer({ host: '', port: PORTS.HTTP, routes, logger })
+  const attempt = async (): Promise<Attempt> => {
+    if (isPaused()) return { isDone: false, line: `node ${nodeId} is listed in the value "paused", and does not start` }
+    if (volumesOf(config, disk) === 'formatted') return { isDone: true, line: 'the pause has ended' }
+    return tryToFormat(config, pod.settings().replicas, peersOf(pod), disk)
+  }
+  return repeat(stop, line => logger.info({}, line), attempt).finally(() => server.close())
+}
+
+function peersOf(pod: Pod): Peers {
+  return {
+    clusterId: () =>
+      withClient(writeCommandConfig(pod, 'node'), async client => (await client.metadata([])).clusterId!),
+    saysItIsEmpty: async nodeId => {
+      const host = hostOf(pod.settings(), nodeId)
+      return (await readinessOf(host, PORTS.HTTP))?.emptyPod === host
+    },
+  }
+}
+
+interface Attempt {
+  readonly isDone: boolean
+  readonly line: string
+}
+
+/** Repeats an attempt until it is done, and logs each new line. Resolves with false if the process must stop first. */
+async function repeat(stop: StopRequests, log: (line: string) => void, attempt: () => Promise<Attempt>) {
+  let isStopped = false
+  void stop.first.then(() => (isStopped = true))
+  for (let logged = ''; !isStopped; await sleep(ATTEMPT_PAUSE_MS)) {
+    const { isDone, line } = await attempt()
+    if (line !== logged) log(line)
+    logged = line
+    if (isDone) return true
+  }
+  return false
+}

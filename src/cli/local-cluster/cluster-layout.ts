@@ -1,0 +1,180 @@
+/** The ids, ports and options of the nodes of `ottla cluster --nodes`. All functions throw messages for the user. */
+
+import { isIPv6 } from 'node:net'
+import { closestName } from '../../config/closest-name.js'
+import { isLocal } from '../../kafka-client/exposure.js'
+import { usage } from '../../kafka-client/failure.js'
+import type { ServiceFlags } from './cluster-services.js'
+
+/** The flags, as the user wrote them. */
+export interface NodesFlags extends ServiceFlags {
+  readonly nodes?: string
+  readonly data?: string
+  readonly port?: string
+  readonly host?: string
+  readonly machines?: string
+  readonly http?: string
+  readonly clusterId?: string
+  readonly override: Readonly<Record<string, string>>
+}
+
+export interface Layout {
+  readonly nodes: number
+  /** An IPv6 address has brackets. */
+  readonly host: string
+  /** Of the first node. */
+  readonly port: number
+  /** `prefix` is '' or a host with a colon. */
+  readonly http: { readonly prefix: string; readonly port: number } | null
+  /** The values for a new data directory. */
+  readonly shape: Shape
+}
+
+/** The settings that the first start decides. Only the removal of nodes can lower the replication factor. */
+export interface Shape {
+  /** The position in --machines, from 1; 0 for a cluster on one machine. */
+  readonly machine: number
+  /** The machines whose first nodes are the voters; empty for a cluster on one machine. */
+  readonly voterHosts: readonly string[]
+  /** The replication factor of new topics. */
+  readonly replicas: number
+  /** How many nodes on one machine have the role of a controller, if that no longer follows from `replicas`. */
+  readonly controllers?: number
+}
+
+/** Each machine has this many node ids, and controllers listen this far above the ports for clients. */
+const BLOCK = 100
+export const NODES_MAX = BLOCK - 1
+export const VOTERS = 3
+const PORT_MAX = 65535
+
+/** Options that --override must not change, and what sets them. */
+const RESERVED = new Map([
+  ['node.id', '--nodes'],
+  ['broker.id', '--nodes'],
+  ['process.roles', '--nodes'],
+  ['controller.listener.names', '--nodes'],
+  ['controller.quorum.voters', '--machines'],
+  ['controller.quorum.bootstrap.servers', '--machines'],
+  ['listeners', '--host and --port'],
+  ['advertised.listeners', '--host and --port'],
+  ['log.dir', '--data'],
+  ['log.dirs', '--data'],
+  ['metadata.log.dir', '--data'],
+])
+
+export function layoutOf(flags: NodesFlags): Layout {
+  for (const [name, flag] of RESERVED) {
+    if (name in flags.override) throw usage(`--override ${name}: use ${flag}, or properties files without --nodes`)
+  }
+  if (flags.clusterId !== undefined && !/^[\w.-]+$/.test(flags.clusterId)) {
+    throw usage(`--cluster-id '${flags.clusterId}': allowed are letters, digits, dots, dashes and underscores`)
+  }
+  const nodes = numberOf('--nodes', flags.nodes ?? '', NODES_MAX)
+  const port = numberOf('--port', flags.port ?? '9092', PORT_MAX - BLOCK - VOTERS + 1)
+  const host = hostOf('--host', flags.host ?? 'localhost')
+  const shape =
+    flags.machines === undefined
+      ? { machine: 0, voterHosts: [], replicas: Math.min(nodes, VOTERS) }
+      : shapeOfMachines(flags.machines, flags.host === undefined ? null : host)
+  return { nodes, host, port, shape, http: flags.http === undefined ? null : httpOf(flags.http, nodes, port) }
+}
+
+function numberOf(flag: string, text: string, max: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text)
+  throw usage(`${flag} '${text}': allowed is a number from 1 to ${max}`)
+}
+
+function hostOf(flag: string, text: string): string {
+  const host = text
+    .trim()
+    .toLowerCase()
+    .replace(/^\[(.*)\]$/, '$1')
+  if (/^[0.:]*$/.test(host) || !(isIPv6(host) || /^[\w.-]+$/.test(host))) {
+    throw usage(`${flag} '${text}': allowed is a name or an address at which others reach a machine, without a port`)
+  }
+  return isIPv6(host) ? `[${host}]` : host
+}
+
+function shapeOfMachines(text: string, host: string | null): Shape {
+  const machines = text.split(',').map(machine => hostOf('--machines', machine))
+  if (new Set(machines).size < machines.length) throw usage('--machines names a machine twice')
+  if (machines.length < VOTERS) {
+    throw usage(`--machines: allowed are ${VOTERS} or more, because fewer cannot continue when one fails`)
+  }
+  if (new Set(machines.map(machine => isLocal({ host: machine.replace(/[[\]]/g, '') }))).size > 1) {
+    throw usage('--machines: other machines cannot reach a loopback address')
+  }
+  if (host === null) throw usage('--machines needs --host, to say which of them this machine is')
+  if (!machines.includes(host)) {
+    const closest = closestName(host, machines)
+    throw usage(`--host ${host} is not in --machines${closest === null ? '' : `; did you mean ${closest}?`}`)
+  }
+  return { machine: machines.indexOf(host) + 1, voterHosts: machines.slice(0, VOTERS), replicas: VOTERS }
+}
+
+function httpOf(text: string, nodes: number, clientPort: number): Layout['http'] {
+  const prefix = text.slice(0, text.lastIndexOf(':') + 1)
+  const port = numberOf('the port of --http', text.slice(prefix.length), PORT_MAX - nodes + 1)
+  for (const [first, count] of [
+    [clientPort, nodes],
+    [clientPort + BLOCK, VOTERS],
+  ] as const) {
+    if (port >= first + count || port + nodes <= first) continue
+    throw usage(
+      `--http needs the ports ${port} to ${port + nodes - 1}, but the nodes use ${first} to ${first + count - 1}`,
+    )
+  }
+  return { prefix, port }
+}
+
+/** `index`: the position of the node on its machine, from 0. */
+export function nodeIdOf({ machine }: Shape, index: number): number {
+  return machine * BLOCK + index + 1
+}
+
+/** On one machine there are three controllers or one, because two tolerate no more failures than one. */
+export function controllersOf({ replicas, controllers }: Shape): number {
+  return controllers ?? (replicas === VOTERS ? VOTERS : 1)
+}
+
+/** Of the first node. */
+function controllerPortOf({ port }: Pick<Layout, 'port'>): number {
+  return port + BLOCK
+}
+
+/**
+ * The first voters by node id. On one machine, the controllers stay off the network. After a change of the voters, the
+ * list only leads to the quorum.
+ */
+function votersOf(shape: Shape, port: number): Map<number, string> {
+  const first = controllerPortOf({ port })
+  if (shape.machine > 0) return new Map(shape.voterHosts.map((host, at) => [(at + 1) * BLOCK + 1, `${host}:${first}`]))
+  return new Map(Array.from({ length: controllersOf(shape) }, (_, index) => [index + 1, `localhost:${first + index}`]))
+}
+
+/** The options of a node, except its directory. */
+export function nodeOptionsOf({ host, port, shape }: Layout, index: number): Record<string, string> {
+  const nodeId = nodeIdOf(shape, index)
+  const voters = votersOf(shape, port)
+  const controller = voters.get(nodeId)
+  const client = `CLIENT://${host}:${port + index}`
+  const replicas = String(shape.replicas)
+  const minIsr = String(Math.max(1, shape.replicas - 1))
+  return {
+    'node.id': String(nodeId),
+    'process.roles': controller === undefined ? 'broker' : 'broker,controller',
+    'broker.rack': host,
+    'controller.quorum.voters': [...voters].map(([id, address]) => `${id}@${address}`).join(','),
+    listeners: controller === undefined ? client : `${client},CONTROLLER://${controller}`,
+    'advertised.listeners': client,
+    'inter.broker.listener.name': 'CLIENT',
+    'controller.listener.names': 'CONTROLLER',
+    'listener.security.protocol.map': 'CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'default.replication.factor': replicas,
+    'min.insync.replicas': minIsr,
+    'offsets.topic.replication.factor': replicas,
+    'transaction.state.log.replication.factor': replicas,
+    'transaction.state.log.min.isr': minIsr,
+  }
+}

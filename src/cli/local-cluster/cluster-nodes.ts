@@ -1,0 +1,133 @@
+/** Prepares the processes of `ottla cluster --nodes`. */
+
+import { rmSync, writeFileSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
+import { getHeapStatistics } from 'node:v8'
+import { makeDurableDirectory } from '#storage/directory/durable-directory.js'
+import type { Disk, Lock } from '#storage/disk.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
+import { renderProperties } from '../../config/properties.js'
+import { usage } from '../../kafka-client/failure.js'
+import { availableMemory } from '../../runtime/node/memory.js'
+import { createNodeRandom } from '../../runtime/node/random.js'
+import { clusterIdOfVoters, formatNewNode } from '../node/first-format.js'
+import { configOf } from '../node/load-config.js'
+import { checkedStart, folderOf, readNodesFile, writeNodesFile } from './cluster-directory.js'
+import { type Layout, layoutOf, type NodesFlags, nodeOptionsOf, type Shape } from './cluster-layout.js'
+import { serviceArguments } from './cluster-services.js'
+
+export interface NodeProcess {
+  readonly name: string
+  /** The arguments of `ottla start`. */
+  readonly args: readonly string[]
+  /** Added to the environment. */
+  readonly env: Readonly<Record<string, string>>
+}
+
+export interface PreparedNodes {
+  readonly nodes: readonly NodeProcess[]
+  readonly summary: string
+  /** Keeps a second command from changing the directory while the nodes run. */
+  readonly lock: Lock
+}
+
+const MIB = 1048576
+const NODE_MIB_MIN = 128
+/** The rest of a node's memory is for requests in flight, and for Node.js. */
+const HEAP_SHARE = 1 / 2
+const HEADER = ' `ottla cluster --nodes` replaces this file at every start. Change options with --override.'
+
+/** Checks the flags and the directory, formats new nodes and writes all properties files. Throws for the user. */
+export function prepareNodes(flags: NodesFlags): PreparedNodes {
+  const layout = layoutOf(flags)
+  const env = memoryVariables(layout.nodes, availableMemory(), process.env.NODE_OPTIONS)
+  const directory = clusterDirectoryOf(flags)
+  const disk = nodeDisk()
+  if (!disk.exists(directory)) makeDurableDirectory(disk, directory)
+  const lock = disk.lock(join(directory, '.lock'))
+  if (lock === null) throw new Error(`another process is using ${directory}. Stop it, or change --data`)
+  try {
+    const written = writeNodes(disk, directory, layout, flags)
+    const { http } = layout
+    const nodes = written.map(({ folder }, index) => ({
+      name: basename(folder),
+      args: [
+        `${folder}.properties`,
+        ...(http === null ? [] : ['--http', `${http.prefix}${http.port + index}`]),
+        ...serviceArguments(flags, index),
+      ],
+      env,
+    }))
+    const { config } = written[0]!
+    const voters = config.node.quorumVoters.filter(({ nodeId }) => layout.shape.machine > 0 || nodeId <= layout.nodes)
+    const summary =
+      `data in ${directory}; voters ${voters.map(({ nodeId }) => nodeId).join(', ')}; ` +
+      `replication factor ${config.get('default.replication.factor')}; ${env.OTTLA_MEMORY_MIB} MiB for each node`
+    return { nodes, summary, lock }
+  } catch (error) {
+    lock.release()
+    throw error
+  }
+}
+
+export function clusterDirectoryOf({ data, machines }: NodesFlags): string {
+  if (data === '' || resolve(data ?? '').includes(',')) {
+    throw usage('--data: allowed is one directory, without a comma in its path')
+  }
+  // With the default directory, a start from another working directory would bring an empty voter into the cluster.
+  if (machines !== undefined && data === undefined) throw usage('--machines needs --data')
+  return resolve(data ?? 'ottla-cluster')
+}
+
+/** Without these variables, each process would size its heap and its buffers for the whole machine. */
+export function memoryVariables(nodes: number, memoryBytes: number, nodeOptions = ''): Record<string, string> {
+  const totalMib = Math.floor(memoryBytes / MIB)
+  const shareMib = Math.floor(totalMib / nodes)
+  if (shareMib < NODE_MIB_MIN) {
+    throw new Error(
+      `--nodes ${nodes}: each node needs ${NODE_MIB_MIN} MiB of memory, but all have only ${totalMib} MiB`,
+    )
+  }
+  const heapMib = Math.floor(Math.min(shareMib * HEAP_SHARE, getHeapStatistics().heap_size_limit / MIB))
+  // Node.js uses the last of repeated flags, so the user's own flag wins.
+  return { OTTLA_MEMORY_MIB: String(shareMib), NODE_OPTIONS: `--max-old-space-size=${heapMib} ${nodeOptions}`.trim() }
+}
+
+/** The folder and the options of each node on this machine. */
+export function configuredNodes(directory: string, layout: Layout, override: NodesFlags['override']) {
+  return Array.from({ length: layout.nodes }, (_, index) => {
+    const folder = folderOf(directory, layout.shape, index)
+    const options = { ...nodeOptionsOf(layout, index), 'log.dirs': folder, ...override }
+    const properties = new Map(Object.entries(options))
+    const loaded = configOf([{ properties, originOf: name => (name in override ? '--override' : '--nodes') }], {})
+    if (!loaded.ok) throw new Error(loaded.lines.join('; '))
+    return { folder, properties, config: loaded.config }
+  })
+}
+
+function writeNodes(disk: Disk, directory: string, layout: Layout, { override, clusterId }: NodesFlags) {
+  const fresh = { clusterId: clusterId ?? newClusterId(layout.shape), nodes: 0, ...layout.shape }
+  const found = readNodesFile(disk, directory) ?? fresh
+  if (clusterId !== undefined && clusterId !== found.clusterId) {
+    throw new Error(`--cluster-id ${clusterId}: ${directory} belongs to the cluster ${found.clusterId}`)
+  }
+  const kept = checkedStart(disk, directory, found, layout)
+  const nodes = configuredNodes(directory, { ...layout, shape: kept }, override)
+  // Store the cluster id before the first folder has it, and count nodes only when they are formatted. Then the next
+  // start continues after a crash at any point.
+  if (kept.nodes === 0) writeNodesFile(disk, directory, kept)
+  for (const { folder, properties, config } of nodes) {
+    formatNewNode(config, kept.clusterId)
+    // Overrides may contain passwords, and only a new file gets the mode.
+    rmSync(`${folder}.properties`, { force: true })
+    writeFileSync(`${folder}.properties`, renderProperties(properties, [HEADER]), { mode: 0o600 })
+  }
+  if (kept.nodes !== layout.nodes) writeNodesFile(disk, directory, { ...kept, nodes: layout.nodes })
+  return nodes
+}
+
+/** All machines derive the same id without talking to each other. It does not depend on the port, which may change. */
+function newClusterId({ voterHosts }: Shape): string {
+  if (voterHosts.length === 0) return createNodeRandom().uuid()
+  return clusterIdOfVoters(voterHosts.map((host, nodeId) => ({ nodeId, host, port: 0 })))
+}

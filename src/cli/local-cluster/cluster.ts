@@ -1,0 +1,207 @@
+import { type ChildProcess, fork } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { basename, relative } from 'node:path'
+import { Transform } from 'node:stream'
+import { fileURLToPath } from 'node:url'
+import { storeOptionsOf } from '../../config/tiering-settings.js'
+import { Failure } from '../../kafka-client/failure.js'
+import { printable } from '../../runtime/printable.js'
+import type { LogLevelName } from '../node/logger.js'
+import { complain, type ReadyMessage } from '../node/start.js'
+import { onSignals, STOP_MESSAGE } from '../signals.js'
+import { complainOfUsage } from '../usage.js'
+import type { NodesFlags } from './cluster-layout.js'
+import { type NodeProcess, type PreparedNodes, prepareNodes } from './cluster-nodes.js'
+import { type ClusterEffect, type ClusterEvent, ClusterPlan } from './cluster-plan.js'
+import { serviceArguments } from './cluster-services.js'
+import { PrefixedLines } from './prefixed-lines.js'
+
+export interface ClusterOptions extends NodesFlags {
+  readonly logLevel: LogLevelName
+  readonly tieredStorage?: string
+}
+
+interface Supervision extends Pick<ClusterOptions, 'override' | 'logLevel'> {
+  readonly stopTimeoutMs: number
+  /** Printed first. */
+  readonly summary?: string
+}
+
+/** Nodes that have not stopped after this time are killed, ms. */
+const STOP_TIMEOUT_MS = 30_000
+/** The same with --nodes, where many nodes sync many partitions to one disk. */
+const NODES_STOP_TIMEOUT_MS = 600_000
+const NODES_FLAGS = ['data', 'port', 'host', 'machines', 'http', 'clusterId'] as const
+/** After this time the command prints which nodes it waits for, ms. */
+const STOP_LATE_MS = 5000
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+const IS_WINDOWS = process.platform === 'win32'
+/** Cyan, yellow, magenta, green, blue. */
+const COLOURS = [36, 33, 35, 32, 34]
+
+/** The properties files of the three nodes in the package. */
+function defaultFiles(folder: URL): readonly string[] {
+  return [1, 2, 3].map(node => {
+    const path = fileURLToPath(new URL(`broker-${node}.properties`, folder))
+    const fromHere = relative(process.cwd(), path)
+    return fromHere.startsWith('..') ? path : fromHere
+  })
+}
+
+/**
+ * Runs one process for each properties file, or --nodes processes, and prints their logs side by side, until a signal
+ * stops them. Resolves with the exit status.
+ *
+ * configFolder: the folder of the default files
+ */
+export async function cluster(given: readonly string[], flags: ClusterOptions, configFolder: URL): Promise<number> {
+  const store = flags.tieredStorage === undefined ? {} : storeOptionsOf(flags.tieredStorage)
+  const options = { ...flags, override: { ...store, ...flags.override } }
+  if (options.nodes !== undefined) {
+    return given.length > 0
+      ? complainOfUsage(['allowed are properties files or --nodes, but not both'])
+      : runNodes(options)
+  }
+  const stray = NODES_FLAGS.filter(flag => options[flag] !== undefined)
+  if (stray.length > 0) return complainOfUsage(stray.map(flag => `--${flag.replace('Id', '-id')} needs --nodes`))
+  const files = given.length > 0 ? given : defaultFiles(configFolder)
+  const missing = files.filter(file => !existsSync(file))
+  if (missing.length > 0) return complain(missing.map(file => `${file} does not exist; allowed are properties files`))
+  const nodes = files.map((file, index) => ({
+    name: basename(file, '.properties'),
+    args: [file, ...serviceArguments(options, index)],
+    env: {},
+  }))
+  return supervise(nodes, { ...options, stopTimeoutMs: STOP_TIMEOUT_MS })
+}
+
+async function runNodes(options: ClusterOptions): Promise<number> {
+  let prepared: PreparedNodes
+  try {
+    prepared = prepareNodes(options)
+  } catch (error) {
+    const lines = [printable((error as Error).message)]
+    return error instanceof Failure ? complainOfUsage(lines) : complain(lines)
+  }
+  const { nodes, summary, lock } = prepared
+  // The files contain the overrides, so that a node that is restarted alone has them too.
+  const supervision = { override: {}, logLevel: options.logLevel, stopTimeoutMs: NODES_STOP_TIMEOUT_MS, summary }
+  return supervise(nodes, supervision).finally(() => lock.release())
+}
+
+/** ClusterPlan decides what happens when a process ends by itself. */
+function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise<number> {
+  const names = nodes.map(({ name }) => name)
+  const width = Math.max(...names.map(name => name.length), 'cluster'.length)
+  const hasColours = process.stdout.isTTY === true
+  const prefix = (name: string, colour: number): string => {
+    const text = `${name.padEnd(width)} | `
+    return hasColours ? `\u001b[${colour}m${text}\u001b[0m` : text
+  }
+  const plan = new ClusterPlan(nodes.map(node => ({ name: node.name, startCommand: startCommand(node) })))
+  const own = prefix('cluster', 1)
+  return new Promise(resolve => {
+    const children: ChildProcess[] = []
+    let timers: readonly NodeJS.Timeout[] = []
+    const happened = (event: ClusterEvent): void => {
+      const wasStopping = plan.isStopping
+      for (const effect of plan.step(event)) perform(effect)
+      if (plan.isStopping && !wasStopping) {
+        timers = [
+          setTimeout(() => happened({ type: 'late' }), STOP_LATE_MS),
+          setTimeout(() => happened({ type: 'overdue' }), options.stopTimeoutMs),
+        ]
+        for (const timer of timers) timer.unref()
+      }
+    }
+    const perform = (effect: ClusterEffect): void => {
+      if (effect.type === 'say') process.stdout.write(`${own}${effect.line}\n`)
+      else if (effect.type === 'signal') signalNode(children[effect.node], effect.signal)
+      else {
+        for (const timer of timers) clearTimeout(timer)
+        stopListening()
+        resolve(effect.status)
+      }
+    }
+    // The reader has gone, as with `| head`. The nodes continue, so discard their output.
+    process.stdout.on('error', () => {
+      for (const stream of children.flatMap(({ stdout, stderr }) => [stdout, stderr])) stream?.unpipe().resume()
+    })
+    const stopListening = onSignals(SIGNALS, signal => happened({ type: 'interrupt', signal }))
+    // Each node pipes two streams into it.
+    process.stdout.setMaxListeners(process.stdout.getMaxListeners() + 2 * nodes.length)
+    if (options.summary !== undefined) perform({ type: 'say', line: printable(options.summary) })
+    nodes.forEach((planned, node) => {
+      const child = startNode(planned, options, hasColours)
+      children.push(child)
+      showOutput(child, prefix(names[node]!, COLOURS[node % COLOURS.length]!))
+      child.on('message', (message: ReadyMessage) => {
+        if (message.kind === 'ready') happened({ type: 'ready', node, address: message.address })
+      })
+      // 'close' is emitted after the last line of output.
+      child.once('close', (code, signal) => happened({ type: 'ended', node, code, signal }))
+      child.once('error', error => process.stdout.write(`${own}${names[node]}: ${error.message}\n`))
+    })
+  })
+}
+
+/**
+ * A message takes the place of SIGTERM in two cases. On Windows, every signal kills a process at once. Deno reports a
+ * process that was sent a signal as killed, even if it exits with status 0.
+ */
+function signalNode(child: ChildProcess | undefined, signal: 'SIGTERM' | 'SIGKILL'): void {
+  const usesMessage = IS_WINDOWS || process.versions.deno !== undefined
+  // The message cannot be sent to a node that is ending already, which is no error.
+  if (usesMessage && signal === 'SIGTERM') child?.send(STOP_MESSAGE, () => {})
+  else if (process.versions.deno === undefined) child?.kill(signal)
+  else if (child?.pid !== undefined) signalOnDeno(child.pid, signal)
+}
+
+/** On Deno, `child.kill` works only once, drops the child's last output, and reports a clean exit as a kill. */
+function signalOnDeno(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal)
+  } catch (error) {
+    // The node has just ended, and its event is on the way.
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
+  }
+}
+
+/** The command that starts one node in a POSIX shell, or in PowerShell on Windows. */
+function startCommand({ args, env }: NodeProcess): string {
+  const inQuotes = (word: string) => `'${word.replaceAll("'", IS_WINDOWS ? "''" : "'\\''")}'`
+  const quoted = (word: string) => (/[\s'"$&;|<>()[\]*?`]/.test(word) ? inQuotes(word) : word)
+  const variables = Object.entries(env).map(([name, value]) =>
+    IS_WINDOWS ? `$env:${name}=${inQuotes(value)};` : `${name}=${quoted(value)}`,
+  )
+  return [...variables, ownCommand(), 'start', ...args.map(quoted)].join(' ')
+}
+
+/** The command that runs this program, which need not be installed globally. */
+function ownCommand(): string {
+  const path = process.argv[1]!
+  return basename(path) === 'ottla' ? 'ottla' : `node ${relative(process.cwd(), path)}`
+}
+
+/** Starts a node in its own process group, so that it gets only the signals of this process, and Ctrl-C just once. */
+function startNode(node: NodeProcess, options: Supervision, hasColours: boolean): ChildProcess {
+  const overrides = Object.entries(options.override).flatMap(([name, value]) => ['--override', `${name}=${value}`])
+  const args = ['start', ...node.args, '--log-level', options.logLevel, '--log-format', 'text', ...overrides]
+  return fork(process.argv[1]!, args, {
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    env: { ...process.env, ...node.env, ...(hasColours && { FORCE_COLOR: '1' }) },
+  })
+}
+
+/** Prints the output of a process with a prefix before each line. */
+function showOutput(child: ChildProcess, prefix: string): void {
+  for (const stream of [child.stdout, child.stderr]) {
+    const lines = new PrefixedLines(prefix)
+    const prefixed = new Transform({
+      transform: (chunk: Buffer, _encoding, done) => done(null, lines.push(chunk)),
+      flush: done => done(null, lines.end()),
+    })
+    stream?.pipe(prefixed).pipe(process.stdout, { end: false })
+  }
+}

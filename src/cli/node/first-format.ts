@@ -1,0 +1,59 @@
+import { createHash } from 'node:crypto'
+import { readMetaProperties } from '#storage/directory/meta-properties.js'
+import type { Disk } from '#storage/disk.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
+import { uuidOfHash } from '../../base/hashed-uuid.js'
+import type { BrokerConfig, QuorumVoter } from '../../config/broker-config.js'
+import { format } from '../../metadata/format/bootstrap.js'
+import { FormatError } from '../../metadata/format/format-error.js'
+import { expectNeverRan, type FormatChoices, formatOptionsOf } from '../../metadata/format/node-format.js'
+import { createNodeClock } from '../../runtime/node/clock.js'
+import { createNodeRandom } from '../../runtime/node/random.js'
+
+export interface FirstFormat {
+  /** Lines for the log. */
+  readonly lines: readonly string[]
+  /** The cluster id of directories that were formatted before; null for new ones. */
+  readonly clusterIdThere: string | null
+}
+
+/**
+ * Formats the log directories of a new node. Does nothing if one of them is formatted: then the start of the node
+ * checks them. Throws FormatError, LogError and file system errors.
+ *
+ * `isProvisional`: only an earlier start can have formatted a directory. If it was interrupted, its work is completed.
+ */
+export function formatNewNode(
+  config: BrokerConfig,
+  clusterId: string,
+  disk: Disk = nodeDisk(),
+  isProvisional = false,
+): FirstFormat {
+  const { node } = config
+  // The metadata directory comes first: if it is formatted, the node starts although another one cannot be read.
+  const paths = [...new Set([node.metadataLogDir, ...node.logDirs])]
+  for (const path of isProvisional ? [node.metadataLogDir] : paths) {
+    const properties = disk.exists(path) ? readMetaProperties(disk, path) : null
+    if (properties !== null) return { lines: [], clusterIdThere: properties.clusterId }
+  }
+  expectNeverRan(disk, paths)
+  if (node.roles.controller && node.quorumVoters.length === 0) {
+    throw new FormatError(
+      'This controller has no formatted directory, and controller.quorum.voters is not set. Set it (in a container: ' +
+        'KAFKA_CONTROLLER_QUORUM_VOTERS), or run `ottla format` with --standalone, --initial-controllers or ' +
+        '--no-initial-controllers.',
+    )
+  }
+  const choices: FormatChoices = { clusterId, quorum: { kind: 'static' }, ignoreFormatted: isProvisional }
+  const ports = { disk, wallTime: createNodeClock().wallTime, uuid: createNodeRandom().uuid }
+  return { lines: format(formatOptionsOf(config, choices), ports).lines, clusterIdThere: null }
+}
+
+/**
+ * Derives a cluster id from the voters, so that nodes with the same `controller.quorum.voters` get the same id. It has
+ * the form of a random uuid.
+ */
+export function clusterIdOfVoters(voters: readonly QuorumVoter[]): string {
+  const names = voters.map(({ nodeId, host, port }) => `${nodeId}@${host}:${port}`).sort()
+  return uuidOfHash(createHash('sha256').update(names.join(',')).digest())
+}

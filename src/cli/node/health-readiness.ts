@@ -1,0 +1,34 @@
+import { get, type IncomingMessage } from 'node:http'
+import { json } from 'node:stream/consumers'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { urlOf } from '../../services/http/address.js'
+import type { Reason } from '../../services/http/health.js'
+import { httpSettingsOf, NODE_HEADER, nodeTagOf } from '../../services/http/settings.js'
+
+const TIMEOUT_MS = 2000
+
+/**
+ * Asks /readyz of this container's node why it does not serve clients. The result is also empty if the node has no HTTP
+ * server, or if the port belongs to another container of the same network.
+ */
+export async function readinessProblems(config: BrokerConfig): Promise<readonly string[]> {
+  const settings = httpSettingsOf(config, true)
+  if (settings === null || settings.port === 0) return []
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const options = { agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) }
+      get(`${urlOf(settings)}/readyz`, options, resolve).on('error', reject)
+    })
+    if (response.headers[NODE_HEADER] !== nodeTagOf(config)) {
+      response.destroy()
+      return []
+    }
+    const { reasons } = (await json(response)) as { readonly reasons: readonly Reason[] }
+    // A missing controller does not make the node unhealthy. A restart would not bring the quorum back, and the next
+    // controller may start only when this one is healthy.
+    return reasons.every(({ code }) => code === 'no-controller') ? [] : reasons.map(({ message }) => message)
+  } catch {
+    // The check of the Kafka listener decides.
+    return []
+  }
+}

@@ -1,0 +1,143 @@
+import { readFileSync } from 'node:fs'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { noWaitingProfile, singleNodeProfile } from '../../config/profiles.js'
+import { parseProperties } from '../../config/properties.js'
+import { singleNodeOptions } from '../../config/single-node.js'
+import { type ConfigSource, fileSource, mergeSources } from '../../config/sources.js'
+import { brokerConfigFrom, type StartInput } from '../../config/start.js'
+import { decodeText } from '../../config/text-file.js'
+import { storeOptionsOf } from '../../config/tiering-settings.js'
+import { isLocal } from '../../kafka-client/exposure.js'
+import { nodeProviderSources } from '../../runtime/node/provider-sources.js'
+
+/** The default data directory of `ottla start`, relative to the working directory. */
+const DATA_DIRECTORY_DEFAULT = 'ottla-data'
+
+/** The defaults of --dev. */
+export const devProfile: Readonly<Record<string, string>> = {
+  ...noWaitingProfile,
+  'group.initial.rebalance.delay.ms': '0',
+  'group.streams.initial.rebalance.delay.ms': '0',
+}
+
+export interface ConfigChoices {
+  readonly override: Readonly<Record<string, string>>
+  readonly host?: string
+  readonly port?: number
+  readonly data?: string
+  readonly dev?: boolean
+  readonly http?: string
+  readonly registry?: string
+  readonly console?: string
+  readonly controls?: boolean
+  readonly tieredStorage?: string
+}
+
+export type LoadedConfig =
+  | { readonly ok: true; readonly config: BrokerConfig; readonly warnings: readonly string[] }
+  | { readonly ok: false; readonly lines: readonly string[] }
+
+function optionSource(properties: ReadonlyMap<string, string>, origin: string): ConfigSource {
+  return { properties, originOf: () => origin }
+}
+
+function readFile(path: string): ReturnType<typeof parseProperties> {
+  let text: string
+  try {
+    text = decodeText(readFileSync(path))
+  } catch (error) {
+    const problem = `${path}: ${(error as Error).message}; allowed is the path of a server.properties file`
+    return { ok: false, problems: [problem] } as ReturnType<typeof parseProperties>
+  }
+  return parseProperties(text, path)
+}
+
+/**
+ * Reads the options of a node: those of the file, overridden by the other flags, overridden by --override. Without a
+ * file, the defaults of a single node apply.
+ */
+export function loadConfig(file: string | undefined, choices: ConfigChoices): LoadedConfig {
+  const sources: ConfigSource[] = []
+  let warnings: readonly string[] = []
+  if (file !== undefined) {
+    const read = readFile(file)
+    if (!read.ok) return { ok: false, lines: read.problems.map(String) }
+    sources.push(fileSource(file, read))
+    warnings = read.warnings
+  }
+  const overrides = optionSource(new Map(Object.entries(choices.override)), '--override')
+  if (choices.data !== undefined) sources.push(optionSource(new Map([['log.dirs', choices.data]]), '--data'))
+  for (const flag of ['http', 'registry', 'console'] as const) {
+    const address = choices[flag]
+    if (address !== undefined) sources.push(optionSource(new Map([[`${flag}.listener`, address]]), `--${flag}`))
+  }
+  if (choices.controls === true) sources.push(optionSource(new Map([['http.controls.enable', 'true']]), '--controls'))
+  if (choices.tieredStorage !== undefined) {
+    sources.push(optionSource(new Map(Object.entries(storeOptionsOf(choices.tieredStorage))), '--tiered-storage'))
+  }
+  const dev = choices.dev === true ? devProfile : {}
+  if (file === undefined) {
+    const { properties, origins } = mergeSources([...sources, overrides])
+    const profile = { ...singleNodeProfile, ...dev, ...portProfile(choices.port), 'log.dirs': DATA_DIRECTORY_DEFAULT }
+    const listeners = properties.get('listeners') ?? singleNodeOptions(properties, profile).profile.listeners
+    const bound = new Map([...properties, ...hostOptions(choices.host, listeners)])
+    return checked({ ...singleNodeOptions(bound, profile), origins })
+  }
+  if (choices.port !== undefined) {
+    const known = mergeSources(sources).properties
+    sources.push(optionSource(portOptions(choices.port, known), '--port'))
+  }
+  sources.push(overrides)
+  sources.push(optionSource(hostOptions(choices.host, mergeSources(sources).properties.get('listeners')), '--host'))
+  const loaded = configOf(sources, dev)
+  return loaded.ok ? { ...loaded, warnings: [...warnings, ...loaded.warnings] } : loaded
+}
+
+/** Checks options. Later sources override earlier ones, and all override the profile. */
+export function configOf(sources: readonly ConfigSource[], profile: Readonly<Record<string, string>>): LoadedConfig {
+  const { properties, origins } = mergeSources(sources)
+  return checked({ properties, origins, profile })
+}
+
+function checked(input: StartInput): LoadedConfig {
+  const result = brokerConfigFrom({ ...input, sources: nodeProviderSources() })
+  return result.ok ? result : { ok: false, lines: result.lines }
+}
+
+/**
+ * The default listeners with --port. The controller gets any free port, so that nodes on one machine do not conflict.
+ */
+function portProfile(port: number | undefined): Readonly<Record<string, string>> {
+  return port === undefined ? {} : { listeners: `PLAINTEXT://:${port},CONTROLLER://localhost:0` }
+}
+
+/** The effect of --port on the options of a file: the first listener for clients gets the port, and advertises it. */
+function portOptions(port: number, known: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  if (!known.has('listeners')) {
+    const { profile } = singleNodeOptions(known, { ...singleNodeProfile, ...portProfile(port) })
+    const names = ['listeners', 'advertised.listeners', 'controller.quorum.voters']
+    return new Map(names.flatMap(name => (known.has(name) || !(name in profile) ? [] : [[name, profile[name]!]])))
+  }
+  const controllers = (known.get('controller.listener.names') ?? '').split(',').map(name => name.trim())
+  const isForClients = (endpoint: string) => !controllers.includes(endpoint.split('://')[0]!.trim())
+  const options = new Map<string, string>()
+  for (const name of ['listeners', 'advertised.listeners']) {
+    const endpoints = known.get(name)?.split(',')
+    if (endpoints === undefined) continue
+    const first = endpoints.findIndex(isForClients)
+    if (first >= 0) endpoints[first] = endpoints[first]!.replace(/:\d*\s*$/, `:${port}`)
+    options.set(name, endpoints.join(','))
+  }
+  return options
+}
+
+/**
+ * The effect of --host. It applies to every listener, so that none stays open by mistake. But it never opens a listener
+ * on a loopback address to the network: that address may be its only protection.
+ */
+function hostOptions(host: string | undefined, listeners = 'PLAINTEXT://:9092'): ReadonlyMap<string, string> {
+  if (host === undefined) return new Map()
+  const isLoopback = (text: string): boolean => isLocal({ host: text.replace(/^\[|\]$/g, '') })
+  const bound = listeners.replace(/(?<=:\/\/)[^,]*(?=:)/g, own => (isLoopback(own) && !isLoopback(host) ? own : host))
+  return new Map([['listeners', bound]])
+}

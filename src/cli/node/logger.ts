@@ -1,0 +1,85 @@
+import pino from 'pino'
+import type { BrokerLoggers } from '../../handlers/support/broker-loggers.js'
+import type { Logger } from '../../runtime/ports.js'
+
+export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
+export type LogLevelName = (typeof LOG_LEVELS)[number]
+
+/** 'json' writes one object per line, 'text' readable lines. */
+const LOG_FORMATS = ['json', 'text'] as const
+export type LogFormat = (typeof LOG_FORMATS)[number]
+
+export interface Logging {
+  readonly logger: Logger
+  /** The log levels that admin tools read and set. */
+  readonly loggers: BrokerLoggers
+  readonly format: LogFormat
+}
+
+/** Kafka's names of pino's levels, if they differ. */
+const LEVEL_NAMES: Readonly<Record<string, string>> = { silent: 'FATAL' }
+
+/**
+ * Creates a logger that writes to standard output. The default format is text on a terminal, and JSON otherwise. Writes
+ * are synchronous, so that the last line before a crash is not lost. `onClosed` is called if standard output is a pipe
+ * without a reader.
+ */
+export async function createLogger(
+  level: LogLevelName,
+  format: LogFormat = process.stdout.isTTY === true ? 'text' : 'json',
+  onClosed?: () => void,
+): Promise<Logging> {
+  const output = standardOutput(onClosed)
+  const root = format === 'text' ? await prettyLogger(level, output) : jsonLogger(level, output)
+  // A child copies the level of its parent when it is created. Later changes must be applied to each child.
+  const children = new Set<pino.Logger>([root.pino])
+  const wrap = (logger: pino.Logger): Logger => {
+    children.add(logger)
+    return {
+      trace: (fields, message) => logger.trace(fields, message),
+      debug: (fields, message) => logger.debug(fields, message),
+      info: (fields, message) => logger.info(fields, message),
+      warn: (fields, message) => logger.warn(fields, message),
+      error: (fields, message) => logger.error(fields, message),
+      fatal: (fields, message) => logger.fatal(fields, message),
+      child: fields => wrap(logger.child(fields)),
+    }
+  }
+  const loggers: BrokerLoggers = {
+    levels: () => new Map([['root', LEVEL_NAMES[root.pino.level] ?? root.pino.level.toUpperCase()]]),
+    setLevel: (_logger, name) => {
+      for (const logger of children) logger.level = (name ?? level).toLowerCase()
+    },
+  }
+  return { logger: wrap(root.pino), loggers, format }
+}
+
+/** While standard output is blocked, this many bytes of log lines are kept. Further lines are dropped. */
+const UNWRITTEN_BYTES_MAX = 1048576
+
+type Destination = ReturnType<typeof pino.destination>
+
+/** Standard output. The broker continues if writing fails, as on a full disk. */
+function standardOutput(onClosed: (() => void) | undefined): Destination {
+  const destination = pino.destination({ dest: 1, sync: true, maxLength: UNWRITTEN_BYTES_MAX })
+  destination.on('error', ({ code }: NodeJS.ErrnoException) => {
+    if (code === 'EPIPE') onClosed?.()
+  })
+  return destination
+}
+
+function jsonLogger(level: LogLevelName, destination: Destination): { readonly pino: pino.Logger } {
+  const options = { level, base: null, timestamp: pino.stdTimeFunctions.isoTime }
+  return { pino: pino(options, destination) }
+}
+
+async function prettyLogger(level: LogLevelName, destination: Destination): Promise<{ readonly pino: pino.Logger }> {
+  const { default: prettyStream } = await import('pino-pretty')
+  const stream = prettyStream({
+    destination,
+    translateTime: 'SYS:HH:MM:ss.l',
+    ignore: 'pid,hostname',
+    singleLine: true,
+  })
+  return { pino: pino({ level, base: null }, stream) }
+}

@@ -1,0 +1,133 @@
+import type { Disk } from '#storage/disk.js'
+import type { Broker } from '../../broker/create-broker.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { pauseUntil } from '../../runtime/pause.js'
+import type { Clock, Logger } from '../../runtime/ports.js'
+import {
+  type Answers,
+  askControllers,
+  describeRefusals,
+  otherControllers,
+  prevailingId,
+  verdictOf,
+} from './cluster-id-check.js'
+import { clusterIdOfVoters, formatNewNode } from './first-format.js'
+import { ProvisionalFormat } from './provisional-format.js'
+
+/** The pause between two questions to the controllers doubles from the first of these values to the second, ms. */
+const PAUSE_MS_MIN = 50
+const PAUSE_MS_MAX = 1000
+
+/** The cluster id for new log directories. */
+export interface ClusterIdChoice {
+  /** The id that the user has set. The node joins no other cluster. */
+  readonly given?: string | undefined
+  /** The id to try if none is given. By default it is derived from the voters, and random for a single node. */
+  readonly assumed?: string | undefined
+}
+
+/** The controllers belong to another cluster. The node must start again with their id, or must end. */
+export type OtherCluster = { readonly joinId: string } | { readonly problem: string }
+
+/** Gives a node the id of its cluster: formats new directories, and compares the id with that of the controllers. */
+export class Membership {
+  /** The disk that the node must use. */
+  readonly disk: Disk
+  readonly #config: BrokerConfig
+  readonly #choice: ClusterIdChoice
+  readonly #logger: Logger
+  readonly #provisional: ProvisionalFormat | null
+  readonly #hasPeers: boolean
+  readonly #closed = new AbortController()
+
+  /** Changes no file. */
+  constructor(config: BrokerConfig, choice: ClusterIdChoice, disk: Disk, logger: Logger) {
+    this.#config = config
+    this.#choice = choice
+    this.#logger = logger
+    this.#hasPeers = otherControllers(config.node).length > 0
+    this.#provisional = this.#hasPeers ? ProvisionalFormat.of(disk, config.node) : null
+    this.disk = this.#provisional?.disk ?? disk
+  }
+
+  /** Formats the directories of a new node. `joinId` is the id that the controllers told to the previous attempt. */
+  format(joinId: string | undefined): void {
+    const { given, assumed } = this.#choice
+    const provisional = this.#provisional
+    provisional?.confirmIfDecided()
+    const earlier = provisional?.isPending === true ? provisional.assumedId : null
+    const derived = this.#hasPeers ? clusterIdOfVoters(this.#config.node.quorumVoters) : null
+    const clusterId = given ?? joinId ?? earlier ?? assumed ?? derived
+    if (clusterId === null) return
+    if (earlier !== null && earlier !== clusterId) provisional?.discard()
+    const { lines, clusterIdThere } = formatNewNode(this.#config, clusterId, this.disk, this.#isNew)
+    for (const line of lines) this.#logger.debug({ clusterId }, line)
+    if (given !== undefined && clusterIdThere !== null && clusterIdThere !== given) {
+      this.#logger.warn({}, `ignoring the cluster id ${given}: the data directory belongs to cluster ${clusterIdThere}`)
+    }
+  }
+
+  /**
+   * Asks the controllers until a majority has accepted the id of the node; the promise then stays pending. It resolves
+   * if they belong to another cluster, and rejects if the id cannot be stored.
+   */
+  async watch(broker: () => Broker, clock: Clock): Promise<OtherCluster> {
+    const { signal } = this.#closed
+    const closed = new Promise(resolve => signal.addEventListener('abort', resolve))
+    let warned = ''
+    // A formatted broker is usually ready before the first question.
+    let pauseMs = this.#isNew ? PAUSE_MS_MIN : PAUSE_MS_MAX
+    for (; this.#hasPeers; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+      await pauseUntil(clock, clock.now() + pauseMs, closed)
+      const { parts, clusterId } = broker()
+      if (signal.aborted) break
+      if (parts === null) continue
+      const network = parts.security.toControllers
+      const answers = await askControllers(this.#config.node, { network, clock, clusterId, signal })
+      if (signal.aborted) break
+      this.#provisional?.confirmIfDecided()
+      const verdict = verdictOf(this.#config.node, answers, this.#isNew)
+      if (verdict === 'accepted') this.#accepted()
+      if (signal.aborted || answers.refusals.length === 0) continue
+      const found = `this node has the cluster id ${clusterId}, but ${describeRefusals(answers.refusals)}`
+      const other = this.#otherCluster(answers, verdict === 'refused', found)
+      if (other !== null) return other
+      if (found !== warned) this.#logger.warn({}, found)
+      warned = found
+    }
+    return new Promise(() => {})
+  }
+
+  /** Call it when the node has started. A broker has then registered with the active controller. */
+  started(): void {
+    if (this.#config.node.roles.broker) this.#accepted()
+  }
+
+  /** Stops asking the controllers. */
+  close(): void {
+    this.#closed.abort()
+  }
+
+  #accepted(): void {
+    this.#provisional?.confirm()
+    this.close()
+  }
+
+  get #isNew(): boolean {
+    return this.#provisional?.isPending === true
+  }
+
+  #otherCluster(answers: Answers, isRefused: boolean, found: string): OtherCluster | null {
+    const isNew = this.#isNew
+    const joinId = isNew && this.#choice.given === undefined ? prevailingId(answers.refusals) : null
+    // One controller is enough if no other contradicts it: the quorum may need this node for its majority.
+    if (joinId !== null && (isRefused || answers.accepting === 0)) return { joinId }
+    if (!isRefused) return null
+    const remedy = isNew
+      ? 'The log directories are not formatted yet. Set --cluster-id (in a container: CLUSTER_ID) to the id of the ' +
+        'cluster, or check the addresses of the controllers.'
+      : `The id is in ${this.#config.node.metadataLogDir}/meta.properties. Check log.dirs and the addresses of the ` +
+        'controllers. Only if the data of this node is not needed, empty its log directories to join their cluster.'
+    return { problem: `${found}. ${remedy}` }
+  }
+}

@@ -1,0 +1,114 @@
+import { readFileSync } from 'node:fs'
+import { type Broker, createBroker } from '../../broker/create-broker.js'
+import type { BrokerPorts } from '../../broker/ports.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { NodeServers } from '../../services/node-servers.js'
+import type { ServerUrls } from '../../testing/control-options.js'
+import type { SchemaSupport } from '../../testing/controls/data/encoding-input.js'
+import type { ClockOptions } from '../../testing/controls/lifecycle/lifecycle-types.js'
+import type { Seed } from '../../testing/controls/seed/seed.js'
+import type { SingleNode } from '../../testing/controls/single-node.js'
+
+export interface NodeChoices {
+  /** The path of a seed file. */
+  readonly seed?: string | undefined
+  readonly clock?: ClockOptions['clock']
+  /** The directory of --ephemeral. */
+  readonly temporary?: string | undefined
+  readonly isImage?: boolean
+}
+
+const EXIT_MS_MAX = 1000
+
+/** The node of this process, with its seed, HTTP servers and test controls. */
+export interface ProcessNode {
+  /** The running node. A reset by the test controls replaces it. */
+  readonly broker: Broker
+  readonly failed: Promise<Error>
+  readonly urls: ServerUrls
+  /** The URLs in words, for the log line of a node that is ready. */
+  readonly notes: readonly string[]
+  start(): Promise<void>
+  stop(): Promise<void>
+  abandon(): Promise<void>
+}
+
+/** Loads only the parts that are asked for, and changes no file. Rejects with a message for the user. */
+export async function openNode(config: BrokerConfig, given: BrokerPorts, choices: NodeChoices): Promise<ProcessNode> {
+  const servers = new NodeServers()
+  const ports = { ...given, onRun: servers.onRun }
+  const seed = choices.seed === undefined ? null : await readSeed(choices.seed, config)
+  const schemas = { registry: servers.registry, usesSubjects: seed?.schemas != null }
+  const controlled = await controlledNode(config, ports, choices, schemas)
+  const node = controlled ?? createBroker(config, ports)
+  const broker = (): Broker => ('broker' in node ? node.broker : node)
+  const options = { config, logger: ports.logger, broker, isImage: choices.isImage ?? false }
+  await servers.start(options, controlled?.controls.forHttp(controlled.controls.forClusters) ?? null)
+  const { httpUrl, registryUrl, consoleUrl } = servers.urls
+  const urls = Object.entries({ HTTP: httpUrl, 'schema registry': registryUrl, console: consoleUrl })
+  return {
+    get broker() {
+      return broker()
+    },
+    failed: node.failed,
+    urls: servers.urls,
+    notes: urls.flatMap(([name, url]) => (url === null ? [] : `${name} on ${url}`)),
+    start: async () => {
+      await node.start()
+      if (seed !== null) {
+        const { applySeed } = await import('../../testing/controls/seed/apply-seed.js')
+        await applySeed(seed, () => [broker()], servers.registry)
+      }
+      controlled?.controls.lifecycle.saveInitial()
+      servers.ready()
+    },
+    stop: async () => {
+      await (controlled?.close() ?? broker().stop())
+      await servers.close()
+      endDespiteStall(broker(), ports)
+    },
+    abandon: async () => {
+      if (controlled === null) broker().abandon()
+      else await controlled.controls.close().then(() => controlled.kill())
+      await servers.close()
+      endDespiteStall(broker(), ports)
+    },
+  }
+}
+
+/**
+ * Node.js does not exit while one of its threads waits for a disk, not even with `process.exit`. So a process whose
+ * node has ended with a stalled directory kills itself if it is still there after a moment.
+ */
+function endDespiteStall({ parts }: Broker, { clock }: BrokerPorts): void {
+  if (parts?.watches.isAnyStalled === true)
+    clock.at(clock.now() + EXIT_MS_MAX, () => process.kill(process.pid, 'SIGKILL'))
+}
+
+async function controlledNode(
+  config: BrokerConfig,
+  ports: BrokerPorts,
+  { clock, temporary, isImage }: NodeChoices,
+  schemas: SchemaSupport,
+): Promise<SingleNode | null> {
+  if (config.get('http.controls.enable')) {
+    const { SingleNode } = await import('../../testing/controls/single-node.js')
+    return new SingleNode(config, ports, { clock, temporary, keepsAlive: true, schemas })
+  }
+  if (clock !== 'virtual') return null
+  throw new Error(isImage ? 'OTTLA_CLOCK=virtual needs OTTLA_CONTROLS=true' : '--clock virtual needs --controls')
+}
+
+async function readSeed(path: string, config: BrokerConfig): Promise<Seed> {
+  let bytes: Buffer
+  try {
+    bytes = readFileSync(path)
+  } catch (error) {
+    throw new Error(`cannot read the seed file ${path}: ${(error as Error).message}`, { cause: error })
+  }
+  const { parseSeedFile } = await import('../../testing/controls/seed/seed-file.js')
+  const { expectRegistry } = await import('../../testing/controls/seed/apply-seed.js')
+  const seed = await parseSeedFile(path, bytes)
+  expectRegistry(seed, config)
+  return seed
+}

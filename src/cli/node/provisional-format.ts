@@ -1,0 +1,119 @@
+import { lockName } from '#storage/directory/log-directory.js'
+import { metaPropertiesName, readMetaProperties } from '#storage/directory/meta-properties.js'
+import type { Disk } from '#storage/disk.js'
+import { logSuffix } from '#storage/file-names.js'
+import type { NodeConfig } from '../../config/broker-config.js'
+import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
+import { quorumStateName } from '../../raft/quorum-state.js'
+
+const PROVISIONAL_NAME = `${metaPropertiesName}.provisional`
+/** The name of a snapshot that has more than the bootstrap records. */
+const LATER_SNAPSHOT = /^0*[1-9]\d*-\d+\.checkpoint$/
+
+/**
+ * The log directories of a node whose cluster id the other nodes have not confirmed yet.
+ *
+ * A node with empty directories cannot tell a new cluster from an existing one whose controllers are down. It must also
+ * run before it knows, because the voters of a new cluster wait for each other. So it starts with an assumed id, and
+ * keeps the content of meta.properties under another name until the controllers accept that id. Until then the
+ * directories count as unformatted for `ottla format` and for Kafka, and the id may be replaced.
+ *
+ * Only a quorum with the same cluster id can put records into the metadata log. So a record also confirms the id, if
+ * the process ended before it renamed the files.
+ */
+export class ProvisionalFormat {
+  /** The disk for the node and for formatting. It shows the provisional files as meta.properties. */
+  readonly disk: Disk
+  readonly #real: Disk
+  readonly #directories: readonly string[]
+  readonly #metadataDirectory: string
+  #isPending = true
+
+  /** Returns null if the node has a formatted directory and no provisional file. Changes no file. */
+  static of(disk: Disk, { logDirs, metadataLogDir }: NodeConfig): ProvisionalFormat | null {
+    const directories = [...new Set([...logDirs, metadataLogDir])]
+    const has = (name: string): boolean => directories.some(directory => disk.exists(`${directory}/${name}`))
+    if (has(metaPropertiesName) && !has(PROVISIONAL_NAME)) return null
+    return new ProvisionalFormat(disk, directories, metadataLogDir)
+  }
+
+  private constructor(disk: Disk, directories: readonly string[], metadataDirectory: string) {
+    this.#real = disk
+    this.#directories = directories
+    this.#metadataDirectory = metadataDirectory
+    const stored = (path: string): string =>
+      this.#isPending && path.endsWith(`/${metaPropertiesName}`) ? `${path}.provisional` : path
+    const own: Partial<Disk> = {
+      exists: path => disk.exists(stored(path)),
+      readFile: path => disk.readFile(stored(path)),
+      replaceFile: (path, content) => disk.replaceFile(stored(path), content),
+    }
+    this.disk = new Proxy(disk, {
+      get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target),
+    })
+  }
+
+  get isPending(): boolean {
+    return this.#isPending
+  }
+
+  /** The id that an earlier start assumed; null if there was none. */
+  get assumedId(): string | null {
+    return this.#firstId(this.disk)
+  }
+
+  /** Confirms the id if the files show that it is decided: by a record of the quorum, or by `ottla format`. */
+  confirmIfDecided(): void {
+    if (this.#firstId(this.#real) !== null || this.#hasRecords()) this.confirm()
+  }
+
+  /** Renames the provisional files to meta.properties. The id that `ottla format` has written in the meantime wins. */
+  confirm(): void {
+    if (!this.#isPending) return
+    const formattedId = this.#firstId(this.#real)
+    for (const directory of this.#directories) {
+      const properties = readMetaProperties(this.disk, directory)
+      if (properties === null) continue
+      const [provisional, final] = [`${directory}/${PROVISIONAL_NAME}`, `${directory}/${metaPropertiesName}`]
+      const isStale = this.#real.exists(final) || (formattedId !== null && formattedId !== properties.clusterId)
+      if (isStale) this.#real.remove(provisional)
+      else this.#real.rename(provisional, final)
+      this.#real.syncDirectory(directory)
+    }
+    this.#isPending = false
+  }
+
+  /** Removes the assumed id and the empty metadata log, so that the directories can be formatted again. */
+  discard(): void {
+    const disk = this.#real
+    const lockPath = `${this.#metadataDirectory}/${lockName}`
+    const lock = disk.exists(this.#metadataDirectory) ? disk.lock(lockPath) : undefined
+    if (lock === null) throw new Error(`${lockPath} is locked: another broker is using the directory.`)
+    try {
+      // A vote must never be forgotten, so the state of the quorum stays.
+      const names = this.#logFiles().filter(name => name !== quorumStateName)
+      for (const name of names) disk.remove(`${this.#logFolder}/${name}`)
+      if (names.length > 0) disk.syncDirectory(this.#logFolder)
+      for (const directory of this.#directories) disk.remove(`${directory}/${PROVISIONAL_NAME}`)
+    } finally {
+      lock?.release()
+    }
+  }
+
+  get #logFolder(): string {
+    return `${this.#metadataDirectory}/${METADATA_TOPIC}-0`
+  }
+
+  #logFiles(): string[] {
+    return this.#real.exists(this.#logFolder) ? this.#real.list(this.#logFolder).map(({ name }) => name) : []
+  }
+
+  #hasRecords(): boolean {
+    const isWritten = (name: string): boolean => this.#real.fileSize(`${this.#logFolder}/${name}`) > 0
+    return this.#logFiles().some(name => LATER_SNAPSHOT.test(name) || (name.endsWith(logSuffix) && isWritten(name)))
+  }
+
+  #firstId(disk: Disk): string | null {
+    return this.#directories.map(path => readMetaProperties(disk, path)?.clusterId).find(id => id) ?? null
+  }
+}

@@ -1,0 +1,278 @@
+import { readFileSync } from 'node:fs'
+import { networkInterfaces, tmpdir } from 'node:os'
+import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
+import { LogError } from '#storage/log/log-error.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
+import type { Broker } from '../../broker/create-broker.js'
+import type { BrokerPorts } from '../../broker/ports.js'
+import { readyLine } from '../../broker/ready-line.js'
+import { openConfiguredStore } from '../../broker/tiering/configured-store.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { exposureWarnings, whoCanConnect } from '../../kafka-client/exposure.js'
+import { OtherHistoryError } from '../../raft/history/other-history.js'
+import { processBatchThreads } from '../../runtime/node/batch-threads.js'
+import { createNodeClock } from '../../runtime/node/clock.js'
+import { memoryShares } from '../../runtime/node/memory.js'
+import { createNodeNetwork } from '../../runtime/node/network.js'
+import { pageCacheId } from '../../runtime/node/page-cache-id.js'
+import { createNodeRandom } from '../../runtime/node/random.js'
+import { processProperties } from '../../runtime/node/system-properties.js'
+import { makeTemporaryDirectory, type TemporaryDirectory } from '../../runtime/node/temporary-directory.js'
+import { createNodeWeb } from '../../runtime/node/web.js'
+import { printable } from '../../runtime/printable.js'
+import { advertisedHostName } from '../container/host-name.js'
+import { onSignals } from '../signals.js'
+import { type ConfigChoices, loadConfig } from './load-config.js'
+import { createLogger, type LogFormat, type Logging, type LogLevelName } from './logger.js'
+import { type ClusterIdChoice, Membership, type OtherCluster } from './membership.js'
+import { PARENT_ENDED, ParentWatch } from './parent-watch.js'
+import { type NodeChoices, openNode, type ProcessNode } from './process-node.js'
+import { readyFields } from './ready-fields.js'
+
+export interface StartOptions extends ConfigChoices, Pick<NodeChoices, 'seed' | 'clock'> {
+  readonly ephemeral?: boolean
+  readonly stopWithParent?: boolean
+  readonly clusterId?: string
+  readonly logLevel: LogLevelName
+  readonly logFormat?: LogFormat
+}
+
+/** The message of a forked node to its parent when it is ready. */
+export interface ReadyMessage {
+  readonly kind: 'ready'
+  /** host:port of the first listener for clients; null for a node that is only a controller. */
+  readonly address: string | null
+}
+
+/** Exit status if a broker cannot start, or fails later. */
+const FAILED = 1
+/** A node that is not ready after this time logs what it waits for, ms. */
+const START_LATE_MS = 5000
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
+/** Runs a broker until a signal stops it. Resolves with the exit status. `onReady` is called when it serves clients. */
+export async function start(file: string | undefined, options: StartOptions, onReady?: () => void): Promise<number> {
+  const stopRequests = listenForStop()
+  let temporary: TemporaryDirectory | null = null
+  try {
+    if (options.ephemeral === true) temporary = makeTemporaryDirectory()
+  } catch (error) {
+    return complain([
+      `--ephemeral: cannot create a directory in ${tmpdir()} (${messageOf(error)}); set TMPDIR to another directory`,
+    ])
+  }
+  const parent = options.stopWithParent === true ? new ParentWatch(stopRequests.ask) : null
+  try {
+    const loaded = loadConfig(file, temporary === null ? options : { ...options, data: temporary.path })
+    if (!loaded.ok) return complain(loaded.lines)
+    const logging = await createLogger(options.logLevel, options.logFormat, () => parent?.outputClosed())
+    for (const warning of loaded.warnings) logging.logger.warn({}, warning)
+    const ready = (): void => {
+      parent?.ready()
+      onReady?.()
+    }
+    const choices = { onReady: ready, seed: options.seed, clock: options.clock, temporary: temporary?.path }
+    return await runBroker(loaded.config, { given: options.clusterId }, logging, stopRequests, choices)
+  } finally {
+    parent?.close()
+    await temporary?.remove()
+  }
+}
+
+/** Prints why the command failed. Returns the exit status. */
+export function complain(lines: readonly string[]): number {
+  for (const line of lines) process.stderr.write(`ottla: ${line}\n`)
+  return FAILED
+}
+
+/** Requests to stop this process. */
+export interface StopRequests {
+  /** Resolves with the reason of the first request: a signal, or the end of the parent process. */
+  readonly first: Promise<string>
+  /** Resolves with the second signal: the user does not want to wait. */
+  readonly second: Promise<void>
+  /** Makes a request that does not come from a signal. */
+  readonly ask: (reason: string) => void
+}
+
+/** Call it early: the first process of a container gets only signals that it listens for. */
+export function listenForStop(): StopRequests {
+  let ask: (reason: string) => void = () => {}
+  let askAgain: () => void = () => {}
+  const asked = new Promise<string>(resolve => {
+    ask = resolve
+  })
+  const askedAgain = new Promise<void>(resolve => {
+    askAgain = resolve
+  })
+  let signals = 0
+  onSignals(SIGNALS, signal => (++signals === 1 ? ask(signal) : askAgain()))
+  // The parent has ended before this process could listen.
+  if (process.send !== undefined && !process.connected) ask(PARENT_ENDED)
+  if (process.channel !== undefined) {
+    process.once('disconnect', () => ask(PARENT_ENDED))
+    process.channel?.unref()
+  }
+  return { first: asked, second: askedAgain, ask }
+}
+
+export interface ReadyActions {
+  /** Called when the node serves clients. */
+  readonly onReady?: (() => void) | undefined
+  /** Added to the log line of a node that is ready. */
+  readonly readyNote?: string
+}
+
+/** Runs a node until the process is told to stop. Resolves with the exit status. */
+export async function runBroker(
+  config: BrokerConfig,
+  clusterId: ClusterIdChoice,
+  logging: Logging,
+  stopRequests: StopRequests,
+  choices: ReadyActions & NodeChoices = {},
+): Promise<number> {
+  const hostname = await advertisedHostName(config.node, line => logging.logger.warn({}, line))
+  const ports = processPorts(logging, hostname)
+  for (let joinId: string | undefined; ; ) {
+    const membership = new Membership(config, clusterId, ports.disk, logging.logger)
+    let node: ProcessNode
+    try {
+      loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
+      node = await openNode(config, { ...ports, disk: membership.disk }, choices)
+    } catch (error) {
+      return complain([messageOf(error)])
+    }
+    const start = async (): Promise<void> => {
+      membership.format(joinId)
+      await node.start()
+      membership.started()
+    }
+    const started = start().then(() => null, problemOf)
+    const otherCluster = membership.watch(() => node.broker, ports.clock).catch(problemOf)
+    const end = await serve({ config, node, started, logging, ...choices }, stopRequests.first, otherCluster)
+    membership.close()
+    if (typeof end === 'string' || end instanceof Error || 'problem' in end) {
+      return await endNode(node, end, logging, stopRequests)
+    }
+    joinId = end.joinId
+    logging.logger.info({}, `the log directories are empty: joining the existing cluster ${printable(joinId)}`)
+    await node.stop()
+  }
+}
+
+/** A message for the user about a node that cannot start. */
+interface Problem {
+  readonly problem: string
+}
+
+function problemOf(error: unknown): Problem {
+  return { problem: messageOf(error) }
+}
+
+interface StartingNode extends ReadyActions {
+  readonly config: BrokerConfig
+  readonly node: ProcessNode
+  /** Resolves with null when the node is ready. */
+  readonly started: Promise<Problem | null>
+  readonly logging: Logging
+}
+
+/** Announces the node when it is ready. Resolves with the reason to end it, which may come while it still waits. */
+async function serve(
+  { config, node, started, logging, onReady, readyNote }: StartingNode,
+  stopRequest: Promise<string>,
+  otherCluster: Promise<OtherCluster>,
+): Promise<string | Error | Problem | OtherCluster> {
+  const { logger } = logging
+  const late = setTimeout(() => logger.info({}, waitingLine(config, node.broker)), START_LATE_MS)
+  const early = await Promise.race([started, stopRequest, otherCluster])
+  clearTimeout(late)
+  if (early !== null) return early
+  const notes = [
+    whoCanConnect(config),
+    ...node.notes,
+    ...(process.connected ? [`process ${process.pid}`] : []),
+    ...(readyNote === undefined ? [] : [readyNote]),
+  ]
+  const fields = logging.format === 'json' ? readyFields(node) : {}
+  logger.info(fields, [readyLine(node.broker, process.uptime() * 1000), ...notes].join('; '))
+  tellParent(node.broker)
+  onReady?.()
+  void warnOfExposure(config, logger)
+  return Promise.race([stopRequest, node.failed, otherCluster])
+}
+
+/** Ends a node after a request to stop, a failure or a problem of its start. Resolves with the exit status. */
+async function endNode(
+  node: ProcessNode,
+  reason: string | Error | Problem,
+  { logger }: Logging,
+  stopRequests: StopRequests,
+): Promise<number> {
+  if (reason instanceof Error) {
+    // The stack trace of a failed disk or of another history does not help the operator.
+    const isExplained = reason instanceof LogError || reason instanceof OtherHistoryError
+    logger.fatal(isExplained ? {} : { err: reason }, `the broker failed: ${reason.message}`)
+    await node.abandon()
+    return FAILED
+  }
+  if (typeof reason !== 'string') {
+    complain([reason.problem])
+    await node.stop()
+    return FAILED
+  }
+  logger.debug({}, `${reason}: stopping`)
+  void stopRequests.second.then(() => process.exit(FAILED))
+  await node.stop()
+  logger.info({}, `${reason}: stopped`)
+  return 0
+}
+
+function processPorts({ logger, loggers }: Logging, hostname: string): BrokerPorts {
+  return {
+    clock: createNodeClock(),
+    random: createNodeRandom(),
+    network: createNodeNetwork(),
+    disk: nodeDisk(),
+    pageCacheId,
+    batchThreads: processBatchThreads(),
+    web: createNodeWeb(),
+    openObjectStore: openConfiguredStore,
+    systemProperties: processProperties(),
+    logger,
+    loggers,
+    hostname,
+    ...memoryShares(),
+  }
+}
+
+async function warnOfExposure(config: BrokerConfig, logger: Logging['logger']): Promise<void> {
+  const all = (): string[] => Object.values(networkInterfaces()).flatMap((list = []) => list.map(one => one.address))
+  try {
+    const warnings = await exposureWarnings(config, { all, of: host => createNodeNetwork().addressOf(host) })
+    for (const warning of warnings) logger.warn({}, warning)
+  } catch (error) {
+    // Some sandboxes do not show their interfaces.
+    logger.debug({ err: error }, 'cannot find the addresses of this machine')
+  }
+}
+
+function waitingLine({ node }: BrokerConfig, { activeControllerId, isServing }: Broker): string {
+  if (isServing) return 'not ready yet: applying the seed file'
+  if (activeControllerId !== -1) return `not ready yet: waiting for the active controller, node ${activeControllerId}`
+  const voters = node.quorumVoters.map(({ nodeId, host, port }) => `${nodeId}@${host}:${port}`)
+  const list = voters.length === 0 ? '' : ` (${voters.join(', ')})`
+  return `not ready yet: waiting for a leader of the metadata quorum${list}`
+}
+
+/** Tells the parent process that this node is ready. */
+function tellParent({ listeners }: Broker): void {
+  const first = listeners.find(({ kind }) => kind === 'broker')
+  const message: ReadyMessage = { kind: 'ready', address: first === undefined ? null : `${first.host}:${first.port}` }
+  // Ignore errors: the end of the parent stops this process.
+  if (process.connected) process.send?.(message, undefined, {}, () => {})
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

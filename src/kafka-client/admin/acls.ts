@@ -1,0 +1,90 @@
+import { CreateAcls } from '#protocol/messages/create-acls.js'
+import { DeleteAcls } from '#protocol/messages/delete-acls.js'
+import { DescribeAcls } from '#protocol/messages/describe-acls.js'
+import { sortedBy, sum } from '../../base/lists.js'
+import {
+  AclOperation,
+  AclResourceType,
+  ANY,
+  nameOfCode,
+  PatternType,
+  PermissionType,
+  WILDCARD,
+} from '../../metadata/acl/acl-codes.js'
+import { addressBits, hostText } from '../../metadata/acl/acl-hosts.js'
+import type { Client } from '../client.js'
+import { checked, usage } from '../failure.js'
+
+export interface Pattern {
+  readonly resourceType: number
+  readonly resourceName: string
+  readonly patternType: number
+}
+
+export interface Acl extends Pattern {
+  readonly principal: string
+  readonly host: string
+  readonly operation: number
+  readonly permissionType: number
+}
+
+export async function findAcls(client: Client, wanted: Partial<Acl>): Promise<Acl[]> {
+  const { resources } = checked(await client.toAny(DescribeAcls, filterOf(wanted)), 'ACLs')
+  return resources.flatMap(({ acls, ...resource }) => acls.map(acl => ({ ...resource, ...acl })))
+}
+
+export async function createAcls(client: Client, acls: readonly Acl[]): Promise<void> {
+  const creations = acls.map(acl => ({ ...acl, resourcePatternType: acl.patternType }))
+  await client.toController('ACLs', CreateAcls, { creations }, ({ results }) => results)
+}
+
+/** Sends one exact filter for each ACL, so that no other one is deleted. Resolves with the number that existed. */
+export async function deleteAcls(client: Client, acls: readonly Acl[]): Promise<number> {
+  const response = await client.toController('ACLs', DeleteAcls, { filters: acls.map(filterOf) }, ({ filterResults }) =>
+    filterResults.flatMap(result => [result, ...result.matchingAcls]),
+  )
+  return sum(response.filterResults.map(({ matchingAcls }) => matchingAcls.length))
+}
+
+function filterOf(acl: Partial<Acl>) {
+  return {
+    resourceTypeFilter: acl.resourceType ?? ANY,
+    resourceNameFilter: acl.resourceName ?? null,
+    patternTypeFilter: acl.patternType ?? ANY,
+    principalFilter: acl.principal ?? null,
+    hostFilter: acl.host ?? null,
+    operation: acl.operation ?? ANY,
+    permissionType: acl.permissionType ?? ANY,
+  }
+}
+
+export function principalOf(name: string): string {
+  return name.includes(':') ? name : `User:${name}`
+}
+
+/** Brokers compare the text with the client's address, so a host name would never match. */
+export function hostOf(text: string, label: string): string {
+  if (text === WILDCARD || text.includes('/')) return text
+  const bits = addressBits(text)
+  if (bits === null) throw usage(`${label} '${text}': allowed is an IP address, a range such as 10.0.0.0/8, or *`)
+  return hostText(bits)
+}
+
+export function wordOf(codes: Readonly<Record<string, number>>, code: number): string {
+  return nameOfCode(codes, code)?.toLowerCase().replaceAll('_', '-') ?? String(code)
+}
+
+/** Returns the ACLs sorted, and with words instead of codes. */
+export function inWords(acls: readonly Acl[]) {
+  const named = acls.map(acl => ({
+    principal: acl.principal,
+    resourceType: wordOf(AclResourceType, acl.resourceType),
+    name: acl.resourceName,
+    pattern: wordOf(PatternType, acl.patternType),
+    permission: wordOf(PermissionType, acl.permissionType),
+    operation: wordOf(AclOperation, acl.operation),
+    host: acl.host,
+  }))
+  const keyed = named.map(row => ({ row, key: Object.values(row).join('\0') }))
+  return sortedBy(keyed, ({ key }) => key).map(({ row }) => row)
+}

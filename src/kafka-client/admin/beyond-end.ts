@@ -1,0 +1,71 @@
+/*
+ * An offset beyond the end of a partition stands for the end, as in Kafka's tools. That skips all records, so the user
+ * is told. A large number that no partition has reached is more likely a time, such as 1798232400000 or 20261225. It
+ * never stands for the end.
+ */
+import { dateOf, wallTime } from '../../runtime/node/real-time.js'
+import { Failure } from '../failure.js'
+import type { Range } from '../offsets.js'
+import { nameOf } from '../partitions.js'
+import type { Position } from '../values.js'
+
+/** The smallest number with eight digits, like a date. */
+const LARGE_OFFSET_MIN = 10_000_000
+/** September 2001. Times in milliseconds have had thirteen digits since then. */
+const TIME_MS_MIN = 10 ** 12
+/** The clocks of producers may be ahead. */
+const FUTURE_MS_MAX = 86_400_000
+
+type Warn = (message: string) => void
+
+/**
+ * If no partition has reached an offset that looks like a time in milliseconds, as `consume --json` prints it, the
+ * offset is treated as that time.
+ */
+export function offsetOrTime(ranges: readonly Range[], position: Position, warn: Warn): Position {
+  if (!('offset' in position) || !isBeyondAll(ranges, position.offset) || !isTimeMs(position.offset)) return position
+  warn(`no partition has the offset ${position.offset}, so it is taken as the time ${isoText(position.offset)}`)
+  return { timeMs: position.offset }
+}
+
+/**
+ * Checks the position at which reading continues. Refuses an offset beyond the end that is likely a time, and warns of
+ * other offsets beyond the end.
+ */
+export function checkStart(ranges: readonly Range[], position: Position, warn: Warn): void {
+  if (!('offset' in position)) return
+  const { offset } = position
+  if (offset >= LARGE_OFFSET_MIN && isBeyondAll(ranges, offset)) {
+    const end = ranges.reduce((highest, range) => Math.max(highest, range.end), 0)
+    throw new Failure(`no partition has the offset ${offset}: the highest end is ${end}${timeHint(offset)}`)
+  }
+  warnBeyondEnd(ranges, () => offset, warn)
+}
+
+export function warnBeyondEnd(ranges: readonly Range[], offsetOf: (range: Range) => number, warn: Warn): void {
+  const [first, ...others] = ranges.filter(range => offsetOf(range) > range.end)
+  if (first === undefined) return
+  const more = others.length === 0 ? '' : `, and likewise in ${others.length} more of the partitions`
+  warn(`${nameOf(first)} ends before the offset ${offsetOf(first)}, so its end ${first.end} is used${more}`)
+}
+
+/** The end of a message about an offset that does not exist. Empty unless the number looks like a time. */
+export function timeHint(number: number): string {
+  if (number < LARGE_OFFSET_MIN) return ''
+  const timeMs = [number, number * 1000].find(isTimeMs)
+  const day = /^(20\d\d)(0[1-9]|1[0-2])([0-3]\d)$/.exec(String(number))?.slice(1).join('-')
+  const time = timeMs === undefined ? day : isoText(timeMs)
+  return time === undefined ? '. Write a time like 2025-01-31T12:00Z' : `. If you mean a time, write ${time}`
+}
+
+function isBeyondAll(ranges: readonly Range[], offset: number): boolean {
+  return ranges.length > 0 && ranges.every(({ end }) => offset > end)
+}
+
+function isTimeMs(number: number): boolean {
+  return number >= TIME_MS_MIN && number <= wallTime() + FUTURE_MS_MAX
+}
+
+function isoText(timeMs: number): string {
+  return dateOf(timeMs).toISOString()
+}

@@ -1,0 +1,181 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import type { ResponseOutputOf } from '#protocol/schema.js'
+import { batches, sortedBy } from '../../base/lists.js'
+import { topicOptions } from '../../config/topic-options.js'
+import { withoutUnit } from '../../config/units.js'
+import type { Client } from '../client.js'
+import { checked, Failure, hasCode, suggestion, usage } from '../failure.js'
+import type { Topic } from '../partitions.js'
+
+export interface ConfigEntry {
+  readonly name: string
+  readonly value: string | null
+  readonly source: string
+  readonly sensitive: boolean
+}
+
+/** A null value removes the option. */
+export interface ConfigChange {
+  readonly name: string
+  readonly value: string | null
+}
+
+/** Something that has options. */
+export interface ConfigResource {
+  readonly subject: string
+  /** The source of the entries that are set for this resource itself. */
+  readonly source: string
+  read(): Promise<readonly ConfigEntry[]>
+  change(changes: readonly ConfigChange[], validateOnly: boolean): Promise<unknown>
+}
+
+export type ConfigType = keyof typeof RESOURCE_TYPES
+
+export interface DocumentedEntry extends ConfigEntry {
+  readonly isReadOnly: boolean
+  readonly description: string | null
+  /** The values that apply if this one is removed, the strongest first. Their options may have other names. */
+  readonly overridden: readonly Omit<ConfigEntry, 'sensitive'>[]
+}
+
+export interface DocumentedResource extends ConfigResource {
+  readDocumented(): Promise<DocumentedEntry[]>
+}
+
+const RESOURCE_TYPES = { topic: 2, broker: 4, cluster: 4, group: 32 } as const
+const SOURCES: Readonly<Record<number, string>> = {
+  1: 'topic',
+  2: 'broker',
+  3: 'cluster',
+  4: 'file',
+  5: 'default',
+  8: 'group',
+}
+const Operation = { SET: 0, DELETE: 1 } as const
+const TOPICS_PER_REQUEST = 500
+const NO_STORE = /Tiered Storage functionality is disabled/
+const STORE_HINT =
+  'Start all nodes with remote.log.storage.system.enable=true and an object store, which for Ottla is ' +
+  'remote.log.storage.url=s3://BUCKET/PREFIX or a folder.'
+export const SECRET_NAME = /password|secret|jaas|\.key$/i
+
+export function configResource(client: Client, source: ConfigType, resourceName: string): DocumentedResource {
+  const subject = source === 'cluster' ? 'the cluster' : `${source} ${resourceName}`
+  const resource = { resourceType: RESOURCE_TYPES[source], resourceName }
+  // Only a broker itself knows its file, and can check its new options.
+  const send: Client['toAny'] = (api, request) =>
+    source === 'broker' ? client.toBroker(Number(resourceName), api, request) : client.toAny(api, request)
+  const describe = async (inFull: boolean) => {
+    const resources = [{ ...resource, configurationKeys: null }]
+    const { results } = await send(DescribeConfigs, {
+      resources,
+      includeSynonyms: inFull,
+      includeDocumentation: inFull,
+    })
+    return checked(results[0]!, subject)
+  }
+  return {
+    subject,
+    source,
+    read: async () => entriesOf(await describe(false)),
+    readDocumented: async () => sortedBy((await describe(true)).configs.map(documented), ({ name }) => name),
+    change: (changes, validateOnly) => {
+      const configs = changes.map(one => ({
+        ...one,
+        configOperation: one.value === null ? Operation.DELETE : Operation.SET,
+      }))
+      const request = { resources: [{ ...resource, configs }], validateOnly }
+      return client.retrying(async () => checked((await send(IncrementalAlterConfigs, request)).responses[0]!, subject))
+    },
+  }
+}
+
+type Described = ResponseOutputOf<typeof DescribeConfigs>['results'][number]
+
+function documented(config: Described['configs'][number]): DocumentedEntry {
+  const { isSensitive: sensitive, synonyms } = config
+  const settingOf = ({ name, value, source }: (typeof synonyms)[number]) => ({
+    name,
+    value: sensitive ? null : value,
+    source: SOURCES[source] ?? 'unknown',
+  })
+  return {
+    ...settingOf({ ...config, source: config.configSource }),
+    sensitive,
+    isReadOnly: config.readOnly,
+    description: config.documentation || null,
+    overridden: synonyms.slice(1).map(settingOf),
+  }
+}
+
+function entriesOf({ configs }: Described): ConfigEntry[] {
+  return sortedBy(configs, ({ name }) => name).map(({ name, value, configSource, isSensitive }) => ({
+    name,
+    value,
+    source: SOURCES[configSource] ?? 'unknown',
+    sensitive: isSensitive,
+  }))
+}
+
+/** The options without default values, by topic. A topic whose options the user may not read has none. */
+export async function topicConfigs(client: Client, topics: readonly Topic[], names: readonly string[] | null) {
+  const all = await topicEntries(client, topics, names)
+  return new Map(all.map(([topic, entries]) => [topic, entries.filter(({ source }) => source !== 'default')]))
+}
+
+/** Like `topicConfigs`, but with the default values. */
+export async function topicValues(client: Client, topics: readonly Pick<Topic, 'name'>[], names: readonly string[]) {
+  const all = await topicEntries(client, topics, names)
+  return new Map(all.map(([topic, entries]) => [topic, new Map(entries.map(({ name, value }) => [name, value]))]))
+}
+
+async function topicEntries(
+  client: Client,
+  topics: readonly Pick<Topic, 'name'>[],
+  configurationKeys: readonly string[] | null,
+) {
+  const found: [topic: string, entries: readonly ConfigEntry[]][] = []
+  for (const batch of batches(topics, TOPICS_PER_REQUEST)) {
+    const resourceType = RESOURCE_TYPES.topic
+    const resources = batch.map(({ name }) => ({ resourceType, resourceName: name, configurationKeys }))
+    const { results } = await client.toAny(DescribeConfigs, { resources })
+    for (const result of results) found.push([result.resourceName, entriesOf(result)])
+  }
+  return found
+}
+
+/** The value of a retention option. Null stands for no limit, for which some people write the largest 64-bit number. */
+export function limitOf(text: string | null | undefined): number | null {
+  const limit = Number(text ?? -1)
+  return limit >= 0 && limit <= Number.MAX_SAFE_INTEGER ? limit : null
+}
+
+/** The value for a broker: 604800000 for retention.ms=7d. */
+export function plainValueOf(name: string, text: string): string {
+  const converted = withoutUnit(name, text)
+  if (!converted.ok) throw usage(converted.message)
+  return converted.text
+}
+
+export function mayDeleteRecords({
+  name,
+  previous,
+  value,
+}: ConfigChange & { readonly previous: string | null }): boolean {
+  if (/^(log\.)?cleanup\.policy$/.test(name)) return value !== previous
+  if (name === 'remote.storage.enable') return previous === 'true' && value?.trim().toLowerCase() !== 'true'
+  if (!/^(log\.)?retention\.(ms|bytes)$/.test(name)) return false
+  return value === null || (limitOf(value) ?? Infinity) < (limitOf(previous) ?? Infinity)
+}
+
+/** Adds a remedy to a broker's complaint about the options of a topic, such as the closest name to an unknown one. */
+export function withOptionHint(error: unknown, changes: readonly ConfigChange[]): unknown {
+  if (!hasCode(error, ErrorCode.INVALID_CONFIG)) return error
+  const { message } = error as Failure
+  if (NO_STORE.test(message)) return new Failure(`${message} ${STORE_HINT}`)
+  const known = Object.keys(topicOptions)
+  const unknown = changes.find(({ name }) => !known.includes(name) && message.includes(name))
+  return unknown === undefined ? error : new Failure(message.replace(/\.$/, '') + suggestion(unknown.name, known))
+}

@@ -1,0 +1,44 @@
+import { allFinished } from '../../base/concurrency.js'
+import { groupBy, sum } from '../../base/lists.js'
+import { byTopic, findTopics, nameOf, type TopicPartition } from '../partitions.js'
+import { logDirsOf } from './brokers.js'
+import type { moving } from './reassignments.js'
+import type { Survey } from './survey.js'
+
+/** Adds to reassignments how far they have come. The bytes are null if the leader does not tell them. */
+export async function withCopiedBytes(survey: Survey, rows: Awaited<ReturnType<typeof moving>>) {
+  // The list also has topics that the user may not describe. Asking for them by name would fail.
+  const topics = rows.length === 0 ? [] : await findTopics(survey.client, null)
+  const partitions = new Map(topics.flatMap(topic => topic.partitions.map(one => [nameOf(one), one] as const)))
+  const holders = rows.flatMap(row =>
+    [partitions.get(nameOf(row))?.leader ?? [], row.adding].flat().map(broker => ({ ...row, broker })),
+  )
+  const sizes = await replicaSizes(survey, holders)
+  return rows.map(row => {
+    const { leader = null, isr = row.replicas.filter(id => !row.adding.includes(id)) } =
+      partitions.get(nameOf(row)) ?? {}
+    const sizeAt = (broker: number | null) => sizes.get(`${broker} ${nameOf(row)}`)
+    const waitingFor = row.replicas.filter(id => !isr.includes(id) && !row.removing.includes(id))
+    const size = sizeAt(leader)
+    if (size === undefined) return { ...row, waitingFor, copiedBytes: null, totalBytes: null }
+    const copied = row.adding.map(id => (isr.includes(id) ? size : Math.min(sizeAt(id) ?? 0, size)))
+    return { ...row, waitingFor, copiedBytes: sum(copied), totalBytes: size * row.adding.length }
+  })
+}
+
+/** By broker and partition: '1 orders-0'. */
+async function replicaSizes(survey: Survey, replicas: readonly (TopicPartition & { readonly broker: number })[]) {
+  const sizes = new Map<string, number>()
+  await allFinished(
+    [...groupBy(replicas, ({ broker }) => broker)].map(async ([broker, held]) => {
+      const topics = byTopic(held, ({ partition }) => partition).map(one => ({ ...one, topic: one.name }))
+      const logDirs = (await logDirsOf(survey, broker, topics)) ?? []
+      for (const { name: topic, partitions } of logDirs.flatMap(logDir => logDir.topics)) {
+        for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions) {
+          if (!isFutureKey) sizes.set(`${broker} ${nameOf({ topic, partition })}`, partitionSize)
+        }
+      }
+    }),
+  )
+  return sizes
+}

@@ -1,0 +1,98 @@
+/** Deletes the oldest records of a topic, or all of them. */
+import { ErrorCode } from '#protocol/errors.js'
+import { DeleteRecords } from '#protocol/messages/delete-records.js'
+import { allFinished } from '../../base/concurrency.js'
+import { sum } from '../../base/lists.js'
+import type { Client } from '../client.js'
+import { checked, Failure, isTemporary } from '../failure.js'
+import { LATEST, listOffsets, rangesOf } from '../offsets.js'
+import { byLeader, byTopic, findTopics, nameOf, partitionOf, type Topic } from '../partitions.js'
+import { brokerTimeoutOf, type Transport } from '../transport.js'
+import { topicConfigs } from './configs.js'
+
+/** The client explains this refusal itself, because the response of DeleteRecords has no message. */
+const NOT_TRUNCATABLE = 'The topic has cleanup.policy=compact, or it is internal to the schema registry.'
+
+/** A partition and the offset at which it is to start. */
+export interface NewStart {
+  readonly partition: number
+  readonly start: number
+}
+
+export interface Truncation extends NewStart {
+  readonly topic: string
+  /** Where the partition starts now. */
+  readonly previous: number
+  readonly end: number
+}
+
+/**
+ * What emptying a topic would delete now. Each partition keeps the records from its oldest open transaction on:
+ * otherwise consumers would get only the rest of that transaction. Rejects if the topic cannot be emptied as a whole.
+ */
+export async function planEmptying(client: Client, topic: Topic): Promise<Truncation[]> {
+  await expectDeletable(client, topic)
+  const offline = topic.partitions.find(({ leader }) => leader === null)
+  if (offline !== undefined) {
+    throw new Failure(`${nameOf(offline)} has no leader, so the topic cannot be emptied now. Nothing was deleted.`)
+  }
+  const stable = await rangesOf(client, topic.partitions, { isCommitted: true })
+  const ends = await listOffsets(client, topic.partitions, LATEST)
+  return stable.map(range => {
+    const { partition, start: previous } = range
+    const start = Math.max(previous, range.end)
+    return { topic: topic.name, partition, previous, start, end: Math.max(start, ends.get(nameOf(range))!) }
+  })
+}
+
+/** If the user may not read the options of the topic, the brokers refuse the deletion itself. */
+async function expectDeletable(client: Client, topic: Topic): Promise<void> {
+  const [policy] = (await topicConfigs(client, [topic], ['cleanup.policy'])).get(topic.name) ?? []
+  if (!policy?.value?.includes('compact') || policy.value.includes('delete')) return
+  throw new Failure(
+    `topic '${topic.name}' has cleanup.policy=compact, with which brokers refuse to delete records. To empty it, set ` +
+      'cleanup.policy=compact,delete, and change that back afterwards.',
+  )
+}
+
+/** The number of offsets that are deleted. */
+export function deletedBy(truncations: readonly Truncation[]): number {
+  return sum(truncations.map(({ previous, start }) => start - previous))
+}
+
+/** The number of offsets that stay. */
+export function keptBy(truncations: readonly Truncation[]): number {
+  return sum(truncations.map(({ start, end }) => end - start))
+}
+
+/**
+ * Resolves when all live replicas have deleted the records. The request names the topic only by its name, so each
+ * attempt first checks that this still belongs to the topic which the user saw.
+ */
+export async function deleteRecords(
+  transport: Transport,
+  { name, id }: Pick<Topic, 'name' | 'id'>,
+  starts: readonly NewStart[],
+): Promise<void> {
+  const attempt = async () => {
+    const [topic] = await findTopics(transport, [name])
+    if (topic?.id !== id) throw new Failure(`topic '${name}' was deleted${topic ? ' and created again' : ''}`)
+    const partitions = starts.map(({ partition, start }) => ({ ...partitionOf(topic, partition), start }))
+    const deleting = byLeader(partitions).map(async led => {
+      const topics = byTopic(led, ({ partition, start }) => ({ partitionIndex: partition, offset: start }))
+      const response = await transport.toLeader(led, DeleteRecords, { topics, timeoutMs: brokerTimeoutOf(transport) })
+      for (const { errorCode, partitionIndex: partition } of response.topics[0]!.partitions) {
+        const errorMessage = errorCode === ErrorCode.POLICY_VIOLATION ? NOT_TRUNCATABLE : null
+        checked({ errorCode, errorMessage }, nameOf({ topic: name, partition }))
+      }
+    })
+    await allFinished(deleting)
+  }
+  try {
+    await transport.retry().run(attempt)
+  } catch (error) {
+    if (!isTemporary(error)) throw error
+    const { message, status, code } = error as Failure
+    throw new Failure(`${message.replace(/\.?$/, '.')} Some of the records may have been deleted.`, status, code)
+  }
+}

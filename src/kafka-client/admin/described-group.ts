@@ -1,0 +1,94 @@
+import { ConsumerGroupDescribe } from '#protocol/messages/consumer-group-describe.js'
+import { DescribeGroups } from '#protocol/messages/describe-groups.js'
+import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
+import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
+import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import { assignedPartitionsOf, subscribedTopicsOf } from '../../coordinator/group/consumer-subscription.js'
+
+type Assignment = readonly { readonly topicName: string; readonly partitions: readonly number[] }[]
+
+export interface GroupView {
+  readonly type: 'classic' | 'consumer' | 'share' | 'streams'
+  readonly state: string
+  /** A classic group tells its assignments and subscriptions only in the state Stable. */
+  readonly members: readonly {
+    readonly memberId: string
+    readonly clientId: string
+    readonly clientHost: string
+    readonly assignment: Assignment
+  }[]
+  readonly subscribed: ReadonlySet<string>
+  /** The regular expressions that the broker resolves. `subscribed` has their topics once they are assigned. */
+  readonly regexes?: ReadonlySet<string>
+}
+
+interface Outcome {
+  readonly errorCode: number
+  readonly errorMessage: string | null
+}
+
+/** Sends a request to the coordinator. Resolves with null if the group is not of this type, or the type is disabled. */
+export type AskForGroup = <Q extends Fields, R extends Fields, G extends Outcome>(
+  api: Api<Q, R>,
+  request: Encodable<Q>,
+  groupOf: (response: Decoded<R>) => G,
+) => Promise<G | null>
+
+/** Null if the group does not exist. */
+export async function describeAnyGroup(groupId: string, ask: AskForGroup): Promise<GroupView | null> {
+  const request = { groupIds: [groupId], includeAuthorizedOperations: false }
+  const first = <G>({ groups }: { readonly groups: readonly G[] }) => groups[0]!
+  const classic = await ask(DescribeGroups, { groups: [groupId] }, first)
+  if (classic !== null && classic.groupState !== 'Dead') return classicView(classic)
+  const consumer = await ask(ConsumerGroupDescribe, request, first)
+  if (consumer !== null) {
+    const regexes = new Set(consumer.members.flatMap(each => each.subscribedTopicRegex || []))
+    return { ...subscriberView('consumer', consumer), regexes }
+  }
+  const streams = await ask(StreamsGroupDescribe, request, first)
+  if (streams !== null) return streamsView(streams)
+  const share = await ask(ShareGroupDescribe, request, first)
+  return share === null ? null : subscriberView('share', share)
+}
+
+function classicView(group: ResponseOutputOf<typeof DescribeGroups>['groups'][number]): GroupView {
+  const isConsumer = group.protocolType === 'consumer'
+  return {
+    type: 'classic',
+    state: group.groupState,
+    members: group.members.map(each => ({ ...each, assignment: isConsumer ? decoded(each.memberAssignment) : [] })),
+    subscribed: subscribedTopicsOf(isConsumer ? group.members.map(each => each.memberMetadata) : []) ?? new Set(),
+  }
+}
+
+/** Empty during a rebalance, and for a client with a format of its own. */
+function decoded(bytes: Uint8Array): Assignment {
+  return Array.from(assignedPartitionsOf(bytes) ?? [], ([topicName, partitions]) => ({ topicName, partitions }))
+}
+
+function subscriberView(
+  type: 'consumer' | 'share',
+  group: ResponseOutputOf<typeof ShareGroupDescribe>['groups'][number],
+): GroupView {
+  const members = group.members.map(each => ({ ...each, assignment: each.assignment.topicPartitions }))
+  const topics = members.flatMap(each => [...each.subscribedTopicNames, ...each.assignment.map(one => one.topicName)])
+  return { type, state: group.groupState, members, subscribed: new Set(topics) }
+}
+
+/** In each source topic, an active task reads the partition that has the task's number, if that partition exists. */
+function streamsView(group: ResponseOutputOf<typeof StreamsGroupDescribe>['groups'][number]): GroupView {
+  const sources = new Map(
+    group.topology?.subtopologies?.map(({ subtopologyId, sourceTopics, repartitionSourceTopics }) => [
+      subtopologyId,
+      [...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)],
+    ]),
+  )
+  const members = group.members.map(each => ({
+    ...each,
+    assignment: each.assignment.activeTasks.flatMap(
+      ({ subtopologyId, partitions }) =>
+        sources.get(subtopologyId)?.map(topicName => ({ topicName, partitions })) ?? [],
+    ),
+  }))
+  return { type: 'streams', state: group.groupState, members, subscribed: new Set([...sources.values()].flat()) }
+}

@@ -1,0 +1,39 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
+import { batches } from '../../base/lists.js'
+import type { Client } from '../client.js'
+import type { Outcome } from '../failure.js'
+import { byTopic, nameOf, type Partition, type TopicPartition } from '../partitions.js'
+
+const ELECTION_TYPES = { preferred: 0, unclean: 1 } as const
+/** A controller writes at most 10,000 records for one request. */
+const PARTITIONS_PER_REQUEST = 5000
+
+export function lacksPreferredLeader({ leader, replicas }: Partition): boolean {
+  return leader !== replicas[0]
+}
+
+export function electPreferred(client: Client, partitions: readonly TopicPartition[]): Promise<Map<string, Outcome>> {
+  return elect(client, 'preferred', partitions)
+}
+
+/** Resolves with the failures by `nameOf` their partitions. */
+export async function elect(
+  client: Client,
+  type: keyof typeof ELECTION_TYPES,
+  partitions: readonly TopicPartition[],
+): Promise<Map<string, Outcome>> {
+  const failures = new Map<string, Outcome>()
+  for (const batch of batches(partitions, PARTITIONS_PER_REQUEST)) {
+    const topicPartitions = byTopic(batch, one => one.partition).map(one => ({ ...one, topic: one.name }))
+    const request = { electionType: ELECTION_TYPES[type], topicPartitions, timeoutMs: client.brokerTimeoutMs }
+    const response = await client.toController('the election', ElectLeaders, request, whole => [whole])
+    for (const { topic, partitionResult } of response.replicaElectionResults) {
+      for (const result of partitionResult) {
+        if (result.errorCode === ErrorCode.NONE || result.errorCode === ErrorCode.ELECTION_NOT_NEEDED) continue
+        failures.set(nameOf({ topic, partition: result.partitionId }), result)
+      }
+    }
+  }
+  return failures
+}

@@ -1,0 +1,49 @@
+import { sum, unique } from '../../base/lists.js'
+import { LATEST, type Offsets } from '../offsets.js'
+import { findTopics, inOrder, nameOf, type TopicPartition } from '../partitions.js'
+import type { Committed } from './group-offsets.js'
+import type { Group } from './groups.js'
+import type { Survey } from './survey.js'
+
+export interface Consumed extends TopicPartition {
+  readonly offset: number | null
+  /** In a share group, one of the members that have the partition. */
+  readonly member: string | null
+  /** See `Committed`. */
+  readonly lag?: number
+}
+
+/** The partitions that have a committed offset or a member. */
+export function consumedPartitions({ members }: Group, committed: readonly Committed[]): Consumed[] {
+  const rows = new Map<string, Consumed>()
+  for (const one of committed) rows.set(nameOf(one), { ...one, member: null })
+  for (const { id, partitions } of members) {
+    for (const one of partitions) rows.set(nameOf(one), { ...one, offset: null, ...rows.get(nameOf(one)), member: id })
+  }
+  return inOrder(rows.values())
+}
+
+export function withLag(group: Group, consumed: readonly Consumed[], ends: Offsets) {
+  const partitions = consumed.map(one => {
+    const end = ends.get(nameOf(one)) ?? null
+    return { ...one, end, lag: lagOf(one, end) }
+  })
+  const lags = partitions.filter(({ offset }) => offset !== null).map(({ lag }) => lag)
+  return { ...group, lag: totalLag(lags), partitions }
+}
+
+export function lagOf({ offset, lag }: Pick<Consumed, 'offset' | 'lag'>, end: number | null): number | null {
+  return lag ?? (end === null || offset === null ? null : Math.max(end - offset, 0))
+}
+
+/** Null if one of the lags is unknown: a sum of the others would look better than the group is. */
+export function totalLag(lags: readonly (number | null)[]): number | null {
+  return lags.length > 0 && lags.every(lag => lag !== null) ? sum(lags) : null
+}
+
+/** The end offsets of the topics of committed offsets. A user sees these only for topics that they may describe. */
+export async function surveyEnds(survey: Survey, committed: readonly Committed[]): Promise<Offsets> {
+  const topics = await findTopics(survey.client, unique(committed.map(({ topic }) => topic)))
+  const partitions = topics.flatMap(topic => topic.partitions)
+  return survey.offsets(partitions, LATEST)
+}

@@ -1,0 +1,139 @@
+/** All groups of a cluster, with a few requests for each broker. */
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { ConsumerGroupDescribe } from '#protocol/messages/consumer-group-describe.js'
+import { DescribeGroups } from '#protocol/messages/describe-groups.js'
+import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
+import { ListGroups } from '#protocol/messages/list-groups.js'
+import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
+import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
+import { allFinished } from '../../base/concurrency.js'
+import { batches, groupBy, sortedBy } from '../../base/lists.js'
+import type { Outcome } from '../failure.js'
+import type { Offsets } from '../offsets.js'
+import { nameOf } from '../partitions.js'
+import { lagOf, surveyEnds, totalLag } from './group-lag.js'
+import { type Committed, committedOf, offsetFetchOf, outcomesOf, startOffsetsOf } from './group-offsets.js'
+import type { Survey } from './survey.js'
+
+export interface ListedGroup {
+  readonly group: string
+  /** classic, consumer, share or streams */
+  readonly type: string
+  readonly state: string
+  readonly coordinator: number
+}
+
+/** A lag is null if the group has no offsets, or if a part of it is unknown. */
+export interface GroupLag extends ListedGroup {
+  readonly lag: number | null
+  readonly topics: readonly { readonly topic: string; readonly lag: number | null }[]
+}
+
+const GROUPS_PER_REQUEST = 200
+
+/** Sorted by name. */
+export async function listGroups(survey: Survey): Promise<ListedGroup[]> {
+  const { brokers, topics } = await survey.client.metadata(['__consumer_offsets'])
+  if (topics[0]?.partitions.some(({ leaderId }) => leaderId < 0)) {
+    survey.addGap('Groups may be missing: some partitions of __consumer_offsets have no leader.')
+  }
+  // While a coordinator moves, two brokers may list a group.
+  const groups = new Map<string, ListedGroup>()
+  await allFinished(
+    brokers.map(async ({ nodeId: coordinator }) => {
+      const response = await survey.ask(coordinator, ListGroups, { statesFilter: [], typesFilter: [] })
+      if (response === null || !isComplete(survey, [response])) return
+      for (const { groupId: group, groupType, groupState } of response.groups) {
+        groups.set(group, { group, type: groupType.toLowerCase() || 'classic', state: groupState, coordinator })
+      }
+    }),
+  )
+  return sortedBy(groups.values(), ({ group }) => group)
+}
+
+/** The lag of all groups, in total and by topic. `knownEnds`: the end offsets, if the caller has read them already. */
+export async function groupLags(survey: Survey, knownEnds?: Offsets): Promise<GroupLag[]> {
+  const groups = await listGroups(survey)
+  const offsets = await offsetsOfGroups(survey, groups)
+  const ends = knownEnds ?? (await surveyEnds(survey, [...offsets.values()].flat()))
+  return groups.map(group => {
+    const topics = [...groupBy(offsets.get(group.group) ?? [], ({ topic }) => topic)].map(([topic, partitions]) => ({
+      topic,
+      lag: totalLag(partitions.map(one => lagOf(one, ends.get(nameOf(one)) ?? null))),
+    }))
+    return { ...group, lag: totalLag(topics.map(({ lag }) => lag)), topics }
+  })
+}
+
+/** The committed offsets by group. Leaves out the groups whose coordinator does not tell them. */
+export function offsetsOfGroups(survey: Survey, groups: readonly ListedGroup[]): Promise<Map<string, Committed[]>> {
+  return inBatches(groups, ({ type, coordinator }, names) =>
+    (type === 'share' ? startOffsets : committedOffsets)(survey, coordinator, names),
+  )
+}
+
+/** The number of members by group. Leaves out the groups that their coordinator does not describe. */
+export async function memberCounts(survey: Survey, groups: readonly ListedGroup[]): Promise<Map<string, number>> {
+  const describe = ({ type, coordinator }: ListedGroup, groupIds: readonly string[]) => {
+    const request = { groupIds, includeAuthorizedOperations: false }
+    if (type === 'consumer') return survey.ask(coordinator, ConsumerGroupDescribe, request)
+    if (type === 'share') return survey.ask(coordinator, ShareGroupDescribe, request)
+    if (type === 'streams') return survey.ask(coordinator, StreamsGroupDescribe, request)
+    return survey.ask(coordinator, DescribeGroups, { groups: groupIds })
+  }
+  const active = groups.filter(({ state }) => state !== 'Empty')
+  const counts = await inBatches(active, async (first, names) => {
+    const described = [...((await describe(first, names))?.groups ?? [])]
+    return described.filter(one => isComplete(survey, [one])).map(one => [one.groupId, one.members.length] as const)
+  })
+  for (const { group, state } of groups) if (state === 'Empty') counts.set(group, 0)
+  return counts
+}
+
+/** The groups of a batch have the type and the coordinator of `first`. */
+async function inBatches<T>(
+  groups: readonly ListedGroup[],
+  read: (first: ListedGroup, names: readonly string[]) => Promise<readonly (readonly [string, T])[]>,
+): Promise<Map<string, T>> {
+  const results = new Map<string, T>()
+  await allFinished(
+    [...groupBy(groups, ({ coordinator, type }) => `${coordinator} ${type}`).values()].map(async alike => {
+      const names = alike.map(({ group }) => group)
+      for (const batch of batches(names, GROUPS_PER_REQUEST)) {
+        for (const [group, result] of await read(alike[0]!, batch)) results.set(group, result)
+      }
+    }),
+  )
+  return results
+}
+
+type OffsetsByGroup = (readonly [string, Committed[]])[]
+
+async function committedOffsets(survey: Survey, broker: number, names: readonly string[]): Promise<OffsetsByGroup> {
+  const response = await survey.ask(broker, OffsetFetch, offsetFetchOf(names))
+  if (response === null) return []
+  const isBatched = response.groups.length > 0
+  if (!isBatched && names.length > 1) {
+    return (await allFinished(names.map(name => committedOffsets(survey, broker, [name])))).flat()
+  }
+  const groups = isBatched ? response.groups : [{ ...response, groupId: names[0]! }]
+  return groups.flatMap(one => (isComplete(survey, outcomesOf(one)) ? [[one.groupId, committedOf(one)] as const] : []))
+}
+
+async function startOffsets(survey: Survey, broker: number, names: readonly string[]): Promise<OffsetsByGroup> {
+  const request = { groups: names.map(groupId => ({ groupId, topics: null })) }
+  // The broker asks share coordinators and leaders, so a late response does not mean that it is down itself.
+  const reading = survey.client.toBroker(broker, DescribeShareGroupOffsets, request)
+  const response = await survey.wait(reading, 'The offsets of some share groups are not available.')
+  const groups = response?.groups.filter(one => isComplete(survey, outcomesOf(one))) ?? []
+  return groups.map(one => [one.groupId, startOffsetsOf(one)])
+}
+
+function isComplete(survey: Survey, outcomes: readonly Outcome[]): boolean {
+  const code = outcomes.find(({ errorCode }) => errorCode !== ErrorCode.NONE)?.errorCode
+  if (code === undefined) return true
+  // A group may have been deleted since it was listed.
+  if (code !== ErrorCode.GROUP_ID_NOT_FOUND) survey.addGap(`Some groups could not be read: ${errorName(code)}.`)
+  return false
+}

@@ -1,0 +1,122 @@
+/** The positions of groups. A share group commits no offsets: it has start offsets, with requests of their own. */
+
+import { AlterShareGroupOffsets } from '#protocol/messages/alter-share-group-offsets.js'
+import { DeleteShareGroupOffsets } from '#protocol/messages/delete-share-group-offsets.js'
+import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
+import { OffsetCommit } from '#protocol/messages/offset-commit.js'
+import { OffsetDelete } from '#protocol/messages/offset-delete.js'
+import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import type { ResponseOutputOf } from '#protocol/schema.js'
+import { unique } from '../../base/lists.js'
+import type { Client } from '../client.js'
+import type { Outcome } from '../failure.js'
+import { byTopic, inOrder, type TopicPartition } from '../partitions.js'
+
+export interface Committed extends TopicPartition {
+  readonly offset: number
+  /**
+   * Only share groups have this field. Some records after the offset may be acknowledged already, so the broker counts
+   * the remaining ones.
+   */
+  readonly lag?: number
+}
+
+export interface GroupOffsets {
+  read(): Promise<Committed[]>
+  /** The coordinator refuses this while the group has members. */
+  write(offsets: readonly Committed[]): Promise<void>
+  /** The caller must pass all partitions of each topic, because a share group deletes offsets only by topic. */
+  remove(partitions: readonly TopicPartition[]): Promise<void>
+}
+
+const partitionsOf = (topics: readonly { readonly partitions: readonly Outcome[] }[]) =>
+  topics.flatMap(({ partitions }) => partitions)
+
+export function groupOffsets(client: Client, groupId: string, type = 'classic'): GroupOffsets {
+  return type === 'share' ? startOffsets(client, groupId) : committedOffsets(client, groupId)
+}
+
+function committedOffsets(client: Client, groupId: string): GroupOffsets {
+  return {
+    async read() {
+      const response = await client.toCoordinator(groupId, OffsetFetch, offsetFetchOf([groupId]), whole =>
+        outcomesOf(whole.groups[0] ?? whole),
+      )
+      return committedOf(response.groups[0] ?? response)
+    },
+    async write(offsets) {
+      const topics = byTopic(offsets, ({ partition, offset }) => ({
+        partitionIndex: partition,
+        committedOffset: offset,
+        committedMetadata: '',
+      }))
+      await client.toCoordinator(groupId, OffsetCommit, { groupId, memberId: '', topics }, response =>
+        partitionsOf(response.topics),
+      )
+    },
+    async remove(partitions) {
+      const topics = byTopic(partitions, ({ partition }) => ({ partitionIndex: partition }))
+      await client.toCoordinator(groupId, OffsetDelete, { groupId, topics }, response => [
+        response,
+        ...partitionsOf(response.topics),
+      ])
+    },
+  }
+}
+
+function startOffsets(client: Client, groupId: string): GroupOffsets {
+  return {
+    async read() {
+      const request = { groups: [{ groupId, topics: null }] }
+      const { groups } = await client.toCoordinator(groupId, DescribeShareGroupOffsets, request, response =>
+        response.groups.flatMap(outcomesOf),
+      )
+      return startOffsetsOf(groups[0]!)
+    },
+    async write(offsets) {
+      const named = byTopic(offsets, ({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset }))
+      const topics = named.map(({ name, partitions }) => ({ topicName: name, partitions }))
+      await client.toCoordinator(groupId, AlterShareGroupOffsets, { groupId, topics }, response => [
+        response,
+        ...partitionsOf(response.responses),
+      ])
+    },
+    async remove(partitions) {
+      const topics = unique(partitions.map(({ topic }) => topic)).map(topicName => ({ topicName }))
+      await client.toCoordinator(groupId, DeleteShareGroupOffsets, { groupId, topics }, response => [
+        response,
+        ...response.responses,
+      ])
+    },
+  }
+}
+
+/** Before version 8, the request has only the first group, and the response has no `groups`. */
+export function offsetFetchOf(names: readonly string[]) {
+  return { groupId: names[0]!, topics: null, groups: names.map(groupId => ({ groupId, topics: null })) }
+}
+
+export function outcomesOf(group: Outcome & { readonly topics: Parameters<typeof partitionsOf>[0] }): Outcome[] {
+  return [group, ...partitionsOf(group.topics)]
+}
+
+export function committedOf({ topics }: Pick<ResponseOutputOf<typeof OffsetFetch>, 'topics'>): Committed[] {
+  const all = topics.flatMap(({ name, partitions }) =>
+    partitions.map(one => ({ topic: name, partition: one.partitionIndex, offset: one.committedOffset })),
+  )
+  return inOrder(all.filter(({ offset }) => offset >= 0))
+}
+
+export function startOffsetsOf(
+  group: ResponseOutputOf<typeof DescribeShareGroupOffsets>['groups'][number],
+): Committed[] {
+  const all = group.topics.flatMap(({ topicName, partitions }) =>
+    partitions.map(({ partitionIndex, startOffset, lag }) => ({
+      topic: topicName,
+      partition: partitionIndex,
+      offset: startOffset,
+      ...(lag < 0 ? {} : { lag }),
+    })),
+  )
+  return inOrder(all.filter(({ offset }) => offset >= 0))
+}

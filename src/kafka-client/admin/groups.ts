@@ -1,0 +1,59 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { DeleteGroups } from '#protocol/messages/delete-groups.js'
+import { ListGroups } from '#protocol/messages/list-groups.js'
+import { allFinished } from '../../base/concurrency.js'
+import { unique } from '../../base/lists.js'
+import { counted } from '../../runtime/counted.js'
+import type { Client } from '../client.js'
+import { checked, Failure, hasCode } from '../failure.js'
+import { inOrder, type TopicPartition } from '../partitions.js'
+import { describeAnyGroup } from './described-group.js'
+
+export interface Member {
+  readonly id: string
+  readonly clientId: string
+  readonly host: string
+  readonly partitions: readonly TopicPartition[]
+}
+
+export interface Group {
+  readonly group: string
+  readonly type: string
+  readonly state: string
+  readonly members: readonly Member[]
+}
+
+export function groupNames(client: Client): Promise<string[]> {
+  return client.retrying(async () => {
+    const { brokers } = await client.metadata([])
+    const responses = await allFinished(brokers.map(({ nodeId }) => client.toBroker(nodeId, ListGroups, {})))
+    return unique(responses.flatMap(response => checked(response, 'groups').groups.map(one => one.groupId))).sort()
+  })
+}
+
+/** Null if the group does not exist. */
+export async function findGroup(client: Client, group: string): Promise<Group | null> {
+  const found = await describeAnyGroup(group, async (api, request, groupOf) => {
+    try {
+      return groupOf(await client.toCoordinator(group, api, request, response => [groupOf(response)]))
+    } catch (error) {
+      if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION)) return null
+      throw error
+    }
+  })
+  if (found === null) return null
+  const members = found.members.map(({ memberId, clientId, clientHost, assignment }) => {
+    const assigned = assignment.flatMap(one => one.partitions.map(partition => ({ topic: one.topicName, partition })))
+    return { id: memberId, clientId, host: clientHost.replace(/^\//, ''), partitions: inOrder(assigned) }
+  })
+  return { group, type: found.type, state: found.state, members }
+}
+
+export function expectNoMembers(found: Group | null): void {
+  if (found === null || found.members.length === 0) return
+  throw new Failure(`group '${found.group}' has ${counted(found.members.length, 'member')}; stop its consumers first`)
+}
+
+export async function deleteGroup(client: Client, group: string): Promise<void> {
+  await client.toCoordinator(group, DeleteGroups, { groupsNames: [group] }, ({ results }) => results)
+}

@@ -1,0 +1,192 @@
+/*
+ * A transaction hangs in a partition if it is open there, and no coordinator is going to write its marker.
+ *
+ * A coordinator adds a partition to a transaction before the first write, and drops it only after the marker. So the
+ * order of three looks proves that a transaction hangs, whatever its age:
+ *
+ *   1. The leader has it open from some offset on.
+ *   2. No coordinator has an open transaction of its producer with that partition.
+ *   3. The leader still has it open from the same offset on, so it did not end between the first two looks.
+ *
+ * The second look needs the complete lists of all coordinators, which `coordinated` ensures.
+ */
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeProducers } from '#protocol/messages/describe-producers.js'
+import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
+import { Metadata } from '#protocol/messages/metadata.js'
+import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
+import { allFinished } from '../../base/concurrency.js'
+import { batches, unique } from '../../base/lists.js'
+import { AclResourceType } from '../../metadata/acl/acl-codes.js'
+import { pause } from '../../runtime/node/pause.js'
+import type { Client, ClusterMetadata } from '../client.js'
+import { checked, Failure, hasCode, refusal } from '../failure.js'
+import { byTopic, inOrder, nameOf, type TopicPartition, toLeaders } from '../partitions.js'
+import { findAcls } from './acls.js'
+import { STATE_TOPIC, type Transaction, transactionsOn } from './transactions.js'
+
+/** A transaction as the leader of one partition knows it. */
+export interface OpenTransaction extends TopicPartition {
+  readonly leader: number
+  readonly startOffset: number
+  readonly producerId: number
+  readonly producerEpoch: number
+  /** That of the producer's last marker in the partition; -1 if there is none. */
+  readonly coordinatorEpoch: number
+  /** The timestamp of the producer's last record, which the producer has usually chosen. */
+  readonly lastTimestamp: number
+}
+
+export interface JudgedTransaction extends OpenTransaction {
+  /** What a coordinator knows of the producer; null if none knows it. */
+  readonly known: Transaction | null
+  readonly isHanging: boolean
+}
+
+const PARTITIONS_PER_REQUEST = 500
+/** A broker that has just become a coordinator may list nothing for a moment, so each verdict is checked again. */
+const SECOND_LOOK_MS = 500
+/** No ACL names this id, so only a user who may describe all ids may describe it. */
+const UNUSED_ID = '\u0001 any transactional id'
+
+export async function openTransactions(client: Client, partitions: readonly TopicPartition[]) {
+  const found = await toLeaders(client, partitions, async led => {
+    const open: OpenTransaction[] = []
+    for (const batch of batches(led, PARTITIONS_PER_REQUEST)) {
+      const named = byTopic(batch, ({ partition }) => partition)
+      const topics = named.map(({ name, partitions }) => ({ name, partitionIndexes: partitions }))
+      for (const { name, partitions } of (await client.toLeader(batch, DescribeProducers, { topics })).topics) {
+        for (const result of partitions) {
+          const place = { topic: name, partition: result.partitionIndex, leader: led[0]!.leader! }
+          for (const producer of checked(result, nameOf(place)).activeProducers) {
+            const { currentTxnStartOffset: startOffset, lastSequence: _, ...rest } = producer
+            if (startOffset >= 0) open.push({ ...place, startOffset, ...rest })
+          }
+        }
+      }
+    }
+    return open
+  })
+  return inOrder(found.sort((left, right) => left.startOffset - right.startOffset))
+}
+
+/** Tells which of the open transactions hang. Leaves out those that turn out to have ended. */
+export async function judge(client: Client, open: readonly OpenTransaction[]): Promise<JudgedTransaction[]> {
+  const first = await lookAgain(client, open)
+  const suspects = first.filter(({ isHanging }) => isHanging)
+  if (suspects.length === 0) return first
+  await pause(SECOND_LOOK_MS)
+  const second = await lookAgain(client, suspects)
+  if (second.some(({ known }) => known === null)) await expectAllIdsVisible(client)
+  return [...first.filter(({ isHanging }) => !isHanging), ...second]
+}
+
+export async function findHanging(client: Client, partitions: readonly TopicPartition[]): Promise<JudgedTransaction[]> {
+  return (await judge(client, await openTransactions(client, partitions))).filter(({ isHanging }) => isHanging)
+}
+
+/** The second and the third look. */
+async function lookAgain(client: Client, open: readonly OpenTransaction[]): Promise<JudgedTransaction[]> {
+  if (open.length === 0) return []
+  const producerIds = unique(open.map(({ producerId }) => producerId))
+  const transactions = await client.retrying(() => coordinated(client, producerIds))
+  const byProducer = new Map(transactions.map(one => [one.producerId, one]))
+  const owned = new Set(
+    transactions.flatMap(({ producerId, startedAt, partitions }) =>
+      startedAt === null ? [] : partitions.map(partition => `${producerId} ${nameOf(partition)}`),
+    ),
+  )
+  const keyOf = (one: OpenTransaction) => `${one.producerId} ${nameOf(one)} ${one.startOffset}`
+  const before = new Set(open.map(keyOf))
+  const partitions = new Map(open.map(({ topic, partition }) => [nameOf({ topic, partition }), { topic, partition }]))
+  return (await openTransactions(client, [...partitions.values()]))
+    .filter(one => before.has(keyOf(one)))
+    .map(one => ({
+      ...one,
+      known: byProducer.get(one.producerId) ?? null,
+      isHanging: !owned.has(`${one.producerId} ${nameOf(one)}`),
+    }))
+}
+
+/**
+ * The transactions of these producers. A broker does not say for which partitions of the state topic it has listed
+ * them. So each coordinator must name the same leaders and epochs before and after its list, or the attempt fails.
+ */
+async function coordinated(client: Client, producerIds: readonly number[]): Promise<Transaction[]> {
+  const expected = coordinatorsOf(await client.metadata([STATE_TOPIC]))
+  const unavailable = (errorMessage: string) =>
+    refusal({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage }, 'cannot tell which transactions hang')
+  if (expected.some(({ leaderId }) => leaderId < 0)) throw unavailable(`A partition of ${STATE_TOPIC} has no leader`)
+  const expectUnchanged = async (broker: number) => {
+    const request = { topics: [{ name: STATE_TOPIC }], allowAutoTopicCreation: false }
+    const seen = coordinatorsOf(await client.toBroker(broker, Metadata, request))
+    if (JSON.stringify(seen) !== JSON.stringify(expected)) throw unavailable('Coordinators are moving')
+  }
+  const lists = await allFinished(
+    unique(expected.map(({ leaderId }) => leaderId)).map(async broker => {
+      await expectUnchanged(broker)
+      const transactions = await transactionsOn(client, broker, { producerIds })
+      await expectUnchanged(broker)
+      return transactions
+    }),
+  )
+  return lists.flat()
+}
+
+function coordinatorsOf({ topics: [topic] }: ClusterMetadata) {
+  if (topic!.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return []
+  return checked(topic!, `topic '${STATE_TOPIC}'`)
+    .partitions.map(({ partitionIndex, leaderId, leaderEpoch }) => ({ partitionIndex, leaderId, leaderEpoch }))
+    .sort((left, right) => left.partitionIndex - right.partitionIndex)
+}
+
+/**
+ * Coordinators hide the ids that the user may not describe, and every open transaction of such an id would seem to
+ * hang. An id can be hidden by the lack of an ACL, or by an ACL that names it, so both kinds of names are tried.
+ */
+async function expectAllIdsVisible(client: Client): Promise<void> {
+  const acls = await findAcls(client, { resourceType: AclResourceType.TRANSACTIONAL_ID }).catch(error => {
+    if (hasCode(error, ErrorCode.SECURITY_DISABLED)) return []
+    throw error
+  })
+  // The suffix keeps an ACL for exactly the prefix from deciding.
+  const names = acls.flatMap(({ resourceName }) => [resourceName, resourceName + UNUSED_ID])
+  for (const transactionalIds of batches(unique([UNUSED_ID, ...names]), PARTITIONS_PER_REQUEST)) {
+    const { transactionStates } = await client.toAny(DescribeTransactions, { transactionalIds })
+    const code = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+    if (transactionStates.every(({ errorCode }) => errorCode !== code)) continue
+    const message = 'cannot tell which transactions hang: this user may not describe all transactional ids'
+    throw new Failure(message, undefined, code)
+  }
+}
+
+/**
+ * Whether the records may be those of the transaction that the coordinator has committed last, whose marker the
+ * partition has lost. With transaction.version 2, a commit raises the epoch by one.
+ */
+export function mayBeCommitted({ known, producerEpoch }: JudgedTransaction): boolean {
+  return known !== null && /Commit$/.test(known.state) && known.producerEpoch - producerEpoch <= 1
+}
+
+/**
+ * Whether the producer could still write to the partition in the epoch of the hanging records. An abort marker would
+ * then hit its next transaction too. A write in a later epoch makes the leader refuse the marker instead.
+ */
+export function mayContinue({ known, producerEpoch }: JudgedTransaction): boolean {
+  return known !== null && known.producerEpoch <= producerEpoch
+}
+
+/** One attempt. The transaction must hang, and neither `mayBeCommitted` nor `mayContinue` may hold. */
+export async function writeAbortMarker(client: Client, hanging: OpenTransaction): Promise<void> {
+  const { topic, partition, producerId, producerEpoch } = hanging
+  const topics = [{ name: topic, partitionIndexes: [partition] }]
+  // A higher epoch would make the leader refuse the later markers of the real coordinator.
+  const coordinatorEpoch = Math.max(hanging.coordinatorEpoch, 0)
+  const markers = [{ producerId, producerEpoch, transactionResult: false, topics, coordinatorEpoch }]
+  const response = await client.toLeader([hanging], WriteTxnMarkers, { markers })
+  checked(response.markers[0]!.topics[0]!.partitions[0]!, nameOf(hanging))
+}
+
+export function abortCommandOf({ topic, partition, startOffset }: TopicPartition & { readonly startOffset: number }) {
+  return `ottla transactions abort --topic ${topic} --partition ${partition} --start-offset ${startOffset}`
+}

@@ -1,0 +1,43 @@
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { allFinished } from '../../base/concurrency.js'
+import { batches } from '../../base/lists.js'
+import { ASK_FOR_TIER, type ToldTier, tierOf } from '../../replication/tier-tag.js'
+import { byLeader, byTopic, nameOf, type Partition } from '../partitions.js'
+import type { Survey } from './survey.js'
+
+const PARTITIONS_PER_REQUEST = 2000
+
+export interface LeaderLog {
+  /** Only the local part of a tiered log counts. */
+  readonly bytes: number
+  /** The disk of the log. Its sizes are -1 if the broker does not tell them. */
+  readonly directory: { readonly path: string; readonly totalBytes: number; readonly usableBytes: number }
+  /** Null if the log is not tiered, and for Kafka's brokers. */
+  readonly tier: ToldTier | null
+}
+
+/** The log of each leader, by `nameOf` its partition. Leaves out those whose leader does not tell. */
+export async function leaderLogs(survey: Survey, partitions: readonly Partition[]): Promise<Map<string, LeaderLog>> {
+  const found = new Map<string, LeaderLog>()
+  const askLeader = async (led: readonly Partition[]) => {
+    const { leader } = led[0]!
+    if (leader === null) return
+    for (const batch of batches(led, PARTITIONS_PER_REQUEST)) {
+      const topics = byTopic(batch, one => one.partition).map(one => ({ topic: one.name, partitions: one.partitions }))
+      const response = await survey.ask(leader, DescribeLogDirs, { topics, ...ASK_FOR_TIER })
+      if (response === null) return
+      if (response.results.length === 0) return survey.addGap('Sizes need the permission Describe on the cluster.')
+      for (const { logDir: path, totalBytes, usableBytes, topics: hosted } of response.results) {
+        const directory = { path, totalBytes, usableBytes }
+        for (const { name: topic, partitions: logs } of hosted) {
+          for (const log of logs.filter(({ isFutureKey }) => !isFutureKey)) {
+            const name = nameOf({ topic, partition: log.partitionIndex })
+            found.set(name, { bytes: log.partitionSize, directory, tier: tierOf(log) })
+          }
+        }
+      }
+    }
+  }
+  await allFinished(byLeader(partitions).map(askLeader))
+  return found
+}

@@ -1,0 +1,38 @@
+import type { Client } from '../client.js'
+import { offsetsAt, type Range, rangesOf, within } from '../offsets.js'
+import { nameOf, type TopicPartition } from '../partitions.js'
+import type { Position } from '../values.js'
+import { checkStart, warnBeyondEnd } from './beyond-end.js'
+import type { Committed } from './group-offsets.js'
+
+export type ResetTarget = Position | { readonly shiftBy: number }
+
+export interface OffsetChange extends TopicPartition {
+  readonly previous: number | null
+  readonly offset: number
+  readonly lag: number
+}
+
+/** The new offsets lie within their logs. A shift leaves out the partitions without a committed offset. */
+export async function planReset(
+  client: Client,
+  committed: readonly Committed[],
+  partitions: readonly TopicPartition[],
+  target: ResetTarget,
+  warn: (message: string) => void = () => {},
+): Promise<OffsetChange[]> {
+  const offsets = new Map(committed.map(one => [nameOf(one), one.offset]))
+  const isShift = 'shiftBy' in target
+  const ranges = (await rangesOf(client, partitions)).filter(range => !isShift || offsets.has(nameOf(range)))
+  const shifted = (range: Range) => offsets.get(nameOf(range))! + (isShift ? target.shiftBy : 0)
+  if (isShift) warnBeyondEnd(ranges, shifted, warn)
+  else checkStart(ranges, target, warn)
+  const targets = isShift ? ranges.map(range => within(range, shifted(range))) : await offsetsAt(client, ranges, target)
+  return ranges.map((range, at) => ({
+    topic: range.topic,
+    partition: range.partition,
+    previous: offsets.get(nameOf(range)) ?? null,
+    offset: targets[at]!,
+    lag: range.end - targets[at]!,
+  }))
+}

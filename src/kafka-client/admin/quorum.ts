@@ -1,0 +1,129 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
+import { type ResponseOutputOf, ZERO_UUID } from '#protocol/schema.js'
+import { sortedBy } from '../../base/lists.js'
+import { poll } from '../../base/retry.js'
+import { askForLinks, type LinkReport, readLinkReport } from '../../metadata/voter-links.js'
+import type { RaftEndpoint } from '../../metadata/voters.js'
+import type { Client } from '../client.js'
+import { checked, refusal } from '../failure.js'
+
+/** A voter or an observer. A node whose disk was replaced can be both, with different directory ids. */
+export interface QuorumMember {
+  readonly node: number
+  /** Null for the voters of a static quorum. */
+  readonly directoryId: string | null
+  readonly isVoter: boolean
+  /** The leader knows only those of the voters. */
+  readonly endpoints: readonly RaftEndpoint[]
+}
+
+export interface WatchedMember extends QuorumMember {
+  /** Whether it had the whole log at some time after the watch began. */
+  readonly isCaughtUp: boolean
+  /** Whether it has fetched since the watch began. */
+  readonly isRunning: boolean
+  /** The end offset of its log; -1 if the leader does not know it. */
+  readonly end: number
+}
+
+export interface WatchedQuorum {
+  readonly leader: number
+  readonly epoch: number
+  /** Whether the voters are those of controller.quorum.voters (kraft.version 0). */
+  readonly isStatic: boolean
+  readonly members: readonly WatchedMember[]
+}
+
+type Response = ResponseOutputOf<typeof DescribeQuorum>
+
+export const QUORUM_REQUEST = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
+export const LINKS_REQUEST = { ...QUORUM_REQUEST, ...askForLinks('all') }
+
+/** A node that runs fetches at least every 500 ms. This leaves time for a slow one. */
+const SILENCE_MS = 2500
+const WATCH_PAUSE_MS = 50
+
+/** Describes the quorum, with the voters before the observers. A value that the leader does not know is null. */
+export async function describeQuorum(client: Client) {
+  const { leader, epoch, highWatermark, isStatic, time, end, replicas } = await client.retrying(async () =>
+    stateOf(await client.toAny(DescribeQuorum, QUORUM_REQUEST)),
+  )
+  const nodes = replicas.map(({ member, isLeader, logEndOffset, lastFetchTimestamp }) => ({
+    node: member.node,
+    role: isLeader ? 'leader' : member.isVoter ? 'follower' : 'observer',
+    lag: logEndOffset < 0 ? null : end - logEndOffset,
+    end: logEndOffset < 0 ? null : logEndOffset,
+    sinceFetchMs: lastFetchTimestamp < 0 ? null : Math.max(time - lastFetchTimestamp, 0),
+    directoryId: member.directoryId,
+    endpoints: member.endpoints,
+  }))
+  return { leader, epoch, highWatermark, isStatic, nodes }
+}
+
+/**
+ * Finds out which nodes follow the leader now. One description cannot tell: a node that has just died has no lag and a
+ * recent fetch. So this function waits for the next fetch of each node, which usually takes up to half a second.
+ */
+export async function watchQuorum(ask: () => Promise<Response>): Promise<WatchedQuorum> {
+  const first = stateOf(await ask())
+  let last = first
+  await poll(SILENCE_MS, WATCH_PAUSE_MS, async () => {
+    last = stateOf(await ask())
+    if (last.epoch !== first.epoch) throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
+    return last.replicas.every(({ isLeader, lastFetchTimestamp, lastCaughtUpTimestamp }) => {
+      // A new leader has not heard of anybody yet, so a voter without a fetch may still come.
+      const isSilent = lastFetchTimestamp >= 0 && last.time - lastFetchTimestamp > SILENCE_MS
+      return isLeader || isSilent || lastCaughtUpTimestamp > first.time
+    })
+  })
+  const members = last.replicas.map(
+    ({ member, isLeader, logEndOffset, lastFetchTimestamp, lastCaughtUpTimestamp }) => ({
+      ...member,
+      end: logEndOffset,
+      isCaughtUp: isLeader || lastCaughtUpTimestamp > first.time,
+      isRunning: isLeader || lastFetchTimestamp > first.time,
+    }),
+  )
+  return { leader: last.leader, epoch: last.epoch, isStatic: last.isStatic, members }
+}
+
+/** Like `watchQuorum`, through any broker, with retries. */
+export function currentQuorum(client: Client): Promise<WatchedQuorum> {
+  return client.retrying(() => watchQuorum(() => client.toAny(DescribeQuorum, QUORUM_REQUEST)))
+}
+
+/** Reads the response to LINKS_REQUEST. Throws a temporary failure if the leader has changed since the watch. */
+export function readLinks(response: Response, { epoch }: WatchedQuorum): LinkReport {
+  if (stateOf(response).epoch !== epoch) throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
+  return readLinkReport(response)
+}
+
+export function votersOf({ members }: WatchedQuorum): WatchedMember[] {
+  return members.filter(({ isVoter }) => isVoter)
+}
+
+export function majorityOf(voterCount: number): number {
+  return Math.floor(voterCount / 2) + 1
+}
+
+function stateOf(response: Response) {
+  const partition = checked(checked(response, 'the quorum').topics[0]!.partitions[0]!, 'the quorum')
+  const { leaderId: leader, leaderEpoch: epoch, highWatermark, currentVoters, observers } = partition
+  const replicas = [currentVoters, observers].flatMap(some =>
+    sortedBy(some, ({ replicaId }) => replicaId).map(replica => {
+      const { replicaId: node, replicaDirectoryId } = replica
+      const isVoter = some === currentVoters
+      const endpoints = (isVoter && response.nodes.find(({ nodeId }) => nodeId === node)?.listeners) || []
+      const directoryId = replicaDirectoryId === ZERO_UUID ? null : replicaDirectoryId
+      const member: QuorumMember = { node, directoryId, isVoter, endpoints }
+      return { ...replica, member, isLeader: isVoter && node === leader }
+    }),
+  )
+  const own = replicas.find(({ isLeader }) => isLeader)
+  // A leader that has removed itself from the voters is about to resign.
+  if (own === undefined) throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
+  // The leader reports its current time as that of its last fetch.
+  const { logEndOffset: end, lastFetchTimestamp: time, member } = own
+  return { leader, epoch, highWatermark, isStatic: member.directoryId === null, time, end, replicas }
+}

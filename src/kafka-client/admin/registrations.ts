@@ -1,0 +1,45 @@
+/** The nodes that are registered in a cluster, whether they run or not. */
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
+import { UnregisterBroker } from '#protocol/messages/unregister-broker.js'
+import { UnregisterController } from '#protocol/messages/unregister-controller.js'
+import type { Client } from '../client.js'
+import { checked, hasCode } from '../failure.js'
+
+/** Before Kafka 4.0, only the brokers that run are listed, and before 2.8 none. */
+export async function registeredBrokers(client: Client) {
+  const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
+  try {
+    return await client.retrying(
+      async () => checked(await client.toAny(DescribeCluster, request), 'the cluster').brokers,
+    )
+  } catch (error) {
+    if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return []
+    throw error
+  }
+}
+
+/** Resolves with false if the broker was not registered, which is also the case after a lost response. */
+export async function unregisterBroker(client: Client, brokerId: number): Promise<boolean> {
+  try {
+    await client.retrying(async () => checked(await client.toAny(UnregisterBroker, { brokerId }), `node ${brokerId}`))
+    return true
+  } catch (error) {
+    if (hasCode(error, ErrorCode.BROKER_ID_NOT_REGISTERED)) return false
+    throw error
+  }
+}
+
+/** `unsupported`: the cluster or its metadata.version is older than Kafka 4.4. */
+export async function unregisterController(client: Client, controllerId: number) {
+  try {
+    await client.retrying(async () =>
+      checked(await client.toAny(UnregisterController, { controllerId }), `node ${controllerId}`),
+    )
+    return 'done'
+  } catch (error) {
+    if (hasCode(error, ErrorCode.CONTROLLER_ID_NOT_REGISTERED)) return 'absent'
+    if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return 'unsupported'
+    throw error
+  }
+}

@@ -1,0 +1,122 @@
+/** What speaks against stopping some nodes, given the state of their cluster. */
+
+import { ascending, groupBy, unique } from '../../base/lists.js'
+import { nodesText } from '../../base/nodes-text.js'
+import { brokenLinks, describeLink, hasConnectedGroup, type LinkReport } from '../../metadata/voter-links.js'
+import { counted } from '../../runtime/counted.js'
+import { nameOf, type Partition } from '../partitions.js'
+import { majorityOf, votersOf, type WatchedQuorum } from './quorum.js'
+
+export interface Risk {
+  readonly reason:
+    | keyof typeof PARTITION_RISKS
+    | 'quorum'
+    | 'voter-unreachable'
+    | 'no-spare-voter'
+    | 'unknown-node'
+    | 'hidden'
+    | 'no-answer'
+  readonly message: string
+  /** False if the cluster would have this risk also with all nodes running and in sync. */
+  readonly mayPass: boolean
+  readonly partitions?: readonly string[]
+}
+
+export interface StopPartition extends Partition {
+  readonly minIsr: number
+  /** The replicas outside of the ISR whose nodes run, except those of a failed disk or of a reassignment. */
+  readonly catchingUp: readonly number[]
+}
+
+export interface StopQuestion {
+  readonly stopping: readonly number[]
+  /** Whether to accept what has no spare replica or voter, and so is unavailable during each stop. */
+  readonly acceptsDowntime: boolean
+}
+
+const NAMES_MAX = 5
+const ACCEPT = 'Waiting does not help; add --accept-downtime to accept that'
+const PARTITION_RISKS = {
+  'no-spare-replica': `would refuse writes or go offline, for lack of a spare replica. ${ACCEPT}`,
+  'too-many-nodes': 'would keep too few replicas even if all were in sync. Stop fewer nodes at once',
+  offline: 'would go offline',
+  'under-min-isr': 'would have fewer replicas in sync than min.insync.replicas',
+  'catching-up': 'would lose a replica while another is still catching up',
+} as const
+
+/** `serving`: the brokers that respond and follow the metadata. The ISRs keep a dead broker for some seconds. */
+export function partitionRisks(
+  partitions: readonly StopPartition[],
+  serving: ReadonlySet<number>,
+  question: StopQuestion,
+): Risk[] {
+  const groups = groupBy(partitions, partition => riskOf(partition, serving, question))
+  return (Object.keys(PARTITION_RISKS) as (keyof typeof PARTITION_RISKS)[]).flatMap(reason => {
+    const some = groups.get(reason) ?? []
+    if (some.length === 0) return []
+    const mayPass = reason !== 'no-spare-replica' && reason !== 'too-many-nodes'
+    const lacking = some.flatMap(({ replicas, isr }) => replicas.filter(id => !isr.includes(id) || !serving.has(id)))
+    const others = ascending(unique(lacking)).filter(id => !question.stopping.includes(id))
+    const cause = mayPass && others.length > 0 ? ` Not in sync: ${nodesText(others)}.` : ''
+    const names = some.map(nameOf)
+    const message = `${counted(names.length, 'partition')} (${firstOf(names)}) ${PARTITION_RISKS[reason]}.${cause}`
+    return [{ reason, message, mayPass, partitions: names }]
+  })
+}
+
+function riskOf(partition: StopPartition, serving: ReadonlySet<number>, { stopping, acceptsDowntime }: StopQuestion) {
+  const { replicas, isr, catchingUp } = partition
+  const stays = (id: number) => !stopping.includes(id)
+  // A partition without a leader keeps its last replica in the ISR.
+  if (partition.leader === null || isr.every(stays)) return null
+  // Brokers lower the minimum to the replication factor.
+  const minIsr = Math.min(partition.minIsr, replicas.length)
+  const possible = replicas.filter(stays).length
+  const hasSpare = replicas.length > minIsr
+  if (possible < (hasSpare ? minIsr : replicas.length - 1)) return 'too-many-nodes'
+  if (!hasSpare && !acceptsDowntime) return 'no-spare-replica'
+  const left = isr.filter(id => stays(id) && serving.has(id)).length
+  if (left < Math.min(minIsr, possible)) return left === 0 ? 'offline' : 'under-min-isr'
+  return catchingUp.some(stays) ? 'catching-up' : null
+}
+
+export function quorumRisks(quorum: WatchedQuorum, { stopping, acceptsDowntime }: StopQuestion): Risk[] {
+  const voters = votersOf(quorum)
+  const others = voters.filter(({ node }) => !stopping.includes(node))
+  if (others.length === voters.length) return []
+  const majority = majorityOf(voters.length)
+  const hasSpare = voters.length > majority
+  const needs = `The quorum needs ${majority} of its ${counted(voters.length, 'voter')}`
+  if (others.length < (hasSpare ? majority : voters.length - 1)) {
+    return [{ reason: 'too-many-nodes', message: `${needs}. Stop fewer nodes at once.`, mayPass: false }]
+  }
+  if (!hasSpare && !acceptsDowntime) {
+    return [{ reason: 'no-spare-voter', message: `${needs}, so it would have no leader. ${ACCEPT}.`, mayPass: false }]
+  }
+  const behind = others.filter(({ isCaughtUp }) => !isCaughtUp).map(({ node }) => node)
+  if (others.length - behind.length >= Math.min(majority, others.length)) return []
+  const message = `${needs}, and would lose that majority. Down or behind: ${nodesText(behind)}.`
+  return [{ reason: 'quorum', message, mayPass: true }]
+}
+
+/** Whether wrong addresses or a broken network would prevent the election that follows the leader's stop. */
+export function electionRisks(
+  quorum: WatchedQuorum,
+  report: LinkReport,
+  stopping: readonly number[],
+  majority = majorityOf(votersOf(quorum).length),
+): Risk[] {
+  const others = votersOf(quorum).flatMap(({ node, isCaughtUp }) =>
+    isCaughtUp && !stopping.includes(node) ? node : [],
+  )
+  const broken = brokenLinks(report, quorum.leader, others)
+  if (hasConnectedGroup(others, broken, Math.min(majority, others.length))) return []
+  const message = `The other voters could not elect a leader. ${broken.slice(0, NAMES_MAX).map(describeLink).join(' ')}`
+  return [{ reason: 'voter-unreachable', message, mayPass: true }]
+}
+
+/** 'a, b, c, d, e and 2 more' */
+export function firstOf(names: readonly string[]): string {
+  const shown = names.slice(0, NAMES_MAX).join(', ')
+  return names.length > NAMES_MAX ? `${shown} and ${names.length - NAMES_MAX} more` : shown
+}

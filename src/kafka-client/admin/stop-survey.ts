@@ -1,0 +1,169 @@
+/** Reads what `stop-risks.ts` needs, from a cluster in which some nodes may be dead, cut off or behind. */
+
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
+import { Metadata } from '#protocol/messages/metadata.js'
+import { batches, unique } from '../../base/lists.js'
+import { nodesText } from '../../base/nodes-text.js'
+import { counted } from '../../runtime/counted.js'
+import type { Client, ClusterMetadata } from '../client.js'
+import { Failure, hasCode, isTemporary, refusal, Status } from '../failure.js'
+import { nameOf } from '../partitions.js'
+import { hiddenTopics } from './hidden-topics.js'
+import { LINKS_REQUEST, QUORUM_REQUEST, readLinks, type WatchedQuorum, watchQuorum } from './quorum.js'
+import { moving } from './reassignments.js'
+import { registeredBrokers } from './registrations.js'
+import {
+  electionRisks,
+  firstOf,
+  partitionRisks,
+  quorumRisks,
+  type Risk,
+  type StopPartition,
+  type StopQuestion,
+} from './stop-risks.js'
+import { Survey } from './survey.js'
+
+const TOPIC = 2
+const TOPICS_PER_REQUEST = 500
+/** How many brokers are asked for the quorum before it counts as unavailable. */
+const ATTEMPTS_MAX = 3
+const BROKER_WAIT_MS = 10_000
+const NO_TOPICS = { topics: [], allowAutoTopicCreation: false }
+
+/** Empty if the nodes can stop now. Rejects if no broker responds, or if the user may not describe the cluster. */
+export async function risksOfStopping(client: Client, question: StopQuestion): Promise<Risk[]> {
+  const survey = new Survey(client, Math.min(client.timeoutMs, BROKER_WAIT_MS))
+  const answering = await answeringBrokers(survey)
+  const quorum = await quorumThrough(survey, answering, question.stopping)
+  if (quorum === 'unavailable') return [noAnswer('The quorum has no leader, or no broker reaches it.')]
+  const follows = (id: number) => quorum?.members.some(({ node, isCaughtUp }) => node === id && isCaughtUp) ?? true
+  // The bootstrap server may be cut off, and would then report old ISRs. So ask a broker that has just caught up.
+  const source = answering.find(follows)
+  const metadata = source === undefined ? null : await survey.ask(source, Metadata, { ...NO_TOPICS, topics: null })
+  if (source === undefined || metadata === null) return [noAnswer('No broker with current metadata responds.')]
+  const serving = new Set(
+    metadata.brokers.map(({ nodeId }) => nodeId).filter(id => answering.includes(id) && follows(id)),
+  )
+  const unknown = await unknownNodes(client, question.stopping, metadata, quorum)
+  if (unknown.length > 0) {
+    return [{ reason: 'unknown-node', message: `The cluster has no ${nodesText(unknown)}.`, mayPass: false }]
+  }
+  const running = new Set([...serving, ...(quorum?.members ?? []).flatMap(one => (one.isRunning ? one.node : []))])
+  const affected = partitionsOn(metadata, question.stopping, running)
+  const minIsrs = await minIsrsOf(survey, source, unique(affected.map(({ topic }) => topic)))
+  const lagging = affected.some(({ catchingUp }) => catchingUp.length > 0)
+  const moves = lagging ? await survey.wait(moving(client), 'The controller does not respond.') : []
+  if (minIsrs === null || moves === null) return [noAnswer(survey.gaps.join(' '))]
+  const adding = new Map(moves.map(move => [nameOf(move), move.adding]))
+  const partitions = affected.map((one): StopPartition => {
+    const catchingUp = one.catchingUp.filter(id => !adding.get(nameOf(one))?.includes(id))
+    return { ...one, catchingUp, minIsr: minIsrs.byTopic.get(one.topic) ?? 1 }
+  })
+  const visible = new Set(metadata.topics.map(({ name }) => name!))
+  const own = question.stopping.filter(id => answering.includes(id))
+  const hidden = [...minIsrs.denied, ...(await hiddenTopics(survey, own, visible))]
+  return [
+    ...(quorum === null ? [] : quorumRisks(quorum, question)),
+    ...(quorum?.electionRisks ?? []),
+    ...partitionRisks(partitions, serving, question),
+    ...(hidden.length === 0 ? [] : [hiddenRisk(hidden)]),
+    ...(own.some(id => survey.isSilent(id)) ? [noAnswer(survey.gaps.join(' '))] : []),
+  ]
+}
+
+async function answeringBrokers(survey: Survey): Promise<number[]> {
+  const { brokers } = await survey.client.metadata([])
+  const responses = await Promise.all(brokers.map(({ nodeId }) => survey.ask(nodeId, Metadata, NO_TOPICS)))
+  return brokers.filter((_, at) => responses[at] !== null).map(({ nodeId }) => nodeId)
+}
+
+/** Null for a cluster with ZooKeeper. */
+async function quorumThrough(
+  survey: Survey,
+  brokers: readonly number[],
+  stopping: readonly number[],
+): Promise<(WatchedQuorum & { readonly electionRisks: readonly Risk[] }) | null | 'unavailable'> {
+  for (const broker of brokers.slice(0, ATTEMPTS_MAX)) {
+    try {
+      const ask = async (request = QUORUM_REQUEST) => {
+        const asking = survey.client.toBroker(broker, DescribeQuorum, request)
+        const response = await survey.wait(asking, `Broker ${broker} does not reach the controller.`)
+        if (response === null) throw refusal({ errorCode: ErrorCode.REQUEST_TIMED_OUT }, 'the quorum')
+        return response
+      }
+      const quorum = await watchQuorum(ask)
+      // While the leader stays, the fetches of the others prove all links that the quorum needs.
+      if (!stopping.includes(quorum.leader)) return { ...quorum, electionRisks: [] }
+      return { ...quorum, electionRisks: electionRisks(quorum, readLinks(await ask(LINKS_REQUEST), quorum), stopping) }
+    } catch (error) {
+      if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return null
+      if (!isTemporary(error)) throw error
+    }
+  }
+  if (brokers.length > 0) return 'unavailable'
+  throw new Failure('no broker responds at the address that it advertises', Status.UNREACHABLE)
+}
+
+async function unknownNodes(
+  client: Client,
+  nodes: readonly number[],
+  metadata: ClusterMetadata,
+  quorum: WatchedQuorum | null,
+): Promise<number[]> {
+  const holds = (id: number) =>
+    metadata.topics.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.includes(id)))
+  const others = nodes.filter(
+    id => !metadata.brokers.some(({ nodeId }) => nodeId === id) && !quorum?.members.some(({ node }) => node === id),
+  )
+  const registered = others.length === 0 ? [] : await registeredBrokers(client)
+  return others.filter(id => !registered.some(({ brokerId }) => brokerId === id) && !holds(id))
+}
+
+function partitionsOn(metadata: ClusterMetadata, nodes: readonly number[], running: ReadonlySet<number>) {
+  const unfenced = new Set(metadata.brokers.map(({ nodeId }) => nodeId))
+  return metadata.topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ isrNodes }) => isrNodes.some(id => nodes.includes(id)))
+      .map(({ partitionIndex, leaderId, replicaNodes, isrNodes, offlineReplicas }) => ({
+        topic: name!,
+        partition: partitionIndex,
+        leader: leaderId < 0 ? null : leaderId,
+        replicas: replicaNodes,
+        isr: isrNodes,
+        // All replicas of a broker that is still starting count as offline. Later, only those of a failed disk do.
+        catchingUp: replicaNodes.filter(
+          id => running.has(id) && !isrNodes.includes(id) && !(unfenced.has(id) && offlineReplicas.includes(id)),
+        ),
+      })),
+  )
+}
+
+/** Null if the broker does not respond. `denied` has the topics whose options the user may not read. */
+async function minIsrsOf(survey: Survey, broker: number, topics: readonly string[]) {
+  const byTopic = new Map<string, number>()
+  const denied: string[] = []
+  const configurationKeys = ['min.insync.replicas']
+  for (const names of batches(topics, TOPICS_PER_REQUEST)) {
+    const resources = names.map(resourceName => ({ resourceType: TOPIC, resourceName, configurationKeys }))
+    const response = await survey.ask(broker, DescribeConfigs, { resources })
+    if (response === null) return null
+    for (const { resourceName, errorCode, configs } of response.results) {
+      if (errorCode === ErrorCode.NONE) byTopic.set(resourceName, Number(configs[0]?.value ?? 1))
+      else if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) denied.push(resourceName)
+    }
+  }
+  return { byTopic, denied }
+}
+
+function hiddenRisk(topics: readonly string[]): Risk {
+  const message =
+    `This user cannot check ${counted(topics.length, 'topic')} (${firstOf([...topics].sort())}). ` +
+    'It needs DESCRIBE and DESCRIBE_CONFIGS on all topics.'
+  return { reason: 'hidden', message, mayPass: false }
+}
+
+function noAnswer(message: string): Risk {
+  return { reason: 'no-answer', message, mayPass: true }
+}

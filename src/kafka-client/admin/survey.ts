@@ -1,0 +1,99 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import { allFinished } from '../../base/concurrency.js'
+import { batches } from '../../base/lists.js'
+import { startTimer } from '../../runtime/node/real-time.js'
+import type { Client } from '../client.js'
+import { Failure, hasCode, isTemporary, Status } from '../failure.js'
+import { listFromLeader } from '../leader-requests.js'
+import type { Offsets } from '../offsets.js'
+import { byLeader, nameOf, type Partition } from '../partitions.js'
+
+const WAIT_MS = 3000
+const PARTITIONS_PER_REQUEST = 2000
+
+/**
+ * One look at a cluster that may have failed nodes. It does not retry, and waits for each silent broker only once.
+ * What it could not read is null, and `gaps` says why.
+ */
+export class Survey {
+  readonly client: Client
+  readonly #waitMs: number
+  readonly #gaps = new Set<string>()
+  readonly #silent = new Set<number>()
+
+  constructor(client: Client, waitMs = WAIT_MS) {
+    this.client = client
+    this.#waitMs = waitMs
+  }
+
+  /** Sentences for the user. */
+  get gaps(): string[] {
+    return [...this.#gaps].sort()
+  }
+
+  addGap(sentence: string): void {
+    this.#gaps.add(sentence)
+  }
+
+  isSilent(broker: number): boolean {
+    return this.#silent.has(broker)
+  }
+
+  /** Sends a request to a broker of the client's latest metadata. */
+  ask<Q extends Fields, R extends Fields>(
+    broker: number,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+  ): Promise<Decoded<R> | null> {
+    return this.#visit(broker, api.name, () => this.client.toBroker(broker, api, request))
+  }
+
+  async #visit<T>(broker: number, apiName: string, send: () => Promise<T>): Promise<T | null> {
+    if (this.#silent.has(broker)) return null
+    try {
+      const response = await this.wait(send(), `Broker ${broker} does not respond.`)
+      if (response === null) this.#silent.add(broker)
+      return response
+    } catch (error) {
+      if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) throw error
+      this.addGap(`Broker ${broker} does not support ${apiName} requests.`)
+      return null
+    }
+  }
+
+  /** Null if `reading` takes too long, or fails for a reason that may pass. Rejects after other errors. */
+  async wait<T>(reading: Promise<T>, gap: string): Promise<T | null> {
+    let cancel = () => {}
+    const timeout = new Promise<never>((_resolve, reject) => {
+      cancel = startTimer(this.#waitMs, () => reject(new Failure(gap, Status.UNREACHABLE)))
+    })
+    try {
+      return await Promise.race([reading, timeout])
+    } catch (error) {
+      if (!isTemporary(error) && !(error instanceof Failure && error.status === Status.UNREACHABLE)) throw error
+      this.addGap(gap)
+      return null
+    } finally {
+      cancel()
+    }
+  }
+
+  /** Like `listOffsets`, for distinct partitions. Leaves out those whose leader does not tell. */
+  async offsets(partitions: readonly Partition[], timestamp: number): Promise<Offsets> {
+    const offsets = new Map<string, number>()
+    const askLeader = async (led: readonly Partition[]) => {
+      const { leader } = led[0]!
+      if (leader === null) return this.addGap('Some partitions have no leader.')
+      for (const batch of batches(led, PARTITIONS_PER_REQUEST)) {
+        const results = await this.#visit(leader, 'ListOffsets', () => listFromLeader(this.client, batch, timestamp))
+        for (const [at, { errorCode, offset }] of results?.entries() ?? []) {
+          if (errorCode === ErrorCode.NONE) offsets.set(nameOf(batch[at]!), offset)
+          else this.addGap(`Broker ${leader} does not serve some of its partitions.`)
+        }
+      }
+    }
+    await allFinished(byLeader(partitions).map(askLeader))
+    return offsets
+  }
+}

@@ -1,0 +1,100 @@
+/** Reads and changes the options that make a topic tiered. */
+import { withoutUnit } from '../../config/units.js'
+import type { Client } from '../client.js'
+import { usage } from '../failure.js'
+import type { Topic } from '../partitions.js'
+import { type ConfigChange, limitOf, topicValues } from './configs.js'
+
+/** Null stands for no limit. `bytes` applies to each partition. */
+export interface Retention {
+  readonly ms: number | null
+  readonly bytes: number | null
+}
+
+export interface Tiering {
+  /** Of both tiers together. */
+  readonly total: Retention
+  readonly local: Retention
+  readonly isCopyDisabled: boolean
+  /** Closed segments wait on purpose before their upload. */
+  readonly hasCopyLag: boolean
+  readonly segmentBytes: number
+}
+
+const ENABLE = 'remote.storage.enable'
+const DELETE_ON_DISABLE = 'remote.log.delete.on.disable'
+const NAMES = [
+  ENABLE,
+  'cleanup.policy',
+  'retention.ms',
+  'retention.bytes',
+  'local.retention.ms',
+  'local.retention.bytes',
+  'remote.log.copy.disable',
+  'remote.copy.lag.ms',
+  'remote.copy.lag.bytes',
+  'segment.bytes',
+]
+const AS_TOTAL = '-2'
+
+/** Brokers refuse the first change without the second. */
+export const TURN_OFF: readonly ConfigChange[] = [
+  { name: ENABLE, value: 'false' },
+  { name: DELETE_ON_DISABLE, value: 'true' },
+]
+
+/** Those of the topics that are tiered, as far as the user may read their options. */
+export async function tieredTopics(client: Client, topics: readonly Pick<Topic, 'name'>[]) {
+  const tiered = new Map<string, Tiering>()
+  for (const [name, values] of await topicValues(client, topics, NAMES)) {
+    const tiering = tieringOf(values)
+    if (tiering !== null) tiered.set(name, tiering)
+  }
+  return tiered
+}
+
+/** Null unless the topic with these options is tiered. */
+export function tieringOf(values: ReadonlyMap<string, string | null>): Tiering | null {
+  if (values.get(ENABLE) !== 'true') return null
+  // With an empty policy, only the local retention applies.
+  const isDeleted = values.get('cleanup.policy') !== ''
+  const totalOf = (unit: string) => (isDeleted ? limitOf(values.get(`retention.${unit}`)) : null)
+  const localOf = (unit: string) => {
+    const text = values.get(`local.retention.${unit}`) ?? AS_TOTAL
+    return limitOf(text === AS_TOTAL ? values.get(`retention.${unit}`) : text)
+  }
+  return {
+    total: { ms: totalOf('ms'), bytes: totalOf('bytes') },
+    local: { ms: localOf('ms'), bytes: localOf('bytes') },
+    isCopyDisabled: values.get('remote.log.copy.disable') === 'true',
+    hasCopyLag: ['ms', 'bytes'].every(unit => (values.get(`remote.copy.lag.${unit}`) ?? '0') !== '0'),
+    segmentBytes: Number(values.get('segment.bytes')),
+  }
+}
+
+/** Whether records leave the local disks before they expire. */
+export function savesSpace({ local, total }: Tiering): boolean {
+  return (['ms', 'bytes'] as const).some(unit => (local[unit] ?? Infinity) < (total[unit] ?? Infinity))
+}
+
+/** The option for a time such as 1h, or for a size such as 10GiB. */
+function localRetentionOf(text: string): { readonly name: string; readonly value: string } {
+  const name = /B$|^[\d.]+ ?[kgt]$/i.test(text.trim()) ? 'local.retention.bytes' : 'local.retention.ms'
+  const converted = withoutUnit(name, text)
+  if (!converted.ok) throw usage(converted.message)
+  if (converted.text !== text) return { name, value: converted.text }
+  throw usage(`the local retention '${text}' needs a unit: give a time such as 1h, or a size such as 10GiB`)
+}
+
+/** The options that tier a topic. `localRetentions`: see `localRetentionOf`. */
+export function tierOptions(localRetentions: readonly string[]) {
+  const limits = localRetentions.map(localRetentionOf)
+  if (new Set(limits.map(({ name }) => name)).size === limits.length)
+    return [{ name: ENABLE, value: 'true' }, ...limits]
+  throw usage('the local retention may have one time and one size')
+}
+
+/** For an existing topic. A consent to delete remote records, left from turning it off, is withdrawn. */
+export function turnOn(localRetentions: readonly string[], isTiered: boolean): ConfigChange[] {
+  return [...tierOptions(localRetentions), ...(isTiered ? [] : [{ name: DELETE_ON_DISABLE, value: null }])]
+}

@@ -1,0 +1,66 @@
+/*
+ * Where the records of a tiered partition are:
+ *
+ *   start           localStart      uploadedEnd          end
+ *   |---- only remote ----|----- both -----|---- only local ----|
+ */
+import { sum } from '../../base/lists.js'
+import { EARLIEST_LOCAL, LATEST_TIERED } from '../leader-requests.js'
+import { nameOf, type Partition } from '../partitions.js'
+import type { LeaderLog } from './leader-logs.js'
+import type { Survey } from './survey.js'
+
+/** Null stands for a number that is unknown. Kafka's brokers tell only the offsets and `localBytes`. */
+export interface Tiers {
+  readonly localStart: number | null
+  readonly uploadedEnd: number | null
+  readonly localBytes: number | null
+  readonly remoteBytes: number | null
+  /** Closed segments that are not uploaded yet. */
+  readonly waitingBytes: number | null
+  /** How long the oldest of them has been due. */
+  readonly waitingMs: number | null
+  /** Why the last upload or deletion has failed. */
+  readonly failure: string | null
+}
+
+export type TierTotals = Omit<Tiers, 'localStart' | 'uploadedEnd'>
+
+/** The tiers by `nameOf` their partitions, which must be tiered. */
+export async function surveyTiers(
+  survey: Survey,
+  partitions: readonly Partition[],
+  logs: ReadonlyMap<string, LeaderLog>,
+): Promise<Map<string, Tiers>> {
+  const localStarts = await survey.offsets(partitions, EARLIEST_LOCAL)
+  const highest = await survey.offsets(partitions, LATEST_TIERED)
+  const tiersOf = (name: string): Tiers => {
+    const [localStart = null, last = null] = [localStarts.get(name), highest.get(name)]
+    const { bytes = null, tier = null } = logs.get(name) ?? {}
+    return {
+      localStart,
+      // A new leader answers -1 until it has read the metadata, although all before its local start is uploaded.
+      uploadedEnd: localStart === null || last === null ? null : Math.max(localStart, last + 1),
+      localBytes: bytes,
+      remoteBytes: tier?.remoteBytes ?? null,
+      waitingBytes: tier?.copyLagBytes ?? null,
+      waitingMs: tier?.copyLagMs ?? null,
+      failure: tier?.failure ?? null,
+    }
+  }
+  return new Map(partitions.map(nameOf).map(name => [name, tiersOf(name)]))
+}
+
+/** A sum is null if one of its parts is. */
+export function totalOfTiers(parts: readonly TierTotals[]): TierTotals {
+  const total = (key: 'localBytes' | 'remoteBytes' | 'waitingBytes') =>
+    parts.some(part => part[key] === null) ? null : sum(parts.map(part => part[key]!))
+  const times = parts.flatMap(({ waitingMs }) => waitingMs ?? [])
+  return {
+    localBytes: total('localBytes'),
+    remoteBytes: total('remoteBytes'),
+    waitingBytes: total('waitingBytes'),
+    waitingMs: times.length === 0 ? null : times.reduce((most, time) => Math.max(most, time)),
+    failure: parts.find(({ failure }) => failure !== null)?.failure ?? null,
+  }
+}

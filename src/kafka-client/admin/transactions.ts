@@ -1,0 +1,135 @@
+/** Transactions as their coordinators know them. */
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
+import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
+import { InitProducerId } from '#protocol/messages/init-producer-id.js'
+import { ListTransactions } from '#protocol/messages/list-transactions.js'
+import type { ResponseOutputOf } from '#protocol/schema.js'
+import { allFinished } from '../../base/concurrency.js'
+import { batches, sortedBy } from '../../base/lists.js'
+import type { Client } from '../client.js'
+import { checked, Failure, hasCode, refusal } from '../failure.js'
+import { inOrder, type TopicPartition } from '../partitions.js'
+import type { Survey } from './survey.js'
+import { OPEN_STATES } from './transaction-states.js'
+
+export interface Transaction {
+  readonly transactionalId: string
+  readonly state: string
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly coordinator: number
+  readonly timeoutMs: number
+  /** Null unless the transaction is open. */
+  readonly startedAt: number | null
+  /** Those that still need a marker. */
+  readonly partitions: readonly TopicPartition[]
+}
+
+export interface TransactionFilter {
+  /** An empty list matches everything, also for `producerIds`. */
+  readonly states?: readonly string[]
+  readonly producerIds?: readonly number[]
+}
+
+export const STATE_TOPIC = '__transaction_state'
+const TRANSACTION_KEY = 1
+const IDS_PER_REQUEST = 1000
+
+/** The transactions of all coordinators that respond, sorted. */
+export async function listTransactions(survey: Survey, filter: TransactionFilter): Promise<Transaction[]> {
+  const { client } = survey
+  const { brokers, topics } = await client.metadata([STATE_TOPIC])
+  if (topics[0]?.partitions.some(({ leaderId }) => leaderId < 0)) {
+    survey.addGap(`Some partitions of ${STATE_TOPIC} have no leader.`)
+  }
+  const lists = await allFinished(
+    brokers.map(async ({ nodeId }) => {
+      const gap = `Broker ${nodeId} does not list its transactions.`
+      return (
+        (await survey.wait(
+          client.retrying(() => transactionsOn(client, nodeId, filter)),
+          gap,
+        )) ?? []
+      )
+    }),
+  )
+  // While a coordinator moves, two brokers may list an id.
+  return sortedBy(new Map(lists.flat().map(one => [one.transactionalId, one])).values(), one => one.transactionalId)
+}
+
+/** One attempt. The broker silently leaves out the ids that the user may not describe. */
+export async function transactionsOn(client: Client, broker: number, filter: TransactionFilter) {
+  const request = { stateFilters: filter.states ?? [], producerIdFilters: filter.producerIds ?? [] }
+  const listed = checked(await client.toBroker(broker, ListTransactions, request), `broker ${broker}`)
+  const ids = listed.transactionStates.map(({ transactionalId }) => transactionalId)
+  const found: Transaction[] = []
+  for (const batch of batches(ids, IDS_PER_REQUEST)) found.push(...(await describeOn(client, broker, batch)))
+  return found
+}
+
+/** Null if the cluster does not know the id. */
+export async function findTransaction(client: Client, transactionalId: string): Promise<Transaction | null> {
+  // Asking for a coordinator would create the topic.
+  const { topics } = await client.metadata([STATE_TOPIC])
+  if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return null
+  return client.retrying(async () => {
+    const request = { key: transactionalId, keyType: TRANSACTION_KEY }
+    const { nodeId } = checked(await client.toAny(FindCoordinator, request), subjectOf(transactionalId))
+    await client.metadata([])
+    return (await describeOn(client, nodeId, [transactionalId]))[0] ?? null
+  })
+}
+
+/**
+ * Does what a new producer with this id does at its start: the coordinator raises the epoch, and aborts the transaction
+ * unless it has decided to commit. Resolves when all markers are written, with the last state that was seen.
+ *
+ * The request is not repeated once it may have taken effect, because it could then fence the next producer.
+ */
+export async function fenceProducer(client: Client, { transactionalId, coordinator, timeoutMs }: Transaction) {
+  const subject = subjectOf(transactionalId)
+  const request = { transactionalId, transactionTimeoutMs: timeoutMs }
+  const response = await client.toBroker(coordinator, InitProducerId, request)
+  if (response.errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS) checked(response, subject)
+  try {
+    return await client.retrying(async () => {
+      const state = (await findTransaction(client, transactionalId))?.state ?? 'Dead'
+      if (state.startsWith('Prepare')) throw refusal({ errorCode: ErrorCode.CONCURRENT_TRANSACTIONS }, subject)
+      return state
+    })
+  } catch (error) {
+    if (!hasCode(error, ErrorCode.CONCURRENT_TRANSACTIONS)) throw error
+    throw new Failure(
+      `${subject}: its coordinator cannot write all markers yet; see \`ottla topics describe --unhealthy\``,
+    )
+  }
+}
+
+export function subjectOf(transactionalId: string): string {
+  return `transactional id '${transactionalId}'`
+}
+
+async function describeOn(client: Client, broker: number, transactionalIds: readonly string[]) {
+  const { transactionStates } = await client.toBroker(broker, DescribeTransactions, { transactionalIds })
+  return transactionStates
+    .filter(({ errorCode }) => errorCode !== ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
+    .map(one => transactionOf(checked(one, subjectOf(one.transactionalId)), broker))
+}
+
+function transactionOf(
+  described: ResponseOutputOf<typeof DescribeTransactions>['transactionStates'][number],
+  coordinator: number,
+): Transaction {
+  const { transactionalId, transactionState: state, producerId, producerEpoch, topics } = described
+  return {
+    transactionalId,
+    state,
+    producerId,
+    producerEpoch,
+    coordinator,
+    timeoutMs: described.transactionTimeoutMs,
+    startedAt: OPEN_STATES.includes(state) ? described.transactionStartTimeMs : null,
+    partitions: inOrder(topics.flatMap(({ topic, partitions }) => partitions.map(partition => ({ topic, partition })))),
+  }
+}

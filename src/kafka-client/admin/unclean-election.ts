@@ -1,0 +1,175 @@
+/*
+ * An unclean election makes a replica that is out of sync the leader. A controller that cannot compare the logs, such
+ * as Kafka's, takes the first running replica of the assignment. So the most complete one is moved to the front.
+ */
+
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeTopicPartitions } from '#protocol/messages/describe-topic-partitions.js'
+import type { ResponseOutputOf } from '#protocol/schema.js'
+import { allFinished } from '../../base/concurrency.js'
+import { ascending, batches, groupBy, unique } from '../../base/lists.js'
+import { poll } from '../../base/retry.js'
+import { decodeLastEpoch } from '../../replication/last-epoch-tag.js'
+import type { Client } from '../client.js'
+import { checked, hasCode, type Outcome } from '../failure.js'
+import { LATEST, type Listed, listFromReplica } from '../leader-requests.js'
+import { nameOf, type Partition, type TopicPartition } from '../partitions.js'
+import { elect } from './elections.js'
+import { moving, reassign } from './reassignments.js'
+import type { Survey } from './survey.js'
+
+/** A replica on a running node. Its values are null if the node does not tell them. */
+export interface Survivor {
+  readonly node: number
+  readonly end: number | null
+  /** The timestamp and the leader epoch of its newest record. Both are also null for an empty log. */
+  readonly newestTimestamp: number | null
+  readonly newestEpoch: number | null
+}
+
+export interface Leaderless extends TopicPartition {
+  readonly replicas: readonly number[]
+  /** The most complete one comes first. */
+  readonly survivors: readonly Survivor[]
+  /** Each of these nodes had all committed records, and is down or lacks that disk. */
+  readonly complete: readonly number[]
+}
+
+const MAX_TIMESTAMP = -3
+const PARTITIONS_PER_REQUEST = 2000
+const REPORTS_MS_MAX = 10_000
+const POLL_MS = 200
+
+/** What is left of partitions without a leader. */
+export async function examineLeaderless(survey: Survey, partitions: readonly Partition[]): Promise<Leaderless[]> {
+  const { client } = survey
+  const names = unique(partitions.map(({ topic }) => topic))
+  const { brokers, topics } = await client.metadata(names)
+  const up = new Set(brokers.map(({ nodeId }) => nodeId))
+  const offline = new Map(
+    topics.flatMap(({ name, partitions }) =>
+      partitions.map(one => [nameOf({ topic: name!, partition: one.partitionIndex }), one.offlineReplicas] as const),
+    ),
+  )
+  const replicas = partitions.flatMap(({ topic, partition, replicas }) =>
+    replicas.filter(node => up.has(node)).map(node => ({ topic, partition, node })),
+  )
+  const [ends, newest] = [await lookUp(survey, replicas, LATEST), await lookUp(survey, replicas, MAX_TIMESTAMP)]
+  const eligible = await eligibleReplicas(client, names)
+  // A replica that was created anew on another disk is listed as offline, but it answers and can be elected.
+  const exists = (one: TopicPartition & { node: number }) =>
+    ends.has(`${one.node} ${nameOf(one)}`) || !offline.get(nameOf(one))?.includes(one.node)
+  const running = groupBy(replicas.filter(exists), nameOf)
+  return partitions.map(({ topic, partition, replicas, isr }) => {
+    const name = nameOf({ topic, partition })
+    const survivors = (running.get(name) ?? []).map(({ node }) => ({
+      node,
+      end: ends.get(`${node} ${name}`)?.offset ?? null,
+      newestTimestamp: newest.get(`${node} ${name}`)?.timestamp ?? null,
+      // Other brokers tell only the epoch of the record with the greatest timestamp, which is usually the last one.
+      newestEpoch: decodeLastEpoch(ends.get(`${node} ${name}`)) ?? newest.get(`${node} ${name}`)?.leaderEpoch ?? null,
+    }))
+    const isAway = (node: number) => !up.has(node) || offline.get(name)?.includes(node) === true
+    const complete = ascending(unique([...isr, ...(eligible.get(name) ?? [])]).filter(isAway))
+    return { topic, partition, replicas, survivors: mostCompleteFirst(survivors), complete }
+  })
+}
+
+/**
+ * A later epoch counts before a longer log: the records by which an older leader is ahead were never committed. Equal
+ * replicas keep their order.
+ */
+export function mostCompleteFirst(survivors: readonly Survivor[]): Survivor[] {
+  const hasEpochs = survivors.every(({ end, newestEpoch }) => !end || newestEpoch !== null)
+  const epochOf = ({ newestEpoch }: Survivor) => (hasEpochs ? (newestEpoch ?? -1) : -1)
+  return [...survivors].sort((left, right) => epochOf(right) - epochOf(left) || (right.end ?? -1) - (left.end ?? -1))
+}
+
+/** The results by node and partition. Leaves out what a node does not tell. */
+async function lookUp(survey: Survey, replicas: readonly (TopicPartition & { node: number })[], timestamp: number) {
+  const found = new Map<string, Listed>()
+  await allFinished(
+    [...groupBy(replicas, ({ node }) => node)].map(async ([node, hosted]) => {
+      for (const batch of batches(hosted, PARTITIONS_PER_REQUEST)) {
+        const listing = listFromReplica(survey.client, node, batch, timestamp)
+        const results = await survey.wait(listing, `Broker ${node} does not respond.`)
+        if (results === null) return
+        for (const [at, result] of results.entries()) {
+          if (result.errorCode === ErrorCode.NONE && result.offset >= 0)
+            found.set(`${node} ${nameOf(batch[at]!)}`, result)
+        }
+      }
+    }),
+  )
+  return found
+}
+
+/** The eligible leader replicas, or else the last known leader. Empty before Kafka 3.8, where the ISR keeps it. */
+async function eligibleReplicas(client: Client, names: readonly string[]): Promise<Map<string, readonly number[]>> {
+  const found = new Map<string, readonly number[]>()
+  let cursor: { topicName: string; partitionIndex: number } | null = null
+  try {
+    do {
+      const request = { topics: names.map(name => ({ name })), cursor }
+      const response: ResponseOutputOf<typeof DescribeTopicPartitions> = await client.toAny(
+        DescribeTopicPartitions,
+        request,
+      )
+      for (const topic of response.topics) {
+        for (const one of checked(topic, `topic '${topic.name}'`).partitions) {
+          const nodes = one.eligibleLeaderReplicas?.length ? one.eligibleLeaderReplicas : (one.lastKnownElr ?? [])
+          found.set(
+            nameOf({ topic: topic.name!, partition: one.partitionIndex }),
+            nodes.filter(node => node >= 0),
+          )
+        }
+      }
+      cursor = response.nextCursor
+    } while (cursor !== null)
+  } catch (error) {
+    if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) throw error
+  }
+  return found
+}
+
+/** The controller refuses an election until the running replicas have reported their logs, so this tries again. */
+async function electWhenReported(client: Client, partitions: readonly TopicPartition[]): Promise<Map<string, Outcome>> {
+  let failures = new Map<string, Outcome>()
+  let waiting = partitions
+  await poll(Math.min(client.timeoutMs, REPORTS_MS_MAX), POLL_MS, async () => {
+    failures = await elect(client, 'unclean', waiting)
+    waiting = waiting.filter(one => failures.has(nameOf(one)))
+    return ![...failures.values()].some(({ errorCode }) => errorCode === ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE)
+  })
+  return failures
+}
+
+/** Elects the first survivor of each partition. Resolves with the failures by `nameOf` their partitions. */
+export async function electSurvivors(client: Client, partitions: readonly Leaderless[]): Promise<Map<string, Outcome>> {
+  const failures = new Map<string, Outcome>()
+  const removing = new Map((await moving(client)).map(one => [nameOf(one), one.removing]))
+  for (const batch of batches(partitions, PARTITIONS_PER_REQUEST)) {
+    const misordered = batch.filter(({ replicas, survivors }) => {
+      return replicas.find(node => survivors.some(one => one.node === node)) !== survivors[0]!.node
+    })
+    const reordered = misordered.map(one => ({ ...one, replicas: unique([one.survivors[0]!.node, ...one.replicas]) }))
+    const refused = reordered.length === 0 ? new Map<string, Outcome>() : await reassign(client, reordered)
+    for (const [name, { errorCode, errorMessage }] of refused) {
+      const advice = 'The most complete replica cannot be put first. Stop the nodes of the others, and elect again'
+      failures.set(name, { errorCode, errorMessage: `${errorMessage ?? ''} ${advice}`.trim() })
+    }
+    const isReady = (one: TopicPartition) => !refused.has(nameOf(one))
+    try {
+      for (const [name, failure] of await electWhenReported(client, batch.filter(isReady))) failures.set(name, failure)
+    } finally {
+      // A partition that was moving gets its target back, which lacks the replicas that it was about to lose.
+      const restored = misordered.filter(isReady).map(one => ({
+        ...one,
+        replicas: one.replicas.filter(node => !removing.get(nameOf(one))?.includes(node)),
+      }))
+      if (restored.length > 0)
+        for (const [name, failure] of await reassign(client, restored)) failures.set(name, failure)
+    }
+  }
+  return failures
+}

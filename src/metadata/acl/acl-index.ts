@@ -1,0 +1,150 @@
+import type { AclEntry } from '../image.js'
+import { PatternType, PermissionType, WILDCARD, WILDCARD_PRINCIPAL } from './acl-codes.js'
+import { addressBits, hostText, parseRange, rangeKey } from './acl-hosts.js'
+
+/** The ACLs of one resource pattern by subject. A subject is a principal together with a host. */
+export type PatternAcls = ReadonlyMap<string, readonly AclEntry[]>
+
+/** An AclIndex without the methods that change it. */
+export type AclLookup = Omit<AclIndex, 'add' | 'remove' | 'clear'>
+
+interface Patterns {
+  readonly byName: Map<string, Map<string, AclEntry[]>>
+  /** The number of ACLs for each length of a name. */
+  readonly lengths: Map<number, number>
+}
+
+/**
+ * Finds ACLs with hash lookups, so that neither a check nor a change takes longer with more of them:
+ *
+ *   resource type, pattern type -> name -> subject -> one ACL per operation and permission type
+ *
+ * Prefixes of a name and ranges around an address are looked up once for each length that is in use.
+ */
+export class AclIndex {
+  readonly #patterns = new Map<number, Patterns>()
+  /** The ACLs that allow, by resource type, operation and subject. */
+  readonly #grants = new Map<string, Set<AclEntry>>()
+  /** The number of ACLs for each prefix length of an address range. */
+  readonly #rangeLengths = new Map<number, number>()
+  #changeNumber = 0
+
+  /** Changes with the ACLs. Use it as a cache key. */
+  get changeNumber(): number {
+    return this.#changeNumber
+  }
+
+  add(acl: AclEntry): void {
+    const subject = subjectOf(acl.principal, acl.host)
+    const key = patternsKey(acl.resourceType, acl.patternType)
+    const patterns = ensured(this.#patterns, key, () => ({ byName: new Map(), lengths: new Map() }))
+    const pattern = ensured(patterns.byName, acl.resourceName, () => new Map<string, AclEntry[]>())
+    pattern.set(subject, (pattern.get(subject) ?? []).concat(acl))
+    if (acl.permissionType === PermissionType.ALLOW) {
+      ensured(this.#grants, grantsKey(acl.resourceType, acl.operation, subject), () => new Set<AclEntry>()).add(acl)
+    }
+    this.#count(acl, patterns, 1)
+  }
+
+  /** `acl` is the object that was added. */
+  remove(acl: AclEntry): void {
+    const subject = subjectOf(acl.principal, acl.host)
+    const patterns = this.#patterns.get(patternsKey(acl.resourceType, acl.patternType))!
+    const pattern = patterns.byName.get(acl.resourceName)!
+    const others = pattern.get(subject)!.filter(other => other !== acl)
+    if (others.length > 0) pattern.set(subject, others)
+    else pattern.delete(subject)
+    if (pattern.size === 0) patterns.byName.delete(acl.resourceName)
+    const key = grantsKey(acl.resourceType, acl.operation, subject)
+    const grants = this.#grants.get(key)
+    if (grants?.delete(acl) && grants.size === 0) this.#grants.delete(key)
+    this.#count(acl, patterns, -1)
+  }
+
+  clear(): void {
+    this.#patterns.clear()
+    this.#grants.clear()
+    this.#rangeLengths.clear()
+    this.#changeNumber++
+  }
+
+  /** The subjects whose ACLs apply to a client. Valid until the next change. */
+  subjectsOf(principal: string, address: string): string[] {
+    const bits = addressBits(address)
+    const hosts = [WILDCARD]
+    if (bits !== null) {
+      hosts.push(hostText(bits))
+      for (const length of this.#rangeLengths.keys()) if (length <= bits.length) hosts.push(rangeKey({ bits, length }))
+    }
+    return hosts.flatMap(host => [subjectKey(principal, host), subjectKey(WILDCARD_PRINCIPAL, host)])
+  }
+
+  /** The ACLs of exactly this pattern. */
+  pattern(resourceType: number, patternType: number, name: string): PatternAcls | undefined {
+    return this.#patterns.get(patternsKey(resourceType, patternType))?.byName.get(name)
+  }
+
+  /** The patterns that apply to a resource. */
+  patternsFor(resourceType: number, name: string): PatternAcls[] {
+    const found = this.patternsForPrefix(resourceType, name)
+    const literal = name === WILDCARD ? undefined : this.pattern(resourceType, PatternType.LITERAL, name)
+    if (literal !== undefined) found.push(literal)
+    return found
+  }
+
+  /** The patterns that apply to all resources whose names begin with `prefix`. */
+  patternsForPrefix(resourceType: number, prefix: string): PatternAcls[] {
+    const wildcard = this.pattern(resourceType, PatternType.LITERAL, WILDCARD)
+    const found = wildcard === undefined ? [] : [wildcard]
+    const prefixed = this.#patterns.get(patternsKey(resourceType, PatternType.PREFIXED))
+    if (prefixed === undefined) return found
+    for (const length of prefixed.lengths.keys()) {
+      const pattern = length <= prefix.length ? prefixed.byName.get(prefix.slice(0, length)) : undefined
+      if (pattern !== undefined) found.push(pattern)
+    }
+    return found
+  }
+
+  /** The ACLs that allow a subject exactly this operation. */
+  grants(resourceType: number, operation: number, subject: string): Iterable<AclEntry> {
+    return this.#grants.get(grantsKey(resourceType, operation, subject)) ?? []
+  }
+
+  #count({ resourceName, host }: AclEntry, { lengths }: Patterns, change: number): void {
+    count(lengths, resourceName.length, change)
+    const range = parseRange(host)
+    if (typeof range !== 'string') count(this.#rangeLengths, range.length, change)
+    this.#changeNumber++
+  }
+}
+
+/** The subject of an ACL. An invalid range applies to no client. */
+export function subjectOf(principal: string, host: string): string {
+  if (!host.includes('/')) return subjectKey(principal, host)
+  const range = parseRange(host)
+  return subjectKey(principal, typeof range === 'string' ? '/' : rangeKey(range))
+}
+
+/** Both parts may contain any character, so the key begins with a length. */
+function subjectKey(principal: string, host: string): string {
+  return `${host.length} ${host}${principal}`
+}
+
+function patternsKey(resourceType: number, patternType: number): number {
+  return resourceType * 256 + patternType
+}
+
+function grantsKey(resourceType: number, operation: number, subject: string): string {
+  return `${resourceType} ${operation} ${subject}`
+}
+
+function ensured<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
+  if (!map.has(key)) map.set(key, create())
+  return map.get(key)!
+}
+
+function count(counts: Map<number, number>, key: number, change: number): void {
+  const total = (counts.get(key) ?? 0) + change
+  if (total === 0) counts.delete(key)
+  else counts.set(key, total)
+}

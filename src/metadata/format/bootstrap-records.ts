@@ -1,0 +1,71 @@
+/** The first records of a metadata log: how formatting stores them, and how the first controller reads them. */
+
+import { parentOf } from '#storage/directory/durable-directory.js'
+import type { Disk } from '#storage/disk.js'
+import { METADATA_VERSION, METADATA_VERSION_MAX, METADATA_VERSION_MIN, metadataAllows } from '../metadata-version.js'
+import type { MetadataRecord } from '../record.js'
+import { openSnapshot, snapshotFileName } from '../snapshot-file.js'
+import { KRAFT_VERSION } from '../supported-features.js'
+
+/**
+ * metadata.version first, then the others by name. Level 0 needs no record, and kraft.version is stored in control
+ * records.
+ */
+export function bootstrapFeatureRecords(levels: ReadonlyMap<string, number>): MetadataRecord[] {
+  const names = [...levels.keys()].filter(name => name !== METADATA_VERSION && name !== KRAFT_VERSION).sort()
+  return [METADATA_VERSION, ...names]
+    .filter(name => (levels.get(name) ?? 0) > 0)
+    .map(name => ({ type: 'FeatureLevelRecord', version: 0, value: { name, featureLevel: levels.get(name)! } }))
+}
+
+export function minIsrDefaultRecord(minInsyncReplicas: number): MetadataRecord {
+  const value = { resourceType: 4, resourceName: '', name: 'min.insync.replicas', value: String(minInsyncReplicas) }
+  return { type: 'ConfigRecord', version: 0, value }
+}
+
+/**
+ * The first records of the metadata log: those from formatting, in a metadata transaction if metadata.version supports
+ * them, so that nobody sees only a part. With eligible leader replicas, the static `min.insync.replicas` becomes a
+ * dynamic default of the cluster, because the ELR depends on it.
+ */
+export function activationRecords(bootstrap: readonly MetadataRecord[], minInsyncReplicas: number): MetadataRecord[] {
+  let metadataVersion = METADATA_VERSION_MIN
+  let elrVersion = 0
+  for (const record of bootstrap) {
+    if (record.type !== 'FeatureLevelRecord') continue
+    if (record.value.name === METADATA_VERSION) metadataVersion = record.value.featureLevel
+    if (record.value.name === 'eligible.leader.replicas.version') elrVersion = record.value.featureLevel
+  }
+  const records = [...bootstrap]
+  if (elrVersion > 0) records.push(minIsrDefaultRecord(minInsyncReplicas))
+  if (!metadataAllows(metadataVersion, 'metadataTransactions')) return records
+  return [
+    { type: 'BeginTransactionRecord', version: 0, value: { name: 'Bootstrap records' } },
+    ...records,
+    { type: 'EndTransactionRecord', version: 0, value: {} },
+  ]
+}
+
+/** The records for a directory that was formatted without any: only the newest metadata.version. */
+function defaultBootstrapRecords(): MetadataRecord[] {
+  return bootstrapFeatureRecords(new Map([[METADATA_VERSION, METADATA_VERSION_MAX]]))
+}
+
+/**
+ * Reads the records from formatting: from the snapshot 0-0 (Kafka 4.4 and Ottla) or from `bootstrap.checkpoint` in the
+ * log directory (older versions). `partitionDirectory` is the folder of the metadata log. Throws SnapshotDamagedError.
+ */
+export function readBootstrapRecords(disk: Disk, partitionDirectory: string): MetadataRecord[] {
+  const id = { endOffset: 0, epoch: 0 }
+  const legacyDirectory = parentOf(partitionDirectory)
+  const places = [
+    [partitionDirectory, snapshotFileName(id)],
+    [legacyDirectory, 'bootstrap.checkpoint'],
+  ] as const
+  for (const [directory, name] of places) {
+    if (!disk.exists(`${directory}/${name}`)) continue
+    const records = [...openSnapshot(disk, directory, id, name).batches()].flat()
+    if (records.length > 0) return records
+  }
+  return defaultBootstrapRecords()
+}

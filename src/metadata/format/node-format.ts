@@ -1,0 +1,61 @@
+import type { Disk } from '#storage/disk.js'
+import { logSuffix, parseFolderName } from '#storage/file-names.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import type { FormatOptions, InitialQuorum } from './bootstrap.js'
+import { FormatError, unusableDirectory } from './format-error.js'
+
+/** The choices of the user; everything else comes from the options of the node. */
+export interface FormatChoices {
+  readonly clusterId: string
+  readonly quorum: InitialQuorum
+  /** Skip formatted directories instead of throwing an error. */
+  readonly ignoreFormatted: boolean
+  /** By default the newest release. The levels in `features` also apply. */
+  readonly releaseVersion?: string | null
+  readonly features?: ReadonlyMap<string, number>
+  /** SCRAM users to create; none by default. */
+  readonly addScram?: readonly string[]
+}
+
+/** The format options for the directories of a node. */
+export function formatOptionsOf(config: BrokerConfig, choices: FormatChoices): FormatOptions {
+  const { node } = config
+  const directories = [...new Set([...node.logDirs, node.metadataLogDir])]
+  return {
+    releaseVersion: null,
+    features: new Map(),
+    addScram: [],
+    ...choices,
+    nodeId: node.nodeId,
+    isController: node.roles.controller,
+    directories,
+    metadataDirectory: node.metadataLogDir,
+    controllerListenerName: node.controllerListenerNames[0] ?? 'CONTROLLER',
+  }
+}
+
+/**
+ * Throws FormatError if one of these directories contains logs but no meta.properties. Formatting it automatically
+ * would put the logs into a new cluster. An interrupted formatting leaves no logs.
+ */
+export function expectNeverRan(disk: Disk, directories: readonly string[]): void {
+  for (const directory of directories) {
+    const log = disk.exists(directory) ? logIn(disk, directory) : undefined
+    if (log === undefined) continue
+    throw new FormatError(
+      `${directory} contains logs (${log}) but no meta.properties. Restore that file. If you do not need the data, ` +
+        'empty the directory or change log.dirs.',
+    )
+  }
+}
+
+/** The name of a folder with a log; undefined if there is none. */
+function logIn(disk: Disk, directory: string): string | undefined {
+  const isLog = (folder: string): boolean =>
+    parseFolderName(folder) !== null && disk.list(`${directory}/${folder}`).some(({ name }) => name.endsWith(logSuffix))
+  try {
+    return disk.list(directory).find(({ name, isDirectory }) => isDirectory && isLog(name))?.name
+  } catch (error) {
+    throw unusableDirectory(directory, error)
+  }
+}

@@ -1,0 +1,40 @@
+import type { Address } from '../../metadata/voters.js'
+import type { CallFailure, OutboundCall } from '../raft-calls.js'
+import type { RequestSender } from './wire-calls.js'
+
+/** Connections to the controller listeners of the other nodes in the quorum. */
+export interface RaftChannel {
+  /**
+   * Returns a sender for a node; it connects on the first request. `nodeId` is below -1 for a bootstrap server with an
+   * unknown id. Requests of one kind are sent in order. Fetches have their own connection, because the leader may hold
+   * a fetch for a long time and must not delay a vote. The same holds for DescribeQuorum, which waits for probes.
+   */
+  to(nodeId: number, address: Address, api: OutboundCall['api'] | 'describeQuorum'): RequestSender
+  /** Closes all connections and rejects pending calls. */
+  close(): void
+}
+
+/** A call that got no response. */
+export class CallFailedError extends Error {
+  override readonly name = 'CallFailedError'
+  readonly failure: CallFailure
+
+  constructor(failure: CallFailure, message: string) {
+    super(message)
+    this.failure = failure
+  }
+}
+
+/** Translates an error of a sender for the raft machine. */
+export function failureOf(error: unknown): CallFailure {
+  return error instanceof CallFailedError ? error.failure : 'disconnected'
+}
+
+/** The channel of a node that is the only voter. */
+export const noChannel: RaftChannel = {
+  to: nodeId => ({
+    send: () =>
+      Promise.reject(new CallFailedError('disconnected', `this node is the only voter and cannot call node ${nodeId}`)),
+  }),
+  close: () => {},
+}

@@ -1,0 +1,58 @@
+import { LogError } from '#storage/log/log-error.js'
+import type { ReadResult } from '#storage/log/log-types.js'
+import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import type { Logger } from '../../runtime/ports.js'
+import type { FetchSnapshotResult, OutboundResult } from '../raft-calls.js'
+import type { RaftLog } from '../raft-log.js'
+import type { SnapshotStore } from '../snapshots/snapshot-store.js'
+
+const noBytes = Buffer.alloc(0)
+
+/** Reads the records or the snapshot part that belong to a response of the leader. */
+export class ResponseBytes {
+  readonly #log: RaftLog
+  readonly #snapshots: SnapshotStore
+  readonly #logger: Logger
+
+  constructor(log: RaftLog, snapshots: SnapshotStore, logger: Logger) {
+    this.#log = log
+    this.#snapshots = snapshots
+    this.#logger = logger
+  }
+
+  /**
+   * The result is a promise if the bytes are cold. Fails with LogError if the log cannot be read.
+   *
+   * `isOutdated` tells whether the log was truncated since the machine made the response. Then the log may hold the
+   * records of another leader at that offset, so the response goes without records.
+   */
+  of(response: OutboundResult, isOutdated: () => boolean): Buffer | Promise<Buffer> {
+    if (response.api === 'fetchSnapshot' && response.bytesMax > 0) return this.#snapshotPart(response)
+    if (response.api !== 'fetch' || response.read === null) return noBytes
+    const log = this.#log
+    const { offset, bytesMax } = response.read
+    const isGone = (): boolean => isOutdated() || offset < log.logStartOffset
+    if (isGone()) return noBytes
+    const bytesOf = (found: ReadResult | null): Buffer => (found === null || isGone() ? noBytes : found.buffer)
+    const found = readRecordsOf(log, offset, bytesMax, log.logEndOffset)
+    if (!(found instanceof Promise)) return bytesOf(found)
+    return found.then(bytesOf, (error: unknown) => {
+      if (isGone() && !(error instanceof LogError && error.code === 'KAFKA_STORAGE_ERROR')) return noBytes
+      throw error
+    })
+  }
+
+  #snapshotPart({ id, position, bytesMax }: FetchSnapshotResult): Buffer | Promise<Buffer> {
+    // The follower gets an empty response and asks again; by then there may be a newer snapshot.
+    const failed = (error: unknown): Buffer => {
+      this.#logger.error({ ...id, error: String(error) }, 'cannot read a snapshot for a follower')
+      return noBytes
+    }
+    try {
+      const bytes = this.#snapshots.read(id, position, bytesMax)
+      return bytes instanceof Promise ? bytes.catch(failed) : bytes
+    } catch (error) {
+      return failed(error)
+    }
+  }
+}

@@ -1,0 +1,165 @@
+import { ColdRead } from '#storage/cold-read.js'
+import type { DirectoryIo } from '#storage/directory-io.js'
+import type { Disk } from '#storage/disk.js'
+import type { SnapshotId } from '../../metadata/metadata-log.js'
+import {
+  compareSnapshots,
+  type OpenedSnapshot,
+  openSnapshot,
+  parseSnapshotFileName,
+  readSnapshotTimestamp,
+  SnapshotDamagedError,
+  sameSnapshot,
+  snapshotFileName,
+} from '../../metadata/snapshot-file.js'
+
+/** A snapshot file. */
+export interface StoredSnapshot {
+  readonly id: SnapshotId
+  readonly sizeInBytes: number
+  /** The time of the newest record, ms since 1970; null if the header is damaged, undefined until it is read. */
+  timestamp: number | null | undefined
+}
+
+/**
+ * The snapshot files of the metadata log, oldest first. They include the snapshot 0-0 from formatting while the log
+ * starts at 0.
+ */
+export class SnapshotStore {
+  readonly #io: DirectoryIo
+  readonly #disk: Disk
+  readonly #directory: string
+  #snapshots: StoredSnapshot[] = []
+
+  /** Lists the folder, and removes incomplete and deleted snapshots. */
+  constructor(io: DirectoryIo, directory: string) {
+    const { disk } = io
+    this.#io = io
+    this.#disk = disk
+    this.#directory = directory
+    for (const { name, isDirectory } of disk.list(directory)) {
+      const parsed = isDirectory ? null : parseSnapshotFileName(name)
+      if (parsed === null) continue
+      if (parsed.state === 'complete') this.add(parsed.id, disk.fileSize(this.pathOf(parsed.id)))
+      else disk.remove(`${directory}/${name}`)
+    }
+  }
+
+  get latest(): SnapshotId | null {
+    return this.#snapshots.at(-1)?.id ?? null
+  }
+
+  get earliest(): SnapshotId | null {
+    return this.#snapshots[0]?.id ?? null
+  }
+
+  get all(): readonly StoredSnapshot[] {
+    return this.#snapshots
+  }
+
+  sizeOf(id: SnapshotId): number | null {
+    return this.#snapshots.find(snapshot => sameSnapshot(snapshot.id, id))?.sizeInBytes ?? null
+  }
+
+  pathOf(id: SnapshotId): string {
+    return `${this.#directory}/${snapshotFileName(id)}`
+  }
+
+  /** Adds a complete file. */
+  add(id: SnapshotId, sizeInBytes: number, timestamp?: number): void {
+    this.#snapshots = this.#snapshots.filter(snapshot => !sameSnapshot(snapshot.id, id))
+    this.#snapshots.push({ id, sizeInBytes, timestamp })
+    this.#snapshots.sort((a, b) => compareSnapshots(a.id, b.id))
+  }
+
+  /** Opens and checks a snapshot; throws SnapshotDamagedError. */
+  open(id: SnapshotId): OpenedSnapshot {
+    return openSnapshot(this.#disk, this.#directory, id)
+  }
+
+  /** Reads up to `length` bytes of a snapshot. The result is a promise if they are cold. */
+  read(id: SnapshotId, position: number, length: number): Buffer | Promise<Buffer> {
+    try {
+      return this.#io.withoutWaiting(() => {
+        const file = this.#disk.open(this.pathOf(id), { readOnly: true })
+        try {
+          return file.read(position, length)
+        } finally {
+          file.close()
+        }
+      })
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error
+      return this.#readCold(id, position, length)
+    }
+  }
+
+  async #readCold(id: SnapshotId, position: number, length: number): Promise<Buffer> {
+    const file = await this.#io.read(() => this.#disk.open(this.pathOf(id), { readOnly: true }))
+    try {
+      const bytes = Buffer.allocUnsafe(length)
+      return bytes.subarray(0, await file.readIntoAsync(bytes, 0, length, position))
+    } finally {
+      file.close()
+    }
+  }
+
+  /**
+   * Opens the newest intact snapshot. Damaged ones are renamed to `.damaged`, so that they are neither loaded nor sent.
+   */
+  openNewest(onDamaged: (message: string) => void): OpenedSnapshot | null {
+    for (const { id } of this.#snapshots.toReversed()) {
+      try {
+        return this.open(id)
+      } catch (error) {
+        if (!(error instanceof SnapshotDamagedError)) throw error
+        this.#disk.rename(this.pathOf(id), `${this.pathOf(id)}.damaged`)
+        this.#snapshots = this.#snapshots.filter(snapshot => !sameSnapshot(snapshot.id, id))
+        onDamaged(error.message)
+      }
+    }
+    return null
+  }
+
+  /** Marks snapshots older than `id` as deleted by renaming them. Returns the paths for `removeDeleted`. */
+  forgetBefore(id: SnapshotId): string[] {
+    const paths: string[] = []
+    for (const snapshot of this.#snapshots) {
+      if (compareSnapshots(snapshot.id, id) >= 0) break
+      const path = `${this.#directory}/${snapshotFileName(snapshot.id, 'deleted')}`
+      this.#disk.rename(this.pathOf(snapshot.id), path)
+      paths.push(path)
+    }
+    this.#snapshots = this.#snapshots.slice(paths.length)
+    return paths
+  }
+
+  removeDeleted(paths: readonly string[]): void {
+    for (const path of paths) this.#disk.remove(path)
+  }
+
+  /**
+   * The oldest snapshot to keep; null to keep all. Older ones exceed `retentionBytes` (with the log) or `retentionMs`.
+   * The newest is always kept. Negative limits mean no limit. It reads the header of a snapshot from before the start
+   * once.
+   */
+  oldestToKeep(logBytes: number, retentionBytes: number, retentionMs: number, wallTime: number): SnapshotId | null {
+    let total = logBytes + this.#snapshots.reduce((sum, snapshot) => sum + snapshot.sizeInBytes, 0)
+    let keepFrom = 0
+    for (; keepFrom < this.#snapshots.length - 1; keepFrom++) {
+      const snapshot = this.#snapshots[keepFrom]!
+      const isTooMuch = retentionBytes >= 0 && total > retentionBytes
+      const timestamp = isTooMuch || retentionMs < 0 ? null : this.#timestampOf(snapshot)
+      const isTooOld = timestamp !== null && wallTime - timestamp > retentionMs
+      if (!isTooMuch && !isTooOld) break
+      total -= snapshot.sizeInBytes
+    }
+    return keepFrom === 0 ? null : this.#snapshots[keepFrom]!.id
+  }
+
+  #timestampOf(snapshot: StoredSnapshot): number | null {
+    if (snapshot.timestamp === undefined)
+      snapshot.timestamp = readSnapshotTimestamp(this.#disk, this.pathOf(snapshot.id))
+    return snapshot.timestamp
+  }
+}

@@ -1,0 +1,200 @@
+import * as batch from '#protocol/records/batch.js'
+import { lookUp, readRecordsOf } from '#storage/log/unblocked-read.js'
+import type { CommittedBatch, SnapshotImage, SnapshotSource } from '../../metadata/metadata-log.js'
+import { compareSnapshots, SnapshotWriter } from '../../metadata/snapshot-file.js'
+import type { VoterSet } from '../../metadata/voters.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { RaftLog } from '../raft-log.js'
+import type { SnapshotStore } from './snapshot-store.js'
+
+/** Number of records to write before other work gets its turn. */
+const recordsPerTurn = 2000
+
+export interface SnapshotLimits {
+  /** `metadata.log.max.record.bytes.between.snapshots`. */
+  readonly recordBytesBetween: number
+  /** `metadata.log.max.snapshot.interval.ms`; 0 for never. */
+  readonly intervalMs: Millis
+  /** `metadata.max.retention.bytes`, for log and snapshots together; negative for no limit. */
+  readonly retentionBytes: number
+  /** `metadata.max.retention.ms`; negative for no limit. */
+  readonly retentionMs: Millis
+  /** How long deleted files are kept under another name. */
+  readonly deleteDelayMs: Millis
+}
+
+export interface SnapshotterOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly log: RaftLog
+  readonly snapshots: SnapshotStore
+  readonly limits: SnapshotLimits
+  /** The voters and kraft.version to store in a snapshot that ends at this offset. */
+  readonly quorumAt: (endOffset: number) => { readonly kraftVersion: number; readonly voters: VoterSet | null }
+  /** Everything below is committed. */
+  readonly highWatermark: () => number
+  /** Called for a new snapshot, before any record is deleted because of it. */
+  readonly onWritten: (endOffset: number) => void
+  /** Called after old snapshots and the log before the oldest remaining one were deleted. */
+  readonly onCleaned: () => void
+}
+
+/** Writes a snapshot after a number of bytes or some time, and removes old snapshots. */
+export class Snapshotter {
+  readonly #options: SnapshotterOptions
+  #source: SnapshotSource | null = null
+  #countedOffset: number
+  #bytesSince = 0
+  #lastTime: Millis
+  #timer: Timer | null = null
+  #writing: Promise<void> | null = null
+  #isClosed = false
+
+  constructor(options: SnapshotterOptions) {
+    this.#options = options
+    this.#countedOffset = (options.snapshots.latest?.endOffset ?? 0) - 1
+    this.#lastTime = options.clock.now()
+  }
+
+  /** Sets the source of the metadata image. */
+  setSource(source: SnapshotSource): void {
+    this.#source = source
+    this.#arm()
+  }
+
+  /** Counts the bytes of a committed batch, unless they were already counted. */
+  noteCommitted(committed: CommittedBatch): void {
+    if (committed.lastOffset <= this.#countedOffset) return
+    this.#countedOffset = committed.lastOffset
+    this.#bytesSince += committed.sizeInBytes
+    if (this.#bytesSince >= this.#options.limits.recordBytesBetween) this.#begin('size')
+  }
+
+  /** A newer snapshot from the leader was installed. */
+  noteInstalled(endOffset: number): void {
+    this.#countedOffset = Math.max(this.#countedOffset, endOffset - 1)
+    this.#bytesSince = 0
+  }
+
+  /** Takes a snapshot now. Resolves when it is written or has failed. */
+  async take(): Promise<void> {
+    this.#begin('request')
+    await this.#writing
+  }
+
+  /** Stops, and discards a snapshot that is being written. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#timer?.cancel()
+    await this.#writing
+  }
+
+  #arm(): void {
+    const { limits, clock } = this.#options
+    this.#timer?.cancel()
+    this.#timer = null
+    if (limits.intervalMs <= 0 || this.#source === null || this.#isClosed) return
+    this.#timer = clock.at(this.#lastTime + limits.intervalMs, () => {
+      this.#timer = null
+      if (this.#bytesSince > 0) this.#begin('time')
+      this.#lastTime = clock.now()
+      this.#arm()
+    })
+  }
+
+  #begin(reason: 'size' | 'time' | 'request'): void {
+    if (this.#writing !== null || this.#source === null || this.#isClosed) return
+    // The listeners must see the committed batch first, so writing starts later.
+    this.#writing = this.#write(this.#source, reason)
+      .catch((error: unknown) => {
+        const directory = this.#options.log.directoryPath
+        this.#options.logger.error({ directory, error: String(error) }, 'cannot write a metadata snapshot')
+      })
+      .finally(() => {
+        this.#writing = null
+      })
+  }
+
+  async #write(source: SnapshotSource, reason: string): Promise<void> {
+    const { clock, log, snapshots, logger } = this.#options
+    await this.#turn()
+    const image = source()
+    if (image === null || this.#isClosed || !this.#isWorthIt(image)) return
+    const id = { endOffset: image.offset + 1, epoch: image.epoch }
+    const began = clock.now()
+    const quorum = this.#options.quorumAt(id.endOffset)
+    const reading = readRecordsOf(log, image.offset, 1, log.logEndOffset)
+    const last = reading instanceof Promise ? await reading : reading
+    if (this.#isClosed) return
+    if (last === null) throw new Error(`cannot read the metadata log at offset ${image.offset}`)
+    const content = { id, lastContainedLogTimestamp: batch.maxTimestamp(last.buffer, 0), ...quorum }
+    const writer = new SnapshotWriter(log.io.disk, log.directoryPath, content, () => clock.wallTime())
+    this.#bytesSince = 0
+    this.#lastTime = began
+    try {
+      let count = 0
+      for (const record of image.records) {
+        writer.append(record)
+        if (++count % recordsPerTurn === 0) {
+          await this.#turn()
+          // Queued writes are in memory, so do not get ahead of the disk.
+          if (!log.isWritten) await log.whenWritten()
+          if (this.#isClosed) return writer.discard()
+        }
+      }
+      await writer.finish()
+      snapshots.add(id, writer.sizeInBytes, content.lastContainedLogTimestamp)
+      // A snapshot from the leader was installed in the meantime, and the log starts after it. Drop this older one.
+      const isLate = id.endOffset < log.logStartOffset
+      if (isLate) snapshots.removeDeleted(snapshots.forgetBefore(snapshots.latest!))
+      else if (!this.#isClosed) this.#options.onWritten(id.endOffset)
+      if (!log.isWritten) await log.whenWritten()
+      const tookMs = Math.round(clock.now() - began)
+      const what = isLate
+        ? 'dropped a metadata snapshot, because the leader sent a newer one'
+        : 'wrote a metadata snapshot'
+      logger.info({ ...id, records: count, reason, tookMs }, `${what}: offset ${id.endOffset}`)
+    } catch (error) {
+      writer.discard()
+      throw error
+    }
+    this.#arm()
+    await this.#clean()
+  }
+
+  /** A snapshot must contain only committed records, and more than the newest one. */
+  #isWorthIt(image: SnapshotImage): boolean {
+    const { latest } = this.#options.snapshots
+    const id = { endOffset: image.offset + 1, epoch: image.epoch }
+    if (id.endOffset <= 0 || id.endOffset > this.#options.highWatermark()) return false
+    return latest === null || (compareSnapshots(id, latest) > 0 && id.endOffset > latest.endOffset)
+  }
+
+  #turn(): Promise<void> {
+    return new Promise(resolve => this.#options.clock.soon(resolve))
+  }
+
+  /** Removes old snapshots, and the log before the oldest remaining one. */
+  async #clean(): Promise<void> {
+    const { clock, log, snapshots, limits, logger } = this.#options
+    const find = () => snapshots.oldestToKeep(log.size, limits.retentionBytes, limits.retentionMs, clock.wallTime())
+    const found = lookUp(log, find)
+    const oldest = found instanceof Promise ? await found : found
+    if (oldest === null || this.#isClosed || !log.advanceStart(oldest.endOffset)) return
+    log.deleteOldSegments(clock.wallTime(), this.#options.highWatermark())
+    const paths = snapshots.forgetBefore(oldest)
+    logger.info(
+      { ...oldest, removed: paths.length },
+      `deleted old metadata snapshots and the log before offset ${oldest.endOffset}`,
+    )
+    clock.at(clock.now() + limits.deleteDelayMs, () => {
+      if (this.#isClosed) return
+      try {
+        snapshots.removeDeleted(paths)
+      } catch (error) {
+        logger.warn({ paths, error: String(error) }, 'cannot delete old metadata snapshots')
+      }
+    })
+    this.#options.onCleaned()
+  }
+}

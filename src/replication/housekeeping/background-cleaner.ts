@@ -1,0 +1,158 @@
+import { LogCleaner } from '#storage/compaction/cleaner.js'
+import { CompactionAbortedError } from '#storage/compaction/compaction.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { LogError } from '#storage/log/log-error.js'
+import { inSlices } from '../../base/slices.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { ReplicaManager } from '../replica-manager.js'
+import type { ReplicationConfig } from '../replication-config.js'
+
+const SECOND_MS = 1000
+/** How long retention runs before other work gets its turn. */
+const SLICE_MS = 5
+
+/** The rounds of one log directory. */
+interface Lane {
+  readonly directory: LogDirectory
+  readonly cleaner: LogCleaner
+  timer: Timer | null
+  /** Resolves when the last queued round, or other queued work, has ended. */
+  idle: Promise<void>
+}
+
+/**
+ * Runs the log cleaner: compacts one log per round and deletes old segments of compacted topics. The next round follows
+ * at once after a compaction, otherwise after `log.cleaner.backoff.ms`.
+ *
+ * Each log directory has its own rounds, so that a stalled one does not stop the others. Like Kafka's cleaner threads,
+ * they share `log.cleaner.dedupe.buffer.size` and `log.cleaner.io.max.bytes.per.second`.
+ */
+export class BackgroundCleaner {
+  readonly #replicas: ReplicaManager
+  readonly #config: ReplicationConfig
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #lanes: readonly Lane[]
+  #isClosed = false
+  /** Bytes compacted in the current second, for the rate limit. */
+  #second: Millis = 0
+  #bytesInSecond = 0
+
+  constructor(replicas: ReplicaManager, options: BackgroundCleanerOptions) {
+    this.#replicas = replicas
+    this.#config = options.config
+    this.#clock = options.clock
+    this.#logger = options.logger
+    const { config } = options
+    this.#lanes = replicas.directories.map(directory => {
+      const cleaner = new LogCleaner({
+        directory,
+        lastStableOffsetOf: log => this.#compactionEndOf(log),
+        dedupeBytesMax: config.cleanerDedupeBytesMax / replicas.directories.length,
+        loadFactor: config.cleanerLoadFactor,
+        pace: bytes => this.#pace(bytes),
+        runJob: replicas.runJob,
+      })
+      return { directory, cleaner, timer: null, idle: Promise.resolve() }
+    })
+  }
+
+  start(): void {
+    if (this.#config.cleanerEnabled) for (const lane of this.#lanes) this.#schedule(lane, this.#config.cleanerBackoffMs)
+  }
+
+  /** Starts no further round; a running one stops at its next step. */
+  close(): void {
+    this.#isClosed = true
+    for (const { timer } of this.#lanes) timer?.cancel()
+  }
+
+  /** Runs work that compacts or shortens logs, while no round is running. */
+  exclusively(work: () => Promise<void>): Promise<void> {
+    return this.#enqueue(this.#lanes, work)
+  }
+
+  #enqueue(lanes: readonly Lane[], work: () => Promise<void>): Promise<void> {
+    const done = Promise.all(lanes.map(({ idle }) => idle)).then(() => (this.#isClosed ? undefined : work()))
+    for (const lane of lanes) lane.idle = done.catch(() => {})
+    return done
+  }
+
+  #schedule(lane: Lane, delayMs: Millis): void {
+    if (this.#isClosed) return
+    lane.timer = this.#clock.at(this.#clock.now() + delayMs, () => void this.#enqueue([lane], () => this.#round(lane)))
+  }
+
+  /** Compacts the dirtiest log of a directory, then enforces the retention of all its compacted logs. */
+  async #round(lane: Lane): Promise<void> {
+    let isCompacted = false
+    try {
+      isCompacted = await this.#compactDirtiest(lane)
+      await this.#enforceRetention(lane)
+    } catch (error) {
+      // A failed log directory was already logged when it went offline.
+      const isExpected = error instanceof LogError || error instanceof CompactionAbortedError
+      if (!isExpected) this.#logger.error({ err: error }, 'log cleaning failed')
+    }
+    this.#schedule(lane, isCompacted ? 0 : this.#config.cleanerBackoffMs)
+  }
+
+  async #compactDirtiest({ cleaner }: Lane): Promise<boolean> {
+    const report = await cleaner.clean(this.#clock.wallTime())
+    if (report === null) return false
+    const { log, plan, result, uncleanable } = report
+    const partition = `${log.topic}-${log.partition}`
+    if (uncleanable !== null) {
+      this.#logger.error(
+        { partition, reason: uncleanable },
+        'marking a log as uncleanable: it is not compacted any more',
+      )
+    } else if (result !== null) this.#logger.debug({ partition, ...plan, ...result }, 'compacted a log')
+    return result !== null
+  }
+
+  async #enforceRetention(lane: Lane): Promise<void> {
+    const isOver = (): boolean => this.#isClosed
+    await inSlices(this.#retentionSteps(lane), { clock: this.#clock, sliceMs: SLICE_MS, isOver })
+  }
+
+  *#retentionSteps({ directory, cleaner }: Lane): Generator<void, void, void> {
+    for (const partition of this.#replicas.onlinePartitions()) {
+      if (partition.directory !== directory || !partition.config.cleanupPolicy.compact) continue
+      if (cleaner.uncleanableReason(partition.log) !== null) continue
+      this.#replicas.retention.enforce(partition)
+      yield
+    }
+  }
+
+  /** The offset up to which a log may be compacted. A log that is copied to another directory is not compacted. */
+  #compactionEndOf(log: PartitionLog): number {
+    const partition = this.#replicas.topics.byName(log.topic)?.hosted[log.partition]
+    return partition?.log === log && partition.future === null ? partition.lastStableOffset : log.logStartOffset
+  }
+
+  /** Lets other work run, and waits for the next second once `log.cleaner.io.max.bytes.per.second` is reached. */
+  #pace(bytes: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const proceed = (): void => {
+        if (this.#isClosed) reject(new CompactionAbortedError('the broker is shutting down'))
+        else resolve()
+      }
+      const now = this.#clock.now()
+      if (now - this.#second >= SECOND_MS) {
+        this.#second = now
+        this.#bytesInSecond = 0
+      }
+      this.#bytesInSecond += bytes
+      if (this.#bytesInSecond < this.#config.cleanerBytesPerSecondMax) this.#clock.soon(proceed)
+      else this.#clock.at(this.#second + SECOND_MS, proceed)
+    })
+  }
+}
+
+export interface BackgroundCleanerOptions {
+  readonly config: ReplicationConfig
+  readonly clock: Clock
+  readonly logger: Logger
+}

@@ -1,0 +1,113 @@
+import { ColdRead } from '#storage/cold-read.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { LogError } from '#storage/log/log-error.js'
+import { planRetention, type RetentionPlan } from '#storage/log/retention.js'
+import { readInSteps } from '#storage/log/unblocked-read.js'
+import { repairSnapshots } from '#storage/segment/segment-copy.js'
+import type { Logger } from '../../runtime/ports.js'
+import type { Partition } from '../partition/partition.js'
+import type { ReplicaManager } from '../replica-manager.js'
+
+/**
+ * Deletes segments that exceed `retention.ms` or `retention.bytes`, or lie below the log start offset. As in Kafka, two
+ * tasks call this, so that a log is never compacted and shortened at the same time:
+ *
+ *   cleanup.policy without compact    the retention chore, every log.retention.check.interval.ms
+ *   cleanup.policy with compact       the log cleaner, every log.cleaner.backoff.ms
+ *
+ * A tiered log follows `local.retention.*`, and is also checked whenever one of its segments has been copied.
+ *
+ * Neither task waits for a disk. A replica whose timestamps are cold, or whose directory is full of queued writes, goes
+ * to the list of its directory, which is worked off in the background.
+ */
+export class LogRetention {
+  readonly #replicas: ReplicaManager
+  readonly #logger: Logger
+  readonly #waiting = new Map<LogDirectory, Set<Partition>>()
+  #isClosed = false
+
+  constructor(replicas: ReplicaManager, logger: Logger) {
+    this.#replicas = replicas
+    this.#logger = logger
+  }
+
+  /** Throws LogError. */
+  enforce(partition: Partition): void {
+    const { log, directory } = partition
+    let plan: RetentionPlan
+    try {
+      plan = log.io.withoutWaiting(() => this.#plan(partition, log))
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error
+      this.#postpone(partition, directory)
+      return
+    }
+    if (isIdle(plan)) return
+    // Rolling the log needs its producer state.
+    const preparing = plan.rolls ? log.prepare() : null
+    // The background work asks again, and gets the same error.
+    preparing?.catch(() => {})
+    if (log.io.isFull || preparing !== null || plan.needsSync) this.#postpone(partition, directory)
+    else this.#delete(partition)
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  #plan({ highWatermark }: Partition, log: PartitionLog): RetentionPlan {
+    return planRetention(log.state, this.#replicas.wallTime(), highWatermark)
+  }
+
+  #delete(partition: Partition): void {
+    const { log, name } = partition
+    const deleted = log.deleteOldSegments(this.#replicas.wallTime(), partition.highWatermark)
+    if (deleted.length === 0) return
+    this.#replicas.onLogStartMoved(partition)
+    const bytes = deleted.reduce((sum, segment) => sum + segment.bytes, 0)
+    const { logStartOffset } = log
+    this.#logger.debug({ partition: name, segments: deleted.length, bytes, logStartOffset }, 'deleted old segments')
+  }
+
+  #postpone(partition: Partition, directory: LogDirectory): void {
+    const waiting = this.#waiting.get(directory)
+    if (waiting !== undefined) waiting.add(partition)
+    else void this.#workOff(directory, new Set([partition]))
+  }
+
+  async #workOff(directory: LogDirectory, waiting: Set<Partition>): Promise<void> {
+    this.#waiting.set(directory, waiting)
+    for (const partition of waiting) {
+      // If it is postponed again meanwhile, it gets another turn.
+      waiting.delete(partition)
+      try {
+        await this.#enforceCold(partition)
+      } catch (error) {
+        // A failed log directory was already logged when it went offline.
+        if (!(error instanceof LogError)) this.#logger.error({ err: error }, 'log retention failed')
+      }
+    }
+    this.#waiting.delete(directory)
+  }
+
+  async #enforceCold(partition: Partition): Promise<void> {
+    const { log } = partition
+    const isGone = (): boolean => this.#isClosed || partition.log !== log || log.isClosed || partition.isOffline
+    const planNow = () => readInSteps(log, () => (isGone() ? null : this.#plan(partition, log)))
+    let plan = await planNow()
+    if (plan?.needsSync === true) {
+      await repairSnapshots(log.state)
+      plan = await log.sync().then(planNow)
+    }
+    if (plan === null || isIdle(plan)) return
+    if (plan.rolls) await log.prepare()
+    await log.io.whenRoom()
+    // A compacted log is left to the next round of the log cleaner, which finds all that it needs in memory.
+    if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
+  }
+}
+
+function isIdle({ count, rolls, needsSync }: RetentionPlan): boolean {
+  return count === 0 && !rolls && !needsSync
+}

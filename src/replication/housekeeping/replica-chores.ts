@@ -1,0 +1,150 @@
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { LogError } from '#storage/log/log-error.js'
+import type { Logger } from '../../runtime/ports.js'
+import type { Partition } from '../partition/partition.js'
+import type { ReplicaManager } from '../replica-manager.js'
+import type { ReplicationConfig } from '../replication-config.js'
+import type { Chore, Housekeeping } from './housekeeping.js'
+
+/** The longest time between two checks of deleted files. It is limited because the wall clock may jump ahead. */
+const SECOND_MS = 1000
+/** Deleted files stay up to this long after `file.delete.delay.ms`, so that one run removes many. */
+const REMOVAL_MS = 50
+
+export interface ChoreOptions {
+  readonly config: ReplicationConfig
+  readonly logger: Logger
+}
+
+/** Adds the periodic tasks of Kafka's LogManager and ReplicaManager, each with Kafka's own initial delay and period. */
+export function addChores(housekeeping: Housekeeping, replicas: ReplicaManager, options: ChoreOptions): void {
+  for (const chore of choresOf(replicas, options)) housekeeping.add(chore)
+  addRemoval(housekeeping, replicas, options.logger)
+}
+
+function choresOf(replicas: ReplicaManager, { config }: ChoreOptions): readonly Chore[] {
+  const { initialTaskDelayMs, producerExpirationCheckMs } = config
+  return [
+    {
+      name: 'log retention',
+      initialDelayMs: initialTaskDelayMs,
+      intervalMs: () => config.retentionCheckMs,
+      run: () => enforceRetention(replicas),
+    },
+    {
+      // With the default options this runs only once, as in Kafka: flush.ms needs log.flush.scheduler.interval.ms.
+      name: 'log flush',
+      initialDelayMs: initialTaskDelayMs,
+      intervalMs: () => config.flushCheckMs,
+      run: () => flushDue(replicas),
+    },
+    ...replicas.directories.flatMap(directory => checkpointsOf(directory, replicas, config)),
+    {
+      name: 'ISR expiration',
+      initialDelayMs: 0,
+      intervalMs: () => config.replicaLagMsMax / 2,
+      run: () => checkInSync(replicas),
+    },
+    {
+      name: 'producer expiration',
+      initialDelayMs: producerExpirationCheckMs,
+      intervalMs: () => config.producerExpirationCheckMs,
+      run: () => expireProducers(replicas, config),
+    },
+  ]
+}
+
+/** Each directory has its own chores, so that a stalled one does not delay the checkpoints of the others. */
+function checkpointsOf(directory: LogDirectory, replicas: ReplicaManager, config: ReplicationConfig): readonly Chore[] {
+  const ifOnline = (write: () => Promise<void>) => () => (directory.offline === null ? write() : undefined)
+  return [
+    {
+      name: 'recovery point checkpoint',
+      initialDelayMs: config.initialTaskDelayMs,
+      intervalMs: () => config.recoveryPointCheckpointMs,
+      run: ifOnline(() => directory.checkpointRecoveryPoints()),
+    },
+    {
+      name: 'log start offset checkpoint',
+      initialDelayMs: config.initialTaskDelayMs,
+      intervalMs: () => config.logStartCheckpointMs,
+      run: ifOnline(() => directory.checkpointLogStartOffsets()),
+    },
+    {
+      name: 'high watermark checkpoint',
+      initialDelayMs: 0,
+      intervalMs: () => config.highWatermarkCheckpointMs,
+      run: () => replicas.checkpointHighWatermarks(directory),
+    },
+  ]
+}
+
+/** Removes deleted files as soon as their delay is over, because they hold disk space and memory. */
+function addRemoval(housekeeping: Housekeeping, replicas: ReplicaManager, logger: Logger): void {
+  const { directories } = replicas
+  const delayUntil = (dueMs: number) => Math.min(Math.max(dueMs - replicas.wallTime(), REMOVAL_MS), SECOND_MS)
+  const nextDelay = () =>
+    delayUntil(
+      Math.min(...directories.map(({ offline, removals }) => (offline === null ? removals.nextDueMs : Infinity))),
+    )
+  const removal: Chore = {
+    name: 'removal of deleted files',
+    initialDelayMs: nextDelay(),
+    intervalMs: nextDelay,
+    run: () => {
+      const now = replicas.wallTime()
+      for (const directory of directories) {
+        if (directory.offline !== null || directory.removals.nextDueMs > now) continue
+        directory.removals.removeDue(now).catch(error => {
+          // A failed directory was already logged when it went offline.
+          if (error instanceof LogError && error.code === 'KAFKA_STORAGE_ERROR') return
+          logger.error({ err: error, directory: directory.path }, 'deleted files could not be removed')
+        })
+      }
+    },
+  }
+  housekeeping.add(removal)
+  for (const { removals } of directories) removals.onAdded = dueMs => housekeeping.hurry(removal, delayUntil(dueMs))
+}
+
+/** The log cleaner deletes old segments of compacted topics: see `LogRetention`. */
+function* enforceRetention(replicas: ReplicaManager): Generator<void, void, void> {
+  for (const partition of replicas.onlinePartitions()) {
+    if (!partition.config.cleanupPolicy.compact) replicas.retention.enforce(partition)
+    yield
+  }
+}
+
+/** Removes followers from the ISR that have not caught up within `replica.lag.time.max.ms`. */
+export function* checkInSync(replicas: ReplicaManager): Generator<void, void, void> {
+  const isrs = replicas.cluster?.isrManager
+  if (isrs === undefined) return
+  for (const partition of [...replicas.partitions()]) {
+    if (!partition.isLeader) continue
+    isrs.maybeShrink(partition)
+    // Records may also wait for a lagging follower that is not in the ISR.
+    partition.advanceHighWatermark()
+    yield
+  }
+}
+
+function* expireProducers(replicas: ReplicaManager, config: ReplicationConfig): Generator<void, void, void> {
+  for (const partition of replicas.onlinePartitions()) {
+    partition.log.expireProducers(replicas.wallTime(), config.producerExpirationMs)
+    yield
+  }
+}
+
+/** Flushes logs whose oldest unflushed record has waited for `flush.ms`. */
+function* flushDue(replicas: ReplicaManager): Generator<void, void, void> {
+  const timed: Partition[] = []
+  for (const partition of replicas.partitions()) {
+    if (partition.config.flushMs !== Infinity) timed.push(partition)
+  }
+  for (const partition of timed) {
+    if (partition.isRemoved || partition.isOffline) continue
+    const { log } = partition
+    if (log.nextFlushDueMs <= replicas.wallTime()) log.syncInBackground()
+    yield
+  }
+}

@@ -1,0 +1,262 @@
+import { DirectoryId } from '../../metadata/directory-id.js'
+import type { PartitionImage } from '../../metadata/image.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { BrokerView } from '../broker-view.js'
+import { type IsrProposal, IsrState } from './isr.js'
+
+/** What a leader knows about a follower. */
+export interface FollowerState {
+  /** Log end offset of the follower at its last fetch; -1 before the first fetch. */
+  logEndOffset: number
+  logStartOffset: number
+  /** Log end offset of the leader at the follower's last fetch. */
+  leaderEndAtFetch: number
+  lastFetchAt: Millis
+  /** When the follower last had all records of the leader. */
+  caughtUpAt: Millis
+  /** Broker epoch of the last fetch: -1 if the fetch did not contain one, null before the first fetch. */
+  brokerEpoch: number | null
+}
+
+/** The metadata that the leader of a partition uses. */
+export type LedPartition = Pick<PartitionImage, 'replicas' | 'isr' | 'leaderEpoch' | 'partitionEpoch'> &
+  Partial<Pick<PartitionImage, 'directories' | 'elr'>>
+
+export interface LeaderOptions {
+  readonly nodeId: number
+  readonly image: LedPartition
+  /** The log end offset at which this broker became leader. Default: 0. */
+  readonly inheritedEnd?: number
+  /** `min.insync.replicas`. */
+  readonly minInsyncReplicas: number
+  /** `replica.lag.time.max.ms`. */
+  readonly lagMsMax: Millis
+  readonly brokers: BrokerView
+  /** Monotonic time. */
+  readonly now: Millis
+}
+
+/**
+ * Calculates the high watermark and ISR changes of a partition from the fetches of its followers.
+ *
+ *   leader    ----------------+ log end offset
+ *   in sync   -----------+    |
+ *   in sync   --------------+ |
+ *                        ^ high watermark: all in-sync replicas have the records before it
+ *
+ * It never decreases. While the ISR is smaller than `min.insync.replicas` it stops, so that the eligible leader
+ * replicas (ELR, KIP-966) keep all committed records.
+ *
+ * There is one exception. A new leader begins with an old high watermark, from its checkpoint or from its time as a
+ * follower, so the records that it has inherited above that offset may have been acknowledged. If the ELR is empty, no
+ * replica outside the ISR can be elected cleanly, and the high watermark may advance over those records. Otherwise the
+ * last copy of a partition could not be read. No request waits for inherited records, so this acknowledges no write.
+ */
+export class LeaderState {
+  readonly isr: IsrState
+  readonly #nodeId: number
+  readonly #lagMsMax: Millis
+  readonly #brokers: BrokerView
+  #replicas: readonly number[]
+  /** The log directories of the replicas, in the same order. */
+  #directories: readonly string[] | undefined
+  #minInsyncReplicas: number
+  readonly #inheritedEnd: number
+  /** The partition epoch of the latest metadata, if its ELR is empty. A response to AlterPartition tells no ELR. */
+  #epochWithoutElr: number | null
+  readonly #followers = new Map<number, FollowerState>()
+
+  constructor(options: LeaderOptions) {
+    const { image, now } = options
+    this.#nodeId = options.nodeId
+    this.#lagMsMax = options.lagMsMax
+    this.#brokers = options.brokers
+    this.#replicas = image.replicas
+    this.#directories = image.directories
+    this.isr = new IsrState(image.isr, image.leaderEpoch, image.partitionEpoch)
+    this.#minInsyncReplicas = options.minInsyncReplicas
+    this.#inheritedEnd = options.inheritedEnd ?? 0
+    this.#epochWithoutElr = image.elr?.length === 0 ? image.partitionEpoch : null
+    this.#alignFollowers(now)
+  }
+
+  /** Applies a change of replicas or ISR in the same leader epoch. */
+  update(image: LedPartition, now: Millis): void {
+    this.#replicas = image.replicas
+    this.#directories = image.directories
+    this.#epochWithoutElr = image.elr?.length === 0 ? image.partitionEpoch : null
+    this.isr.learn(image.isr, image.leaderEpoch, image.partitionEpoch)
+    this.#alignFollowers(now)
+  }
+
+  /**
+   * Continues as leader in a new epoch. Log end offsets of followers stay known, unless this broker missed an epoch:
+   * then another leader may have made the followers truncate. `leaderEnd` is the log end offset of the leader.
+   */
+  renew(image: LedPartition, leaderEnd: number, now: Millis): void {
+    if (image.leaderEpoch !== this.isr.leaderEpoch + 1) this.#followers.clear()
+    this.update(image, now)
+    for (const [id, state] of this.#followers) {
+      const isInSync = this.isr.has(id)
+      state.leaderEndAtFetch = isInSync ? leaderEnd : -1
+      state.lastFetchAt = isInSync ? now : -Infinity
+      state.caughtUpAt = isInSync ? now : -Infinity
+    }
+  }
+
+  set minInsyncReplicas(count: number) {
+    this.#minInsyncReplicas = count
+  }
+
+  #alignFollowers(now: Millis): void {
+    for (const id of this.#followers.keys()) {
+      if (!this.#replicas.includes(id)) this.#followers.delete(id)
+    }
+    for (const id of this.#replicas) {
+      if (id === this.#nodeId || this.#followers.has(id)) continue
+      this.#followers.set(id, {
+        logEndOffset: -1,
+        logStartOffset: -1,
+        leaderEndAtFetch: -1,
+        lastFetchAt: -Infinity,
+        // ISR members start as caught up.
+        caughtUpAt: this.isr.has(id) ? now : -Infinity,
+        brokerEpoch: null,
+      })
+    }
+  }
+
+  /** `min.insync.replicas`, but at most the number of replicas. */
+  get effectiveMinInsyncReplicas(): number {
+    return Math.min(this.#minInsyncReplicas, this.#replicas.length)
+  }
+
+  /** Whether the committed ISR is too small for acks=all. */
+  get isUnderMinInsync(): boolean {
+    return this.isr.committed.length < this.effectiveMinInsyncReplicas
+  }
+
+  /** Whether even the maximal ISR is too small for acks=all. */
+  get isMaximalIsrUnderMin(): boolean {
+    return this.isr.maximalSize < this.effectiveMinInsyncReplicas
+  }
+
+  /** Whether there is no other replica, so that records are committed as soon as they are in the leader's log. */
+  get isAlone(): boolean {
+    return this.#followers.size === 0
+  }
+
+  follower(id: number): FollowerState | undefined {
+    return this.#followers.get(id)
+  }
+
+  followers(): IterableIterator<[number, FollowerState]> {
+    return this.#followers.entries()
+  }
+
+  /** Whether a fetch was sent before the broker's latest registration. `brokerEpoch` is -1 if the fetch has none. */
+  isStaleFetch(id: number, brokerEpoch: number): boolean {
+    return brokerEpoch !== -1 && this.#brokers.liveEpochOf(id) > brokerEpoch
+  }
+
+  /** Records a fetch from `fetchOffset`, which is the follower's log end offset. `leaderEnd` is the leader's. */
+  onFollowerFetch(
+    id: number,
+    fetch: { readonly fetchOffset: number; readonly logStartOffset: number; readonly brokerEpoch: number },
+    leaderEnd: number,
+    now: Millis,
+  ): void {
+    const state = this.#followers.get(id)
+    if (state === undefined) throw new Error(`broker ${id} is not a follower`)
+    if (fetch.fetchOffset >= leaderEnd) state.caughtUpAt = Math.max(state.caughtUpAt, now)
+    else if (fetch.fetchOffset >= state.leaderEndAtFetch) {
+      state.caughtUpAt = Math.max(state.caughtUpAt, state.lastFetchAt)
+    }
+    state.logEndOffset = fetch.fetchOffset
+    state.logStartOffset = fetch.logStartOffset
+    state.brokerEpoch = fetch.brokerEpoch
+    state.leaderEndAtFetch = leaderEnd
+    state.lastFetchAt = now
+  }
+
+  /** A follower whose fetch at `fetchedAt` found no new records was caught up at that time. */
+  onIdleFollower(id: number, fetchedAt: Millis): void {
+    const state = this.#followers.get(id)
+    if (state === undefined || state.logEndOffset < state.leaderEndAtFetch) return
+    state.caughtUpAt = Math.max(state.caughtUpAt, fetchedAt)
+    state.lastFetchAt = Math.max(state.lastFetchAt, fetchedAt)
+  }
+
+  /** Returns the new high watermark, at least `current`. `leaderEnd` is the end of the records that count. */
+  highWatermark(current: number, leaderEnd: number, now: Millis): number {
+    if (leaderEnd <= current) return current
+    let lowest = leaderEnd
+    if (this.isUnderMinInsync) {
+      if (this.#epochWithoutElr !== this.isr.partitionEpoch) return current
+      lowest = Math.min(leaderEnd, this.#inheritedEnd)
+    }
+    for (const [id, state] of this.#followers) {
+      if (state.logEndOffset >= lowest) continue
+      if (this.isr.mayHave(id) || this.#isAboutToJoin(id, state, leaderEnd, now)) lowest = state.logEndOffset
+    }
+    return Math.max(current, lowest)
+  }
+
+  /**
+   * Whether records wait for a follower outside the ISR, which could otherwise never reach the high watermark. That can
+   * end without any event of this partition, so the high watermark is also recalculated when a broker changes, and at
+   * each check for lagging followers.
+   */
+  #isAboutToJoin(id: number, state: FollowerState, leaderEnd: number, now: Millis): boolean {
+    if (!this.#isCaughtUp(state, leaderEnd, now) || !this.#isEligible(id, state)) return false
+    return this.#brokers.hasDirectory(id, this.#directories?.[this.#replicas.indexOf(id)] ?? DirectoryId.UNASSIGNED)
+  }
+
+  /** Whether the follower has all records, or had them within `replica.lag.time.max.ms`. */
+  #isCaughtUp(state: FollowerState, leaderEnd: number, now: Millis): boolean {
+    return state.logEndOffset === leaderEnd || now - state.caughtUpAt <= this.#lagMsMax
+  }
+
+  /**
+   * Whether the controller would accept the follower in the ISR: unfenced, and not registered again since its last
+   * fetch. A follower that was handed over (see HandOver) is not eligible either, so no record waits for it.
+   */
+  #isEligible(id: number, { brokerEpoch }: FollowerState): boolean {
+    if (brokerEpoch === null || !this.#brokers.isActive(id)) return false
+    if (this.#directories?.[this.#replicas.indexOf(id)] === DirectoryId.LOST) return false
+    return brokerEpoch === -1 || brokerEpoch === this.#brokers.liveEpochOf(id)
+  }
+
+  /**
+   * Proposes to add a follower to the ISR once it has all committed records and all records from before this leader
+   * epoch (`epochStart`). Returns null if it lacks some, is in the ISR, or another change is pending.
+   */
+  expand(id: number, highWatermark: number, epochStart: number): IsrProposal | null {
+    const { isr } = this
+    if (isr.pending !== null || isr.has(id)) return null
+    const state = this.#followers.get(id)
+    if (state === undefined || state.logEndOffset < highWatermark || state.logEndOffset < epochStart) return null
+    if (!this.#isEligible(id, state)) return null
+    return isr.propose([...isr.committed, id])
+  }
+
+  /** Proposes to remove lagging followers from the ISR. Returns null if none lags or another change is pending. */
+  shrink(leaderEnd: number, now: Millis): IsrProposal | null {
+    const { isr } = this
+    if (isr.pending !== null || isr.committed.length <= 1) return null
+    const kept = isr.committed.filter(id => {
+      const state = this.#followers.get(id)
+      return state === undefined ? id === this.#nodeId : this.#isCaughtUp(state, leaderEnd, now)
+    })
+    return kept.length === isr.committed.length ? null : isr.propose(kept)
+  }
+
+  /** The lowest log start offset of all live replicas. DeleteRecords waits for it. */
+  lowWatermark(leaderStart: number): number {
+    let lowest = leaderStart
+    for (const [id, state] of this.#followers) {
+      if (this.#brokers.liveEpochOf(id) !== -1) lowest = Math.min(lowest, state.logStartOffset)
+    }
+    return lowest
+  }
+}

@@ -1,0 +1,123 @@
+import type { PartitionLog } from '#storage/log/log.js'
+import type { Millis } from '../../runtime/ports.js'
+import { apiError } from '../replication-error.js'
+import type { Partition } from './partition.js'
+import { lookUpIn, whileInPlace } from './partition-lookup.js'
+
+const LATEST = -1
+const EARLIEST = -2
+const MAX_TIMESTAMP = -3
+const EARLIEST_LOCAL = -4
+const LATEST_TIERED = -5
+const EARLIEST_PENDING_UPLOAD = -6
+
+export interface OffsetQuery {
+  /** A time in ms since 1970, or one of the special timestamps. */
+  readonly timestamp: number
+  /** -1 for any epoch. */
+  readonly currentLeaderEpoch: number
+  /** Determines the read limit. */
+  readonly reader: 'uncommitted' | 'committed' | 'replica'
+  readonly onlyLeader: boolean
+  /** When the request arrived, and how long it may search remote records. With 0, the broker's option decides. */
+  readonly startedAt?: Millis
+  readonly timeoutMs?: Millis
+}
+
+/** All fields are -1 if no offset was found. */
+export interface FoundOffset {
+  readonly timestamp: number
+  readonly offset: number
+  readonly leaderEpoch: number
+}
+
+const NOTHING: FoundOffset = { timestamp: -1, offset: -1, leaderEpoch: -1 }
+
+/**
+ * Handles ListOffsets for one partition, as Kafka's Partition.fetchOffsetForTimestamp. Rejects with ApiError or
+ * LogError.
+ */
+export async function findOffset(partition: Partition, query: OffsetQuery): Promise<FoundOffset> {
+  partition.requireEpoch(query.currentLeaderEpoch, query.onlyLeader)
+  const { timestamp, reader } = query
+  const answer = (): FoundOffset | Search => answerAtOnce(partition, query)
+  // The most frequent query needs no file, so a stalled directory does not delay it.
+  const answered = timestamp === LATEST && reader !== 'committed' ? answer() : lookUpIn(partition, answer)
+  const known = answered instanceof Promise ? await answered : answered
+  if ('offset' in known) return known
+  const found = await whileInPlace(partition, search(partition, query))
+  if (found === null) return NOTHING
+  if (found.offset < known.end) return found
+  if (known.mayLag) throw notAvailable(partition)
+  return NOTHING
+}
+
+/**
+ * The local log is searched first. So the remote search covers the segments that local retention has deleted meanwhile.
+ * Unlike Kafka, the search for the largest timestamp includes remote records.
+ */
+async function search(partition: Partition, query: OffsetQuery): Promise<FoundOffset | null> {
+  const { log, runJob } = partition
+  const isLargest = query.timestamp === MAX_TIMESTAMP
+  const local = await (isLargest
+    ? log.offsetOfMaxTimestamp(runJob)
+    : log.offsetForTime(query.timestamp, log.logEndOffset, runJob))
+  if (log.logStartOffset >= log.localStartOffset) return local
+  const timestamp = isLargest ? Math.max(0, local?.timestamp ?? 0) : query.timestamp
+  return (await partition.remote.search(partition, { timestamp, isLargest }, query)) ?? local
+}
+
+/** The limits of a search by time. */
+interface Search {
+  readonly end: number
+  readonly mayLag: boolean
+}
+
+function answerAtOnce(partition: Partition, query: OffsetQuery): FoundOffset | Search {
+  partition.requireEpoch(query.currentLeaderEpoch, query.onlyLeader)
+  const { timestamp, reader } = query
+  const { highWatermark, log } = partition
+  const end =
+    reader === 'replica'
+      ? log.logEndOffset
+      : reader === 'committed'
+        ? log.lastStableOffset(highWatermark)
+        : highWatermark
+  // A new leader does not know yet which of its records are committed.
+  const mayLag = reader !== 'replica' && partition.leaderEpochStartOffset > highWatermark
+  switch (timestamp) {
+    case LATEST:
+      if (mayLag) throw notAvailable(partition)
+      return { timestamp: -1, offset: end, leaderEpoch: partition.leaderEpoch }
+    case EARLIEST:
+      return withEpoch(partition, log.logStartOffset)
+    case EARLIEST_LOCAL:
+      return withEpoch(partition, log.localStartOffset)
+    case LATEST_TIERED:
+    case EARLIEST_PENDING_UPLOAD: {
+      const offset = timestamp === LATEST_TIERED ? log.highestRemoteOffset : earliestPendingUpload(log)
+      if (!log.isTiered || offset === -1) return NOTHING
+      if (offset < end) return withEpoch(partition, offset)
+      if (mayLag) throw notAvailable(partition)
+      return NOTHING
+    }
+  }
+  return { end, mayLag }
+}
+
+/** It is -1 while a replica with remote records does not know yet where they end. */
+function earliestPendingUpload({ highestRemoteOffset, logStartOffset, localStartOffset }: PartitionLog): number {
+  if (highestRemoteOffset === -1 && logStartOffset < localStartOffset) return -1
+  return Math.max(highestRemoteOffset + 1, logStartOffset)
+}
+
+function withEpoch(partition: Partition, offset: number): FoundOffset {
+  return { timestamp: -1, offset, leaderEpoch: partition.logWithEpoch.epochOf(offset) }
+}
+
+function notAvailable({ name, highWatermark, leaderEpochStartOffset }: Partition): Error {
+  const text =
+    `Failed to fetch offsets for partition ${name}: ` +
+    `its high watermark ${highWatermark} is before ${leaderEpochStartOffset}, where its leader began`
+  return apiError('OFFSET_NOT_AVAILABLE', text)
+}

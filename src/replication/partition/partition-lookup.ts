@@ -1,0 +1,39 @@
+import { lookUp } from '#storage/log/unblocked-read.js'
+import { apiError } from '../replication-error.js'
+import type { Partition } from './partition.js'
+import type { WaitingFetch } from './waiting-fetches.js'
+
+/**
+ * Runs `read`, which may use the leader epochs, the producer state and the indexes of a replica, without blocking on
+ * them. The result is a promise if they are cold, and then `read` runs later, perhaps several times. Fails with the
+ * errors of `read` and of `whileInPlace`.
+ */
+export function lookUpIn<T>(partition: Partition, read: () => T): T | Promise<T> {
+  const { log } = partition
+  const preparing = log.prepare()
+  const result = preparing === null ? lookUp(log, read) : preparing.then(() => lookUpIn(partition, read))
+  return result instanceof Promise ? whileInPlace(partition, result) : result
+}
+
+/**
+ * Waits for the disk of a replica, but rejects with ApiError as soon as the replica loses its leadership, is removed or
+ * goes offline. A stalled directory hands over its leaderships, so the client can ask the new leader.
+ */
+export function whileInPlace<T>(partition: Partition, work: Promise<T>): Promise<T> {
+  const wasLeader = partition.isLeader
+  return new Promise((resolve, reject) => {
+    let isWatching = true
+    const stopWatching = (): void => {
+      if (isWatching) partition.removeWaiting(watcher)
+      isWatching = false
+    }
+    const onMoved = (): void => {
+      if (!partition.isOffline && !partition.isRemoved && (partition.isLeader || !wasLeader)) return
+      stopWatching()
+      reject(apiError(partition.isOffline ? 'KAFKA_STORAGE_ERROR' : 'NOT_LEADER_OR_FOLLOWER'))
+    }
+    const watcher: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved }
+    partition.addWaiting(watcher)
+    work.finally(stopWatching).then(resolve, reject)
+  })
+}

@@ -1,0 +1,28 @@
+import type { EpochEnd } from '#storage/log/log-types.js'
+
+/** The parts of a follower's log that determine where it is truncated. */
+export interface FollowerEpochs {
+  readonly logEndOffset: number
+  readonly highWatermark: number
+  endOffsetOf(epoch: number): EpochEnd
+}
+
+/**
+ * Returns the offset to which a follower truncates its log. The leader has said that the latest epoch which both logs
+ * may share, `epoch`, ends at `endOffset` in its log. Below the returned offset the logs are equal, or the next
+ * response of the leader truncates further.
+ *
+ *   leader    {1@0 .. 40} {3@40 ..}             epoch 1 ends at 40
+ *   follower  {1@0 .. 50} {2@50 .. 70}          truncates to 40
+ */
+export function truncationTarget(log: FollowerEpochs, { epoch, endOffset }: EpochEnd): number {
+  const { logEndOffset } = log
+  // A leader without epochs: only committed records are certain to be equal.
+  if (endOffset < 0) return Math.min(log.highWatermark, logEndOffset)
+  if (epoch < 0) return Math.min(endOffset, logEndOffset)
+  const own = log.endOffsetOf(epoch)
+  if (own.endOffset < 0) return Math.min(endOffset, logEndOffset)
+  // This log has no records of that epoch. Its previous epoch is compared next.
+  if (own.epoch !== epoch) return Math.min(own.endOffset, logEndOffset)
+  return Math.min(own.endOffset, endOffset, logEndOffset)
+}

@@ -1,0 +1,146 @@
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
+import { DirectoryId } from '../../metadata/directory-id.js'
+import { NO_LEADER } from '../../metadata/image.js'
+import type { LogEnd, LogEnds } from '../../metadata/log-ends-tag.js'
+import type { Logger } from '../../runtime/ports.js'
+import { findDamagedReplicas } from '../damaged-replicas.js'
+import type { Partition } from '../partition/partition.js'
+import { guard } from '../replica-placement.js'
+import type { TopicIndex } from '../topic-index.js'
+
+/** The most replicas in one heartbeat. Each takes at most 162 bytes. */
+const REPLICAS_MAX = 4000
+/** How many of the last leader epochs of a log are reported. Logs diverge only near their ends. */
+const EPOCHS_MAX = 8
+
+export interface LogEndReporterParts {
+  readonly nodeId: number
+  readonly directories: readonly LogDirectory[]
+  readonly topics: Pick<TopicIndex, 'byId'>
+  readonly logger: Logger
+  /** Asks for a heartbeat before the next regular one. */
+  readonly onNews: () => void
+}
+
+/**
+ * The broker's side of unclean recovery: it fills heartbeats with the log ends of partitions that have no leader. News
+ * goes out at once, in as many heartbeats as it needs. Regular heartbeats then repeat all log ends in turn until the
+ * partitions have leaders. So a lost heartbeat needs no retry, and the controller needs no timer to look again.
+ */
+export class LogEndReporter implements MetadataSubscriber {
+  readonly name = 'log ends'
+  readonly #parts: LogEndReporterParts
+  /** Replicas without a leader that were not reported since their last change. */
+  readonly #fresh = new Set<Partition>()
+  /** The other replicas without a leader, the least recently reported first. */
+  readonly #repeated = new Set<Partition>()
+  /** Logs whose epochs are being read from the disk. */
+  readonly #loading = new Set<PartitionLog>()
+  /** What the controller has not confirmed yet. Null before the logs are loaded. */
+  #damaged: LogEnds['damaged'] | null = null
+
+  constructor(parts: LogEndReporterParts) {
+    this.#parts = parts
+  }
+
+  /** Must get the first metadata after the logs are loaded, and before missing ones are created. */
+  readonly damageCheck: MetadataSubscriber = {
+    name: 'damaged replicas',
+    onMetadata: (_, image) => {
+      this.#damaged ??= findDamagedReplicas(this.#parts, image)
+    },
+  }
+
+  /** Whether the controller may still trust a damaged replica. The broker must stay fenced meanwhile. */
+  get hasDamage(): boolean {
+    return this.#damaged !== null && this.#damaged.length > 0
+  }
+
+  get hasNews(): boolean {
+    return this.#fresh.size > 0
+  }
+
+  /** Must get the metadata after the replicas. */
+  onMetadata(delta: MetadataDelta): void {
+    for (const { id, partitions } of delta.topics.values()) {
+      const hosted = this.#parts.topics.byId(id)?.hosted
+      for (const index of partitions) {
+        const partition = hosted?.[index]
+        if (partition === undefined) continue
+        this.#repeated.delete(partition)
+        if (partition.leaderId === NO_LEADER) this.#fresh.add(partition)
+        else this.#fresh.delete(partition)
+      }
+    }
+    if (delta.brokers.has(this.#parts.nodeId)) this.reportAgain()
+    if (this.hasNews) this.#parts.onNews()
+  }
+
+  /** Makes all log ends news again, because the controller or the registration of this broker has changed. */
+  reportAgain(): void {
+    for (const partition of this.#repeated) this.#fresh.add(partition)
+    this.#repeated.clear()
+  }
+
+  /** The content of the next heartbeat. A fenced broker reads no epochs: unfencing gives most partitions a leader. */
+  take(isUnfenced: boolean): LogEnds {
+    const chosen: Partition[] = []
+    for (const waiting of isUnfenced ? [this.#fresh, this.#repeated] : []) {
+      for (const partition of waiting) {
+        if (chosen.length === REPLICAS_MAX) break
+        waiting.delete(partition)
+        if (!partition.isRemoved && !partition.isOffline && partition.leaderId === NO_LEADER) chosen.push(partition)
+      }
+    }
+    const ends: LogEnd[] = []
+    for (const partition of chosen) {
+      this.#repeated.add(partition)
+      if (this.#loadEpochs(partition)) guard(() => ends.push(describeLogEnd(partition)))
+    }
+    return { ends, damaged: this.#damaged?.slice(0, REPLICAS_MAX) ?? [] }
+  }
+
+  /** The controller has accepted the heartbeat with this content. */
+  confirm({ damaged }: LogEnds): void {
+    this.#damaged?.splice(0, damaged.length)
+  }
+
+  /** Returns false if the epochs must come from the disk. The replica is news again when they are loaded. */
+  #loadEpochs(partition: Partition): boolean {
+    const { log } = partition
+    if (log.areEpochsLoaded) return true
+    if (this.#loading.has(log) || this.#loading.size >= REPLICAS_MAX) return false
+    const loading = log.prepareEpochs()
+    if (loading === null) return true
+    this.#loading.add(log)
+    const onLoaded = (): void => {
+      this.#loading.delete(log)
+      if (this.#repeated.delete(partition)) this.#fresh.add(partition)
+      if (this.#loading.size === 0) this.#parts.onNews()
+    }
+    // A failed read takes the directory offline, which logs the error.
+    loading.then(onLoaded, () => this.#loading.delete(log))
+    return false
+  }
+}
+
+function describeLogEnd({ topic, index, leaderEpoch, directory, log, highWatermark }: Partition): LogEnd {
+  return {
+    topicId: topic.id,
+    partition: index,
+    leaderEpoch,
+    directoryId: directory.metaProperties?.directoryId ?? DirectoryId.UNASSIGNED,
+    endOffset: log.logEndOffset,
+    highWatermark,
+    epochs: listLastEpochs(log),
+  }
+}
+
+/** The last leader epochs that have records. A leader notes its epoch before it has one. Throws LogError. */
+export function listLastEpochs(log: PartitionLog): LogEnd['epochs'] {
+  if (log.logEndOffset === 0) return []
+  const entries = log.epochEntries().filter(([, startOffset]) => startOffset < log.logEndOffset)
+  return entries.slice(-EPOCHS_MAX).map(([epoch, startOffset]) => ({ epoch, startOffset }))
+}

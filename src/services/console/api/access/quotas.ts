@@ -1,0 +1,48 @@
+import { isDeepStrictEqual } from 'node:util'
+import { allQuotas, alterQuotas, QUOTAS } from '../../../../kafka-client/admin/quotas.js'
+import { addressBits } from '../../../../metadata/acl/acl-hosts.js'
+import { HttpError, type HttpRequest } from '../../../http/route.js'
+import type { ConsoleContext } from '../../route.js'
+import { bodyOf, type Check, nonEmpty, nullable, object, optional } from '../fields.js'
+import { untilVisible } from '../waiting.js'
+import type { Quota } from './types.js'
+
+const positive: Check<number> = (value, place) => {
+  if (typeof value === 'number' && Number.isFinite(value) && value > 0) return value
+  throw place.error('expected a positive number')
+}
+
+/** An object with at least one of the keys. Its values may be null. */
+function someOf<T>(keys: readonly string[], check: Check<T>): Check<[string, T | null][]> {
+  const all = object(Object.fromEntries(keys.map(key => [key, optional(nullable(check))])))
+  return (value, place) => {
+    const given = Object.entries(all(value, place)).filter((entry): entry is [string, T] => entry[1] !== undefined)
+    if (given.length === 0) throw place.error(`expected one of ${keys.join(', ')}`)
+    return given
+  }
+}
+
+export function listQuotas(_request: HttpRequest, { client }: ConsoleContext): Promise<Quota[]> {
+  return allQuotas(client)
+}
+
+/** A null value removes that limit. Limits that the request does not name stay. */
+export async function saveQuota(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
+  const { entity: parts, values } = await bodyOf(request, {
+    entity: someOf(['user', 'client-id', 'ip'], nonEmpty),
+    values: someOf([...QUOTAS, 'connection_creation_rate'], positive),
+  })
+  const owner = Object.fromEntries(parts)
+  const find = async () => (await allQuotas(client)).find(quota => isDeepStrictEqual(quota.entity, owner))
+  // Host names are refused for new quotas, because Apache Kafka would look them up.
+  if (owner.ip && addressBits(owner.ip) === null && (await find()) === undefined) {
+    throw new HttpError(400, 'entity.ip: expected an IP address')
+  }
+  const entity = parts.map(([entityType, entityName]) => ({ entityType, entityName }))
+  const ops = values.map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }))
+  await alterQuotas(client, 'the quota', { entity, ops }, false)
+  await untilVisible(async () => {
+    const stored = await find()
+    return values.every(([key, value]) => (stored?.values[key] ?? null) === value)
+  })
+}

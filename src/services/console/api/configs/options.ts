@@ -1,0 +1,78 @@
+import { sortedBy } from '../../../../base/lists.js'
+import { findOption } from '../../../../config/options.js'
+import { configResource } from '../../../../kafka-client/admin/configs.js'
+import { Survey } from '../../../../kafka-client/admin/survey.js'
+import type { Client } from '../../../../kafka-client/client.js'
+import { findTopics } from '../../../../kafka-client/partitions.js'
+import { HttpError } from '../../../http/route.js'
+import { promptly } from '../waiting.js'
+import type { ConfigListing, ConfigOption, ConfigType } from './types.js'
+
+const ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&', quot: '"', nbsp: ' ' }
+
+export async function readOptions(client: Client, type: ConfigType, name: string): Promise<ConfigListing> {
+  await expectResource(client, type, name)
+  const survey = new Survey(client)
+  const own = await promptly(
+    client,
+    configResource(client, type, name).readDocumented(),
+    'The broker does not respond.',
+  )
+  const all = type === 'cluster' ? withUnset(own, await optionsOfAnyBroker(survey)) : own
+  const options = all.map(one => ({ ...one, description: one.description && plainText(one.description) }))
+  return { options, gaps: survey.gaps }
+}
+
+async function expectResource(client: Client, type: ConfigType, name: string): Promise<void> {
+  // In the protocol, only the empty name tells the cluster from a broker.
+  if ((type === 'cluster') !== (name === '')) {
+    throw new HttpError(400, type === 'cluster' ? 'name: the cluster has none' : `name: expected that of a ${type}`)
+  }
+  if (type === 'topic' && (await findTopics(client, [name])).length === 0) {
+    throw new HttpError(404, `topic '${name}' does not exist`)
+  }
+  if (type === 'broker' && !(await client.metadata([])).brokers.some(({ nodeId }) => String(nodeId) === name)) {
+    throw new HttpError(404, `broker ${name} is not running`)
+  }
+}
+
+async function optionsOfAnyBroker(survey: Survey): Promise<readonly ConfigOption[]> {
+  const { client } = survey
+  for (const { nodeId } of sortedBy((await client.metadata([])).brokers, broker => broker.nodeId)) {
+    const reading = configResource(client, 'broker', String(nodeId)).readDocumented()
+    const options = await survey.wait(reading, `Broker ${nodeId} does not respond.`)
+    if (options !== null) return options
+  }
+  return []
+}
+
+/**
+ * Adds the options that are not set for the cluster. Kafka describes only the cluster-wide defaults that are set, so
+ * the other options and the overridden values come from the description of a broker.
+ */
+function withUnset(set: readonly ConfigOption[], ofBroker: readonly ConfigOption[]): ConfigOption[] {
+  const options = new Map(set.map(option => [option.name, option]))
+  for (const option of ofBroker) {
+    const below = [option, ...option.overridden]
+      .filter(({ source }) => source === 'file' || source === 'default')
+      .map(({ name, value, source }) => ({ name, value, source }))
+    const own = options.get(option.name)
+    if (own !== undefined) {
+      options.set(option.name, { ...own, description: option.description, overridden: below })
+    } else if (!option.isReadOnly && findOption('broker', option.name)?.mode !== 'per-broker') {
+      const setting = below[0]?.name === option.name ? below.shift() : { value: null, source: 'default' }
+      options.set(option.name, { ...option, ...setting, overridden: below })
+    }
+  }
+  return sortedBy(options.values(), ({ name }) => name)
+}
+
+/** Apache Kafka describes its options in HTML. Placeholders such as <host> stay. */
+export function plainText(html: string): string {
+  return html
+    .replace(/<\/?(?:p|br|ul|ol|li)\s?\/?>/g, ' ')
+    .replace(/<\/?(?:code|a|b|i|em|strong|pre)(?: [^<>]*)?>/g, '')
+    .replace(/&(lt|gt|amp|quot|nbsp);/g, (_, name: string) => ENTITIES[name]!)
+    .replace(/\s+/g, ' ')
+    .trim()
+}

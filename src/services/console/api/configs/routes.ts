@@ -1,0 +1,71 @@
+import { sortedBy } from '../../../../base/lists.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../../../config/remote-metadata-topic.js'
+import {
+  configResource,
+  mayDeleteRecords,
+  plainValueOf,
+  SECRET_NAME,
+  withOptionHint,
+} from '../../../../kafka-client/admin/configs.js'
+import { listGroups } from '../../../../kafka-client/admin/group-list.js'
+import { Survey } from '../../../../kafka-client/admin/survey.js'
+import { Failure } from '../../../../kafka-client/failure.js'
+import { topicNames } from '../../../../kafka-client/partitions.js'
+import type { HttpRequest } from '../../../http/route.js'
+import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { bodyOf, flag, nonEmpty, nullable, oneOf, optional, queryOf, text } from '../fields.js'
+import { untilVisible } from '../waiting.js'
+import { readOptions } from './options.js'
+import type { ConfigOutcome } from './types.js'
+
+const RESOURCE = { type: oneOf(['topic', 'broker', 'cluster', 'group']), name: optional(text) }
+/** A null value resets the option. */
+const CHANGE = { ...RESOURCE, option: nonEmpty, value: nullable(text), mayDeleteRecords: flag }
+
+export function configRoutes(): ConsoleRoute[] {
+  return [
+    {
+      method: 'GET',
+      path: '/api/configs',
+      handle: async (request, { client }) => {
+        const { type, name = '' } = queryOf(request, RESOURCE)
+        return readOptions(client, type, name)
+      },
+    },
+    { method: 'GET', path: '/api/configs/names', handle: resourceNames },
+    { method: 'POST', path: '/api/configs', handle: change },
+  ]
+}
+
+async function resourceNames(request: HttpRequest, { client }: ConsoleContext): Promise<string[]> {
+  const { type } = queryOf(request, { type: oneOf(['topic', 'broker', 'group']) })
+  if (type === 'topic') return topicNames(client)
+  if (type === 'group') return (await listGroups(new Survey(client))).map(({ group }) => group)
+  return sortedBy((await client.metadata([])).brokers, ({ nodeId }) => nodeId).map(({ nodeId }) => String(nodeId))
+}
+
+async function change(request: HttpRequest, { client }: ConsoleContext): Promise<ConfigOutcome> {
+  const { type, name = '', option, value: typed, mayDeleteRecords: isConfirmed } = await bodyOf(request, CHANGE)
+  const value = typed === null ? null : plainValueOf(option, typed)
+  const before = (await readOptions(client, type, name)).options.find(one => one.name === option)
+  const previous = before?.value ?? null
+  const mustAsk = !isConfirmed && mayDeleteRecords({ name: option, previous, value })
+  const resource = configResource(client, type, name)
+  const changes = [{ name: option, value }]
+  await resource.change(changes, mustAsk).catch(error => {
+    // A broker quotes a value that it refuses, so a secret must be removed from its message.
+    if (error instanceof Failure && value && (before?.sensitive ?? SECRET_NAME.test(option))) {
+      throw new Failure(error.message.replaceAll(value, '(hidden)'), error.status, error.code)
+    }
+    throw type === 'topic' ? withOptionHint(error, changes) : error
+  })
+  const isRemoteMetadata = type === 'topic' && name === REMOTE_METADATA_TOPIC
+  if (mustAsk) return { isChanged: false, ...(isRemoteMetadata && { warning: REMOTE_METADATA_WARNING }) }
+  await untilVisible(async () => {
+    const own = (await resource.read()).find(one => one.name === option && one.source === type)
+    if (value === null) return own === undefined
+    // The broker may spell the value differently, so any value other than the previous one counts.
+    return own !== undefined && (own.sensitive || own.value === value || own.value !== previous)
+  })
+  return { isChanged: true }
+}

@@ -1,0 +1,84 @@
+/** Checks of the fields of a request. They throw TypeError, and never quote a value. */
+
+import { Place } from '../../../base/place.js'
+import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
+import { HttpError, type HttpRequest } from '../../http/route.js'
+
+export type Check<T> = (value: unknown, place: Place) => T
+type Shape = Readonly<Record<string, Check<unknown>>>
+type Checked<S extends Shape> = { readonly [Name in keyof S]: ReturnType<S[Name]> }
+
+/** The longest string of Kafka's protocol. */
+const TEXT_BYTES_MAX = 32767
+
+export async function bodyOf<S extends Shape>(request: HttpRequest, shape: S): Promise<Checked<S>> {
+  return check(await request.json(), shape)
+}
+
+export function queryOf<S extends Shape>(request: HttpRequest, shape: S): Checked<S> {
+  return check(Object.fromEntries(request.query), shape)
+}
+
+function check<S extends Shape>(value: unknown, shape: S): Checked<S> {
+  try {
+    return object(shape)(value, new Place([]))
+  } catch (error) {
+    throw error instanceof TypeError ? new HttpError(400, error.message) : error
+  }
+}
+
+export function object<S extends Shape>(shape: S): Check<Checked<S>> {
+  return (value, place) => {
+    const fields = place.fields(value, Object.keys(shape))
+    const entries = Object.entries(shape).map(([key, field]) => [key, field(fields[key], place.at(key))])
+    return Object.fromEntries(entries)
+  }
+}
+
+export const text: Check<string> = (value, place) => {
+  if (typeof value === 'string' && Buffer.byteLength(value) <= TEXT_BYTES_MAX) return value
+  throw place.error(`expected text of at most ${TEXT_BYTES_MAX} bytes`)
+}
+
+export const nonEmpty: Check<string> = (value, place) => text(place.text(value), place)
+
+export const flag: Check<boolean> = (value, place) => place.flag(value)
+
+export function integer(min: number, max?: number): Check<number> {
+  return (value, place) => place.integer(value ?? null, min, max)!
+}
+
+/** The number of a partition or broker. */
+export const index = integer(0, 2 ** 31 - 1)
+
+export function oneOf<const Word extends string>(words: readonly Word[]): Check<Word> {
+  return (value, place) => {
+    if (words.includes(value as Word)) return value as Word
+    throw place.error(`expected one of ${words.join(', ')}`)
+  }
+}
+
+export function optional<T>(present: Check<T>): Check<T | undefined> {
+  return (value, place) => (value === undefined ? undefined : present(value, place))
+}
+
+export function nullable<T>(present: Check<T>): Check<T | null> {
+  return (value, place) => (value === null ? null : present(value, place))
+}
+
+/** A list that is not empty and has no item twice. */
+export function setOf<T>(item: Check<T>, max: number, keyOf: (item: T) => unknown = one => one): Check<T[]> {
+  return (value, place) => {
+    const given = place.list(value)
+    if (given.length === 0 || given.length > max) throw place.error(`expected 1 to ${max} items`)
+    const items = given.map((one, at) => item(one, place.at(at)))
+    if (new Set(items.map(keyOf)).size < items.length) throw place.error('expected each item only once')
+    return items
+  }
+}
+
+/** Distinct partitions, each with the fields of `shape`. */
+export function partitionsWith<S extends Shape>(shape: S, max: number): Check<(TopicPartition & Checked<S>)[]> {
+  const item = object({ ...shape, topic: nonEmpty, partition: index }) as Check<TopicPartition & Checked<S>>
+  return setOf(item, max, nameOf)
+}

@@ -1,0 +1,75 @@
+import { deleteGroup, expectNoMembers } from '../../../../kafka-client/admin/groups.js'
+import type { ConsoleRoute } from '../../route.js'
+import {
+  bodyOf,
+  index,
+  integer,
+  nonEmpty,
+  nullable,
+  oneOf,
+  optional,
+  partitionsWith,
+  queryOf,
+  setOf,
+  text,
+} from '../fields.js'
+import { literal } from '../messages/content-fields.js'
+import { getGroup, groupDetail, groupListing } from './describe.js'
+import { nextMessage } from './next-message.js'
+import { applyReset, previewReset } from './reset.js'
+
+const PARTITIONS_MAX = 100_000
+const QUESTION = {
+  group: text,
+  topic: optional(nonEmpty),
+  partitions: optional(setOf(index, PARTITIONS_MAX)),
+  to: oneOf(['earliest', 'latest', 'time', 'offset', 'shift']),
+  value: optional(integer(Number.MIN_SAFE_INTEGER)),
+}
+const POSITION = { topic: nonEmpty, partition: literal(index), offset: literal(integer(0)) }
+const PLAN = {
+  group: text,
+  offsets: partitionsWith({ previous: nullable(integer(0)), offset: integer(0), lag: integer(0) }, PARTITIONS_MAX),
+}
+
+/** The name of a group is never part of a path: it may be '..'. */
+export function groupRoutes(): ConsoleRoute[] {
+  return [
+    {
+      method: 'GET',
+      path: '/api/groups',
+      handle: async (request, { client }) =>
+        groupListing(client, queryOf(request, { topic: optional(nonEmpty) }).topic),
+    },
+    {
+      method: 'GET',
+      path: '/api/groups/detail',
+      handle: async (request, { client }) => groupDetail(client, queryOf(request, { group: text }).group),
+    },
+    {
+      method: 'GET',
+      path: '/api/groups/next-message',
+      handle: async (request, { client }) => nextMessage(client, queryOf(request, POSITION)),
+    },
+    {
+      method: 'POST',
+      path: '/api/groups/preview-reset',
+      isReading: true,
+      handle: async (request, { client }) => previewReset(client, await bodyOf(request, QUESTION)),
+    },
+    {
+      method: 'POST',
+      path: '/api/groups/reset',
+      handle: async (request, { client }) => applyReset(client, await bodyOf(request, PLAN)),
+    },
+    {
+      method: 'POST',
+      path: '/api/groups/delete',
+      handle: async (request, { client }) => {
+        const { group } = await bodyOf(request, { group: text })
+        expectNoMembers(await getGroup(client, group))
+        await deleteGroup(client, group)
+      },
+    },
+  ]
+}

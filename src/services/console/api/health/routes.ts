@@ -1,0 +1,66 @@
+import { sortedBy } from '../../../../base/lists.js'
+import { totalOfTiers } from '../../../../kafka-client/admin/tiers.js'
+import { now, wallTime } from '../../../../runtime/node/real-time.js'
+import type { Millis } from '../../../../runtime/ports.js'
+import { examine } from '../../../../tools/doctor/examine.js'
+import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { SharedReading } from '../shared-reading.js'
+import { knownTotal } from '../topics/activity.js'
+import { watchesOf } from '../topics/watches.js'
+import type { Overview, Report } from './types.js'
+
+const EXAMINATION_MS: Millis = 30_000
+const RANKED_MAX = 5
+const FIX_OF_INCOMPLETE =
+  "Read the broker's log. For a large or slow cluster, run ottla doctor with a longer --timeout."
+
+export function healthRoutes(): ConsoleRoute[] {
+  const reports = new WeakMap<ConsoleContext, SharedReading<Report>>()
+  const report: ConsoleRoute['handle'] = (_request, context) => {
+    if (!reports.has(context)) reports.set(context, new SharedReading(() => reportOf(context), now))
+    return reports.get(context)!.get()
+  }
+  return [
+    { method: 'GET', path: '/api/health', handle: report },
+    { method: 'GET', path: '/api/overview', handle: (_request, context) => overviewOf(context) },
+  ]
+}
+
+/** The checks of `ottla doctor`, with the connection and the permissions of the user. */
+async function reportOf({ settings, signal }: ConsoleContext): Promise<Report> {
+  const client = {
+    ...settings,
+    signal,
+    options: new Map(),
+    // Names are passed on, because the network resolves them. A node's network needs the name to recognize the node's
+    // own address.
+    resolve: async (host: string) => [host],
+    wallTime,
+  }
+  const report = await examine(settings.bootstrap, client, EXAMINATION_MS)
+  const findings = report.findings.map(one => (one.id === 'incomplete' ? { ...one, fix: FIX_OF_INCOMPLETE } : one))
+  return { ...report, findings }
+}
+
+async function overviewOf(context: ConsoleContext): Promise<Overview> {
+  const { topics, rows, groups, backups, history, gaps } = await watchesOf(context).read(null)
+  const own = rows.filter(({ isInternal }) => !isInternal)
+  const partitions = topics.flatMap(topic => (topic.isInternal ? [] : topic.partitions))
+  const largestFirst = sortedBy(own, ({ bytes }) => -(bytes ?? 0))
+  const lagging = groups.filter(({ lag }) => lag !== null && lag > 0)
+  const tiered = own.flatMap(({ tiers }) => tiers ?? [])
+  return {
+    brokers: (await context.client.metadata([])).brokers.length,
+    topics: own.length,
+    partitions: partitions.length,
+    unhealthyPartitions: partitions.filter(({ health }) => health !== 'ok').length,
+    groups: groups.length,
+    bytes: knownTotal(partitions.map(({ bytes }) => bytes)),
+    history,
+    busiestTopics: sortedBy(largestFirst, ({ rate }) => -(rate ?? 0)).slice(0, RANKED_MAX),
+    slowestGroups: sortedBy(lagging, ({ lag }) => -lag!).slice(0, RANKED_MAX),
+    tiers: tiered.length === 0 ? null : { ...totalOfTiers(tiered), topics: tiered.length },
+    backups,
+    gaps,
+  }
+}

@@ -1,0 +1,23 @@
+import type { RecordedBackup } from '../../../../kafka-client/admin/recorded-backups.js'
+import type { HistoryPoint, TierTotals, TopicGroup, TopicRow } from '../topics/types.js'
+
+export type { Check, Finding, Report } from '../../../../tools/doctor/finding.js'
+
+export type { RecordedBackup }
+
+/** What the user may see of the cluster, without internal topics. */
+export interface Overview {
+  readonly brokers: number
+  readonly topics: number
+  readonly partitions: number
+  readonly unhealthyPartitions: number
+  readonly groups: number
+  readonly bytes: number | null
+  readonly history: readonly HistoryPoint[]
+  readonly busiestTopics: readonly TopicRow[]
+  readonly slowestGroups: readonly TopicGroup[]
+  /** Null if no topic is tiered. */
+  readonly tiers: (TierTotals & { readonly topics: number }) | null
+  readonly backups: readonly RecordedBackup[]
+  readonly gaps: readonly string[]
+}

@@ -1,0 +1,81 @@
+/** The key, value and headers of a message that is produced, or that is sent again with changes. */
+import type { RecordHeader } from '#protocol/records/record.js'
+import { idHeaderOf, storedBytes } from '../../../../serde/files/stored-schema.js'
+import { FormatError } from '../../../../serde/formats/format.js'
+import { ID_HEADERS, prefixBytesOf, schemaIdOf } from '../../../../serde/framing.js'
+import { bufferOf, plainContent } from '../../../../serde/plain.js'
+import type { RecordCodec } from '../../../../serde/record-codec.js'
+import type { RecordBytes } from '../../../../serde/types.js'
+import { HttpError } from '../../../http/route.js'
+import type { ContentInput, Part, ProduceRequest } from './types.js'
+
+const NOTHING: RecordBytes = { key: null, value: null, headers: [] }
+const BINARY_FORMATS: readonly unknown[] = ['bytes', 'hex', 'base64']
+
+/** What `request` leaves out is taken from `source`. */
+export async function editedRecord(request: ProduceRequest, codec: RecordCodec, source = NOTHING) {
+  const record = { key: source.key, value: source.value, headers: await headersOf(request, codec, source) }
+  for (const part of ['key', 'value'] as const) {
+    const input = request[part]
+    if (input === undefined) continue
+    const header = idHeaderOf(record.headers, part)
+    const oldHeader = idHeaderOf(source.headers, part)
+    const namesNoSchema = input?.format === 'schema' && input.subject === undefined && input.schemaId === undefined
+    const prefix = namesNoSchema ? (header ?? oldHeader ?? guidPrefixOf(source[part])) : undefined
+    record[part] = await naming(part, async () => {
+      if (input?.format === 'schema' && input.text.trim() === '') {
+        throw new FormatError('it is empty. Enter its fields as JSON, or choose the format Null')
+      }
+      return prefix === undefined ? input && codec.encode(input, part) : withId(prefix, input!, part, codec, header)
+    })
+    // A deserializer prefers the id in a header, so that must not outlive the content which it describes.
+    const isInherited = header !== undefined && oldHeader !== undefined && bufferOf(header).equals(oldHeader)
+    const isStale = input?.format === 'schema' || (isInherited && !BINARY_FORMATS.includes(input?.format))
+    if (isStale && prefix === undefined) record.headers = record.headers.filter(({ key }) => key !== ID_HEADERS[part])
+  }
+  return record
+}
+
+/** A header that is given as it was shown keeps its bytes, such as the escapes in its JSON. */
+async function headersOf(
+  { headers }: ProduceRequest,
+  codec: RecordCodec,
+  source: RecordBytes,
+): Promise<RecordHeader[]> {
+  if (headers === undefined) return [...source.headers]
+  const unchanged = new Map<string, Uint8Array>()
+  for (const { key, value } of source.headers) {
+    const shown = value && plainContent(bufferOf(value), 'auto')
+    if (shown?.format === 'json') unchanged.set(JSON.stringify([key, shown.text]), value!)
+  }
+  const result: RecordHeader[] = []
+  for (const { name: key, value } of headers) {
+    const kept = value?.format === 'json' ? unchanged.get(JSON.stringify([key, value.text])) : undefined
+    const encode = async () => kept ?? (value && codec.encode(value, 'value'))
+    result.push({ key, value: await naming(`header ${result.length + 1}`, encode) })
+  }
+  return result
+}
+
+function guidPrefixOf(bytes: Uint8Array | null): Uint8Array | undefined {
+  return bytes !== null && typeof schemaIdOf(bytes) === 'string' ? bytes : undefined
+}
+
+/** Encodes with the schema whose id `prefix` begins with. Without a `header`, the id precedes the payload. */
+async function withId(prefix: Uint8Array, input: ContentInput, part: Part, codec: RecordCodec, header?: Uint8Array) {
+  const id = schemaIdOf(prefix)!
+  const schema = await codec.schemaById(id, part)
+  const { text, message } = input
+  if (header !== undefined) return storedBytes({ schema, message, header, schemaId: undefined }, text)
+  return Buffer.concat([prefix.subarray(0, prefixBytesOf(id)), schema.encode(text, message)])
+}
+
+/** Puts the name of the part before the message of an error. */
+async function naming<T>(what: string, encode: () => Promise<T>): Promise<T> {
+  try {
+    return await encode()
+  } catch (error) {
+    if (error instanceof FormatError) throw new HttpError(400, `${what}: ${error.message}`)
+    throw error instanceof HttpError ? new HttpError(error.status, `${what}: ${error.message}`) : error
+  }
+}

@@ -1,0 +1,50 @@
+import { isRetriable } from '#protocol/errors.js'
+import { sum } from '../../../../base/lists.js'
+import { Failure } from '../../../../kafka-client/failure.js'
+import { Producer } from '../../../../kafka-client/producer.js'
+import type { Transport } from '../../../../kafka-client/transport.js'
+import { wallTime } from '../../../../runtime/node/real-time.js'
+import { PARSED_BYTES_MAX, RecordCodec } from '../../../../serde/record-codec.js'
+import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
+import { HttpError } from '../../../http/route.js'
+import { HEADERS_MAX } from './batch-records.js'
+import { existingTopic } from './browsed-topic.js'
+import { editedRecord } from './edited-record.js'
+import { recordAt } from './one-record.js'
+import type { Position, ProduceRequest } from './types.js'
+
+/** Writes one message with the current time. */
+export async function produce(
+  client: Transport,
+  name: string,
+  request: ProduceRequest,
+  lookup: SchemaLookup,
+): Promise<Position> {
+  expectParsable(request)
+  const topic = await existingTopic(client, name, request.partition === undefined ? [] : [request.partition])
+  const source = request.source && (await recordAt(client, request.source.topic, request.source))
+  if (request.source?.timestamp !== undefined && request.source.timestamp !== source?.record.timestamp) {
+    throw new HttpError(409, 'This offset now has another message. Nothing was sent. Reload the page.')
+  }
+  if (request.headers === undefined && source !== undefined && source.record.headerCount > HEADERS_MAX) {
+    throw new HttpError(422, `a message with more than ${HEADERS_MAX} headers cannot be sent again`)
+  }
+  const codec = new RecordCodec(request.source?.topic ?? name, lookup)
+  const record = { ...(await editedRecord(request, codec, source?.record)), timestamp: Math.floor(wallTime()) }
+  // A large message may fit into max.message.bytes only with its compression.
+  const producer = await Producer.open(client, topic, source?.batch.header.compressionType ?? 'none')
+  producer.add(record, request.partition)
+  await producer.flush().catch(error => {
+    if (!(error instanceof Failure) || !isRetriable(error.code)) throw error
+    throw new HttpError(503, `The message may or may not have been written: ${error.message}`)
+  })
+  return producer.lastWritten!
+}
+
+/** The key, the value and the headers share one size limit, because they are parsed without a pause. */
+function expectParsable({ key, value, headers = [] }: ProduceRequest): void {
+  const inputs = [key, value, ...headers.map(header => header.value)]
+  if (sum(inputs.map(input => (input && input.format !== 'text' ? input.text.length : 0))) > PARSED_BYTES_MAX) {
+    throw new HttpError(413, `a message may have at most ${PARSED_BYTES_MAX} characters of JSON, hex and Base64`)
+  }
+}

@@ -1,0 +1,178 @@
+import { PLAIN_FORMATS } from '../../../../serde/types.js'
+import type { HttpRequest } from '../../../http/route.js'
+import type { ConsoleContext, ConsoleRoute, TicketRoute } from '../../route.js'
+import {
+  bodyOf,
+  type Check,
+  flag,
+  index,
+  integer,
+  nonEmpty,
+  nullable,
+  object,
+  oneOf,
+  optional,
+  queryOf,
+  setOf,
+  text,
+} from '../fields.js'
+import { limiter } from '../limiter.js'
+import { HEADERS_MAX } from './batch-records.js'
+import { listOf, literal, longText } from './content-fields.js'
+import { Exports } from './exports.js'
+import { impatient } from './impatient-registry.js'
+import type { InputOf, TaskName } from './tasks.js'
+import { MessageThread } from './thread/message-thread.js'
+
+const REQUESTS_AT_ONCE = 6
+const LIMIT_MAX = 200
+const PARTITIONS_MAX = 100_000
+/** The page shows fewer columns. Its export of them adds the position, the time and the key. */
+const COLUMNS_MAX = 20
+/** Up to this length, V8 finds a substring in linear time. */
+const SEARCH_LENGTH_MAX = 250
+
+const offset = integer(0)
+const cursor = optional(listOf(nullable(offset), PARTITIONS_MAX))
+const decoding = optional(oneOf(['auto', 'schema', ...PLAIN_FORMATS]))
+const searchText: Check<string> = (value, place) => {
+  if (typeof value === 'string' && value.length <= SEARCH_LENGTH_MAX) return value
+  throw place.error(`expected text of at most ${SEARCH_LENGTH_MAX} characters`)
+}
+
+const DECODINGS = { keyAs: decoding, valueAs: decoding }
+const MESSAGE = { topic: nonEmpty, partition: literal(index), offset: literal(offset) }
+const SCAN = {
+  ...DECODINGS,
+  direction: optional(oneOf(['older', 'newer'])),
+  cursor,
+  timeMs: optional(integer(0)),
+  offset: optional(offset),
+  since: cursor,
+  partitions: optional(setOf(index, PARTITIONS_MAX)),
+  limit: optional(integer(1, LIMIT_MAX)),
+  search: optional(searchText),
+  scope: optional(oneOf(['all', 'key', 'value', 'headers'])),
+  filter: optional(longText),
+  columns: optional(listOf(nonEmpty, COLUMNS_MAX)),
+  uncommitted: flag,
+}
+const EXPORT = { ...SCAN, format: oneOf(['jsonl', 'csv']) }
+
+const content = object({
+  format: oneOf([...PLAIN_FORMATS, 'schema']),
+  text: longText,
+  subject: optional(nonEmpty),
+  schemaId: optional(index),
+  message: optional(text),
+})
+const header = object({ name: longText, value: nullable(object({ format: oneOf(PLAIN_FORMATS), text: longText })) })
+/** Accepts any number, because producers can write any 64-bit number as a timestamp. */
+const timestamp: Check<number> = (value, place) => {
+  if (typeof value === 'number') return value
+  throw place.error('expected a number')
+}
+const PRODUCE = {
+  source: optional(object({ topic: nonEmpty, partition: index, offset, timestamp: optional(timestamp) })),
+  partition: optional(index),
+  key: optional(nullable(content)),
+  value: optional(nullable(content)),
+  headers: optional(listOf(header, HEADERS_MAX)),
+}
+const TEMPLATE = { subject: nonEmpty, schemaId: optional(literal(index)), message: optional(nonEmpty) }
+
+/** All consoles of the process share the thread. */
+let thread: MessageThread | undefined
+
+function run<Name extends TaskName>(name: Name, input: InputOf<Name>, request: HttpRequest, context: ConsoleContext) {
+  const { client, registry } = context
+  return thread!.run(name, input, { client, registry, signal: request.signal, emit: async () => {} })
+}
+
+/** The registry of a node answers from its memory. Another one may hang. */
+function forViews(context: ConsoleContext): ConsoleContext {
+  return context.node === null && context.registry ? { ...context, registry: impatient(context.registry) } : context
+}
+
+const topicOf = (request: HttpRequest) => queryOf(request, { topic: nonEmpty })
+const ticketOf = (request: HttpRequest) => queryOf(request, { ticket: nonEmpty }).ticket
+
+export function messageRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)[] {
+  thread ??= new MessageThread()
+  thread.keepUntil(closed)
+  const limited = limiter(REQUESTS_AT_ONCE)
+  // Writes have their own limiter, because a write may wait long for a leader and must not delay reads.
+  const limitedWrite = limiter(REQUESTS_AT_ONCE)
+  const read: typeof run = (name, input, request, context) =>
+    limited(() => run(name, input, request, forViews(context)))
+  const routes: ConsoleRoute[] = [
+    {
+      method: 'POST',
+      path: '/api/messages/scan',
+      isReading: true,
+      handle: async (request, context) =>
+        read('scan', { ...topicOf(request), ...(await bodyOf(request, SCAN)) }, request, context),
+    },
+    {
+      method: 'GET',
+      path: '/api/message',
+      handle: (request, context) => read('details', queryOf(request, { ...MESSAGE, ...DECODINGS }), request, context),
+    },
+    {
+      method: 'GET',
+      path: '/api/message/bytes',
+      handle: (request, context) => {
+        const query = queryOf(request, { ...MESSAGE, part: oneOf(['key', 'value']), from: literal(index) })
+        return read('bytes', query, request, context)
+      },
+    },
+    {
+      method: 'POST',
+      path: '/api/messages',
+      handle: async (request, context) => {
+        const input = { ...topicOf(request), ...(await bodyOf(request, PRODUCE)) }
+        return limitedWrite(() => run('produce', input, request, context))
+      },
+    },
+  ]
+  return [...routes, ...formatRoutes(read), ...exportRoutes(new Exports(thread, closed), read)]
+}
+
+/** What the dialog for producing asks before a message is sent. */
+function formatRoutes(read: typeof run): ConsoleRoute[] {
+  const template = (request: HttpRequest, context: ConsoleContext) =>
+    read('template', queryOf(request, TEMPLATE), request, context)
+  return [
+    {
+      method: 'GET',
+      path: '/api/messages/formats',
+      handle: (request, context) => read('topicFormats', topicOf(request).topic, request, context),
+    },
+    { method: 'GET', path: '/api/messages/template', handle: template },
+    {
+      method: 'GET',
+      path: '/api/messages/types',
+      handle: async (request, context) => (await template(request, context)).messages,
+    },
+  ]
+}
+
+function exportRoutes(exports: Exports, read: typeof run): (ConsoleRoute | TicketRoute)[] {
+  const path = '/api/messages/exports'
+  const start: ConsoleRoute['handle'] = async (request, context) => {
+    const plan = await read('planExport', { ...topicOf(request), ...(await bodyOf(request, EXPORT)) }, request, context)
+    return { ticket: exports.open(plan, context) }
+  }
+  const routes: ConsoleRoute[] = [
+    { method: 'POST', path, isReading: true, handle: start },
+    { method: 'GET', path, handle: async (request, context) => exports.progress(ticketOf(request), context) },
+    {
+      method: 'DELETE',
+      path,
+      isReading: true,
+      handle: async (request, context) => exports.cancel(ticketOf(request), context),
+    },
+  ]
+  const handle: TicketRoute['handle'] = request => exports.download(ticketOf(request), request.signal)
+  return [...routes, { method: 'GET', path: '/api/messages/download', takesTicket: true, handle }]
+}

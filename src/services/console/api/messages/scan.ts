@@ -1,0 +1,106 @@
+/** One step through a topic. Partitions are merged by time, and each keeps the order of its offsets. */
+
+import { allFinished } from '../../../../base/concurrency.js'
+import { sortedBy, sum, unique } from '../../../../base/lists.js'
+import type { Transport } from '../../../../kafka-client/transport.js'
+import { type Bounds, BrowsedTopic, existingTopic } from './browsed-topic.js'
+import type { Decoder } from './decoder.js'
+import { PartitionScan, type ScanTools } from './partition-scan.js'
+import { MessageSelection } from './selection.js'
+import type { StepTime } from './step-time.js'
+import type { Message, ScanRequest, ScanStep } from './types.js'
+
+const LIMIT_DEFAULT = 50
+const FETCHES_MAX = 8
+
+export async function scan(
+  client: Transport,
+  request: ScanRequest & { readonly topic: string },
+  decoder: Decoder,
+  step: StepTime,
+): Promise<ScanStep> {
+  const { limit = LIMIT_DEFAULT, uncommitted = false } = request
+  const selection = await MessageSelection.of(request, decoder.codec)
+  const topic = await existingTopic(client, request.topic, request.partitions)
+  const all = topic.partitions.map(({ partition }) => partition)
+  const log = new BrowsedTopic(client, topic)
+  const bounds = sortedBy(await log.bounds(unique(request.partitions ?? all), request.timeMs), one => one.partition)
+  const isBackward = request.direction !== 'newer'
+  const tools = { log, decoder, selection, step, isBackward, uncommitted, limit }
+  const share = Math.min(Math.ceil((2 * limit) / bounds.length), limit) + 1
+  let behind = 0
+  const scans = bounds.map(one => {
+    const { low, origin, high } = rangeOf(one, request)
+    behind += isBackward ? high - origin : origin - low
+    return new PartitionScan(tools, one, origin, isBackward ? low : high, share)
+  })
+  const messages = await merge(scans, tools)
+  const from = all.map(partition => request.cursor?.[partition] ?? null)
+  const to = [...from]
+  for (const { partition, origin, position } of scans) {
+    from[partition] = origin
+    to[partition] = position
+  }
+  const { problem } = decoder.codec
+  const undecided = scans.flatMap(one => one.undecided)
+  return {
+    messages,
+    from,
+    to,
+    behind,
+    scanned: sum(scans.map(({ origin, position }) => Math.abs(position - origin))),
+    ahead: sum(scans.map(({ ahead }) => ahead)),
+    heldBack: uncommitted ? 0 : sum(bounds.map(({ stable, end }) => end - stable)),
+    unavailable: sortedBy(log.unavailable, ([partition]) => partition).map(([partition, reason]) => ({
+      partition,
+      reason,
+    })),
+    paths: [...decoder.paths],
+    ...(selection !== null && problem !== undefined && { searchProblem: problem }),
+    ...(undecided.length > 0 && { undecided: { count: undecided.length, reason: undecided[0]! } }),
+  }
+}
+
+/** The offsets that a request may read, and the boundary at which it starts. */
+export function rangeOf({ partition, start, stable, end, atTime }: Bounds, request: ScanRequest) {
+  const high = request.uncommitted ? end : stable
+  const since = request.since?.[partition] ?? start
+  // A boundary beyond the end belongs to an earlier topic of this name.
+  const low = since > end ? start : Math.min(Math.max(start, since), high)
+  const edge = request.direction === 'newer' ? low : high
+  const wanted = request.cursor?.[partition] ?? (request.timeMs === undefined ? (request.offset ?? edge) : atTime)
+  return { low, origin: Math.max(low, Math.min(wanted, high)), high }
+}
+
+async function merge(scans: readonly PartitionScan[], { step, isBackward, limit }: ScanTools): Promise<Message[]> {
+  // No message can be placed before each partition was read once.
+  const unread = scans.filter(({ ahead }) => ahead > 0)
+  for (let at = 0; at < unread.length; at += FETCHES_MAX) {
+    await step.pace.pause()
+    const some = unread.slice(at, at + FETCHES_MAX)
+    const windows = await allFinished(some.map(one => one.fetch()))
+    for (const [index, one] of some.entries()) await one.read(windows[index]!)
+  }
+  step.extend()
+  const messages: Message[] = []
+  while (messages.length < limit) {
+    if (step.pace.isDue) await step.pace.pause()
+    const next = nextOf(unread, isBackward)
+    if (next === undefined) break
+    const message = next.take()
+    if (message !== undefined) messages.push(message)
+    else if (step.isOver) break
+    else await next.read(await next.fetch())
+  }
+  return messages
+}
+
+/** At equal times the higher partition counts as newer, so that both directions give the same order. */
+function nextOf(scans: readonly PartitionScan[], isBackward: boolean): PartitionScan | undefined {
+  let next: PartitionScan | undefined
+  for (const one of scans) {
+    if (one.ahead === 0) continue
+    if (next === undefined || (isBackward ? one.timeMs >= next.timeMs : one.timeMs < next.timeMs)) next = one
+  }
+  return next
+}

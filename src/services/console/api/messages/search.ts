@@ -1,0 +1,58 @@
+import { unique } from '../../../../base/lists.js'
+import { bufferOf, isBinary, plainText } from '../../../../serde/plain.js'
+import type { RecordCodec } from '../../../../serde/record-codec.js'
+import type { BatchRecord } from './batch-records.js'
+import type { Decoding, Part, SearchScope } from './types.js'
+
+/** Finds text in records as the page shows them, ignoring case. */
+export class Search {
+  readonly #texts: readonly string[]
+  /** Set if the text can be read as hexadecimal. */
+  readonly #bytes: Buffer | null
+  readonly #parts: readonly Part[]
+  readonly #hasHeaders: boolean
+  readonly #codec: RecordCodec
+
+  constructor(text: string, scope: SearchScope, codec: RecordCodec) {
+    const lower = text.toLowerCase()
+    const digits = lower.replaceAll(' ', '')
+    // People copy from indented JSON, and most stored JSON is compact. They also copy escapes from logs.
+    const spellings = [lower, plainText(Buffer.from(text), 'json').toLowerCase()]
+    this.#texts = unique(spellings.flatMap(one => [one, one.replaceAll('": ', '":'), one.replace(/": ?/g, '": ')]))
+    this.#bytes = /^([\da-f]{2})+$/.test(digits) ? Buffer.from(digits, 'hex') : null
+    this.#parts = scope === 'all' ? ['key', 'value'] : scope === 'headers' ? [] : [scope]
+    this.#hasHeaders = scope === 'all' || scope === 'headers'
+    this.#codec = codec
+  }
+
+  /** Call `codec.load` first. */
+  matches(record: BatchRecord): boolean {
+    return (
+      this.#parts.some(part => this.#isInPart(record, part)) ||
+      (this.#hasHeaders && record.headers.some(({ key, value }) => this.#isInHeader(key, value ?? Buffer.alloc(0))))
+    )
+  }
+
+  #isInPart(record: BatchRecord, part: Part): boolean {
+    const text = this.#codec.text(record, part)
+    if (text === null) return false
+    return this.#isIn(text) || this.#isInBinary(record[part]!, text, this.#codec.decodingOf(part))
+  }
+
+  #isInHeader(name: string, value: Uint8Array): boolean {
+    const text = plainText(bufferOf(value), 'auto')
+    return this.#isIn(`${name}=${text}`) || this.#isInBinary(value, text, 'auto')
+  }
+
+  /** The text of a schema or of a number is not binary, so only bytes that the page shows as digits are searched. */
+  #isInBinary(content: Uint8Array, text: string, decoding: Decoding): boolean {
+    if (this.#bytes === null || decoding === 'text') return false
+    const bytes = bufferOf(content)
+    return (decoding === 'bytes' || decoding === 'hex' || isBinary(bytes, text)) && bytes.includes(this.#bytes)
+  }
+
+  #isIn(text: string): boolean {
+    const lower = text.toLowerCase()
+    return this.#texts.some(wanted => lower.includes(wanted))
+  }
+}

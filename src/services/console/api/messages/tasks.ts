@@ -1,0 +1,71 @@
+/** The work of the routes for messages. Inputs and results are plain data, because they travel between threads. */
+import type { Transport } from '../../../../kafka-client/transport.js'
+import { bufferOf } from '../../../../serde/plain.js'
+import type { RegistryAccess } from '../../../../serde/registry/access.js'
+import { SchemaCache, SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
+import { Decoder } from './decoder.js'
+import { type ExportPlan, planExport, writeExport } from './export.js'
+import { recordAt } from './one-record.js'
+import { produce } from './produce.js'
+import type { TemplateRequest } from './produce-types.js'
+import { scan } from './scan.js'
+import { StepTime } from './step-time.js'
+import { schemaTemplate, topicFormats } from './topic-formats.js'
+import type { Decodings, ExportPiece, ExportRequest, Part, Position, ProduceRequest, ScanRequest } from './types.js'
+
+const DOWNLOAD_PIECE_BYTES = 4 * 1024 * 1024
+
+export interface TaskContext {
+  readonly client: Transport
+  readonly registry: RegistryAccess | null
+  readonly signal: AbortSignal
+  /** Takes the next part of an export. It resolves when the receiver has room for more. */
+  emit(piece: ExportPiece): Promise<void>
+}
+
+interface Tools extends TaskContext {
+  readonly lookup: SchemaLookup
+}
+
+type InTopic<T> = T & { readonly topic: string }
+
+const TASKS = {
+  scan: (request: InTopic<ScanRequest>, { client, lookup, signal }: Tools) =>
+    scan(client, request, new Decoder(request, lookup), new StepTime(signal)),
+
+  details: async (request: InTopic<Position & Decodings>, { client, lookup }: Tools) => {
+    const { batch, record } = await recordAt(client, request.topic, request)
+    return new Decoder(request, lookup).details(batch, record)
+  },
+
+  bytes: async (request: InTopic<Position & { readonly part: Part; readonly from: number }>, { client }: Tools) => {
+    const { record } = await recordAt(client, request.topic, request)
+    const bytes = bufferOf(record[request.part] ?? new Uint8Array())
+    return bytes.toString('base64', request.from, request.from + DOWNLOAD_PIECE_BYTES)
+  },
+
+  produce: (request: InTopic<ProduceRequest>, { client, lookup }: Tools) =>
+    produce(client, request.topic, request, lookup),
+
+  topicFormats: (topic: string, { client, lookup, signal }: Tools) => topicFormats(client, topic, lookup, signal),
+
+  template: (request: TemplateRequest, { lookup }: Tools) => schemaTemplate(request, lookup),
+
+  planExport: (request: InTopic<ExportRequest>, { client, lookup }: Tools) => planExport(client, request, lookup),
+
+  writeExport: (plan: ExportPlan, tools: Tools) => writeExport(plan, tools),
+}
+
+export type TaskName = keyof typeof TASKS
+export type InputOf<Name extends TaskName> = Parameters<(typeof TASKS)[Name]>[0]
+export type ResultOf<Name extends TaskName> = Awaited<ReturnType<(typeof TASKS)[Name]>>
+
+/** Runs tasks on the calling thread, and keeps the parsed schemas that were used last. */
+export class Tasks {
+  readonly #parsed = new SchemaCache()
+
+  async run<Name extends TaskName>(name: Name, input: InputOf<Name>, context: TaskContext): Promise<ResultOf<Name>> {
+    const lookup = new SchemaLookup(context.registry, this.#parsed)
+    return Reflect.apply(TASKS[name], null, [input, { ...context, lookup }])
+  }
+}

@@ -1,0 +1,29 @@
+/** What the two ends of the channel offer each other. `task` is the number of a task in progress. */
+
+import type { Topic } from '../../../../../kafka-client/partitions.js'
+import type { LedPartition } from '../../../../../kafka-client/transport.js'
+import type { RegistryResponse } from '../../../../../serde/registry/access.js'
+import type { Method } from '../../../../http/route.js'
+import type { TaskName } from '../tasks.js'
+import type { ExportPiece } from '../types.js'
+
+export interface TaskSettings {
+  readonly timeoutMs: number
+  readonly hasRegistry: boolean
+}
+
+export type ThreadCalls = {
+  /** Returns once the script has loaded. */
+  ping(): void
+  run(task: number, name: TaskName, input: unknown, settings: TaskSettings): Promise<unknown>
+  abort(task: number): void
+}
+
+/** The event loop keeps the connections, so a task has exactly the permissions of its user. */
+export type LoopCalls = {
+  topics(task: number, names: readonly string[] | null): Promise<Topic[]>
+  toAny(task: number, apiKey: number, request: unknown): Promise<unknown>
+  toLeader(task: number, partitions: readonly LedPartition[], apiKey: number, request: unknown): Promise<unknown>
+  registry(task: number, method: Method, path: string, body: unknown): Promise<RegistryResponse>
+  emit(task: number, piece: ExportPiece): Promise<void>
+}

@@ -1,0 +1,150 @@
+import { Worker } from 'node:worker_threads'
+import { apiOf } from '#protocol/messages/index.js'
+import { scriptBeside } from '../../../../../runtime/node/job-thread.js'
+import { now, startTimer } from '../../../../../runtime/node/real-time.js'
+import type { Millis } from '../../../../../runtime/ports.js'
+import { HttpError } from '../../../../http/route.js'
+import type { InputOf, ResultOf, TaskContext, TaskName, Tasks } from '../tasks.js'
+import type { LoopCalls, ThreadCalls } from './calls.js'
+import { Channel } from './channel.js'
+
+/** A thread without tasks ends after this time, which frees its memory. */
+const IDLE_MS: Millis = 60_000
+/** A task that needs more ends the thread, and not the node. */
+const LIMITS = { maxOldGenerationSizeMb: 512, maxYoungGenerationSizeMb: 16 }
+
+interface Started {
+  readonly worker: Worker
+  readonly channel: Channel<ThreadCalls>
+  /** False if the runtime has no threads, or does not permit them. */
+  readonly isReady: Promise<boolean>
+}
+
+/**
+ * Runs the tasks of the message views on a thread. One batch may inflate to 32 MiB, and one record may take a second to
+ * decode, so slices of the event loop would not be short enough. The thread starts with the first task.
+ */
+export class MessageThread {
+  readonly #script: URL
+  readonly #contexts = new Map<number, TaskContext>()
+  #started: Started | null = null
+  /** Runs the tasks on the event loop, if a thread has failed to start. */
+  #inline: Promise<Tasks> | null = null
+  /** The cause of such a failure may pass, such as a limit on threads. */
+  #inlineUntil: Millis = -Infinity
+  #nextTask = 0
+  #consoles = 0
+  #cancelIdle = (): void => {}
+
+  constructor(script = scriptBeside(import.meta.url, 'messages-worker')) {
+    this.#script = script
+  }
+
+  /** Keeps the thread between tasks for a console. When the last console closes, the thread ends with its tasks. */
+  keepUntil(closed: AbortSignal): void {
+    this.#consoles++
+    closed.addEventListener('abort', () => --this.#consoles === 0 && this.#stop())
+  }
+
+  async run<Name extends TaskName>(name: Name, input: InputOf<Name>, context: TaskContext): Promise<ResultOf<Name>> {
+    context.signal.throwIfAborted()
+    if (now() >= this.#inlineUntil) this.#inline = null
+    const task = this.#nextTask++
+    this.#contexts.set(task, context)
+    this.#cancelIdle()
+    try {
+      const started = this.#inline === null ? this.#start() : null
+      if (started !== null && (await started.isReady)) {
+        return (await this.#runOn(started, task, name, input, context)) as ResultOf<Name>
+      }
+      // The thread may have been stopped on purpose while it started.
+      context.signal.throwIfAborted()
+      return await (await this.#onEventLoop()).run(name, input, context)
+    } finally {
+      this.#contexts.delete(task)
+      if (this.#contexts.size === 0) this.#rest()
+    }
+  }
+
+  #onEventLoop(): Promise<Tasks> {
+    if (this.#inline === null) this.#inlineUntil = now() + IDLE_MS
+    this.#inline ??= import('../tasks.js').then(({ Tasks }) => new Tasks())
+    return this.#inline
+  }
+
+  async #runOn(started: Started, task: number, name: TaskName, input: unknown, context: TaskContext): Promise<unknown> {
+    const { client, registry, signal } = context
+    const { channel } = started
+    if (started !== this.#started) throw failed()
+    signal.throwIfAborted()
+    const abort = () => void channel.call('abort', task).catch(() => {})
+    signal.addEventListener('abort', abort)
+    try {
+      return await channel.call('run', task, name, input, {
+        timeoutMs: client.timeoutMs,
+        hasRegistry: registry !== null,
+      })
+    } finally {
+      signal.removeEventListener('abort', abort)
+    }
+  }
+
+  #start(): Started | null {
+    try {
+      this.#started ??= this.#newThread()
+      this.#started.worker.ref()
+      return this.#started
+    } catch {
+      return null
+    }
+  }
+
+  #newThread(): Started {
+    // The options of the process may load the code of a test runner or a tracer, which the thread does not need.
+    const worker = new Worker(this.#script, { execArgv: [], resourceLimits: LIMITS })
+    const channel = new Channel<ThreadCalls>(worker, this.#calls())
+    const onEnd = (): void => {
+      if (this.#started?.worker === worker) this.#started = null
+      channel.fail(failed())
+    }
+    worker.on('error', onEnd).on('exit', onEnd)
+    const isReady = channel.call('ping').then(
+      () => true,
+      () => false,
+    )
+    return { worker, channel, isReady }
+  }
+
+  #calls(): LoopCalls {
+    const of = (task: number): TaskContext => {
+      const context = this.#contexts.get(task)
+      if (context === undefined) throw new HttpError(503, 'The request has ended.')
+      return context
+    }
+    return {
+      topics: (task, names) => of(task).client.topics(names),
+      toAny: (task, apiKey, request) => of(task).client.toAny(apiOf(apiKey)!, request as never),
+      toLeader: (task, partitions, apiKey, request) =>
+        of(task).client.toLeader(partitions, apiOf(apiKey)!, request as never),
+      registry: (task, method, path, body) => of(task).registry!.request(method, path, body),
+      emit: (task, piece) => of(task).emit(piece),
+    }
+  }
+
+  #rest(): void {
+    this.#started?.worker.unref()
+    if (this.#consoles === 0) this.#stop()
+    else this.#cancelIdle = startTimer(IDLE_MS, () => this.#stop())
+  }
+
+  #stop(): void {
+    this.#cancelIdle()
+    void this.#started?.worker.terminate()
+    this.#started = null
+  }
+}
+
+function failed(): HttpError {
+  const cause = 'The thread for messages has ended, perhaps for lack of memory.'
+  return new HttpError(503, `${cause} If you sent a message, it may have been written.`)
+}

@@ -1,0 +1,58 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
+import { allFinished } from '../../../../base/concurrency.js'
+import { groupBy } from '../../../../base/lists.js'
+import { addressText } from '../../../../kafka-client/address-text.js'
+import { brokersOf, logDirOf, logDirsOf } from '../../../../kafka-client/admin/brokers.js'
+import { lacksPreferredLeader } from '../../../../kafka-client/admin/elections.js'
+import { Survey } from '../../../../kafka-client/admin/survey.js'
+import type { Client } from '../../../../kafka-client/client.js'
+import { hasCode } from '../../../../kafka-client/failure.js'
+import { findTopics, type Partition } from '../../../../kafka-client/partitions.js'
+import type { BrokerListing, BrokerRow } from './types.js'
+
+export async function brokerListing(client: Client): Promise<BrokerListing> {
+  const survey = new Survey(client)
+  const partitions = await partitionsOf(client, null)
+  const registered = await registeredBrokers(client)
+  const lagging = partitions.flatMap(({ replicas, isr }) => replicas.filter(id => !isr.includes(id)))
+  const outOfSync = groupBy(lagging, id => id)
+  const rows = brokersOf(await client.metadata([]), partitions, [...registered.keys()])
+  const brokers = await allFinished(
+    rows.map(async (row): Promise<BrokerRow> => {
+      const known = { ...row, outOfSync: outOfSync.get(row.broker)?.length ?? 0, disks: null }
+      if (row.state === 'down') {
+        const fenced = registered.get(row.broker)
+        if (fenced === undefined) return { ...known, state: 'down' }
+        return { ...known, state: 'fenced', address: addressText(fenced), rack: fenced.rack }
+      }
+      const logDirs = await logDirsOf(survey, row.broker, null)
+      const disks = logDirs?.map(one => ({
+        ...logDirOf(one),
+        isCordoned: one.isCordoned,
+        totalBytes: one.totalBytes < 0 ? null : one.totalBytes,
+      }))
+      return { ...known, state: survey.isSilent(row.broker) ? 'unreachable' : 'up', disks: disks ?? null }
+    }),
+  )
+  return { brokers, electable: partitions.filter(isElectable).length, gaps: survey.gaps }
+}
+
+export function isElectable(partition: Partition): boolean {
+  return lacksPreferredLeader(partition) && partition.isr.includes(partition.replicas[0]!)
+}
+
+/** `topics`: null for all. */
+export async function partitionsOf(client: Client, topics: readonly string[] | null): Promise<Partition[]> {
+  return (await findTopics(client, topics)).flatMap(({ partitions }) => partitions)
+}
+
+/** The registered brokers by id. Kafka before 4.0 leaves out the fenced ones. */
+async function registeredBrokers(client: Client) {
+  const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
+  const response = await client.toAny(DescribeCluster, request).catch(error => {
+    if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) throw error
+    return null
+  })
+  return new Map(response?.brokers.map(broker => [broker.brokerId, broker]))
+}

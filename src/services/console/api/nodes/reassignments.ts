@@ -1,0 +1,86 @@
+import { unique } from '../../../../base/lists.js'
+import { withCopiedBytes } from '../../../../kafka-client/admin/copied-bytes.js'
+import { moving } from '../../../../kafka-client/admin/reassignments.js'
+import { Survey } from '../../../../kafka-client/admin/survey.js'
+import type { Client } from '../../../../kafka-client/client.js'
+import { getPartitions, nameOf, type TopicPartition } from '../../../../kafka-client/partitions.js'
+import { endsBelowMinIsr } from '../../../../planner/safety.js'
+import { belowMinIsrText } from '../../../../tools/balance/assignments.js'
+import { readLayout } from '../../../../tools/balance/read-layout.js'
+import { planInSlices } from '../../../../tools/balance/sliced-planning.js'
+import { hindranceTexts } from '../../../../tools/balance/texts.js'
+import { HttpError } from '../../../http/route.js'
+import { promptly } from '../waiting.js'
+import { partitionsOf } from './brokers.js'
+import type { MoveListing, MovePlan } from './types.js'
+
+/** The most partitions that a controller changes in one request. */
+export const MOVES_MAX = 10_000
+export const NO_CONTROLLER = 'No active controller responds. More than half of the voters must run.'
+
+interface MoveQuestion {
+  readonly topic: string
+  readonly partitions: readonly number[] | undefined
+  readonly brokers: readonly number[]
+  /** By default the highest replication factor among the partitions. */
+  readonly replicationFactor: number | undefined
+}
+
+export async function moveListing(client: Client): Promise<MoveListing> {
+  const survey = new Survey(client)
+  const rows = await promptly(client, moving(client), NO_CONTROLLER)
+  return { moves: await withCopiedBytes(survey, rows), gaps: survey.gaps }
+}
+
+/** Spreads the partitions evenly over the brokers, whatever else those have. */
+export async function previewMoves(client: Client, question: MoveQuestion, signal: AbortSignal): Promise<MovePlan> {
+  const { topic, brokers } = question
+  const chosen = await getPartitions(client, [topic], question.partitions)
+  if (chosen.length > MOVES_MAX) throw new HttpError(400, `Choose at most ${MOVES_MAX} partitions.`)
+  const layout = await readLayout(client, chosen)
+  const { nodes, partitions } = layout
+  const busy = partitions.find(({ isMoving }) => isMoving)
+  if (busy !== undefined) throw new HttpError(409, `${nameOf(busy)} is moving already. Wait for it, or cancel it.`)
+  const absent = brokers.find(broker => !nodes.some(({ id, isUp }) => id === broker && isUp))
+  if (absent !== undefined) throw new HttpError(409, `Broker ${absent} is not running.`)
+  const factor = question.replicationFactor ?? Math.max(...partitions.map(({ replicas }) => replicas.length))
+  if (factor > brokers.length) throw new HttpError(400, `A replication factor of ${factor} needs ${factor} brokers.`)
+  const known = unique([...nodes.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])
+  const leaving = known.filter(id => !brokers.includes(id)).map(node => ({ node }))
+  const plan = await planInSlices(layout, { evens: 'all', leaving, factors: new Map([[topic, factor]]) }, signal)
+  if (plan.obstacles.length > 0) throw new HttpError(409, hindranceTexts(plan.obstacles).join(' '))
+  const targets = new Map(plan.moves.map(({ partition, to }) => [partition, to]))
+  return {
+    partitions: partitions.map(({ partition, replicas }) => ({
+      topic,
+      partition,
+      previous: replicas,
+      replicas: targets.get(partition) ?? replicas,
+    })),
+  }
+}
+
+/** The user may have edited the plan, and the cluster may have changed since its preview. */
+export async function expectStartable(client: Client, { partitions }: MovePlan): Promise<void> {
+  const current = byName(
+    await partitionsOf(
+      client,
+      partitions.map(({ topic }) => topic),
+    ),
+  )
+  const changed = partitions.find(one => current.get(nameOf(one))?.replicas.join() !== one.previous.join())
+  if (changed !== undefined) {
+    throw new HttpError(409, `The replicas of ${nameOf(changed)} have changed. Nothing was started. Preview again.`)
+  }
+  const states = byName((await readLayout(client, partitions)).partitions)
+  for (const { replicas, ...one } of partitions) {
+    const state = states.get(nameOf(one))
+    const isReordered = replicas.length === one.previous.length && replicas.every(id => one.previous.includes(id))
+    if (state === undefined || isReordered || !endsBelowMinIsr(state, replicas)) continue
+    throw new HttpError(409, `Nothing was started: ${belowMinIsrText(state, replicas)}.`)
+  }
+}
+
+function byName<T extends TopicPartition>(partitions: readonly T[]): Map<string, T> {
+  return new Map(partitions.map(partition => [nameOf(partition), partition]))
+}

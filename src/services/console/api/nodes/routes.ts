@@ -1,0 +1,69 @@
+import { electPreferred } from '../../../../kafka-client/admin/elections.js'
+import { describeQuorum } from '../../../../kafka-client/admin/quorum.js'
+import { reassign } from '../../../../kafka-client/admin/reassignments.js'
+import { checked, type Outcome } from '../../../../kafka-client/failure.js'
+import type { HttpRequest } from '../../../http/route.js'
+import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { bodyOf, index, integer, nonEmpty, optional, partitionsWith, setOf } from '../fields.js'
+import { promptly, untilVisible } from '../waiting.js'
+import { brokerListing, isElectable, partitionsOf } from './brokers.js'
+import { expectStartable, MOVES_MAX, moveListing, NO_CONTROLLER, previewMoves } from './reassignments.js'
+import type { Quorum } from './types.js'
+
+const BROKERS_MAX = 1000
+const brokerIds = setOf(index, BROKERS_MAX)
+const QUESTION = {
+  topic: nonEmpty,
+  partitions: optional(setOf(index, MOVES_MAX)),
+  brokers: brokerIds,
+  replicationFactor: optional(integer(1, BROKERS_MAX)),
+}
+const PLAN = { partitions: partitionsWith({ previous: brokerIds, replicas: brokerIds }, MOVES_MAX) }
+
+export function nodeRoutes(): ConsoleRoute[] {
+  return [
+    { method: 'GET', path: '/api/nodes/brokers', handle: (_request, { client }) => brokerListing(client) },
+    {
+      method: 'GET',
+      path: '/api/nodes/quorum',
+      handle: (_request, { client }): Promise<Quorum> => promptly(client, describeQuorum(client), NO_CONTROLLER),
+    },
+    { method: 'POST', path: '/api/nodes/elect-leaders', handle: electLeaders },
+    { method: 'GET', path: '/api/nodes/reassignments', handle: (_request, { client }) => moveListing(client) },
+    {
+      method: 'POST',
+      path: '/api/nodes/reassignments/preview',
+      isReading: true,
+      handle: async (request, { client, signal }) => previewMoves(client, await bodyOf(request, QUESTION), signal),
+    },
+    { method: 'POST', path: '/api/nodes/reassignments', handle: startMoves },
+    { method: 'POST', path: '/api/nodes/reassignments/cancel', handle: cancelMoves },
+  ]
+}
+
+async function electLeaders(_request: HttpRequest, { client }: ConsoleContext): Promise<{ elected: number }> {
+  const partitions = (await partitionsOf(client, null)).filter(isElectable)
+  expectNoFailure(await electPreferred(client, partitions), partitions.length)
+  const lastTopic = partitions.slice(-1).map(({ topic }) => topic)
+  await untilVisible(async () => !(await partitionsOf(client, lastTopic)).some(isElectable))
+  return { elected: partitions.length }
+}
+
+async function startMoves(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
+  const plan = await bodyOf(request, PLAN)
+  await expectStartable(client, plan)
+  expectNoFailure(await reassign(client, plan.partitions), plan.partitions.length)
+}
+
+async function cancelMoves(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
+  const { partitions } = await bodyOf(request, { partitions: partitionsWith({}, MOVES_MAX) })
+  const cancellations = partitions.map(partition => ({ ...partition, replicas: null }))
+  expectNoFailure(await reassign(client, cancellations), partitions.length)
+}
+
+/** The controller decides for each partition, so the message says how many it did change. */
+function expectNoFailure(failures: ReadonlyMap<string, Outcome>, count: number): void {
+  for (const [name, failure] of failures) {
+    checked(failure, count === 1 ? name : `Changed ${count - failures.size} of ${count} partitions. ${name}`)
+  }
+}

@@ -1,0 +1,66 @@
+import { PARALLEL_MAX } from '../../../../planner/goal.js'
+import { knownPlaces, uncordon } from '../../../../tools/balance/cordon.js'
+import { readLayout } from '../../../../tools/balance/read-layout.js'
+import { THROTTLE_MIN } from '../../../../tools/balance/settings.js'
+import { HttpError, type HttpRequest } from '../../../http/route.js'
+import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { bodyOf, type Check, index, integer, nonEmpty, nullable, object, oneOf, optional, queryOf } from '../fields.js'
+import { expectOnCluster } from '../permissions.js'
+import { Runs } from './runs.js'
+import type { Task } from './types.js'
+
+const PLACE = { broker: index, directory: optional(nonEmpty) }
+
+const task: Check<Task> = (value, place) =>
+  (value as Partial<Task> | null)?.kind === 'drain'
+    ? object({ kind: oneOf(['drain']), ...PLACE })(value, place)
+    : object({ kind: oneOf(['balance', 'leaders']) })(value, place)
+
+const taskAsText: Check<Task> = (value, place) => {
+  try {
+    return task(JSON.parse(nonEmpty(value, place)), place)
+  } catch (error) {
+    throw error instanceof SyntaxError ? place.error('expected JSON') : error
+  }
+}
+
+const RUN = {
+  task,
+  throttle: nullable(integer(THROTTLE_MIN)),
+  parallel: integer(1, PARALLEL_MAX),
+  previewedBytes: integer(0),
+}
+
+/** `closed` is aborted when the console closes. */
+export function runRoutes(closed: AbortSignal): ConsoleRoute[] {
+  const runs = new Runs(closed)
+  return [
+    { method: 'GET', path: '/api/nodes/run', handle: (_request, context) => runs.status(context) },
+    {
+      method: 'GET',
+      path: '/api/nodes/run/preview',
+      handle: async (request, context) => runs.preview(context, queryOf(request, { task: taskAsText }).task),
+    },
+    {
+      method: 'POST',
+      path: '/api/nodes/run',
+      handle: async (request, context) => runs.start(context, await bodyOf(request, RUN)),
+    },
+    { method: 'POST', path: '/api/nodes/run/cancel', handle: (_request, context) => runs.cancel(context) },
+    {
+      method: 'POST',
+      path: '/api/nodes/uncordon',
+      handle: (request, context) => uncordonPlace(request, context, runs),
+    },
+  ]
+}
+
+async function uncordonPlace(request: HttpRequest, { client }: ConsoleContext, runs: Runs): Promise<void> {
+  const { broker, directory } = await bodyOf(request, PLACE)
+  await expectOnCluster(client, 'Uncordoning', 'AlterConfigs')
+  const layout = await readLayout(client, [])
+  const node = layout.nodes.find(({ id }) => id === broker)
+  if (!node?.isUp) throw new HttpError(409, `Broker ${broker} is not running.`)
+  if (runs.isDraining(broker)) throw new HttpError(409, `Broker ${broker} is being drained. Cancel that first.`)
+  await uncordon(client, node, knownPlaces(layout, [{ node: broker, directory }])[0]!, false)
+}

@@ -1,0 +1,136 @@
+/** The one run of a console. It outlives the request that starts it, so that a page may be closed and reloaded. */
+
+import { sum } from '../../../../base/lists.js'
+import { Client } from '../../../../kafka-client/client.js'
+import type { Plan } from '../../../../planner/goal.js'
+import { copiedBytes } from '../../../../planner/outcome.js'
+import { now } from '../../../../runtime/node/real-time.js'
+import type { Millis } from '../../../../runtime/ports.js'
+import { cancelAll } from '../../../../tools/balance/cancel.js'
+import { allowedBytes } from '../../../../tools/balance/carry-out.js'
+import { isClaimed } from '../../../../tools/balance/claim.js'
+import type { Progress } from '../../../../tools/balance/progress.js'
+import { partitionsText } from '../../../../tools/balance/texts.js'
+import { HttpError } from '../../../http/route.js'
+import type { ConsoleContext } from '../../route.js'
+import { limiter } from '../limiter.js'
+import { expectOnCluster } from '../permissions.js'
+import { carryTask, obstacleTexts, planTask, previewTask } from './tasks.js'
+import type { Run, RunRequest, RunStatus, Task, TaskPreview } from './types.js'
+
+/** A run has the timeout of a command, so that it outlasts the election of a controller. */
+const TIMEOUT_MS: Millis = 30_000
+const NOTES_MAX = 5
+/** How long the page shows a run that has ended. */
+const SHOWN_MS = { running: Infinity, done: 3_600_000, cancelled: 3_600_000, stopped: 24 * 3_600_000 }
+
+export class Runs {
+  readonly #closed: AbortSignal
+  /** One plan at a time bounds the memory, and the share of a node's time that planning takes. */
+  readonly #planning = limiter(1)
+  readonly #changing = limiter(1)
+  #run: Run | null = null
+  #changedAt: Millis = 0
+  #stop = new AbortController()
+  #ended = Promise.resolve()
+
+  /** `closed` is aborted when the console closes. */
+  constructor(closed: AbortSignal) {
+    this.#closed = closed
+  }
+
+  async status({ client }: ConsoleContext): Promise<RunStatus> {
+    await expectOnCluster(client, 'Seeing a run', 'Describe')
+    const run = this.#run !== null && now() - this.#changedAt < SHOWN_MS[this.#run.state] ? this.#run : null
+    return { run, hasOtherRun: run?.state !== 'running' && (await isClaimed(client)) }
+  }
+
+  isDraining(broker: number): boolean {
+    const run = this.#run
+    return run?.state === 'running' && run.task.kind === 'drain' && run.task.broker === broker
+  }
+
+  async preview({ client, signal }: ConsoleContext, task: Task): Promise<TaskPreview> {
+    await expectOnCluster(client, 'Planning', 'Describe')
+    return this.#planning(() => previewTask(client, task, signal))
+  }
+
+  async start(context: ConsoleContext, { previewedBytes, ...request }: RunRequest): Promise<void> {
+    const { client, signal } = context
+    const { task, throttle } = request
+    await expectOnCluster(client, 'Moving replicas', 'Alter')
+    if (task.kind === 'drain') await expectOnCluster(client, 'Cordoning', 'AlterConfigs')
+    else if (throttle !== null) await expectOnCluster(client, 'A throttle', 'AlterConfigs')
+    await this.#changing(async () => {
+      if (this.#run?.state === 'running') throw new HttpError(409, 'A run is in progress. Wait for it, or cancel it.')
+      const { plan } = await this.#planning(() => planTask(client, task, signal))
+      const obstacles = obstacleTexts(plan)
+      if (obstacles.length > 0) throw new HttpError(409, obstacles.join(' '))
+      if (sum(plan.moves.map(copiedBytes)) > allowedBytes(previewedBytes)) {
+        throw new HttpError(409, 'The plan has grown since its preview. Nothing was started. Check the new one.')
+      }
+      signal.throwIfAborted()
+      this.#run = { ...request, user: context.userName, state: 'running', reason: null, progress: null, notes: [] }
+      this.#stop = new AbortController()
+      this.#ended = this.#carry(context, this.#run, plan)
+    })
+  }
+
+  /** Also cancels the moves and the throttles of a run that was interrupted, or that runs elsewhere. */
+  async cancel({ client }: ConsoleContext): Promise<void> {
+    await expectOnCluster(client, 'Cancelling a run', 'Alter')
+    await this.#changing(async () => {
+      this.#stop.abort(new Error('It was cancelled, but not all of its moves have ended.'))
+      // The run may be starting a move, which must be cancelled too.
+      await this.#ended
+      const failed = (await cancelAll(client)).filter(({ error }) => error !== null)
+      if (failed.length > 0)
+        throw new HttpError(409, `The moves of ${partitionsText(failed)} continue: ${failed[0]!.error}`)
+      if (await isClaimed(client)) {
+        throw new HttpError(403, 'The moves are cancelled. Removing the throttles needs the permission AlterConfigs.')
+      }
+      if (this.#run?.state === 'stopped') this.#update({ state: 'cancelled', reason: null, notes: [] })
+    })
+  }
+
+  /** Never rejects. Its own client has the user's permissions, and can still clean up when their login has ended. */
+  async #carry(context: ConsoleContext, { task, throttle, parallel }: Run, agreed: Plan): Promise<void> {
+    const client = new Client({ ...context.settings, timeoutMs: TIMEOUT_MS }, () => {})
+    const stop = this.#stop
+    const onLogOut = () => stop.abort(new Error('The login that started it has ended, or the node has restarted.'))
+    // A console that closes must not wait for a cluster that may be stopping too. The next run cleans up.
+    const onClose = () => {
+      stop.abort(new Error('The console has closed.'))
+      client.close()
+    }
+    context.signal.addEventListener('abort', onLogOut)
+    this.#closed.addEventListener('abort', onClose)
+    const onProgress = (progress: Progress) => this.#update({ progress })
+    const onNote = (note: string) =>
+      this.#update({ notes: [...this.#run!.notes.filter(old => old !== note), note].slice(-NOTES_MAX) })
+    try {
+      const { leftMoves } = await carryTask(client, task, {
+        throttle,
+        parallel,
+        agreed,
+        signal: stop.signal,
+        onProgress,
+        onNote,
+      })
+      if (leftMoves > 0) onNote('The cluster has changed meanwhile, so another run would make more moves.')
+      this.#update({ state: 'done' })
+    } catch (error) {
+      const { message } = stop.signal.aborted ? stop.signal.reason : error
+      this.#update({ state: 'stopped', reason: message })
+    } finally {
+      context.signal.removeEventListener('abort', onLogOut)
+      this.#closed.removeEventListener('abort', onClose)
+      client.close()
+    }
+  }
+
+  #update(change: Partial<Run>): void {
+    this.#run = { ...this.#run!, ...change }
+    this.#changedAt = now()
+  }
+}

@@ -1,0 +1,84 @@
+/** Balancing and draining, with the planner and the moves of the commands. */
+
+import { sum } from '../../../../base/lists.js'
+import type { Client } from '../../../../kafka-client/client.js'
+import type { Place, Plan } from '../../../../planner/goal.js'
+import type { Layout } from '../../../../planner/layout.js'
+import { applying, copiedBytes, loadsOf } from '../../../../planner/outcome.js'
+import { balancing } from '../../../../tools/balance/balance.js'
+import { type CarryOptions, carryOut } from '../../../../tools/balance/carry-out.js'
+import { isClaimed } from '../../../../tools/balance/claim.js'
+import { knownPlaces } from '../../../../tools/balance/cordon.js'
+import { drain, drainGoal, expectAllVisible } from '../../../../tools/balance/drain.js'
+import { type ClusterLayout, readLayout } from '../../../../tools/balance/read-layout.js'
+import { DEFAULT_PARALLEL, DEFAULT_THROTTLE } from '../../../../tools/balance/settings.js'
+import { planInSlices, sliced } from '../../../../tools/balance/sliced-planning.js'
+import { busiestBytes } from '../../../../tools/balance/summary.js'
+import { hindranceTexts } from '../../../../tools/balance/texts.js'
+import type { LoadChange, Task, TaskPreview } from './types.js'
+
+const SHOWN_MOVES_MAX = 1000
+
+function placesOf({ broker, directory }: Task & { kind: 'drain' }): Place[] {
+  return [{ node: broker, directory }]
+}
+
+function balancingOf({ kind }: Task, signal: AbortSignal | undefined) {
+  return balancing({ leaders: kind === 'leaders' }, signal)
+}
+
+export async function planTask(
+  client: Client,
+  task: Task,
+  signal: AbortSignal,
+): Promise<{ layout: ClusterLayout; plan: Plan }> {
+  const layout = await readLayout(client)
+  if (task.kind !== 'drain') return { layout, plan: await balancingOf(task, signal).planOf(layout) }
+  const places = knownPlaces(layout, placesOf(task))
+  await expectAllVisible(client, layout, places)
+  return { layout, plan: await planInSlices(layout, drainGoal(layout, places), signal) }
+}
+
+export async function carryTask(client: Client, task: Task, given: CarryOptions) {
+  if (task.kind === 'drain') return drain(client, placesOf(task), given)
+  const { planOf, options } = balancingOf(task, given.signal)
+  return carryOut(client, planOf, { ...given, ...options })
+}
+
+/** A partition that is moving is no obstacle, because a run waits for it. */
+export function obstacleTexts({ obstacles }: Plan): string[] {
+  return hindranceTexts(obstacles.filter(({ reason }) => reason !== 'moving'))
+}
+
+export async function previewTask(client: Client, task: Task, signal: AbortSignal): Promise<TaskPreview> {
+  const { layout, plan } = await planTask(client, task, signal)
+  const { moves } = plan
+  return {
+    loads: loadChanges(layout, await sliced(applying(layout, moves), signal)),
+    moves: moves.slice(0, SHOWN_MOVES_MAX).map(({ from, to, ...rest }) => ({ ...rest, previous: from, replicas: to })),
+    moveCount: moves.length,
+    copiedBytes: sum(moves.map(copiedBytes)),
+    movingCount: layout.partitions.filter(({ isMoving }) => isMoving).length,
+    obstacles: obstacleTexts(plan),
+    shortfalls: task.kind === 'drain' ? [] : await balancingOf(task, signal).shortfallsOf(client, layout, plan),
+    takesOver: await isClaimed(client),
+    busiestBytes: busiestBytes(layout, moves),
+    defaults: { throttle: DEFAULT_THROTTLE, parallel: DEFAULT_PARALLEL },
+  }
+}
+
+function loadChanges(before: Layout, after: Layout): LoadChange[] {
+  const nextLoads = new Map(loadsOf(after).map(load => [load.node, load]))
+  return loadsOf(before).flatMap(({ node: broker, directories, ...load }) => {
+    // A node that is no longer registered leaves the layout with its last replica.
+    const { replicas = 0, leaders = 0, bytes = 0, directories: next = [] } = nextLoads.get(broker) ?? {}
+    const disks = directories.map(({ path, ...old }, at) => ({
+      broker,
+      directory: path,
+      before: { ...old, leaders: null },
+      after: { replicas: next[at]!.replicas, bytes: next[at]!.bytes, leaders: null },
+    }))
+    const whole = { broker, directory: null, before: load, after: { replicas, leaders, bytes } }
+    return disks.length > 1 ? [whole, ...disks] : [whole]
+  })
+}

@@ -1,0 +1,24 @@
+import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { AclOperation } from '../../../metadata/acl/acl-codes.js'
+import { HttpError } from '../../http/route.js'
+
+const OPERATIONS = {
+  Describe: AclOperation.DESCRIBE,
+  Alter: AclOperation.ALTER,
+  AlterConfigs: AclOperation.ALTER_CONFIGS,
+}
+
+/**
+ * For what the console does itself, where no broker would check the user, and for work that must not fail halfway.
+ * `action` begins the message, as in "Watching clients".
+ */
+export async function expectOnCluster(
+  client: Client,
+  action: string,
+  ...needed: readonly (keyof typeof OPERATIONS)[]
+): Promise<void> {
+  const response = await client.toAny(DescribeCluster, { includeClusterAuthorizedOperations: true })
+  const lacking = needed.find(name => (response.clusterAuthorizedOperations & (1 << OPERATIONS[name])) === 0)
+  if (lacking !== undefined) throw new HttpError(403, `${action} needs the permission ${lacking} on the cluster.`)
+}

@@ -1,0 +1,107 @@
+/** Each change has its own path, so that a missing parameter cannot widen it to a whole subject or registry. */
+
+import { SCHEMA_TYPES } from '../../../../serde/formats/format.js'
+import type { RegistryAccess } from '../../../../serde/registry/access.js'
+import { check } from '../../../../serde/registry/compatibility.js'
+import { register } from '../../../../serde/registry/register.js'
+import { callRegistry, NO_REGISTRY, nullFor, segment } from '../../../../serde/registry/registry-calls.js'
+import {
+  configPath,
+  listSubjects,
+  readLevel,
+  readSubject,
+  readUsage,
+  readVersion,
+  subjectNames,
+  versionsWithId,
+} from '../../../../serde/registry/subjects.js'
+import { HttpError, type HttpRequest, type Method } from '../../../http/route.js'
+import type { ConsoleRoute } from '../../route.js'
+import { bodyOf, flag, index, integer, nonEmpty, object, oneOf, optional, queryOf, text } from '../fields.js'
+import { listOf, literal, longText } from '../messages/content-fields.js'
+
+const LIMIT_MAX = 100
+const REFERENCES_MAX = 1000
+
+const LIST = {
+  search: optional(text),
+  deleted: literal(flag),
+  offset: optional(literal(index)),
+  limit: optional(literal(integer(1, LIMIT_MAX))),
+}
+const VERSION = { subject: nonEmpty, version: literal(index) }
+const NEW_VERSION = {
+  type: oneOf(SCHEMA_TYPES),
+  schema: longText,
+  references: optional(listOf(object({ name: nonEmpty, subject: nonEmpty, version: integer(-1) }), REFERENCES_MAX)),
+  normalize: flag,
+}
+
+export function schemaRoutes(): ConsoleRoute[] {
+  return [
+    route('GET', '/api/schemas', (request, registry) => {
+      const { search = '', deleted, offset = 0, limit = LIMIT_MAX } = queryOf(request, LIST)
+      return listSubjects(registry, { search, deleted, offset, limit })
+    }),
+    route('GET', '/api/schemas/names', async (request, registry) => {
+      const { search } = queryOf(request, { search: text })
+      return (await subjectNames(registry, search, false)).slice(0, LIMIT_MAX)
+    }),
+    route('GET', '/api/schemas/id', async (request, registry) => {
+      const { id, near = '' } = queryOf(request, { id: literal(index), near: optional(text) })
+      return (await versionsWithId(registry, id, near).catch(nullFor(403, 404))) ?? versionsWithId(registry, id, '')
+    }),
+    route('GET', '/api/schemas/level', (_, registry) => readLevel(registry, null)),
+    route('PUT', '/api/schemas/level', (request, registry) => setLevel(request, registry, null)),
+    route('GET', '/api/subject', (request, registry) => readSubject(registry, subjectOf(request))),
+    route('DELETE', '/api/subject', (request, registry) => {
+      const { subject, permanent } = queryOf(request, { subject: nonEmpty, permanent: literal(flag) })
+      return callRegistry(registry, 'DELETE', `/subjects/${segment(subject)}?permanent=${permanent}`)
+    }),
+    route('PUT', '/api/subject/level', (request, registry) => setLevel(request, registry, subjectOf(request))),
+    route('DELETE', '/api/subject/level', (request, registry) =>
+      callRegistry(registry, 'DELETE', configPath(subjectOf(request))),
+    ),
+    route('GET', '/api/subject/version', (request, registry) => {
+      const { subject, version } = queryOf(request, VERSION)
+      return readVersion(registry, subject, version)
+    }),
+    route('GET', '/api/subject/usage', (request, registry) => {
+      const { subject, version } = queryOf(request, VERSION)
+      return readUsage(registry, subject, version)
+    }),
+    {
+      ...route('POST', '/api/subject/check', async (request, registry) =>
+        check(registry, subjectOf(request), await bodyOf(request, NEW_VERSION)),
+      ),
+      isReading: true,
+    },
+    route('POST', '/api/subject/version', async (request, registry) =>
+      register(registry, subjectOf(request), await bodyOf(request, NEW_VERSION)),
+    ),
+    route('DELETE', '/api/subject/version', (request, registry) => {
+      const { subject, version, permanent } = queryOf(request, { ...VERSION, permanent: literal(flag) })
+      const path = `/subjects/${segment(subject)}/versions/${version}?permanent=${permanent}`
+      return callRegistry(registry, 'DELETE', path)
+    }),
+  ]
+}
+
+type Handler = (request: HttpRequest, registry: RegistryAccess) => Promise<unknown>
+
+function route(method: Method, path: string, handler: Handler): ConsoleRoute {
+  const handle: ConsoleRoute['handle'] = async (request, { registry }) => {
+    if (registry === null) throw new HttpError(404, NO_REGISTRY)
+    return handler(request, registry)
+  }
+  return { method, path, handle }
+}
+
+function subjectOf(request: HttpRequest): string {
+  return queryOf(request, { subject: nonEmpty }).subject
+}
+
+async function setLevel(request: HttpRequest, registry: RegistryAccess, subject: string | null): Promise<unknown> {
+  const { level } = await bodyOf(request, { level: nonEmpty })
+  return callRegistry(registry, 'PUT', configPath(subject), { compatibility: level })
+}

@@ -1,0 +1,40 @@
+import type { Millis } from '../../../runtime/ports.js'
+
+const FRESH_MS_MIN: Millis = 500
+const FRESH_MS_MAX: Millis = 10_000
+/** A result stays fresh this many times as long as it took to read. */
+const FRESH_FACTOR = 3
+
+/** An expensive read whose result all open pages of a user share, so that more pages do not cause more load. */
+export class SharedReading<T> {
+  readonly #read: () => Promise<T>
+  readonly #now: () => Millis
+  #latest: { readonly result: Promise<T>; freshUntil: Millis } | null = null
+
+  constructor(read: () => Promise<T>, now: () => Millis) {
+    this.#read = read
+    this.#now = now
+  }
+
+  get(): Promise<T> {
+    const start = this.#now()
+    if (this.#latest !== null && start < this.#latest.freshUntil) return this.#latest.result
+    const latest = { result: this.#read(), freshUntil: Infinity }
+    this.#latest = latest
+    latest.result.then(
+      () => {
+        const end = this.#now()
+        latest.freshUntil = end + Math.min(FRESH_MS_MAX, Math.max(FRESH_MS_MIN, FRESH_FACTOR * (end - start)))
+      },
+      () => {
+        latest.freshUntil = -Infinity
+      },
+    )
+    return latest.result
+  }
+
+  /** After a change, the next `get` reads again, even if an older read is still in progress. */
+  expire(): void {
+    this.#latest = null
+  }
+}

@@ -1,0 +1,93 @@
+/** The clients of this node and their requests. Kafka's protocol has no API for that, so these routes use the node. */
+import { ApiVersions } from '#protocol/messages/api-versions.js'
+import type { NodeParts } from '../../../../broker/node-parts.js'
+import { now, startTimer, wallTime } from '../../../../runtime/node/real-time.js'
+import type { ServerConnection } from '../../../../server/connection.js'
+import { isFromNode } from '../../../../testing/controls/faults/client-apis.js'
+import { HttpError } from '../../../http/route.js'
+import type { TimelineClock } from '../../../trace/client-timeline.js'
+import { Timelines, WATCHED_CLIENTS_MAX } from '../../../trace/timelines.js'
+import { shortened } from '../../../trace/trace-text.js'
+import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { expectOnCluster } from '../permissions.js'
+import type { ClientList, ConnectedClient, Timeline } from './types.js'
+
+const DISTINCT_MAX = 5
+const REAL_TIME: TimelineClock = {
+  now,
+  wallTime,
+  at: (deadline, wake) => ({ cancel: startTimer(deadline - now(), wake) }),
+}
+
+export function timelineRoutes(): ConsoleRoute[] {
+  const byServer = new WeakMap<object, Timelines>()
+  const timelinesOf = ({ server, image, ports: { logger } }: NodeParts, nodeId: number): Timelines => {
+    const nameOf = (topicId: string) => image().topics.byId(topicId)?.name
+    if (!byServer.has(server)) byServer.set(server, new Timelines({ nodeId, server, nameOf, clock: REAL_TIME, logger }))
+    return byServer.get(server)!
+  }
+  return [
+    {
+      method: 'GET',
+      path: '/api/clients',
+      async handle(_request, context): Promise<ClientList> {
+        const { parts, nodeId } = await permittedNode(context)
+        return { nodeId, clients: [...connectionsById(parts)].map(([clientId, all]) => describe(clientId, all)) }
+      },
+    },
+    {
+      method: 'GET',
+      path: '/api/timeline',
+      async handle({ query }, context): Promise<Timeline> {
+        const { parts, nodeId } = await permittedNode(context)
+        const clientId = query.get('client')
+        if (clientId === null) throw new HttpError(400, 'The parameter "client" is missing.')
+        const snapshot = timelinesOf(parts, nodeId).watch(clientId)
+        if (snapshot === null) {
+          throw new HttpError(429, `This node already records ${WATCHED_CLIENTS_MAX} clients. Close another timeline.`)
+        }
+        return { ...snapshot, nodeId, client: describe(clientId, connectionsById(parts).get(clientId) ?? []) }
+      },
+    },
+  ]
+}
+
+/**
+ * Requires Alter on the cluster, because a timeline names the topics and groups of all users. Users with that
+ * permission could grant themselves access to those anyway.
+ */
+async function permittedNode({ node, client }: ConsoleContext): Promise<{ parts: NodeParts; nodeId: number }> {
+  if (node === null) throw new HttpError(501, 'Only the console of an Ottla node can show the requests of clients.')
+  await expectOnCluster(client, 'Watching clients', 'Alter')
+  const { parts } = node
+  if (parts === null) throw new HttpError(503, 'The node is not running.')
+  return { parts, nodeId: parts.config().node.nodeId }
+}
+
+function connectionsById({ server }: NodeParts): Map<string, ServerConnection[]> {
+  const byId = new Map<string, ServerConnection[]>()
+  for (const connection of server.connections()) {
+    const { clientId, listenerKind, isFollower } = connection
+    if (clientId === null || listenerKind !== 'broker' || isFollower || isNode(clientId)) continue
+    if (!byId.has(clientId)) byId.set(clientId, [])
+    byId.get(clientId)!.push(connection)
+  }
+  return byId
+}
+
+/** Nodes use the client id `ottla` only to log in. After the login, that id belongs to the command line. */
+function isNode(clientId: string): boolean {
+  return clientId !== 'ottla' && isFromNode(ApiVersions, 0, clientId)
+}
+
+function describe(clientId: string, connections: readonly ServerConnection[]): ConnectedClient {
+  const distinct = (read: (connection: ServerConnection) => string | null) =>
+    [...new Set(connections.flatMap(connection => read(connection) ?? []))].slice(0, DISTINCT_MAX).map(shortened)
+  return {
+    clientId,
+    connections: connections.length,
+    users: distinct(({ session }) => session.principal.name),
+    addresses: distinct(({ clientAddress }) => clientAddress),
+    software: distinct(({ software }) => software && `${software.name} ${software.version}`),
+  }
+}

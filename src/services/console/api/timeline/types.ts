@@ -1,0 +1,22 @@
+import type { TimelineSnapshot } from '../../../trace/timeline-types.js'
+
+export type { Names, TimelineEntry } from '../../../trace/timeline-types.js'
+
+/** The connections with one client id. The lists have the first few distinct values. */
+export interface ConnectedClient {
+  readonly clientId: string
+  readonly connections: number
+  readonly users: readonly string[]
+  readonly addresses: readonly string[]
+  readonly software: readonly string[]
+}
+
+export interface ClientList {
+  readonly nodeId: number
+  readonly clients: readonly ConnectedClient[]
+}
+
+export interface Timeline extends TimelineSnapshot {
+  readonly nodeId: number
+  readonly client: ConnectedClient
+}

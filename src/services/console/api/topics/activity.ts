@@ -1,0 +1,119 @@
+/**
+ * Kafka's protocol has no rates and no history. Both come from the samples that open pages cause.
+ * The console of a node fills the times between them from its own measurements.
+ */
+import { sum } from '../../../../base/lists.js'
+import type { Pace } from '../../../../base/pace.js'
+import { worstHealth } from '../../../../kafka-client/admin/partition-health.js'
+import { totalOfTiers } from '../../../../kafka-client/admin/tiers.js'
+import type { Millis } from '../../../../runtime/ports.js'
+import { HISTORY_MS, type Moment, pointOf, ratesAt, roundedRate } from '../../history/moment.js'
+import type { Sample, SampledTopic } from './sample.js'
+import type { HistoryPoint, TopicRow } from './types.js'
+
+/** Samples that are further apart than this give no rate, because their average is not the current rate. */
+const RATE_MS_MAX: Millis = 60_000
+/** Open pages cause samples more often than this. */
+const GAP_MS_MIN: Millis = 15_000
+
+export interface Activity extends Sample {
+  /** In the order of `topics`. */
+  readonly rows: readonly TopicRow[]
+  /** The total rate and the highest lag of the topics. */
+  readonly history: readonly HistoryPoint[]
+}
+
+/** What the node has measured while the user had no page open. */
+export interface Missed {
+  readonly points: readonly HistoryPoint[]
+  readonly latest: Moment | undefined
+}
+
+/** The moments between two samples. They count only the topics and groups that the brokers have put into `sample`. */
+export async function missedBefore(
+  sample: Sample,
+  previous: Activity | null,
+  countsInternal: boolean,
+  moments: readonly Moment[],
+  pace: Pace,
+): Promise<Missed> {
+  const since = previous?.time ?? -Infinity
+  const missed =
+    sample.time - since < GAP_MS_MIN ? [] : moments.filter(({ time }) => time > since && time < sample.time)
+  if (missed.length === 0) return { points: [], latest: undefined }
+  const counted = sample.topics.filter(({ isInternal }) => countsInternal || !isInternal)
+  const visible = new Map(counted.map(({ id, groups }) => [id, new Set(groups.map(({ group }) => group))]))
+  const hasGroups = counted.some(({ groups }) => groups.length > 0)
+  const points: HistoryPoint[] = []
+  for (const moment of missed) {
+    if (pace.isDue) await pace.pause()
+    points.push(pointOf(moment, visible, hasGroups))
+  }
+  return { points, latest: missed.at(-1) }
+}
+
+/** `countsInternal`: whether the history includes internal topics. */
+export function activityOf(
+  sample: Sample,
+  previous: Activity | null,
+  countsInternal: boolean,
+  { points, latest }: Missed = { points: [], latest: undefined },
+): Activity {
+  const { time } = sample
+  const elapsedMs = time - (previous?.time ?? time)
+  const hasRates = elapsedMs > 0 && elapsedMs <= RATE_MS_MAX
+  const before = new Map(hasRates ? previous!.topics.map(topic => [topic.name, topic]) : [])
+  const measured = latest !== undefined && time - latest.time <= RATE_MS_MAX ? ratesAt(latest) : null
+  const rows = sample.topics.map(topic =>
+    rowOf(topic, measured === null ? rateOf(topic, before.get(topic.name), elapsedMs) : measured(topic.id)),
+  )
+  const counted = rows.filter(({ isInternal }) => countsInternal || !isInternal)
+  const point = { time, rate: knownTotal(counted.map(row => row.rate)), lag: highest(counted.map(row => row.lag)) }
+  const older = [...(previous?.history ?? []), ...points].filter(
+    one => one.time < time && one.time >= time - HISTORY_MS,
+  )
+  return { ...sample, rows, history: [...older, point] }
+}
+
+function rowOf({ name, isInternal, partitions, groups }: SampledTopic, rate: number | null): TopicRow {
+  const tiers = partitions.flatMap(partition => partition.tiers ?? [])
+  return {
+    name,
+    isInternal,
+    partitions: partitions.length,
+    replicas: partitions[0]?.replicas.length ?? 0,
+    health: worstHealth(partitions.map(({ health }) => health)),
+    messages: total(partitions.map(({ start, end }) => distance(start, end))),
+    bytes: total(partitions.map(({ bytes }) => bytes)),
+    rate,
+    lag: highest(groups.map(({ lag }) => lag)),
+    ...(tiers.length > 0 && { tiers: totalOfTiers(tiers) }),
+  }
+}
+
+function rateOf(topic: SampledTopic, before: SampledTopic | undefined, elapsedMs: Millis): number | null {
+  if (before?.id !== topic.id) return null
+  const endOf = ({ partitions }: SampledTopic) => total(partitions.map(({ end }) => end))
+  const added = distance(endOf(before), endOf(topic))
+  return added === null ? null : roundedRate((added * 1000) / elapsedMs)
+}
+
+/** The result is never negative, although an unclean election can move the end of a log back. */
+function distance(from: number | null, to: number | null): number | null {
+  return from === null || to === null ? null : Math.max(0, to - from)
+}
+
+/** Null if any part is unknown. */
+function total(parts: readonly (number | null)[]): number | null {
+  return parts.includes(null) ? null : knownTotal(parts)
+}
+
+/** The sum of the known parts. Null if there are parts, and all are unknown. */
+export function knownTotal(parts: readonly (number | null)[]): number | null {
+  const known = parts.filter(part => part !== null)
+  return known.length === 0 && parts.length > 0 ? null : sum(known)
+}
+
+function highest(values: readonly (number | null)[]): number | null {
+  return values.reduce((most, value) => (value === null ? most : Math.max(most ?? 0, value)), null)
+}

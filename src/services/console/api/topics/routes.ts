@@ -1,0 +1,146 @@
+import { parseProperties } from '../../../../config/properties.js'
+import { configResource, plainValueOf, withOptionHint } from '../../../../kafka-client/admin/configs.js'
+import { deletedBy, deleteRecords, keptBy, planEmptying } from '../../../../kafka-client/admin/delete-records.js'
+import { tieredTopics, turnOn } from '../../../../kafka-client/admin/tier-options.js'
+import {
+  createPartitions,
+  createTopic,
+  deleteTopic,
+  expectNotInternal,
+  untilLed,
+} from '../../../../kafka-client/admin/topics.js'
+import { findTopics, type Topic, topicNames } from '../../../../kafka-client/partitions.js'
+import { HttpError, type HttpRequest } from '../../../http/route.js'
+import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { bodyOf, index, integer, nonEmpty, object, optional, queryOf, setOf, text } from '../fields.js'
+import { untilVisible } from '../waiting.js'
+import { retentionOf, schemasOf } from './settings.js'
+import type { EmptyingPreview, TopicChange, TopicDetail, TopicList } from './types.js'
+import { topicsNamed, watchesOf } from './watches.js'
+
+const PARTITIONS_MAX = 100_000
+const topicOf = (request: HttpRequest) => queryOf(request, { topic: nonEmpty }).topic
+const partitionCount = integer(1, 2 ** 31 - 1)
+
+export function topicRoutes(): ConsoleRoute[] {
+  return [
+    { method: 'GET', path: '/api/topic-names', handle: (_request, { client }) => topicNames(client) },
+    { method: 'GET', path: '/api/topics', handle: list },
+    { method: 'POST', path: '/api/topics', handle: create },
+    { method: 'GET', path: '/api/topic', handle: describe },
+    { method: 'PATCH', path: '/api/topic', handle: addPartitions },
+    { method: 'DELETE', path: '/api/topic', handle: remove },
+    { method: 'POST', path: '/api/topic/tiering', handle: tier },
+    { method: 'GET', path: '/api/topic/empty', handle: previewEmptying },
+    { method: 'POST', path: '/api/topic/empty', handle: empty },
+    {
+      method: 'GET',
+      path: '/api/topic/retention',
+      handle: (request, { client }) => retentionOf(client, topicOf(request)),
+    },
+    {
+      method: 'GET',
+      path: '/api/topic/schemas',
+      handle: (request, { registry }) => schemasOf(registry, topicOf(request)),
+    },
+  ]
+}
+
+async function list(_request: HttpRequest, context: ConsoleContext): Promise<TopicList> {
+  const { rows, gaps } = await watchesOf(context).read(null)
+  return { topics: rows, gaps }
+}
+
+async function describe(request: HttpRequest, context: ConsoleContext): Promise<TopicDetail> {
+  const { topics, rows, history, gaps } = await watchesOf(context).read(topicOf(request))
+  const { id, partitions, groups } = topics[0]!
+  return { id, topic: rows[0]!, partitions, groups, history, gaps }
+}
+
+/** `configs` is the text of a properties file. */
+async function create(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
+  const {
+    topic,
+    configs = '',
+    ...counts
+  } = await bodyOf(request, {
+    topic: nonEmpty,
+    partitions: optional(partitionCount),
+    replicationFactor: optional(integer(1, 2 ** 15 - 1)),
+    configs: optional(text),
+  })
+  const parsed = parseProperties(configs.trim(), 'configs')
+  if (!parsed.ok) throw new HttpError(400, 'configs: expected one name=value on each line')
+  const options = [...parsed.properties].map(([name, text]) => [name, plainValueOf(name, text)] as const)
+  const count = await createTopic(context.client, topic, { ...counts, config: options })
+  return untilUsable(context, topic, count)
+}
+
+async function addPartitions(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
+  const { topic, id, partitions } = await bodyOf(request, { topic: nonEmpty, id: nonEmpty, partitions: partitionCount })
+  await expectChangeable(context, topic, id)
+  await createPartitions(context.client, topic, partitions)
+  return untilUsable(context, topic, partitions)
+}
+
+/** `localRetention` is a time such as 1h, or a size such as 10GiB. */
+async function tier(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
+  const { client } = context
+  const { topic, id, localRetention } = await bodyOf(request, {
+    topic: nonEmpty,
+    id: nonEmpty,
+    localRetention: nonEmpty,
+  })
+  const found = await expectChangeable(context, topic, id)
+  const isTiered = async () => (await tieredTopics(client, [found])).has(topic)
+  const changes = turnOn([localRetention], await isTiered())
+  try {
+    await configResource(client, 'topic', topic).change(changes, false)
+  } catch (error) {
+    throw withOptionHint(error, changes)
+  }
+  await untilVisible(isTiered)
+  watchesOf(context).expire(topic)
+  return { warning: null }
+}
+
+async function remove(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
+  const { topic, id } = queryOf(request, { topic: nonEmpty, id: nonEmpty })
+  await expectChangeable(context, topic, id)
+  await deleteTopic(context.client, topic, id)
+  await untilVisible(async () => (await findTopics(context.client, [topic]))[0]?.id !== id)
+  watchesOf(context).expire(topic)
+  return { warning: null }
+}
+
+async function previewEmptying(request: HttpRequest, context: ConsoleContext): Promise<EmptyingPreview> {
+  const { topic, id } = queryOf(request, { topic: nonEmpty, id: nonEmpty })
+  const truncations = await planEmptying(context.client, await expectChangeable(context, topic, id))
+  const starts = truncations.map(({ partition, start }) => ({ partition, start }))
+  return { plan: { topic, id, starts }, deleted: deletedBy(truncations), kept: keptBy(truncations) }
+}
+
+async function empty(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
+  const { topic, id, starts } = await bodyOf(request, {
+    topic: nonEmpty,
+    id: nonEmpty,
+    starts: setOf(object({ partition: index, start: integer(0) }), PARTITIONS_MAX, one => one.partition),
+  })
+  const found = await expectChangeable(context, topic, id)
+  await deleteRecords(context.client, found, starts).finally(() => watchesOf(context).expire(topic))
+  return { warning: null }
+}
+
+/** `id` is that of the topic which the user saw. */
+async function expectChangeable(context: ConsoleContext, name: string, id: string): Promise<Topic> {
+  const topics = await topicsNamed(context, name)
+  expectNotInternal(topics)
+  if (topics[0]!.id !== id) throw new HttpError(409, `${name} was deleted and created again. Nothing was changed.`)
+  return topics[0]!
+}
+
+async function untilUsable(context: ConsoleContext, topic: string, partitions: number): Promise<TopicChange> {
+  const warning = await untilLed(context.client, topic, partitions)
+  watchesOf(context).expire(topic)
+  return { warning }
+}

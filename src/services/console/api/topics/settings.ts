@@ -1,0 +1,48 @@
+/** How a topic keeps its messages, and which schemas they have. */
+import { ErrorCode } from '#protocol/errors.js'
+import { configResource, limitOf } from '../../../../kafka-client/admin/configs.js'
+import { tieringOf } from '../../../../kafka-client/admin/tier-options.js'
+import type { Client } from '../../../../kafka-client/client.js'
+import { hasCode } from '../../../../kafka-client/failure.js'
+import type { RegistryAccess } from '../../../../serde/registry/access.js'
+import { getSchema, segment } from '../../../../serde/registry/registry-calls.js'
+import { HttpError } from '../../../http/route.js'
+import type { TopicRetention, TopicSchema, TopicSchemas } from './types.js'
+
+/** Null if the user may not read the options of the topic. */
+export async function retentionOf(client: Client, topic: string): Promise<TopicRetention | null> {
+  try {
+    const values = new Map((await configResource(client, 'topic', topic).read()).map(one => [one.name, one.value]))
+    const tiering = tieringOf(values)
+    const policy = values.get('cleanup.policy') ?? ''
+    return {
+      isCompacted: policy.includes('compact'),
+      isDeleted: policy.includes('delete'),
+      ms: limitOf(values.get('retention.ms')),
+      bytes: limitOf(values.get('retention.bytes')),
+      ...(tiering && { local: tiering.local }),
+    }
+  } catch (error) {
+    if (hasCode(error, ErrorCode.TOPIC_AUTHORIZATION_FAILED)) return null
+    throw error
+  }
+}
+
+/** The latest versions of the subjects that are named after the topic. */
+export async function schemasOf(registry: RegistryAccess | null, topic: string): Promise<TopicSchemas> {
+  const latest = async (subject: string): Promise<TopicSchema> => {
+    if (registry === null) return 'none'
+    try {
+      const { schemaType = 'AVRO', version } = await getSchema(
+        registry,
+        `/subjects/${segment(subject)}/versions/latest`,
+      )
+      return { subject, version: Number(version), type: String(schemaType) }
+    } catch (error) {
+      if (!(error instanceof HttpError) || (error.status !== 403 && error.status !== 404)) throw error
+      return error.status === 403 ? 'hidden' : 'none'
+    }
+  }
+  const [key, value] = await Promise.all([latest(`${topic}-key`), latest(`${topic}-value`)])
+  return { key, value }
+}

@@ -1,0 +1,103 @@
+/** In all of these types, null stands for a number that is unknown. */
+import type { Health } from '../../../../kafka-client/admin/partition-health.js'
+import type { Retention } from '../../../../kafka-client/admin/tier-options.js'
+import type { Tiers, TierTotals } from '../../../../kafka-client/admin/tiers.js'
+
+export type { Retention, TierTotals }
+
+export interface TopicRow {
+  readonly name: string
+  readonly isInternal: boolean
+  readonly partitions: number
+  readonly replicas: number
+  readonly health: Health
+  /** The number of offsets, which includes transaction markers and the gaps of compaction. */
+  readonly messages: number | null
+  /** The size of the topic on local disks, counting one replica of each partition. */
+  readonly bytes: number | null
+  /** Messages per second since the previous sample. */
+  readonly rate: number | null
+  /** The lag of the slowest group. It is also null if no group has offsets. */
+  readonly lag: number | null
+  /** Only a tiered topic has this. */
+  readonly tiers?: TierTotals
+}
+
+export interface PartitionRow {
+  readonly partition: number
+  readonly leader: number | null
+  readonly replicas: readonly number[]
+  readonly isr: readonly number[]
+  readonly health: Health
+  readonly start: number | null
+  readonly end: number | null
+  readonly bytes: number | null
+  /** Only a partition of a tiered topic has this. */
+  readonly tiers?: Tiers
+}
+
+export interface TopicGroup {
+  readonly group: string
+  readonly state: string
+  readonly lag: number | null
+}
+
+export interface HistoryPoint {
+  /** Milliseconds since 1970. */
+  readonly time: number
+  readonly rate: number | null
+  readonly lag: number | null
+}
+
+export interface TopicList {
+  readonly topics: readonly TopicRow[]
+  /** Sentences that say why numbers are unknown. */
+  readonly gaps: readonly string[]
+}
+
+export interface TopicDetail {
+  readonly id: string
+  readonly topic: TopicRow
+  readonly partitions: readonly PartitionRow[]
+  readonly groups: readonly TopicGroup[]
+  readonly history: readonly HistoryPoint[]
+  readonly gaps: readonly string[]
+}
+
+export interface TopicChange {
+  /** The change was made, but clients cannot use it yet. */
+  readonly warning: string | null
+}
+
+/** The response of the preview, and the request that empties the topic. Messages that arrive between them stay. */
+export interface EmptyingPlan {
+  readonly topic: string
+  readonly id: string
+  readonly starts: readonly { readonly partition: number; readonly start: number }[]
+}
+
+export interface EmptyingPreview {
+  readonly plan: EmptyingPlan
+  readonly deleted: number
+  /** The number of offsets from the oldest open transaction of each partition on. They stay. */
+  readonly kept: number
+}
+
+export interface TopicRetention {
+  /** The two parts of cleanup.policy. The limits apply only if `isDeleted` is set. */
+  readonly isCompacted: boolean
+  readonly isDeleted: boolean
+  /** Here, null stands for no limit. `bytes` applies to each partition. */
+  readonly ms: number | null
+  readonly bytes: number | null
+  /** Only a tiered topic has this. The limits above then cover both tiers. */
+  readonly local?: Retention
+}
+
+/** 'hidden': the user may not read the subject. */
+export type TopicSchema =
+  | { readonly subject: string; readonly version: number; readonly type: string }
+  | 'none'
+  | 'hidden'
+
+export type TopicSchemas = Readonly<Record<'key' | 'value', TopicSchema>>

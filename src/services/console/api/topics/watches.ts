@@ -1,0 +1,81 @@
+import { Pace } from '../../../../base/pace.js'
+import { SCHEMAS_TOPIC } from '../../../../kafka-client/admin/topics.js'
+import { findTopics, type Topic } from '../../../../kafka-client/partitions.js'
+import { now, soon, startTimer } from '../../../../runtime/node/real-time.js'
+import type { Millis } from '../../../../runtime/ports.js'
+import { HttpError } from '../../../http/route.js'
+import type { ConsoleContext } from '../../route.js'
+import { SharedReading } from '../shared-reading.js'
+import { type Activity, activityOf, missedBefore } from './activity.js'
+import { takeSample } from './sample.js'
+
+const WATCHES_MAX = 50
+const IDLE_MS: Millis = 300_000
+
+interface Watch {
+  readonly reading: SharedReading<Activity>
+  cancelTimer(): void
+}
+
+const byUser = new WeakMap<ConsoleContext, Watches>()
+
+export function watchesOf(context: ConsoleContext): Watches {
+  if (!byUser.has(context)) byUser.set(context, new Watches(context))
+  return byUser.get(context)!
+}
+
+/** `name`: null for all. The topic of the registry counts as internal, because a change of it destroys the registry. */
+export async function topicsNamed({ client, node }: ConsoleContext, name: string | null): Promise<Topic[]> {
+  const topics = await findTopics(client, name === null ? null : [name])
+  if (name !== null && topics.length === 0) throw new HttpError(404, `The topic ${name} does not exist.`)
+  const schemasTopic = node?.parts?.config().get('registry.topic') ?? SCHEMAS_TOPIC
+  return topics.map(topic => (topic.name === schemasTopic ? { ...topic, isInternal: true } : topic))
+}
+
+class Watches {
+  readonly #context: ConsoleContext
+  /** By topic, least recently used first. */
+  readonly #watches = new Map<string | null, Watch>()
+
+  constructor(context: ConsoleContext) {
+    this.#context = context
+    context.signal.addEventListener('abort', () => {
+      for (const name of this.#watches.keys()) this.#remove(name)
+    })
+  }
+
+  /** `name`: null for all topics. */
+  read(name: string | null): Promise<Activity> {
+    const reading = this.#watches.get(name)?.reading ?? this.#readingOf(name)
+    this.#remove(name)
+    if (this.#watches.size >= WATCHES_MAX) this.#remove(this.#watches.keys().next().value ?? null)
+    if (!this.#context.signal.aborted) {
+      this.#watches.set(name, { reading, cancelTimer: startTimer(IDLE_MS, () => this.#remove(name)) })
+    }
+    return reading.get()
+  }
+
+  /** Call this after a change of the topic. */
+  expire(name: string): void {
+    for (const key of [name, null]) this.#watches.get(key)?.reading.expire()
+  }
+
+  #readingOf(name: string | null): SharedReading<Activity> {
+    const { client, history, signal } = this.#context
+    let latest: Activity | null = null
+    return new SharedReading(async () => {
+      const sample = await takeSample(client, await topicsNamed(this.#context, name))
+      const isRecreated = name !== null && latest?.topics[0]?.id !== sample.topics[0]!.id
+      const previous = isRecreated ? null : latest
+      const pace = new Pace({ now, soon }, signal)
+      const missed = await missedBefore(sample, previous, name !== null, history?.moments ?? [], pace)
+      latest = activityOf(sample, previous, name !== null, missed)
+      return latest
+    }, now)
+  }
+
+  #remove(name: string | null): void {
+    this.#watches.get(name)?.cancelTimer()
+    this.#watches.delete(name)
+  }
+}

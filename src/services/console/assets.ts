@@ -1,0 +1,82 @@
+/** Serves the page of the console from the files that web/build.mjs writes. */
+import { readdir, readFile } from 'node:fs/promises'
+import { extname } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import { HttpError, type HttpRequest, type HttpResponse, type Route } from '../http/route.js'
+
+/** The areas of web/frame/areas.tsx. */
+const PAGE_PATHS = ['/', '/topics', '/messages', '/groups', '/schemas', '/configs', '/access', '/nodes', '/timeline']
+const PAGE = 'index.html'
+
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.svg': 'image/svg+xml',
+}
+
+const SECURITY_HEADERS = {
+  'content-security-policy': [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self'",
+    "connect-src 'self'",
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    // The browser refuses to turn any text into HTML or code.
+    "require-trusted-types-for 'script'",
+    "trusted-types 'none'",
+  ].join('; '),
+  'cross-origin-resource-policy': 'same-origin',
+  'referrer-policy': 'same-origin',
+}
+
+/** The routes are public: the files hold no data, and the login form is one of them. */
+export function assetRoutes(folder: URL = builtFolder()): Route[] {
+  let files: Promise<Map<string, Buffer>> | undefined
+  const serve = async (name: string, request: HttpRequest): Promise<HttpResponse> => {
+    // All files are read at once, so that they still fit together after the package is upgraded under a running node.
+    files ??= readAll(folder).catch((error: NodeJS.ErrnoException) => {
+      files = undefined
+      throw error.code === 'ENOENT' ? new HttpError(503, 'the console is not built: run npm run build') : error
+    })
+    return responseOf(await files, name, request.header('accept-encoding') ?? '')
+  }
+  const route = (path: string, handle: Route['handle']): Route => ({ method: 'GET', path, isPublic: true, handle })
+  return [
+    ...PAGE_PATHS.map(path => route(path, request => serve(PAGE, request))),
+    route('/assets/:name', request => serve(request.params.name!, request)),
+  ]
+}
+
+/** This module runs as part of a script in dist/bundle, or as dist/src/services/console/assets.js. */
+function builtFolder(): URL {
+  return new URL(import.meta.url.endsWith('.cjs') ? 'console/' : '../../../bundle/console/', import.meta.url)
+}
+
+async function readAll(folder: URL): Promise<Map<string, Buffer>> {
+  const names = await readdir(folder)
+  return new Map(await Promise.all(names.map(async name => [name, await readFile(new URL(name, folder))] as const)))
+}
+
+function responseOf(files: ReadonlyMap<string, Buffer>, name: string, acceptEncoding: string): HttpResponse {
+  const accepted = acceptEncoding
+    .toLowerCase()
+    .split(',')
+    .map(entry => entry.split(';').map(part => part.trim()))
+    .filter(([, weight = '']) => !/^q=0(\.0*)?$/.test(weight))
+  const encoding = ['br', 'gzip'].find(offered => accepted.some(([coding]) => coding === offered))
+  const bytes = files.get(`${name}.${encoding === 'br' ? 'br' : 'gz'}`)
+  if (bytes === undefined) throw new HttpError(404, 'the console has no such file: reload the page')
+  const headers = {
+    ...SECURITY_HEADERS,
+    'content-type': CONTENT_TYPES[extname(name)]!,
+    // All other names contain the hash of their content.
+    'cache-control': name === PAGE ? 'no-cache' : 'public, max-age=31536000, immutable',
+    vary: 'accept-encoding',
+    ...(encoding === undefined ? {} : { 'content-encoding': encoding }),
+  }
+  return { status: 200, headers, body: [encoding === undefined ? gunzipSync(bytes) : bytes] }
+}

@@ -1,0 +1,62 @@
+import type { Millis } from '../../../runtime/ports.js'
+import type { HistoryPoint } from '../api/topics/types.js'
+
+export const HISTORY_MS: Millis = 600_000
+
+/**
+ * One measurement of the cluster. Its lists are the columns of two tables. They leave out what is 0, so that idle
+ * topics and groups without lag take no memory. NaN stands for a number that is unknown.
+ */
+export interface Moment {
+  /** Milliseconds since 1970. */
+  readonly time: Millis
+  /** Messages per second since the moment before. */
+  readonly rates: { readonly topicIds: readonly string[]; readonly values: readonly number[] }
+  readonly lags: {
+    readonly groups: readonly string[]
+    readonly topicIds: readonly string[]
+    readonly values: readonly number[]
+  }
+  /** All coordinators have responded. */
+  readonly hasAllGroups: boolean
+}
+
+/** What brokers have just shown to a user: the ids of topics, each with the groups whose offsets the user may read. */
+export type Visible = ReadonlyMap<string, ReadonlySet<string>>
+
+/** The total rate and the highest lag of the topics and groups that a user may see. */
+export function pointOf(
+  { time, rates, lags, hasAllGroups }: Moment,
+  visible: Visible,
+  hasGroups: boolean,
+): HistoryPoint {
+  let rate = 0
+  let unknownRates = 0
+  rates.values.forEach((value, at) => {
+    if (!visible.has(rates.topicIds[at]!)) return
+    if (Number.isNaN(value)) unknownRates++
+    else rate += value
+  })
+  let lag = 0
+  let isLagKnown = hasGroups && hasAllGroups
+  lags.values.forEach((value, at) => {
+    if (!visible.get(lags.topicIds[at]!)?.has(lags.groups[at]!)) return
+    if (Number.isNaN(value)) isLagKnown = false
+    else lag = Math.max(lag, value)
+  })
+  const isRateKnown = unknownRates === 0 || unknownRates < visible.size
+  return { time, rate: isRateKnown ? roundedRate(rate) : null, lag: isLagKnown || lag > 0 ? lag : null }
+}
+
+/** The rate of a topic at a moment, by its id. */
+export function ratesAt({ rates }: Moment): (topicId: string) => number | null {
+  const byTopic = new Map(rates.topicIds.map((topicId, at) => [topicId, rates.values[at]!]))
+  return topicId => {
+    const rate = byTopic.get(topicId) ?? 0
+    return Number.isNaN(rate) ? null : roundedRate(rate)
+  }
+}
+
+export function roundedRate(perSecond: number): number {
+  return Math.round(perSecond * 100) / 100
+}

@@ -1,0 +1,95 @@
+import { pause } from '../../runtime/node/pause.js'
+import type { Clock, Millis } from '../../runtime/ports.js'
+import { isSameToken } from '../http/access.js'
+import { type Credentials, credentialsOf } from '../http/credentials.js'
+import { HttpError, type HttpRequest } from '../http/route.js'
+import { Sessions } from './sessions.js'
+import { type Identity, User } from './user.js'
+
+const REFUSAL_DELAY_MS: Millis = 100
+/** Enough for any OAuth token. */
+const LOGIN_BYTES_MAX = 65536
+
+/** Everybody acts with one identity, after showing the token if there is one. */
+export interface SharedLogin {
+  readonly identity: Identity
+  readonly token: string | null
+}
+
+/** Each person logs in as a user of the cluster. */
+export interface PersonalLogin {
+  takesPasswords(): boolean
+  /** Null if the credentials are wrong. */
+  logIn(credentials: Credentials, clientAddress: string): Promise<Identity | null>
+}
+
+/** Logs people in and out, and finds the user of a request. */
+export class ConsoleLogins {
+  readonly #login: SharedLogin | PersonalLogin
+  readonly #shared: User | null
+  readonly #sessions: Sessions<{ readonly name: string | null; readonly user: User; close(): void }>
+
+  constructor(login: SharedLogin | PersonalLogin, clock: Clock) {
+    this.#login = login
+    this.#shared = 'identity' in login ? new User(login.identity) : null
+    this.#sessions = new Sessions(clock)
+  }
+
+  get isRequired(): boolean {
+    return !('token' in this.#login) || this.#login.token !== null
+  }
+
+  /** What the page asks for. */
+  get kind(): 'none' | 'password' | 'token' {
+    if (!this.isRequired) return 'none'
+    return 'logIn' in this.#login && this.#login.takesPasswords() ? 'password' : 'token'
+  }
+
+  /** Resolves with the key of a new session. */
+  async logIn(request: HttpRequest): Promise<string> {
+    const credentials = await readCredentials(request)
+    const login = this.#login
+    if ('logIn' in login) {
+      const identity = await login.logIn(credentials, request.clientAddress)
+      const user = identity && new User(identity)
+      if (user !== null) return this.#sessions.open({ name: user.identity.name, user, close: () => user.close() })
+    } else if (login.token !== null && 'token' in credentials && isSameToken(credentials.token, login.token)) {
+      return this.#sessions.open({ name: null, user: this.#shared!, close: () => {} })
+    }
+    await pause(REFUSAL_DELAY_MS)
+    throw new HttpError(401, 'token' in credentials ? 'The token is wrong.' : 'The user name or the password is wrong.')
+  }
+
+  logOut(request: HttpRequest): void {
+    this.#sessions.end(keyOf(request))
+  }
+
+  /** Null if the sender must log in. */
+  async userOf(request: HttpRequest): Promise<User | null> {
+    if (!this.isRequired) return this.#shared
+    const key = keyOf(request)
+    if (!(await this.#sessions.use(key)?.user.identity.isValid())) this.#sessions.end(key)
+    // The session may also have ended during the check.
+    return this.#sessions.use(key)?.user ?? null
+  }
+
+  close(): void {
+    this.#sessions.close()
+    this.#shared?.close()
+  }
+}
+
+function keyOf(request: HttpRequest): string {
+  const credentials = credentialsOf(request.header('authorization'))
+  return credentials !== null && 'token' in credentials ? credentials.token : ''
+}
+
+async function readCredentials(request: HttpRequest): Promise<Credentials> {
+  if (!(Number(request.header('content-length')) <= LOGIN_BYTES_MAX)) {
+    throw new HttpError(413, `a login needs a Content-Length of at most ${LOGIN_BYTES_MAX} bytes`)
+  }
+  const { username, password, token } = ((await request.json()) ?? {}) as Record<string, unknown>
+  if (typeof token === 'string') return { token: token.trim() }
+  if (typeof username === 'string' && typeof password === 'string') return { username, password }
+  throw new HttpError(400, 'expected "username" and "password", or "token"')
+}

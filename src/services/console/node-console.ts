@@ -1,0 +1,118 @@
+/** The console of a node. */
+
+import type { Broker } from '../../broker/create-broker.js'
+import type { ClientSettings } from '../../kafka-client/settings.js'
+import { createNodeClock } from '../../runtime/node/clock.js'
+import { createNodeNetwork } from '../../runtime/node/network.js'
+import { wallTime } from '../../runtime/node/real-time.js'
+import type { Network, TlsContext } from '../../runtime/ports.js'
+import { ANONYMOUS } from '../../security/principal.js'
+import type { RegistryAccess } from '../../serde/registry/access.js'
+import { isLoopback, reachableHost } from '../http/address.js'
+import type { LoginListener } from '../http/login-listener.js'
+import { type Login, servingNode } from '../http/logins.js'
+import type { HttpServer } from '../http/server.js'
+import { listenAs, type ServiceParts } from '../http/service.js'
+import type { RegistryServer } from '../registry/server.js'
+import { History } from './history/history.js'
+import type { PersonalLogin } from './logins.js'
+import { CLIENT, startConsole } from './server.js'
+import type { Identity } from './user.js'
+
+/** Rejects with a message for the user. */
+export async function startNodeConsole(parts: ServiceParts, registry: RegistryServer | null): Promise<HttpServer> {
+  const { config, listener, logins, logger } = parts
+  const token = config.get('console.token') || null
+  const network = createNodeNetwork({ keepAlive: false })
+  const history = new History({ broker: parts.broker, clock: createNodeClock(), logger })
+  const identityOf = (login: Login | null, clientAddress: string): Identity => {
+    const request: RegistryAccess['request'] = async (method, path, body) =>
+      registry!.call(logins.callerOf(login?.principal ?? ANONYMOUS, clientAddress), method, path, body)
+    return {
+      name: login?.principal.name ?? null,
+      isValid: async () => true,
+      node: () => servingNode(parts.broker()),
+      connect: async node => ({
+        settings: await clientSettingsOf(node!, listener, network, login),
+        registry: registry && { request },
+        history,
+      }),
+    }
+  }
+  const personal: PersonalLogin = {
+    takesPasswords: () => logins.takesPasswords,
+    logIn: async (credentials, clientAddress) => {
+      // `logIn` tolerates a token that has just expired, but brokers would give its session no time for a request.
+      const current = async () => {
+        const login = await logins.logIn(credentials, clientAddress)
+        return login !== null && login.validUntil > wallTime() ? login : null
+      }
+      const login = await current()
+      const isValid = async () => (await current()) !== null
+      return login && { ...identityOf(login, clientAddress), isValid }
+    },
+  }
+  const server = await listenAs('console.listener', parts, address => {
+    expectProtection(address.host, listener, token)
+    return startConsole({
+      ...address,
+      login: listener.hasSasl ? personal : { identity: identityOf(null, '127.0.0.1'), token },
+      tls: listener.tls,
+      hasRegistry: registry !== null,
+      nodeId: config.node.nodeId,
+      isReadOnly: config.get('console.read.only'),
+      logger,
+    })
+  })
+  history.start()
+  const close = () => {
+    history.close()
+    return server.close()
+  }
+  return { ...server, close }
+}
+
+function expectProtection(host: string, { name, hasSasl, tls }: LoginListener, token: string | null): void {
+  if (hasSasl && token !== null) throw new Error(`people log in as users of the listener ${name}: remove console.token`)
+  if (hasSasl) return
+  if (tls?.clientAuth === 'required') {
+    throw new Error(
+      `the listener ${name} knows users only by certificates, whose keys the console does not have: add a SASL ` +
+        'listener, set http.login.listener.name, or run `ottla console` with --command-config',
+    )
+  }
+  if (token === null && !isLoopback(host)) {
+    throw new Error('a console that other machines can reach needs a login: set console.token, or add a SASL listener')
+  }
+}
+
+/** A container may not reach the address that it advertises, so the console connects to the bound one instead. */
+async function clientSettingsOf(
+  node: Broker,
+  listener: LoginListener,
+  network: Network,
+  login: Login | null,
+): Promise<ClientSettings> {
+  const { host, port } = node.listeners.find(({ name }) => name === listener.name)!
+  const advertised = node.parts!.config().node.advertisedListeners.find(({ name }) => name === listener.name)
+  const own = { host, port: advertised?.port || port }
+  const bound = { host: reachableHost(listener.host ?? ''), port }
+  const connect: Network['connect'] = to =>
+    network.connect(to.host === own.host && to.port === own.port ? { ...to, ...bound } : to)
+  const tls = listener.tls && (await clientTlsOf(node, listener, network))
+  const security = { tls, mechanism: login?.mechanism ?? null }
+  return { ...CLIENT, bootstrap: [own], security, network: { ...network, connect } }
+}
+
+/** Uses the current stores of the listener for each connection. */
+async function clientTlsOf(node: Broker, { name, hasSasl }: LoginListener, network: Network): Promise<TlsContext> {
+  const engine = await network.loadTls!()
+  const { rootCertificates } = await import('node:tls')
+  const context = (): TlsContext => {
+    const settings = node.parts!.security.tls!.settings(name, 'client')
+    const trusted = [...(settings.trusted ?? rootCertificates), ...settings.identities.map(({ chain }) => chain)]
+    // Without SASL, the console sends no certificate: the node's certificate would give its permissions to everybody.
+    return engine.createContext({ ...settings, trusted, identities: hasSasl ? settings.identities : [] })
+  }
+  return { accept: plain => context().accept(plain), connect: async (...args) => context().connect(...args) }
+}

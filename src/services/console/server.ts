@@ -1,0 +1,100 @@
+import { ErrorCode, errorName, isRetriable } from '#protocol/errors.js'
+import { Failure, Status } from '../../kafka-client/failure.js'
+import { createNodeClock } from '../../runtime/node/clock.js'
+import type { Logger } from '../../runtime/ports.js'
+import { checkOrigin } from '../http/access.js'
+import type { HttpAddress } from '../http/address.js'
+import { HttpError, type HttpRequest, json, type Route } from '../http/route.js'
+import type { ServerTls } from '../http/secure-server.js'
+import { type HttpServer, startHttpServer } from '../http/server.js'
+import { assetRoutes } from './assets.js'
+import { ConsoleLogins, type PersonalLogin, type SharedLogin } from './logins.js'
+import type { ConsoleRoute } from './route.js'
+import { consoleRoutes } from './routes.js'
+
+/** The settings of the console's Kafka clients. */
+export const CLIENT = { clientId: 'ottla-console', timeoutMs: 10_000 } as const
+
+export interface ConsoleOptions extends HttpAddress {
+  readonly login: SharedLogin | PersonalLogin
+  readonly tls: ServerTls | null
+  readonly hasRegistry: boolean
+  /** Null for `ottla console`. */
+  readonly nodeId: number | null
+  readonly isReadOnly: boolean
+  readonly logger: Logger
+}
+
+/** Serves the page and its API. Rejects with the error of the operating system if it cannot listen. */
+export async function startConsole(options: ConsoleOptions): Promise<HttpServer> {
+  const { host, port, tls, logger } = options
+  const logins = new ConsoleLogins(options.login, createNodeClock())
+  const end = new AbortController()
+  const views = consoleRoutes(end.signal).map(route =>
+    'takesTicket' in route ? route : forUsers(route, logins, options),
+  )
+  const routes = [...assetRoutes(), ...sessionRoutes(logins, options), ...views]
+  // Browsers do not send the key of a session by themselves, so pages of other sites cannot use a login.
+  const guard = (request: HttpRequest): void => {
+    if (!logins.isRequired) checkOrigin(request, host, 'give the console a token')
+  }
+  const release = (): void => {
+    logins.close()
+    end.abort()
+  }
+  try {
+    const server = await startHttpServer({ host, port, tls, logger, routes, guard })
+    return { ...server, close: () => server.close().then(release) }
+  } catch (error) {
+    release()
+    throw error
+  }
+}
+
+function sessionRoutes(logins: ConsoleLogins, { hasRegistry, nodeId, isReadOnly }: ConsoleOptions): Route[] {
+  const path = '/api/session'
+  const describe: Route['handle'] = async request => {
+    const found = await logins.userOf(request)
+    const user = found?.identity.name ?? null
+    return json({ login: logins.kind, isLoggedIn: found !== null, user, hasRegistry, nodeId, isReadOnly })
+  }
+  const logOut: Route['handle'] = request => {
+    logins.logOut(request)
+    return json({})
+  }
+  return [
+    { method: 'GET', path, handle: describe },
+    { method: 'POST', path, handle: async request => json({ key: await logins.logIn(request) }) },
+    { method: 'DELETE', path, handle: logOut },
+  ]
+}
+
+function forUsers(route: ConsoleRoute, logins: ConsoleLogins, { isReadOnly }: ConsoleOptions): Route {
+  const { method, path, isReading = method === 'GET' } = route
+  const handle: Route['handle'] = async request => {
+    const user = await logins.userOf(request)
+    if (user === null) throw notLoggedIn()
+    if (isReadOnly && !isReading) throw new HttpError(403, 'This console is read-only.')
+    const context = await user.context()
+    try {
+      return json(await route.handle(request, context))
+    } catch (error) {
+      // The token may have expired, or the password may have changed, during the request.
+      if ((await logins.userOf(request)) === null) throw notLoggedIn()
+      if (context.signal.aborted) throw new HttpError(503, 'The node has restarted.')
+      throw error instanceof Failure ? new HttpError(statusOf(error), error.message) : error
+    }
+  }
+  return { method, path, handle }
+}
+
+function notLoggedIn(): HttpError {
+  return new HttpError(401, 'Log in first.', { 'www-authenticate': 'Bearer' })
+}
+
+function statusOf({ status, code }: Failure): number {
+  const name = errorName(code)
+  if (name.endsWith('AUTHORIZATION_FAILED')) return 403
+  if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || name.endsWith('NOT_FOUND')) return 404
+  return status === Status.UNREACHABLE || isRetriable(code) ? 503 : 400
+}

@@ -1,0 +1,106 @@
+import type { Readable } from 'node:stream'
+import { DocumentError } from '../../base/document.js'
+import { type IsVerbatim, parseJsonDocument } from '../../base/json-document.js'
+import { decodeText } from '../../config/text-file.js'
+import type { MemoryBudget } from '../../runtime/memory-budget.js'
+import { HttpError } from './route.js'
+
+/** Parsing millions of values would block the node for seconds. The console's largest offset reset has 600,000. */
+const VALUES_MAX = 1_000_000
+/** A body with records may have more. A list or an object takes about ten times the memory of a number. */
+const RECORDS_BODY_VALUES_MAX = 10_000_000
+const RECORDS_BODY_CONTAINERS_MAX = 2_000_000
+
+/** The body of one request. It is read only if the route asks for it. */
+export class RequestBody {
+  readonly #stream: Readable
+  /** Shared by all requests in progress. */
+  readonly #budget: MemoryBudget
+  #taken = 0
+  #bytes: Promise<Buffer> | null = null
+
+  constructor(stream: Readable, budget: MemoryBudget) {
+    this.#stream = stream
+    this.#budget = budget
+  }
+
+  bytes(): Promise<Buffer> {
+    this.#bytes ??= this.#read()
+    return this.#bytes
+  }
+
+  async json(): Promise<unknown> {
+    const text = decodeText(await this.bytes())
+    if (text.length > VALUES_MAX && valueCount(text) > VALUES_MAX) throw tooMany(VALUES_MAX, 'values')
+    try {
+      return text.trim() === '' ? undefined : JSON.parse(text)
+    } catch (error) {
+      // Only the position is reported, because V8's message quotes the text, which may contain a password.
+      const position = / at position \d+/.exec((error as Error).message)?.[0] ?? ''
+      throw new HttpError(400, `the body is not valid JSON${position}`)
+    }
+  }
+
+  /** Gives the memory back. The rest of the body is discarded. */
+  release(): void {
+    this.#stream.removeAllListeners('data')
+    this.#budget.give(this.#taken)
+    this.#taken = 0
+  }
+
+  #read(): Promise<Buffer> {
+    const { bytesMax } = this.#budget
+    return new Promise((resolve, reject) => {
+      const chunks: Buffer[] = []
+      const fail = (status: number, message: string): void => {
+        chunks.length = 0
+        this.#stream.removeAllListeners('data')
+        reject(new HttpError(status, message))
+      }
+      const onClose = (): void => fail(400, 'the connection was closed before the end of the body')
+      if (this.#stream.destroyed) return onClose()
+      this.#stream.on('data', (chunk: Buffer) => {
+        if (this.#taken + chunk.length > bytesMax) return fail(413, `the body is larger than ${bytesMax} bytes`)
+        if (!this.#budget.tryTake(chunk.length)) return fail(503, 'other large requests are in progress: try again')
+        this.#taken += chunk.length
+        chunks.push(chunk)
+      })
+      this.#stream.once('end', () => resolve(Buffer.concat(chunks.splice(0))))
+      this.#stream.once('close', onClose)
+    })
+  }
+}
+
+/** Parses a body with records. The contents that `isVerbatim` selects stay text, so each counts as one value. */
+export function recordsBodyOf(bytes: Buffer, isVerbatim: IsVerbatim): unknown {
+  let values = 0
+  let containers = 0
+  const count = (isContainer: boolean): void => {
+    if (++values > RECORDS_BODY_VALUES_MAX) throw tooMany(RECORDS_BODY_VALUES_MAX, 'values')
+    if (isContainer && ++containers > RECORDS_BODY_CONTAINERS_MAX) {
+      throw tooMany(RECORDS_BODY_CONTAINERS_MAX, 'lists and objects')
+    }
+  }
+  try {
+    return parseJsonDocument(decodeText(bytes), isVerbatim, count).value
+  } catch (error) {
+    throw error instanceof DocumentError ? new HttpError(400, `position ${error.offset}: ${error.message}`) : error
+  }
+}
+
+/** Returns an upper bound, because each value in a list or an object follows a bracket or a comma. */
+function valueCount(json: string): number {
+  let count = 0
+  let isInString = false
+  for (let at = 0; at < json.length && count <= VALUES_MAX; at++) {
+    const character = json[at]
+    if (character === '"') isInString = !isInString
+    else if (character === '\\') at++
+    else if (!isInString && (character === ',' || character === '[' || character === '{')) count++
+  }
+  return count
+}
+
+function tooMany(limit: number, what: string): HttpError {
+  return new HttpError(413, `the body has more than ${limit} ${what}: send several smaller requests`)
+}

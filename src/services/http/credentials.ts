@@ -1,0 +1,36 @@
+import { isUtf8 } from 'node:buffer'
+import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
+import type { ClientMechanism } from '../../security/sasl/mechanism.js'
+import { oauthClient } from '../../security/sasl/oauth/exchange.js'
+import { plainClient } from '../../security/sasl/plain.js'
+import { scramClient } from '../../security/sasl/scram/client.js'
+
+export type Credentials = { readonly username: string; readonly password: string } | { readonly token: string }
+
+/** Reads the header Authorization. Null unless it is Basic or Bearer. */
+export function credentialsOf(header = ''): Credentials | null {
+  const [, scheme, value = ''] = /^(Basic|Bearer) +(\S+)$/i.exec(header) ?? []
+  if (scheme === undefined) return null
+  if (scheme.toLowerCase() === 'bearer') return { token: value }
+  const bytes = Buffer.from(value, 'base64')
+  // Python's requests sends Latin-1.
+  const pair = bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1')
+  const at = pair.indexOf(':')
+  return at === -1 ? null : { username: pair.slice(0, at), password: pair.slice(at + 1) }
+}
+
+export function headerOf(credentials: Credentials): string {
+  if ('token' in credentials) return `Bearer ${credentials.token}`
+  return `Basic ${Buffer.from(`${credentials.username}:${credentials.password}`).toString('base64')}`
+}
+
+/** The SASL login with these credentials; null if the mechanism takes the other kind. */
+export function mechanismOf(name: string, credentials: Credentials): ClientMechanism | null {
+  if ('token' in credentials) {
+    return name === 'OAUTHBEARER' ? oauthClient({ current: async () => credentials.token }) : null
+  }
+  const { username, password } = credentials
+  const scram = SCRAM_MECHANISMS.find(mechanism => mechanism.name === name)
+  if (scram !== undefined) return scramClient(scram, username, password)
+  return name === 'PLAIN' ? plainClient(username, password) : null
+}

@@ -1,0 +1,115 @@
+import type { Broker } from '../../broker/create-broker.js'
+import type { NodeParts } from '../../broker/node-parts.js'
+import { NO_LEADER } from '../../metadata/image.js'
+import { isVoter, replicaKey } from '../../metadata/voters.js'
+
+/** Why a node is not ready. Anybody can read it, so it has no names, paths or addresses. */
+export interface Reason {
+  readonly code: 'starting' | 'stopping' | 'failed' | 'no-controller' | 'fenced' | 'disk-stalled' | 'catching-up'
+  readonly message: string
+}
+
+const FAILED: Reason = { code: 'failed', message: 'the node cannot continue: see its log, then restart it' }
+const STOPPING: Reason = { code: 'stopping', message: 'the node is shutting down' }
+const NO_CONTROLLER: Reason = {
+  code: 'no-controller',
+  message: 'no active controller: start a majority of the controllers, and check that this node can reach them',
+}
+const FENCED: Reason = {
+  code: 'fenced',
+  message: 'the controller has fenced this broker: check its load and its connection to the controller',
+}
+const DISK_STALLED: Reason = {
+  code: 'disk-stalled',
+  message: 'a log directory has stalled: check its disk, which the log and the metrics of this node name',
+}
+
+/** Decides whether a node is alive and ready. */
+export class Health {
+  readonly #broker: () => Broker | null
+  /** What was seen of each run of the node. */
+  readonly #runs = new WeakMap<Broker, { hasServed: boolean; hasFailed: boolean; wasInSync: boolean }>()
+  /** The node has started and has applied its seed. */
+  hasStarted = false
+
+  constructor(broker: () => Broker | null) {
+    this.#broker = broker
+  }
+
+  onStarted(): void {
+    this.hasStarted = true
+    const broker = this.#broker()
+    if (broker !== null) this.#runOf(broker)
+  }
+
+  /** The reasons why the node is not alive. The list is empty unless a restart would help. */
+  whyNotAlive(): readonly Reason[] {
+    return this.whyNotReady().filter(reason => reason === FAILED)
+  }
+
+  whyNotReady(): readonly Reason[] {
+    const broker = this.#broker()
+    if (broker?.parts == null) return [starting('opening the log directories')]
+    const { parts, isServing, nodeId } = broker
+    const { hasServed, hasFailed } = this.#runOf(broker)
+    const state = parts.broker?.lifecycle.state
+    if (hasFailed) return [FAILED]
+    if (state === 'stopping' || state === 'stopped' || (hasServed && !isServing)) return [STOPPING]
+    const reasons: Reason[] = []
+    if (!isServing) reasons.push(starting(stepOf(parts)))
+    else if (!this.hasStarted) reasons.push(starting('applying the seed'))
+    else if (state !== undefined && parts.image().cluster.broker(nodeId)?.fenced !== false) reasons.push(FENCED)
+    if (parts.watches.isAnyStalled) reasons.push(DISK_STALLED)
+    // Nodes that are only brokers serve their partitions without a controller, so they must not all become unready.
+    if (broker.activeControllerId === -1 && (!isServing || parts.controller !== null)) reasons.push(NO_CONTROLLER)
+    return reasons
+  }
+
+  /**
+   * Like `whyNotReady`, but the node must also have caught up once since its start. A later lag does not count: it is
+   * often the fault of the leader, and would make all its followers unready.
+   */
+  whyNotInSync(): readonly Reason[] {
+    const reasons = this.whyNotReady()
+    if (reasons.length > 0) return reasons
+    const broker = this.#broker()!
+    const run = this.#runOf(broker)
+    const lag = run.wasInSync ? null : lagOf(broker.nodeId, broker.parts!)
+    run.wasInSync = lag === null
+    return lag === null ? [] : [{ code: 'catching-up', message: `the node is catching up: ${lag}` }]
+  }
+
+  #runOf(broker: Broker) {
+    const run = this.#runs.get(broker) ?? { hasServed: false, hasFailed: false, wasInSync: false }
+    if (!this.#runs.has(broker)) {
+      this.#runs.set(broker, run)
+      void broker.failed.then(() => (run.hasFailed = true))
+    }
+    run.hasServed ||= broker.isServing
+    return run
+  }
+}
+
+function lagOf(nodeId: number, { config, directories, image, quorum }: NodeParts): string | null {
+  const own = replicaKey(nodeId, directories.metadata.metaProperties?.directoryId ?? undefined)
+  const joins = config().get('controller.quorum.auto.join.enable') && config().node.roles.controller
+  if (joins && quorum.kraftVersion > 0 && !isVoter(quorum.voters, own)) return 'it is not a voter yet'
+  let behind = 0
+  for (const { partitions } of image().topics.all()) {
+    for (const { replicas, isr, addingReplicas, leader } of partitions) {
+      // Nobody can catch up without a leader, and a replica that is being added has never been in sync.
+      if (leader === NO_LEADER || addingReplicas.includes(nodeId)) continue
+      if (replicas.includes(nodeId) && !isr.includes(nodeId)) behind++
+    }
+  }
+  return behind === 0 ? null : `${behind} of its replicas ${behind === 1 ? 'is' : 'are'} not in sync`
+}
+
+function starting(step: string): Reason {
+  return { code: 'starting', message: `the node is starting: ${step}` }
+}
+
+function stepOf({ broker }: NodeParts): string {
+  if (broker?.lifecycle.state === 'registering') return 'registering with the controller'
+  return broker === null || broker.lifecycle.state === 'idle' ? 'opening its listeners' : 'loading metadata and logs'
+}

@@ -1,0 +1,187 @@
+import { createHash } from 'node:crypto'
+import type { Broker } from '../../broker/create-broker.js'
+import type { NodeParts } from '../../broker/node-parts.js'
+import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
+import { pause } from '../../runtime/node/pause.js'
+import { wallTime } from '../../runtime/node/real-time.js'
+import { OnceLog } from '../../runtime/once-log.js'
+import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+import { ALL_PERMISSIONS } from '../../security/acl/authorizer.js'
+import { ANONYMOUS, type Principal } from '../../security/principal.js'
+import type { ClientMechanism, ListenerMechanisms } from '../../security/sasl/mechanism.js'
+import type { Caller } from './caller.js'
+import { type Credentials, credentialsOf, mechanismOf } from './credentials.js'
+import type { LoginListener } from './login-listener.js'
+import { HttpError, type HttpRequest } from './route.js'
+
+/** Accepted credentials are checked again after this time, and whenever users or options change. */
+const ACCEPTED_MS: Millis = 60_000
+const ACCEPTED_MAX = 10_000
+/** Checks of different credentials in progress, for each client address. */
+const CHECKS_MAX = 100
+const CHALLENGE = { 'www-authenticate': 'Basic realm="Ottla", charset="UTF-8"' }
+
+export interface Login {
+  readonly principal: Principal
+  /** Logs in at brokers as the same user. */
+  readonly mechanism: ClientMechanism
+  /** When the login expires, in wall time. */
+  readonly validUntil: Millis
+}
+
+/** Checks the credentials of HTTP clients with the SASL mechanisms or the certificate rules of a Kafka listener. */
+export class Logins {
+  readonly #listener: LoginListener
+  readonly #broker: () => Broker | null
+  readonly #log: OnceLog
+  /** Logins that are accepted or in progress, by `keyOf`. Null for a refusal. */
+  #known = new Map<string, Promise<Login | null>>()
+  /** What the known logins were checked against. */
+  #source: ListenerMechanisms | null = null
+  readonly #checksByAddress = new Map<string, number>()
+  #lastPasswordCheck: Promise<unknown> = Promise.resolve()
+
+  constructor(listener: LoginListener, broker: () => Broker | null, clock: Clock, logger: Logger) {
+    this.#listener = listener
+    this.#broker = broker
+    this.#log = new OnceLog(clock, (fields, message) => logger.info(fields, message))
+  }
+
+  /** Whether the listener has a mechanism for passwords. */
+  get takesPasswords(): boolean {
+    return this.#mechanisms(this.#parts()).names.some(name => name !== 'OAUTHBEARER')
+  }
+
+  /** Rejects with HttpError. */
+  async identify(request: HttpRequest): Promise<Caller> {
+    const { clientAddress } = request
+    if (!this.#listener.hasSasl) return this.callerOf(this.#principalOf(request.certificate()), clientAddress)
+    const credentials = credentialsOf(request.header('authorization'))
+    const login = credentials && (await this.logIn(credentials, clientAddress))
+    if (login === null) throw new HttpError(401, 'Unauthorized', CHALLENGE)
+    return this.callerOf(login.principal, clientAddress)
+  }
+
+  callerOf(principal: Principal, clientAddress: string): Caller {
+    const session = { principal, clientAddress, securityProtocol: this.#listener.securityProtocol, mechanism: null }
+    const { authorizer } = this.#parts()
+    return { principal, permissions: authorizer?.permissionsOf(session, 'SchemaRegistry') ?? ALL_PERMISSIONS }
+  }
+
+  /** Null if the credentials are wrong. Rejects with HttpError if they cannot be checked now. */
+  async logIn(credentials: Credentials, clientAddress: string): Promise<Login | null> {
+    const parts = this.#parts()
+    const known = this.#knownLogins(parts)
+    const key = keyOf(credentials, parts)
+    const earlier = known.get(key)
+    if (earlier !== undefined) {
+      const login = await earlier
+      if (login === null || login.validUntil > wallTime()) return login
+      if (known.get(key) !== earlier) return this.logIn(credentials, clientAddress)
+    }
+    const checks = this.#checksByAddress.get(clientAddress) ?? 0
+    if (checks >= CHECKS_MAX) throw new HttpError(429, 'too many logins from this address are in progress')
+    this.#checksByAddress.set(clientAddress, checks + 1)
+    if (known.size >= ACCEPTED_MAX) known.delete(known.keys().next().value!)
+    const check = this.#check(parts, credentials, clientAddress)
+    known.set(key, check)
+    const login = await check
+    if (login === null) known.delete(key)
+    const left = this.#checksByAddress.get(clientAddress)! - 1
+    if (left === 0) this.#checksByAddress.delete(clientAddress)
+    else this.#checksByAddress.set(clientAddress, left)
+    return login
+  }
+
+  #knownLogins(parts: NodeParts): Map<string, Promise<Login | null>> {
+    const source = this.#mechanisms(parts)
+    if (source !== this.#source) this.#known = new Map()
+    this.#source = source
+    return this.#known
+  }
+
+  async #check(parts: NodeParts, credentials: Credentials, clientAddress: string): Promise<Login | null> {
+    const mechanisms = this.#mechanisms(parts)
+    const reasons: string[] = []
+    const attempt = () => firstLogin(mechanisms, credentials, reasons)
+    // One password at a time: SCRAM derives its keys in the threads that also sync the logs.
+    const check = 'token' in credentials ? attempt() : this.#lastPasswordCheck.then(attempt)
+    if ('password' in credentials) this.#lastPasswordCheck = check
+    const login = await check
+    if (login !== null) return login
+    // For a password, the reason is not logged. It quotes the user name, where people often type a secret by mistake.
+    const reason = 'token' in credentials && reasons.length > 0 ? `: ${reasons[0]}` : ''
+    this.#log.warn({}, `failed HTTP authentication from ${clientAddress}${reason}`)
+    await pause(parts.config().get('connection.failed.authentication.delay.ms'))
+    return null
+  }
+
+  #principalOf(certificate: Buffer | null): Principal {
+    const { tls } = this.#parts().security.ofListener(this.#listener) ?? {}
+    try {
+      return tls?.principalOf(certificate) ?? ANONYMOUS
+    } catch (error) {
+      throw new HttpError(401, (error as Error).message)
+    }
+  }
+
+  #mechanisms({ security }: NodeParts): ListenerMechanisms {
+    return security.ofListener(this.#listener)!.mechanisms!()
+  }
+
+  #parts(): NodeParts {
+    return servingNode(this.#broker()).parts!
+  }
+}
+
+/** Throws HttpError unless the node serves clients. */
+export function servingNode(broker: Broker | null): Broker {
+  if (broker?.isServing) return broker
+  throw new HttpError(503, 'the node is starting or stopping: try again, or use another node')
+}
+
+/** The hash covers the user's stored SCRAM keys, so that a changed or deleted password matches no known login. */
+function keyOf(credentials: Credentials, { image }: NodeParts): string {
+  const hash = createHash('sha256').update(JSON.stringify(credentials))
+  if ('username' in credentials) {
+    for (const { type } of SCRAM_MECHANISMS)
+      hash.update(image().scram.credential(type, credentials.username)?.storedKey ?? '')
+  }
+  return hash.digest('base64')
+}
+
+/** HTTP does not name a mechanism, so each enabled one is tried. Adds the reason of each failure to `reasons`. */
+async function firstLogin(
+  mechanisms: ListenerMechanisms,
+  credentials: Credentials,
+  reasons: string[],
+): Promise<Login | null> {
+  for (const name of mechanisms.names) {
+    const mechanism = mechanismOf(name, credentials)
+    const login = mechanism && (await exchange(mechanisms, mechanism, reasons).catch(() => null))
+    if (login !== null) return login
+  }
+  return null
+}
+
+async function exchange(
+  mechanisms: ListenerMechanisms,
+  mechanism: ClientMechanism,
+  reasons: string[],
+): Promise<Login | null> {
+  const server = mechanisms.begin(mechanism.name)
+  const client = mechanism.begin()
+  for (let message = await client.step(null); message !== null; ) {
+    const step = await server.step(message)
+    if (step.kind === 'failure') {
+      reasons.push(step.reason)
+      break
+    }
+    if (step.kind === 'success') {
+      const validUntil = Math.min(step.expiresAt ?? Infinity, wallTime() + ACCEPTED_MS)
+      return { principal: step.principal, mechanism, validUntil }
+    }
+    message = await client.step(step.bytes)
+  }
+  return null
+}

@@ -1,0 +1,102 @@
+import type { Broker } from '../../broker/create-broker.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { createNodeClock } from '../../runtime/node/clock.js'
+import type { Logger } from '../../runtime/ports.js'
+import { Collector } from '../metrics/collector.js'
+import { isLoopback } from './address.js'
+import { Health } from './health.js'
+import { healthRoutes, metricsRoute } from './monitoring-routes.js'
+import { HttpError, type Route } from './route.js'
+import { type HttpServer, startHttpServer } from './server.js'
+import { type HttpSettings, httpSettingsOf, nodeTagOf, otlpUrlOf } from './settings.js'
+
+export interface MonitoringOptions {
+  readonly config: BrokerConfig
+  readonly logger: Logger
+  /** The current run of the node; null if there is none. */
+  readonly broker: () => Broker | null
+  /** Further routes. They answer 503 until `ready` is called. */
+  readonly routes?: readonly Route[] | undefined
+  /** In the image, the server is on by default and listens where the Kafka listeners do. */
+  readonly isImage?: boolean | undefined
+}
+
+/** The HTTP server and the export of metrics. They start before their node and end after it. */
+export interface Monitoring {
+  /** Null without a server. */
+  readonly url: string | null
+  /** The node has started and has applied its seed. */
+  ready(): void
+  close(): Promise<void>
+}
+
+/** Rejects with a message for the user, and then leaves nothing open. */
+export async function startMonitoring(options: MonitoringOptions): Promise<Monitoring> {
+  const { config, logger, broker, routes = [], isImage = false } = options
+  const settings = httpSettingsOf(config, isImage)
+  const url = otlpUrlOf(config)
+  const clock = createNodeClock()
+  const health = new Health(broker)
+  const collector = new Collector({ broker, clock, isReady: () => health.whyNotReady().length === 0 })
+  let server: HttpServer | null = null
+  let exporter: { close(): void } | null = null
+  const close = async (): Promise<void> => {
+    exporter?.close()
+    collector.close()
+    await server?.close()
+  }
+  try {
+    if (settings !== null) {
+      const own = [...healthRoutes(health, nodeTagOf(config)), metricsRoute(collector, settings.showsNames)]
+      server = await listen(settings, [...own, ...routes.map(route => afterStart(route, health))], options)
+    }
+    if (url !== null) {
+      const { OtlpExport } = await import('../metrics/otlp-export.js')
+      const intervalMs = config.get('metrics.otlp.interval.ms')
+      exporter = new OtlpExport({ url, intervalMs, nodeId: config.node.nodeId, collector, clock, logger })
+    }
+  } catch (error) {
+    await close()
+    throw error
+  }
+  const isUsed = server !== null || exporter !== null
+  if (!isUsed) collector.close()
+  const ready = (): void => {
+    health.onStarted()
+    if (isUsed) collector.refresh()
+  }
+  return { url: server?.url ?? null, ready, close }
+}
+
+async function listen(
+  settings: HttpSettings,
+  routes: readonly Route[],
+  { config, logger }: MonitoringOptions,
+): Promise<HttpServer | null> {
+  const { host, port, token, showsNames, isOptional } = settings
+  try {
+    const server = await startHttpServer({ host, port, token, routes, logger })
+    if (!showsNames) logger.info({}, '/metrics leaves out topics, groups and consumer lag until http.token is set')
+    if (config.get('http.controls.enable') && token === null && !isLoopback(host)) {
+      logger.warn(
+        {},
+        `the test controls are on: everybody who reaches port ${server.port} can read and delete all data`,
+      )
+    }
+    return server
+  } catch (cause) {
+    const { code, message } = cause as Error & { readonly code?: string }
+    const problem = `cannot serve HTTP on ${host}:${port}: ${code === 'EADDRINUSE' ? 'the port is in use' : message}`
+    if (!isOptional) throw new Error(`${problem}; choose another http.listener`, { cause })
+    logger.warn({}, `${problem}; continuing without /metrics and /readyz. Set KAFKA_HTTP_LISTENER to another port`)
+    return null
+  }
+}
+
+function afterStart(route: Route, health: Health): Route {
+  const handle: Route['handle'] = request => {
+    if (!health.hasStarted) throw new HttpError(503, 'the node is starting: wait until /readyz answers 200')
+    return route.handle(request)
+  }
+  return { ...route, handle }
+}

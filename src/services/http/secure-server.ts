@@ -1,0 +1,68 @@
+import type { RequestListener, Server, ServerOptions } from 'node:http'
+import { createServer } from 'node:https'
+import type { TLSSocket } from 'node:tls'
+import { startTimer } from '../../runtime/node/real-time.js'
+import { tlsOptionsOf } from '../../runtime/node/tls.js'
+import { handshakeError } from '../../runtime/node/tls-errors.js'
+import { PeerVerifier } from '../../runtime/node/tls-peer.js'
+import type { Logger, TlsSettings } from '../../runtime/ports.js'
+
+const HANDSHAKE_MS = 10_000
+const STORES_POLL_MS = 5
+
+export interface ServerTls {
+  readonly clientAuth: TlsSettings['clientAuth']
+  /** The same object until the stores are reloaded; null while they are not open. */
+  settings(): TlsSettings | null
+}
+
+/**
+ * An HTTPS server whose new connections get the current certificate. It accepts the same clients as a Kafka listener.
+ * When `serve` gets a request, `authorized` of its socket says whether the client has a verified certificate.
+ */
+export function createSecureServer(
+  tls: ServerTls,
+  options: ServerOptions,
+  serve: RequestListener,
+  logger: Logger,
+): Server {
+  const { clientAuth } = tls
+  const accepted = new WeakSet<TLSSocket>()
+  let applied: { readonly settings: TlsSettings; readonly verifier: PeerVerifier } | null = null
+  const accepts = (socket: TLSSocket): boolean => {
+    if (clientAuth === 'none' || accepted.has(socket)) return true
+    // Node.js still parses the requests that it has read before the socket was destroyed.
+    if (socket.destroyed) return false
+    try {
+      if (applied === null) throw new Error('the stores are not open yet')
+      socket.authorized = applied.verifier.verifyClient(socket) !== null
+      accepted.add(socket)
+      return true
+    } catch (error) {
+      const reason = handshakeError(error as Error).message
+      logger.info({ address: socket.remoteAddress, reason }, 'refused an HTTPS client')
+      socket.destroy()
+      return false
+    }
+  }
+  // Node.js only records its verdict, because the verifier decides.
+  const clients = { requestCert: clientAuth !== 'none', rejectUnauthorized: false }
+  const server = createServer({ ...options, ...clients, handshakeTimeout: HANDSHAKE_MS }, (request, response) => {
+    if (accepts(request.socket as TLSSocket)) serve(request, response)
+  })
+  const applySettings = (): void => {
+    const settings = tls.settings()
+    if (settings === null || settings === applied?.settings) return
+    server.setSecureContext(tlsOptionsOf(settings))
+    applied = { settings, verifier: new PeerVerifier({ ...settings, clientAuth }) }
+  }
+  server.prependListener('connection', applySettings)
+  // Bun begins the handshake before it reports a connection, so the first client would get no certificate.
+  const awaitSettings = (): void => {
+    applySettings()
+    if (applied === null && server.listening) startTimer(STORES_POLL_MS, awaitSettings)
+  }
+  if (process.versions.bun !== undefined) server.once('listening', awaitSettings)
+  server.on('secureConnection', (socket: TLSSocket) => void accepts(socket.unref()))
+  return server
+}

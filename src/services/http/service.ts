@@ -1,0 +1,48 @@
+/** What the servers of the registry and the console share. */
+import type { Broker } from '../../broker/create-broker.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { createNodeClock } from '../../runtime/node/clock.js'
+import type { Logger } from '../../runtime/ports.js'
+import { printable } from '../../runtime/printable.js'
+import type { HttpAddress } from './address.js'
+import { type LoginListener, loginListenerOf } from './login-listener.js'
+import { Logins } from './logins.js'
+import { addressOfOption } from './settings.js'
+
+export interface ServiceOptions {
+  readonly config: BrokerConfig
+  readonly logger: Logger
+  /** The current run of the node; null if there is none. */
+  readonly broker: () => Broker | null
+  /** In the image, a port without a host is opened where the Kafka listeners are. */
+  readonly isImage?: boolean | undefined
+}
+
+export interface ServiceParts extends ServiceOptions {
+  readonly listener: LoginListener
+  readonly logins: Logins
+}
+
+/** Throws with a message for the user. */
+export function servicePartsOf(options: ServiceOptions): ServiceParts {
+  const { config, broker, logger } = options
+  const listener = loginListenerOf(config, broker)
+  return { ...options, listener, logins: new Logins(listener, broker, createNodeClock(), logger) }
+}
+
+/** Starts a server at the address in an option. Rejects with a message that names the option. */
+export async function listenAs<T>(
+  option: 'registry.listener' | 'console.listener',
+  { config, isImage = false }: ServiceOptions,
+  listen: (address: HttpAddress) => Promise<T>,
+): Promise<T> {
+  const text = config.get(option) ?? ''
+  const address = addressOfOption(option, text, config, isImage)
+  try {
+    return await listen(address)
+  } catch (cause) {
+    const { code, message } = cause as Error & { readonly code?: string }
+    const problem = code === 'EADDRINUSE' ? 'the port is in use; choose another one' : message
+    throw new Error(`${option}=${printable(text)}: ${problem}`, { cause })
+  }
+}

@@ -1,0 +1,84 @@
+/** Reads the options of HTTP and metrics. All functions throw errors with a message for the user. */
+import { createHash } from 'node:crypto'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { printable } from '../../runtime/printable.js'
+import { type HttpAddress, isLoopback, parseAddress } from './address.js'
+
+/** The usual port of the JMX exporter. */
+const IMAGE_PORT = 9404
+/** The header of health responses that has `nodeTagOf`. */
+export const NODE_HEADER = 'ottla-node'
+
+export interface HttpSettings extends HttpAddress {
+  readonly token: string | null
+  /** Nobody asked for the server, so the node runs without it if its port is in use. */
+  readonly isOptional: boolean
+  /** Whether /metrics names topics and groups. */
+  readonly showsNames: boolean
+}
+
+/** Null for no server. */
+export function httpSettingsOf(config: BrokerConfig, isImage: boolean): HttpSettings | null {
+  const given = config.get('http.listener')
+  const hasControls = config.get('http.controls.enable')
+  const text = given ?? (isImage ? String(IMAGE_PORT) : '')
+  if (text === '' && hasControls)
+    throw new Error(`the test controls need HTTP: add --http ${IMAGE_PORT}, or set http.listener`)
+  if (text === '') return null
+  const address = addressOfOption('http.listener', text, config, isImage)
+  const isOptional = given === null && !hasControls
+  const rival = config.node.listeners.find(({ port }) => port !== 0 && port === address.port)
+  if (rival !== undefined && isOptional) return null
+  if (rival !== undefined)
+    throw new Error(`http.listener=${text}: the listener ${rival.name} has this port; choose another one`)
+  const token = config.get('http.token') || null
+  if (token !== null && !/^[!-~]+$/.test(token)) throw new Error('http.token: expected ASCII characters without blanks')
+  const needsToken = token === null && isSecured(config)
+  if (hasControls && needsToken && !isLoopback(address.host)) {
+    throw new Error(
+      'the test controls bypass the logins and ACLs of this node: set http.token, or an http.listener on loopback',
+    )
+  }
+  return { ...address, token, isOptional, showsNames: !needsToken }
+}
+
+export function addressOfOption(option: string, text: string, config: BrokerConfig, isImage: boolean): HttpAddress {
+  const address = parseAddress(text, isImage ? widestHostOf(config) : '127.0.0.1')
+  if (address !== null) return address
+  throw new Error(`${option}=${printable(text)}: expected a port up to 65535, host:port, or :port for every interface`)
+}
+
+/** A container in the network of its host may keep Kafka's listeners off some interfaces. HTTP does the same. */
+function widestHostOf({ node }: BrokerConfig): string {
+  const hosts = node.listeners.map(({ host }) => host ?? '')
+  if (hosts.some(host => ['', '0.0.0.0', '::'].includes(host))) return ''
+  return hosts.find(host => !isLoopback(host)) ?? '127.0.0.1'
+}
+
+function isSecured(config: BrokerConfig): boolean {
+  const isPlain = config.node.listeners.every(({ securityProtocol }) => securityProtocol === 'PLAINTEXT')
+  return !isPlain || Boolean(config.get('authorizer.class.name'))
+}
+
+/** Null for no export. */
+export function otlpUrlOf(config: BrokerConfig): URL | null {
+  const text = config.get('metrics.otlp.endpoint')
+  if (!text) return null
+  if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {
+    throw new Error('metrics.otlp.endpoint: expected a URL such as http://localhost:4318')
+  }
+  const url = new URL(text)
+  if (url.username !== '' || url.password !== '') {
+    throw new Error(
+      'metrics.otlp.endpoint: clients can read this option; put credentials into OTEL_EXPORTER_OTLP_HEADERS',
+    )
+  }
+  if (url.pathname === '/') url.pathname = '/v1/metrics'
+  return url
+}
+
+/** Tells nodes apart that share a network: the HTTP port may belong to any of them. */
+export function nodeTagOf({ node }: BrokerConfig): string {
+  const addresses = node.listeners.map(({ host, port }) => `${host}:${port}`)
+  return createHash('sha256').update(`${node.nodeId} ${addresses}`).digest('hex').slice(0, 8)
+}

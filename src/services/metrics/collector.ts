@@ -1,0 +1,121 @@
+import { inSlices } from '../../base/slices.js'
+import type { Broker } from '../../broker/create-broker.js'
+import { pauseUntil } from '../../runtime/pause.js'
+import type { Clock, Millis } from '../../runtime/ports.js'
+import { reportBackups } from './backup-metrics.js'
+import { METRICS, type MetricName, type Report, type SeriesTarget, type Steps } from './catalog.js'
+import { reportClients } from './client-metrics.js'
+import { reportController } from './controller-metrics.js'
+import { EventLoopDelay } from './event-loop.js'
+import { consumedTopics, reportGroups, reportLag, wantHighWatermarks } from './group-metrics.js'
+import { HighWatermarks, WAIT_MS_MAX } from './high-watermarks.js'
+import { labelOf } from './label.js'
+import { reportNode } from './node-metrics.js'
+import { reportProcess } from './process-metrics.js'
+import { reportReplicas } from './replica-metrics.js'
+import { RequestMetrics } from './request-metrics.js'
+import { SharePositions } from './share-positions.js'
+import { reportTraffic } from './traffic-metrics.js'
+
+/** A metric reports at most this many series that name a topic or a group. */
+export const SERIES_MAX = 50_000
+/** The labels that have a name which users chose. */
+const NAMES = ['topic', 'consumergroup', 'backup']
+/** After this much work on metrics, the collector pauses so that the node can handle requests. */
+const SLICE_MS: Millis = 3
+/** Quantiles cover one to two periods. */
+const PERIOD_MS: Millis = 60_000
+
+export interface CollectorParts {
+  /** The current run of the node; null if there is none. */
+  readonly broker: () => Broker | null
+  readonly isReady: () => boolean
+  /** Real time, also if the node has a virtual clock. */
+  readonly clock: Clock
+}
+
+/** Reads the metrics of a node in short slices. It changes nothing in the node. */
+export class Collector {
+  readonly #parts: CollectorParts
+  readonly #eventLoop: EventLoopDelay
+  readonly #lateLeaders = new Set<number>()
+  readonly #pendingShares = new Set<string>()
+  #requests: RequestMetrics | null = null
+  #periodEnd: Millis = 0
+  #isClosed = false
+
+  constructor(parts: CollectorParts) {
+    this.#parts = parts
+    this.#eventLoop = new EventLoopDelay(parts.clock, () => this.refresh())
+  }
+
+  /** Begins to measure the requests of a new run of the node, and forgets old times. */
+  refresh(): void {
+    const parts = this.#parts.broker()?.parts ?? null
+    if (parts !== this.#requests?.parts) this.#requests = parts === null ? null : new RequestMetrics(parts)
+    if (parts?.broker) parts.broker.telemetry.isExported = true
+    const now = this.#parts.clock.now()
+    if (now < this.#periodEnd) return
+    this.#periodEnd = now + PERIOD_MS
+    this.#requests?.beginPeriod()
+    this.#eventLoop.times.beginPeriod()
+  }
+
+  /** Without `showsNames`, leaves out all series that name a topic, a group, a backup or a client. */
+  async collect(target: SeriesTarget, showsNames: boolean): Promise<void> {
+    const counts = new Map<MetricName, number>()
+    let omitted = 0
+    const report: Report = (name, value, ...labels) => {
+      const [first] = METRICS[name].labels
+      if (labels.length === 0 || !NAMES.includes(first!)) return target(name, value, ...labels)
+      if (!showsNames) return
+      const count = (counts.get(name) ?? 0) + 1
+      counts.set(name, count)
+      if (count > SERIES_MAX) omitted++
+      else target(name, value, ...labels)
+    }
+    await this.#collectNode(report, target, showsNames)
+    this.#eventLoop.report(report)
+    await reportProcess(report)
+    report('ottla_metrics_omitted_series', omitted)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#eventLoop.close()
+  }
+
+  async #collectNode(report: Report, target: SeriesTarget, showsNames: boolean): Promise<void> {
+    const { clock, isReady } = this.#parts
+    this.refresh()
+    const broker = this.#parts.broker()
+    const requests = this.#requests
+    if (broker === null || requests === null) return report('ottla_ready', 0)
+    const run = (steps: Steps) => inSlices(steps, { clock, sliceMs: SLICE_MS, isOver: () => this.#isClosed })
+    const { parts } = requests
+    report('ottla_ready', Number(isReady()), broker.nodeId, labelOf(broker.clusterId))
+    reportNode(parts, report)
+    await run(requests.report(report))
+    await run(reportController(parts, report))
+    if (parts.broker === null) return
+    const { replicas, groups } = parts.broker
+    await run(reportReplicas(replicas, parts.image, report))
+    await run(reportTraffic(replicas.topics, report))
+    if (replicas.tier !== null) {
+      const { reportTier } = await import('./tier-metrics.js')
+      await run(reportTier(replicas, replicas.tier, report))
+    }
+    await run(reportGroups(groups.machines(), report))
+    if (!showsNames) return
+    await run(reportClients(parts.broker.telemetry.metrics?.series(parts.ports.clock.now()) ?? [], target))
+    const shares = new SharePositions(parts.broker.shareState.client, this.#pendingShares)
+    await run(shares.ask(groups.machines(), parts.image().topics))
+    const ends = new HighWatermarks(broker)
+    await run(wantHighWatermarks(consumedTopics(groups.machines(), shares.topics), ends))
+    const deadline = clock.now() + WAIT_MS_MAX
+    await ends.askLeaders(clock, this.#lateLeaders)
+    await pauseUntil(clock, deadline, Promise.all(shares.answers))
+    await run(reportLag(consumedTopics(groups.machines(), shares.topics), ends, report))
+    await run(reportBackups(groups.machines(), ends, report))
+  }
+}

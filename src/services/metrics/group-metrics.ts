@@ -1,0 +1,112 @@
+import type { GroupMachine } from '../../coordinator/group/group-machine.js'
+import type { Group } from '../../coordinator/group/group-types.js'
+import { backupNameOf } from '../../kafka-client/admin/backup-groups.js'
+import type { Report, Steps } from './catalog.js'
+import type { HighWatermarks } from './high-watermarks.js'
+import { labelOf } from './label.js'
+
+const STATES: { readonly [G in Group as G['type']]: readonly G['state'][] } = {
+  classic: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable'],
+  consumer: ['Empty', 'Assigning', 'Reconciling', 'Stable'],
+  share: ['Empty', 'Stable'],
+  streams: ['Empty', 'NotReady', 'Assigning', 'Reconciling', 'Stable'],
+}
+
+export interface Position {
+  /** The committed offset, or the start offset of a share group. */
+  readonly offset: number
+  /** Later records that a share group has acknowledged or archived. */
+  readonly finished?: number
+}
+
+export interface ConsumedTopic {
+  /** The group id, as the value of a label. */
+  readonly group: string
+  readonly topic: string
+  /** Null if the position is not available. */
+  readonly partitions: Iterable<readonly [number, Position | null]>
+}
+
+/** Counts the groups that this broker coordinates. */
+export function* reportGroups(shards: readonly GroupMachine[], report: Report): Steps {
+  const states = new Map<string, number>()
+  const countOf = (state: string) => states.get(state) ?? 0
+  let groupCount = 0
+  let offsetCount = 0
+  for (const { groups, offsets } of shards) {
+    for (const { groupId, type, state, members } of [...groups.values()]) {
+      groupCount++
+      for (const key of [state, type + state]) states.set(key, countOf(key) + 1)
+      for (const partitions of offsets.of(groupId).values()) offsetCount += partitions.size
+      report('kafka_consumergroup_members', members.size, labelOf(groupId))
+      yield
+    }
+  }
+  for (const [type, names] of Object.entries(STATES)) {
+    for (const state of names) report('ottla_groups', countOf(type + state), type, state)
+  }
+  report('kafka_coordinator_group_groupmetadatamanager_numgroups', groupCount)
+  report('kafka_coordinator_group_groupmetadatamanager_numgroupsstable', countOf('Stable'))
+  report('kafka_coordinator_group_groupmetadatamanager_numgroupsempty', countOf('Empty'))
+  report('kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance', countOf('PreparingRebalance'))
+  report('kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance', countOf('CompletingRebalance'))
+  report('kafka_coordinator_group_groupmetadatamanager_numoffsets', offsetCount)
+}
+
+/** Notes the partitions for which groups have offsets. */
+export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighWatermarks): Steps {
+  for (const { topic, partitions } of topics) {
+    for (const [partition] of partitions) {
+      ends.want(topic, partition)
+      yield
+    }
+  }
+}
+
+/** The groups of backups have metrics of their own, so that alerts on the lag of consumers leave them out. */
+export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks, report: Report): Steps {
+  let unknown = 0
+  for (const { group, topic, partitions } of topics) {
+    if (backupNameOf(group) !== null) continue
+    let sum: number | null = null
+    for (const [partition, position] of partitions) {
+      yield
+      if (position === null) {
+        unknown++
+        continue
+      }
+      const { offset, finished = 0 } = position
+      // Some clients commit -1 for "no offset".
+      if (offset < 0) continue
+      report('kafka_consumergroup_current_offset', offset, group, topic, partition)
+      const end = ends.of(topic, partition)
+      if (end === null) {
+        unknown++
+        continue
+      }
+      // The commit may be newer than the high watermark.
+      const lag = Math.max(0, end - offset - finished)
+      report('kafka_consumergroup_lag', lag, group, topic, partition)
+      sum = (sum ?? 0) + lag
+    }
+    if (sum !== null) report('kafka_consumergroup_lag_sum', sum, group, topic)
+  }
+  report('ottla_consumergroup_unknown_lags', unknown)
+}
+
+/** Iterates over copies. Otherwise an entry that is deleted and added again between two steps would come twice. */
+export function* consumedTopics(
+  shards: readonly GroupMachine[],
+  shared: readonly ConsumedTopic[],
+): Iterable<ConsumedTopic> {
+  yield* shared
+  // A share group may have been replaced by another group since.
+  const sharing = new Set(shared.map(({ group }) => group))
+  for (const { offsets } of shards) {
+    for (const groupId of offsets.groupIds()) {
+      const group = labelOf(groupId)
+      if (sharing.has(group)) continue
+      for (const [topic, partitions] of [...offsets.of(groupId)]) yield { group, topic, partitions: [...partitions] }
+    }
+  }
+}

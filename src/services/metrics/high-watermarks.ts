@@ -1,0 +1,88 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { ListOffsets } from '#protocol/messages/list-offsets.js'
+import type { Broker } from '../../broker/create-broker.js'
+import { NO_LEADER } from '../../metadata/image.js'
+import { pauseUntil } from '../../runtime/pause.js'
+import type { Clock, Millis } from '../../runtime/ports.js'
+
+const LATEST = -1
+const CONSUMER = -1
+/** A larger request would hold up the event loop of the leader. */
+const PARTITIONS_PER_REQUEST = 1000
+/** A scrape waits this long for other brokers. */
+export const WAIT_MS_MAX: Millis = 2000
+
+interface Wanted {
+  readonly topic: string
+  readonly partition: number
+}
+
+/** Finds the high watermarks of partitions for one scrape: first `want`, then `askLeaders`, then `of`. */
+export class HighWatermarks {
+  readonly #broker: Broker
+  /** What other leaders answered, by topic and partition; null until then. */
+  readonly #remote = new Map<string, Map<number, number | null>>()
+  readonly #byLeader = new Map<number, Wanted[]>()
+
+  constructor(broker: Broker) {
+    this.#broker = broker
+  }
+
+  want(topic: string, partition: number): void {
+    if (this.#remote.get(topic)?.has(partition)) return
+    const leader = this.#broker.parts!.image().topics.partition(topic, partition)?.leader ?? NO_LEADER
+    if (leader === NO_LEADER || leader === this.#broker.nodeId) return
+    this.#remote.set(topic, (this.#remote.get(topic) ?? new Map()).set(partition, null))
+    const wanted = this.#byLeader.get(leader) ?? []
+    wanted.push({ topic, partition })
+    this.#byLeader.set(leader, wanted)
+  }
+
+  /** `late` has the brokers that still owe a response to an earlier scrape. They get no further requests. */
+  async askLeaders(clock: Clock, late: Set<number>): Promise<void> {
+    const deadline = clock.now() + WAIT_MS_MAX
+    const waiting = new Set([...this.#byLeader.keys()].filter(leader => !late.has(leader)))
+    const answers = [...waiting].map(async leader => {
+      const wanted = this.#byLeader.get(leader)!
+      try {
+        while (wanted.length > 0 && clock.now() < deadline)
+          await this.#ask(leader, wanted.splice(-PARTITIONS_PER_REQUEST))
+      } catch (error) {
+        this.#broker.parts!.ports.logger.debug(
+          { err: error, leader },
+          'cannot get high watermarks for the consumer lag',
+        )
+      }
+      waiting.delete(leader)
+      late.delete(leader)
+    })
+    await pauseUntil(clock, deadline, Promise.all(answers))
+    for (const leader of waiting) late.add(leader)
+  }
+
+  /**
+   * The high watermark from the leader's response, or else from an in-sync replica on this broker, which is close
+   * enough. Null if there is neither.
+   */
+  of(topic: string, partition: number): number | null {
+    const answer = this.#remote.get(topic)?.get(partition)
+    if (answer != null) return answer
+    const replica = this.#broker.parts!.broker!.replicas.topics.byName(topic)?.hosted[partition]
+    return replica?.isr.includes(this.#broker.nodeId) && !replica.isOffline ? replica.highWatermark : null
+  }
+
+  async #ask(leader: number, wanted: readonly Wanted[]): Promise<void> {
+    const byTopic = new Map<string, { partitionIndex: number; timestamp: number }[]>()
+    for (const { topic, partition } of wanted) {
+      if (!byTopic.has(topic)) byTopic.set(topic, [])
+      byTopic.get(topic)!.push({ partitionIndex: partition, timestamp: LATEST })
+    }
+    const topics = [...byTopic].map(([name, partitions]) => ({ name, partitions }))
+    const response = await this.#broker.call(leader, ListOffsets, { replicaId: CONSUMER, topics })
+    for (const { name, partitions } of response.topics) {
+      for (const { partitionIndex, errorCode, offset } of partitions) {
+        if (errorCode === ErrorCode.NONE) this.#remote.get(name)?.set(partitionIndex, offset)
+      }
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import type { NodeParts } from '../../broker/node-parts.js'
+import type { LifecycleState } from '../../metadata/broker-lifecycle.js'
+import type { Report } from './catalog.js'
+import { reportDisks } from './disk-metrics.js'
+
+/** The numbers of Kafka's BrokerState. */
+const BROKER_STATES: Readonly<Record<LifecycleState, number>> = {
+  idle: 1,
+  registering: 1,
+  fenced: 2,
+  running: 3,
+  stopping: 6,
+  stopped: 7,
+}
+
+/** The state, memory and disks of a node. */
+export function reportNode(parts: NodeParts, report: Report): void {
+  const { broker, budget, pool, server, quorum, publisher } = parts
+  report('kafka_server_raft_metrics_current_leader', quorum.leaderPlace.leaderId)
+  report('kafka_server_raft_metrics_current_epoch', quorum.leaderPlace.epoch)
+  report('kafka_server_raft_metrics_high_watermark', quorum.highWatermark)
+  report('kafka_server_raft_metrics_log_end_offset', quorum.endOffset)
+  report('kafka_server_broker_metadata_metrics_last_applied_record_offset', publisher.publishedOffset)
+  report('ottla_memory_bytes', budget.used, 'requests')
+  report('ottla_memory_limit_bytes', budget.bytesMax, 'requests')
+  report('ottla_memory_bytes', server.buffers.used, 'receiving')
+  report('ottla_memory_bytes', pool.idleBytes, 'pool')
+  reportDisks(parts, report)
+  if (broker === null) return
+  report('ottla_memory_bytes', broker.stateBudget.bytes, 'coordinators')
+  report('ottla_memory_limit_bytes', broker.stateBudget.bytesMax, 'coordinators')
+  report('kafka_server_kafkaserver_brokerstate', BROKER_STATES[broker.lifecycle.state])
+  report('kafka_server_fetchsessioncache_numincrementalfetchsessions', broker.replicas.sessions.size)
+  report('ottla_delayed_requests', broker.replicas.parking.size)
+  report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.written, 'written')
+  report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.failed, 'failed')
+  report('ottla_client_metrics_dropped_total', broker.telemetry.metrics?.dropped ?? 0)
+}

@@ -1,0 +1,40 @@
+import { opendir, readFile, stat } from 'node:fs/promises'
+import { totalmem } from 'node:os'
+import { getHeapStatistics } from 'node:v8'
+import { wallTime } from '../../runtime/node/real-time.js'
+import type { Report } from './catalog.js'
+
+const DESCRIPTORS = '/proc/self/fd'
+/** Calculated once, because a changed value looks like a restart. */
+const START_SECONDS = Math.round(wallTime() / 1000 - process.uptime())
+
+/** CPU time, memory and files of the whole process. */
+export async function reportProcess(report: Report): Promise<void> {
+  const { user, system } = process.cpuUsage()
+  const heap = getHeapStatistics()
+  report('process_cpu_seconds_total', (user + system) / 1e6)
+  report('process_start_time_seconds', START_SECONDS)
+  report('ottla_memory_bytes', heap.used_heap_size, 'heap')
+  report('ottla_memory_limit_bytes', heap.heap_size_limit, 'heap')
+  report('ottla_memory_bytes', heap.external_memory, 'buffers')
+  try {
+    const resident = process.memoryUsage.rss()
+    report('process_resident_memory_bytes', resident)
+    report('ottla_memory_bytes', resident, 'process')
+    report('ottla_memory_limit_bytes', Math.min(process.constrainedMemory?.() || Infinity, totalmem()), 'process')
+    report('process_open_fds', await countDescriptors())
+    const limit = /^Max open files +(\d+)/m.exec(await readFile('/proc/self/limits', 'latin1'))
+    if (limit !== null) report('process_max_fds', Number(limit[1]))
+  } catch {
+    // There is no /proc, or the process cannot open any more files.
+  }
+}
+
+async function countDescriptors(): Promise<number> {
+  // Since Linux 6.2, the size of the folder is the number.
+  const { size } = await stat(DESCRIPTORS)
+  if (size > 0) return size
+  let count = 0
+  for await (const _ of await opendir(DESCRIPTORS, { bufferSize: 1024 })) count++
+  return count
+}

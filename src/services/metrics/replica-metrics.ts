@@ -1,0 +1,72 @@
+import type { MetadataImage } from '../../metadata/image.js'
+import type { Partition } from '../../replication/partition/partition.js'
+import type { ReplicaManager } from '../../replication/replica-manager.js'
+import type { Report, Steps } from './catalog.js'
+
+class Counts {
+  replicas = 0
+  offline = 0
+  leaders = 0
+  underReplicated = 0
+  underMinIsr = 0
+  atMinIsr = 0
+  reassigning = 0
+  lagMax = 0
+}
+
+/** The replicas of a broker. They may move between two steps; each is read within one step, and only once. */
+export function* reportReplicas(replicas: ReplicaManager, image: () => MetadataImage, report: Report): Steps {
+  const counts = new Counts()
+  const { cluster } = replicas
+  for (const topic of [...replicas.topics.all()]) {
+    counts.offline += topic.offline.size
+    for (const partition of topic.hosted) {
+      if (partition === undefined || partition.isRemoved) continue
+      counts.replicas++
+      if (partition.isOffline) {
+        counts.offline++
+        continue
+      }
+      reportLog(partition, report)
+      if (partition.isLeader) reportLeader(partition, image(), counts, report)
+      else counts.lagMax = Math.max(counts.lagMax, cluster?.fetchers.lagOf(partition) ?? 0)
+      yield
+    }
+  }
+  report('kafka_server_replicamanager_partitioncount', counts.replicas)
+  report('kafka_server_replicamanager_offlinereplicacount', counts.offline)
+  report('kafka_server_replicamanager_leadercount', counts.leaders)
+  report('kafka_server_replicamanager_underreplicatedpartitions', counts.underReplicated)
+  report('kafka_server_replicamanager_underminisrpartitioncount', counts.underMinIsr)
+  report('kafka_server_replicamanager_atminisrpartitioncount', counts.atMinIsr)
+  report('kafka_server_replicamanager_reassigningpartitions', counts.reassigning)
+  report('kafka_server_replicafetchermanager_maxlag', counts.lagMax, 'Replica')
+  report('kafka_server_replicamanager_isrshrinks_total', cluster?.isrManager.shrinks ?? 0)
+  report('kafka_server_replicamanager_isrexpands_total', cluster?.isrManager.expands ?? 0)
+  report('kafka_server_replicamanager_failedisrupdates_total', cluster?.isrManager.failedUpdates ?? 0)
+}
+
+function reportLog({ topic, index, log }: Partition, report: Report): void {
+  report('kafka_log_log_size', log.size, topic.name, index)
+  report('kafka_log_log_logstartoffset', log.logStartOffset, topic.name, index)
+  report('kafka_log_log_logendoffset', log.logEndOffset, topic.name, index)
+  report('kafka_log_log_numlogsegments', log.segmentCount, topic.name, index)
+}
+
+function reportLeader(partition: Partition, image: MetadataImage, counts: Counts, report: Report): void {
+  const { topic, index, isr, replicas } = partition
+  const { isUnderMinInsync, effectiveMinInsyncReplicas } = partition.leader!
+  const { addingReplicas = [], removingReplicas = [] } = image.topics.partitionById(topic.id, index) ?? {}
+  // Replicas that a reassignment adds are not missing.
+  const replicationFactor = replicas.filter(id => !addingReplicas.includes(id)).length
+  const isUnderReplicated = isr.length < replicationFactor
+  counts.leaders++
+  if (isUnderReplicated) counts.underReplicated++
+  if (isUnderMinInsync) counts.underMinIsr++
+  if (isr.length === effectiveMinInsyncReplicas) counts.atMinIsr++
+  if (addingReplicas.length + removingReplicas.length > 0) counts.reassigning++
+  report('kafka_cluster_partition_underreplicated', Number(isUnderReplicated), topic.name, index)
+  report('kafka_cluster_partition_underminisr', Number(isUnderMinInsync), topic.name, index)
+  report('kafka_cluster_partition_insyncreplicascount', isr.length, topic.name, index)
+  report('kafka_cluster_partition_replicascount', replicationFactor, topic.name, index)
+}

@@ -1,0 +1,54 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { GroupMachine } from '../../coordinator/group/group-machine.js'
+import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
+import type { ShareKey, ShareStateClient } from '../../coordinator/share/share-state.js'
+import type { TopicsImage } from '../../metadata/image.js'
+import type { Steps } from './catalog.js'
+import type { ConsumedTopic, Position } from './group-metrics.js'
+import { labelOf } from './label.js'
+
+/** This limit leaves most of the capacity of the share state client to acknowledgements. */
+const PENDING_MAX = 50_000
+
+/** Asks the share coordinators how far the share groups of this broker are, for one scrape. */
+export class SharePositions {
+  /** A position is null until its answer arrives. */
+  readonly topics: ConsumedTopic[] = []
+  readonly answers: Promise<void>[] = []
+  readonly #client: Pick<ShareStateClient, 'readSummary'>
+  readonly #pending: Set<string>
+
+  /** `pending` has the share partitions whose answer to any scrape is outstanding. They are not asked for again. */
+  constructor(client: Pick<ShareStateClient, 'readSummary'>, pending: Set<string>) {
+    this.#client = client
+    this.#pending = pending
+  }
+
+  *ask(shards: readonly GroupMachine[], topics: TopicsImage): Steps {
+    for (const group of shards.flatMap(({ groups }) => [...groups.values()])) {
+      if (group.type !== 'share') continue
+      const { groupId } = group
+      for (const [topicId, indexes] of group.partitions?.initialized ?? []) {
+        const topic = topics.byId(topicId)?.name
+        if (topic === undefined) continue
+        const partitions = new Map<number, Position | null>()
+        this.topics.push({ group: labelOf(groupId), topic, partitions })
+        for (const partition of indexes) {
+          this.answers.push(this.#read({ groupId, topicId, partition }, partitions))
+          yield
+        }
+      }
+    }
+  }
+
+  async #read(key: ShareKey, positions: Map<number, Position | null>): Promise<void> {
+    positions.set(key.partition, null)
+    const id = coordinatorKeyOf(key)
+    if (this.#pending.has(id) || this.#pending.size >= PENDING_MAX) return
+    this.#pending.add(id)
+    const { errorCode, startOffset, deliveryCompleteCount } = await this.#client.readSummary(key)
+    this.#pending.delete(id)
+    if (errorCode !== ErrorCode.NONE) return
+    positions.set(key.partition, { offset: startOffset, finished: Math.max(0, deliveryCompleteCount) })
+  }
+}

@@ -1,0 +1,81 @@
+import type { Broker } from '../broker/create-broker.js'
+import { ALL_PERMISSIONS } from '../security/acl/authorizer.js'
+import { ANONYMOUS } from '../security/principal.js'
+import type { RegistryAccess } from '../serde/registry/access.js'
+import type { ServerUrls } from '../testing/control-options.js'
+import type { HttpControls } from '../testing/controls/control-types.js'
+import type { Monitoring } from './http/monitoring.js'
+import type { HttpServer } from './http/server.js'
+import type { ServiceOptions } from './http/service.js'
+import type { RegistryServer } from './registry/server.js'
+
+/**
+ * The HTTP servers of a node: monitoring, schema registry and console. They start before the node and end after it.
+ * The code of each is loaded only if the options ask for it.
+ */
+export class NodeServers {
+  #monitoring: Monitoring | null = null
+  #registry: RegistryServer | null = null
+  #registryUrl: string | null = null
+  #console: HttpServer | null = null
+
+  /** The port `onRun` of the node. */
+  readonly onRun = (broker: Broker): void => this.#registry?.onRun(broker)
+
+  get urls(): ServerUrls {
+    const httpUrl = this.#monitoring?.url ?? null
+    return { httpUrl, registryUrl: this.#registryUrl, consoleUrl: this.#console?.url ?? null }
+  }
+
+  /** The registry with all permissions, for seeds and test controls. Null if the node has none. */
+  readonly registry = (): RegistryAccess | null => {
+    const server = this.#registry
+    const caller = { principal: ANONYMOUS, permissions: ALL_PERMISSIONS }
+    return server && { request: (method, path, body) => server.call(caller, method, path, body) }
+  }
+
+  /** Rejects with a message for the user, and then leaves nothing open. */
+  async start(options: ServiceOptions, controls: HttpControls | null): Promise<void> {
+    try {
+      await this.#startMonitoring(options, controls)
+      await this.#startServices(options)
+    } catch (error) {
+      await this.close()
+      throw error
+    }
+  }
+
+  /** The node has started and has applied its seed. */
+  ready(): void {
+    this.#monitoring?.ready()
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#console?.close(), this.#registry?.close(), this.#monitoring?.close()])
+  }
+
+  async #startMonitoring(options: ServiceOptions, controls: HttpControls | null): Promise<void> {
+    const { config, isImage } = options
+    const hasControls = controls !== null && config.get('http.controls.enable')
+    if (!(isImage || hasControls || config.get('http.listener') || config.get('metrics.otlp.endpoint'))) return
+    const { startMonitoring } = await import('./http/monitoring.js')
+    const routes = hasControls ? (await import('../testing/controls/http/routes.js')).controlRoutes(controls) : []
+    this.#monitoring = await startMonitoring({ ...options, routes })
+  }
+
+  async #startServices(options: ServiceOptions): Promise<void> {
+    const { config, logger } = options
+    const [registry, console] = [config.get('registry.listener'), config.get('console.listener')]
+    if (!registry && !console) return
+    if (!config.node.roles.broker) return logger.warn({}, 'only brokers serve the schema registry and the console')
+    const parts = (await import('./http/service.js')).servicePartsOf(options)
+    if (registry) {
+      const { RegistryServer } = await import('./registry/server.js')
+      this.#registry = new RegistryServer(parts)
+      this.#registryUrl = await this.#registry.listen()
+    }
+    if (!console) return
+    const { startNodeConsole } = await import('./console/node-console.js')
+    this.#console = await startNodeConsole(parts, this.#registry)
+  }
+}

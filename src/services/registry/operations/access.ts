@@ -1,0 +1,91 @@
+/**
+ * Maps subjects to the resources of the broker's ACLs:
+ *
+ *   orders-key, orders-value, :.context:orders-value   topic `orders`
+ *   common.proto                                       topic `common.proto`
+ *   the settings of the registry or of a context       the cluster
+ */
+
+import type { Pace } from '../../../base/pace.js'
+import type { AclOperation } from '../../../metadata/acl/acl-codes.js'
+import type { Permissions } from '../../../security/acl/authorizer.js'
+import type { RegistryState } from '../state/registry-state.js'
+import type { SchemaVersion } from '../state/subject.js'
+import { splitSubject } from '../state/subject-name.js'
+import { errors, type RegistryError } from './errors.js'
+
+/** All three operations are listed, because READ and WRITE do not imply DESCRIBE in `allowsSome`. */
+const TOPIC_USES: readonly AclOperation[] = ['DESCRIBE', 'READ', 'WRITE']
+
+/** The topic whose ACLs apply to a scope. Null if the ACLs of the cluster apply. */
+function topicOf(scope: string | null): string | null {
+  const { name } = splitSubject(scope ?? '')
+  return name === '' ? null : name.replace(/-(key|value)$/, '') || name
+}
+
+/** What the caller of one request may do. A scope is a subject, a context, or null for the whole registry. */
+export class Access {
+  readonly #permissions: Permissions
+  readonly #pace: Pace
+
+  constructor(permissions: Permissions, pace: Pace) {
+    this.#permissions = permissions
+    this.#pace = pace
+  }
+
+  allows(operation: AclOperation, scope: string | null): boolean {
+    return this.#check('allowsQuietly', operation, scope)
+  }
+
+  require(operation: AclOperation, scope: string | null): void {
+    if (this.#check('allows', operation, scope)) return
+    const topic = topicOf(scope)
+    const resource = topic === null ? 'the cluster' : `the topic '${topic}'`
+    throw errors.denied(`Authorization failed: this needs an ACL that allows ${operation} on ${resource}.`)
+  }
+
+  /** Serializers read the settings that apply to their subjects, so DESCRIBE is enough. */
+  requireSettings(scope: string | null): void {
+    if (this.allows('DESCRIBE', scope)) return
+    if (topicOf(scope) === null && TOPIC_USES.some(use => this.#permissions.allowsSome(use, 'TOPIC'))) return
+    this.require('DESCRIBE_CONFIGS', scope)
+  }
+
+  /**
+   * Finds a version that the caller may read: one with DESCRIBE on its subject, or one that such a version refers to,
+   * directly or not. Records cannot be decoded without the references of their schema.
+   */
+  async findReadable(state: RegistryState, versions: Iterable<SchemaVersion>): Promise<SchemaVersion | undefined> {
+    const origins = new Map<SchemaVersion, SchemaVersion>()
+    const visit = (version: SchemaVersion, origin: SchemaVersion): boolean => {
+      if (origins.has(version)) return false
+      origins.set(version, origin)
+      return this.allows('DESCRIBE', version.subject)
+    }
+    const direct = await this.#pace.find(versions, version => visit(version, version))
+    if (direct !== undefined) return direct
+    // The loop also reaches the entries that `visit` adds.
+    for (const [version, origin] of origins) {
+      if (await this.#pace.find(state.referrersOf(version), referrer => visit(referrer, origin))) return origin
+      if (this.#pace.isDue) await this.#pace.pause()
+    }
+    return undefined
+  }
+
+  /** The error is the same whether the versions exist or not. */
+  async requireReadable(state: RegistryState, subject: string, versions: Iterable<SchemaVersion>): Promise<void> {
+    if ((await this.findReadable(state, versions)) === undefined) this.require('DESCRIBE', subject)
+  }
+
+  /** For a schema that was asked for by its id. The log of the authorizer names a subject; the error does not. */
+  denialOf({ subject }: SchemaVersion): RegistryError {
+    this.#check('allows', 'DESCRIBE', subject)
+    return errors.denied('Authorization failed: this needs an ACL that allows DESCRIBE on a topic of the schema.')
+  }
+
+  #check(method: 'allows' | 'allowsQuietly', operation: AclOperation, scope: string | null): boolean {
+    const topic = topicOf(scope)
+    if (topic === null) return this.#permissions[method](operation, 'CLUSTER')
+    return this.#permissions[method](operation, 'TOPIC', topic)
+  }
+}

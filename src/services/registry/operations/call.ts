@@ -1,0 +1,24 @@
+import type { Pace } from '../../../base/pace.js'
+import type { RegistryState } from '../state/registry-state.js'
+import type { Decision, RegistryLog } from '../store/log.js'
+import type { CompatibilityLevel } from '../store/records.js'
+import type { Access } from './access.js'
+import type { EquivalentSchemas } from './equivalent-schemas.js'
+import type { ParsedSchemas } from './parsed-schemas.js'
+
+/** What an operation works with during one request. */
+export interface Call {
+  /** The state may change while the operation waits, except inside `write`. */
+  readonly state: RegistryState
+  readonly log: RegistryLog<RegistryState>
+  readonly schemas: ParsedSchemas
+  readonly equivalents: EquivalentSchemas
+  readonly defaultLevel: CompatibilityLevel
+  readonly access: Access
+  readonly pace: Pace
+}
+
+/** `decide` may run several times. */
+export function write<T>(call: Call, decide: (call: Call) => Decision<T> | Promise<Decision<T>>): Promise<T> {
+  return call.log.write(state => decide({ ...call, state }))
+}

@@ -1,0 +1,91 @@
+/** Chooses the versions that a schema is compared with, and the directions. The formats compare. */
+import { DIFFERENT_TYPE, FormatError } from '../../../serde/formats/format.js'
+import { LATEST, type SchemaVersion } from '../state/subject.js'
+import type { CompatibilityLevel } from '../store/records.js'
+import type { Call } from './call.js'
+import { type Candidate, candidateOf, QUOTED_LENGTH_MAX, type Submission } from './candidate.js'
+import { type Contract, propertyOf } from './contract.js'
+import { errors } from './errors.js'
+import { type Config, configOf } from './settings.js'
+
+const RESERVED_PROPERTY = 'confluent:reserved'
+
+/** Compares with one version, or without `number` with those that the level of the subject asks for. */
+export async function testCompatibility(call: Call, submission: Submission, number?: number): Promise<string[]> {
+  call.access.require('DESCRIBE', submission.subject)
+  const only = number === undefined ? undefined : call.state.version(submission.subject, number)
+  if (number !== undefined && number !== LATEST && only?.deleted !== false) throw errors.versionNotFound(number)
+  return incompatibilities(call, await candidateOf(call, submission, true), only)
+}
+
+/** The reasons against the newest version that the candidate is incompatible with. Empty if there is none. */
+export async function incompatibilities(call: Call, candidate: Candidate, only?: SchemaVersion): Promise<string[]> {
+  const config = configOf(call, candidate.subject)
+  const { validateFields = false, compatibilityLevel } = config
+  const subject = call.state.subject(candidate.subject)
+  const reasons = [
+    ...(validateFields ? reservedFieldProblems(candidate, only ?? subject?.get(LATEST)) : []),
+    ...(await compareInTurn(call, candidate, only ? [only] : (subject?.newestFirst() ?? []), config)),
+  ]
+  if (reasons.length > 0) reasons.push(`{validateFields: '${validateFields}', compatibility: '${compatibilityLevel}'}`)
+  return reasons
+}
+
+async function compareInTurn(
+  call: Call,
+  candidate: Candidate,
+  versions: Iterable<SchemaVersion>,
+  { compatibilityLevel: level, compatibilityGroup: group }: Config,
+): Promise<string[]> {
+  if (level === 'NONE') return []
+  for (const old of versions) {
+    if (call.pace.isDue) await call.pace.pause()
+    if (old.deleted || (group !== undefined && propertyOf(old, group) !== propertyOf(candidate, group))) continue
+    const reasons = await compare(call, candidate, old, level).catch((error: unknown) => {
+      if (!(error instanceof FormatError)) throw error
+      throw errors.invalidSchema(`Cannot compare the schema with version ${old.version}: ${error.message}`)
+    })
+    if (reasons.length > 0 || !level.endsWith('TRANSITIVE')) return reasons
+  }
+  return []
+}
+
+async function compare(
+  { state, schemas, pace }: Call,
+  { parsed }: Candidate,
+  version: SchemaVersion,
+  level: CompatibilityLevel,
+): Promise<string[]> {
+  if (version.schemaType !== parsed.type) return [DIFFERENT_TYPE]
+  const old = await schemas.parse(state, version)
+  const forward = level.startsWith('BACKWARD')
+    ? []
+    : await old.incompatibilities(parsed, { reader: 'old', writer: 'new' })
+  if (pace.isDue) await pace.pause()
+  const backward = level.startsWith('FORWARD')
+    ? []
+    : await parsed.incompatibilities(old, { reader: 'new', writer: 'old' })
+  // With FULL, Confluent's registry quotes the old schema only after a backward incompatibility.
+  if ((level.startsWith('FORWARD') ? forward : backward).length === 0) return forward
+  const quoted =
+    old.text.length > QUOTED_LENGTH_MAX ? `<truncated> '${old.text.slice(0, QUOTED_LENGTH_MAX)}...'` : `'${old.text}'`
+  return [...forward, ...backward, `{oldSchemaVersion: ${version.version}}`, `{oldSchema: ${quoted}}`]
+}
+
+function reservedFieldProblems(candidate: Candidate, previous: Contract = {}): string[] {
+  const reserved = reservedFieldsOf(candidate)
+  const released = [...reservedFieldsOf(previous)].filter(name => !reserved.has(name))
+  const used = candidate.parsed.fieldNames.filter(name => reserved.has(name))
+  return [
+    ...released.map(
+      name =>
+        `The new schema has reserved field ${name} removed from its metadata which is present in the old schema's metadata.`,
+    ),
+    ...used.map(name => `The new schema has field that conflicts with the reserved field ${name}.`),
+  ]
+}
+
+function reservedFieldsOf(contract: Contract): Set<string> {
+  const names = propertyOf(contract, RESERVED_PROPERTY)?.split(',') ?? []
+  return new Set(names.map(name => name.trim()).filter(name => name !== ''))
+}

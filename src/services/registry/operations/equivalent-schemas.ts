@@ -1,0 +1,64 @@
+import { createHash } from 'node:crypto'
+import { FormatError } from '../../../serde/formats/format.js'
+import { MultiMap } from '../state/multi-map.js'
+import type { SchemaVersion, Subject } from '../state/subject.js'
+import type { Call } from './call.js'
+import type { SchemaSource } from './parsed-schemas.js'
+
+interface Index {
+  readonly revision: number
+  readonly byFingerprint: MultiMap<string, { readonly version: number }>
+  /** The highest version that has been indexed. */
+  through: number
+}
+
+/**
+ * Finds the versions of a subject that define the same schema in other words: another registry has formatted the text,
+ * or a client has inlined the references. Each version is parsed once, when its subject is first searched.
+ */
+export class EquivalentSchemas {
+  readonly #indexes = new WeakMap<Subject, Index>()
+
+  /** Newest first. References, metadata and rules are not compared. */
+  async find(call: Call, source: SchemaSource): Promise<SchemaVersion[]> {
+    const subject = call.state.subject(source.subject)
+    if (subject === undefined) return []
+    const wanted = await fingerprintOf(call, source)
+    for (;;) {
+      const index = this.#indexOf(subject)
+      const next = subject.after(index.through)
+      if (next === undefined) {
+        return [...index.byFingerprint.get(wanted)].flatMap(({ version }) => subject.get(version) ?? []).reverse()
+      }
+      const fingerprint = await fingerprintOf(call, next)
+      // Another request may have indexed it in the meantime.
+      if (index.through >= next.version) continue
+      index.byFingerprint.add(fingerprint, { version: next.version })
+      index.through = next.version
+    }
+  }
+
+  #indexOf(subject: Subject): Index {
+    const { revision } = subject
+    let index = this.#indexes.get(subject)
+    if (index?.revision !== revision) {
+      index = { revision, byFingerprint: new MultiMap(), through: 0 }
+      this.#indexes.set(subject, index)
+    }
+    return index
+  }
+}
+
+async function fingerprintOf(call: Call, source: SchemaSource): Promise<string> {
+  if (call.pace.isDue) await call.pace.pause()
+  const text = await comparableText(call, source).catch((error: unknown) => {
+    // A stored schema that cannot be parsed must not block its subject.
+    if (error instanceof FormatError) return source.schema
+    throw error
+  })
+  return createHash('sha256').update(`${source.schemaType} ${text}`).digest('binary')
+}
+
+async function comparableText({ state, schemas }: Call, source: SchemaSource): Promise<string> {
+  return (await schemas.parse(state, source)).identity()
+}

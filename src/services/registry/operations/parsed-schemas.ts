@@ -1,0 +1,109 @@
+import { createHash } from 'node:crypto'
+import {
+  FormatError,
+  isSchemaType,
+  type ParsedSchema,
+  type Roles,
+  type TagChange,
+} from '../../../serde/formats/format.js'
+import {
+  type ArgumentOf,
+  type Operation,
+  type ResultOf,
+  type SchemaInput,
+  type SchemaJob,
+  SchemaJobs,
+  type SchemaOutcome,
+} from '../../../serde/formats/jobs.js'
+import { TextCache } from '../../../serde/formats/text-cache.js'
+import type { RegistryState } from '../state/registry-state.js'
+import { type Referrer, resolveReferences } from './references.js'
+
+/** Jobs on longer texts, counting references and both schemas of a comparison, always go to the thread. */
+const BRIEF_LENGTH_MAX = 32_768
+
+/** Each level includes the checks of the lower ones. See ParseOptions. */
+export const Checks = { LENIENT: 0, NORMAL: 1, STRICT: 2 } as const
+export type Checks = (typeof Checks)[keyof typeof Checks]
+
+export interface SchemaSource extends Referrer {
+  readonly schemaType: string
+  readonly schema: string
+}
+
+/** Rejects if the thread cannot start, or has failed. */
+export interface SchemaThread {
+  attempt(job: SchemaJob): Promise<SchemaOutcome>
+}
+
+/** A valid schema. The methods of ParsedSchema may run on another thread here, and reject with FormatError. */
+export interface CheckedSchema extends Pick<ParsedSchema, 'type' | 'text' | 'recordName' | 'fieldNames'> {
+  readonly input: SchemaInput
+  messages(): Promise<readonly string[]>
+  normalized(): Promise<string>
+  /** The text itself for formats that have no other identity. */
+  identity(): Promise<string>
+  formatted(format: string): Promise<string>
+  inlineTags(): Promise<TagChange[]>
+  withTags(changes: readonly TagChange[]): Promise<string>
+  /** Both schemas must have the same type. */
+  incompatibilities(writer: CheckedSchema, roles: Roles): Promise<string[]>
+}
+
+/**
+ * Parses schemas and keeps the ones used last. The key covers all texts, so no deletion makes an entry stale.
+ *
+ * A schema at the limits takes a second to parse or to compare. So only short texts are tried on the event loop, and
+ * only for a few milliseconds, because a short text can also cause much work. All other jobs run on the thread.
+ */
+export class ParsedSchemas {
+  readonly #checked = new TextCache<CheckedSchema>()
+  readonly #jobs = new SchemaJobs()
+  readonly #thread: SchemaThread | undefined
+
+  /** Without a thread, everything runs on the event loop. */
+  constructor(thread?: SchemaThread) {
+    this.#thread = thread
+  }
+
+  /** Rejects with FormatError. */
+  async parse(state: RegistryState, source: SchemaSource, checks: Checks = Checks.LENIENT): Promise<CheckedSchema> {
+    const { schemaType: type, schema: text } = source
+    if (!isSchemaType(type)) throw new FormatError(`Invalid schema type ${type}`)
+    const references = resolveReferences(state, source)
+    const all = JSON.stringify([type, text, references])
+    const key = createHash('sha256').update(all).digest('binary')
+    const known = this.#checked.get(key, checks)
+    if (known !== undefined) return known
+    const options = { references, lenient: checks === Checks.LENIENT, strict: checks === Checks.STRICT }
+    const input = { key, type, text, options, length: all.length }
+    return this.#checked.set(key, checks, input.length, {
+      ...(await this.#run('summary', input)),
+      type,
+      input,
+      messages: () => this.#run('messages', input),
+      normalized: () => this.#run('normalized', input),
+      identity: () => this.#run('identity', input),
+      formatted: format => this.#run('formatted', input, format),
+      inlineTags: () => this.#run('inlineTags', input),
+      withTags: changes => this.#run('withTags', input, changes),
+      incompatibilities: (writer, roles) => this.#run('incompatibilities', input, roles, writer.input),
+    })
+  }
+
+  async #run<Name extends Operation>(
+    operation: Name,
+    schema: SchemaInput,
+    argument?: ArgumentOf<Name>,
+    writer?: SchemaInput,
+  ): Promise<ResultOf<Name>> {
+    const job = { operation, schema, argument, writer }
+    const isShort = schema.length + (writer?.length ?? 0) <= BRIEF_LENGTH_MAX
+    const outcome =
+      (isShort ? await this.#jobs.runBriefly(job) : null) ??
+      (await this.#thread?.attempt(job).catch(() => null)) ??
+      (await this.#jobs.run(job))
+    if ('problem' in outcome) throw new FormatError(outcome.problem)
+    return outcome.result as ResultOf<Name>
+  }
+}

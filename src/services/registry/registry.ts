@@ -1,0 +1,46 @@
+import type { Broker } from '../../broker/create-broker.js'
+import { JobThread, scriptBeside } from '../../runtime/node/job-thread.js'
+import type { Identify } from '../http/caller.js'
+import type { Route } from '../http/route.js'
+import { withConfirmedAbsence } from './confirmed-absence.js'
+import { ParsedSchemas, type SchemaThread } from './operations/parsed-schemas.js'
+import { registryRoutes } from './rest/routes.js'
+import { RegistryState } from './state/registry-state.js'
+import type { CompatibilityLevel } from './store/records.js'
+import { TopicLog } from './store/topic-log.js'
+import { SchemaIdCheck } from './validation/schema-id-check.js'
+
+export interface RegistryOptions {
+  /** A node that has started. */
+  readonly broker: Broker
+  readonly identify: Identify
+}
+
+/** The schema registry of one run of a node. */
+export interface Registry {
+  /** The routes can be used at once: they wait until the schemas are loaded. */
+  readonly routes: readonly Route[]
+  /** Resolves after the load, which needs a leader of the schemas topic, or after `close`. Never rejects. */
+  readonly ready: Promise<void>
+  close(): void
+}
+
+/** All registries of the process share the thread for large schemas. It starts with its first job. */
+let thread: SchemaThread | undefined
+
+export function openRegistry({ broker, identify }: RegistryOptions): Registry {
+  const parts = broker.parts!
+  const { clock } = parts.ports
+  const log = new TopicLog(broker, () => new RegistryState())
+  thread ??= new JobThread(scriptBeside(import.meta.url, 'schema-worker'))
+  const schemas = new ParsedSchemas(thread)
+  const defaultLevel = parts.config().get('registry.compatibility.level').toUpperCase() as CompatibilityLevel
+  const routes = registryRoutes({ log, identify, clock, defaultLevel, clusterId: () => broker.clusterId, schemas })
+  if (parts.broker !== null) {
+    parts.broker.replicas.schemaCheck = new SchemaIdCheck({
+      log,
+      parse: (state, version) => schemas.parse(state, version),
+    })
+  }
+  return { routes: routes.map(route => withConfirmedAbsence(route, log)), ready: log.ready, close: () => log.close() }
+}

@@ -1,0 +1,159 @@
+/** The bodies of requests. */
+
+import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
+import type { TagChange } from '../../../serde/formats/format.js'
+import { ANY_ID, ANY_VERSION } from '../operations/candidate.js'
+import {
+  type Contract,
+  DOMAIN_MODES,
+  MIGRATION_MODES,
+  ruleSetOf,
+  sortedMap,
+  unlessEmpty,
+} from '../operations/contract.js'
+import { errors } from '../operations/errors.js'
+import type { Registration } from '../operations/registration.js'
+import type { Tagging } from '../operations/tagging.js'
+import { sortedSet } from '../state/content.js'
+import { LATEST } from '../state/subject.js'
+import { isTooLong } from '../state/subject-name.js'
+import {
+  type CompatibilityLevel,
+  type ConfigValue,
+  type Metadata,
+  MODES,
+  type Mode,
+  type Rule,
+  type RuleSet,
+  type SchemaReference,
+} from '../store/records.js'
+import type { Field } from './fields.js'
+
+const CONFIG_READERS: { readonly [Name in keyof ConfigValue]-?: (field: Field) => ConfigValue[Name] } = {
+  alias: readAlias,
+  normalize: field => field.boolean(),
+  validateFields: field => field.boolean(),
+  validateRules: field => field.boolean(),
+  compatibilityLevel: readLevel,
+  compatibilityGroup: field => field.string() || undefined,
+  defaultMetadata: readMetadata,
+  overrideMetadata: readMetadata,
+  defaultRuleSet: readRuleSet,
+  overrideRuleSet: readRuleSet,
+}
+
+export function readRegistration(body: Field, subject: string, normalize: boolean): Registration {
+  const tagChanges = readTagChanges(body.get('schemaTagsToAdd'), body.get('schemaTagsToRemove'))
+  return {
+    subject,
+    normalize,
+    version: Math.max(LATEST, body.get('version')?.integer() ?? (tagChanges.length > 0 ? LATEST : ANY_VERSION)),
+    id: Math.max(ANY_ID, body.get('id')?.integer() ?? ANY_ID),
+    schemaType: body.get('schemaType')?.string() ?? 'AVRO',
+    schema: body.get('schema')?.string() ?? '',
+    references: body.get('references')?.list().map(readReference) ?? [],
+    ...readContract(body),
+    tagChanges,
+    inheritsTags: body.get('propagateSchemaTags')?.boolean() ?? false,
+  }
+}
+
+export function readTagging(body: Field): Tagging {
+  return {
+    newVersion: body.get('newVersion')?.integer() ?? ANY_VERSION,
+    tagChanges: readTagChanges(body.get('tagsToAdd'), body.get('tagsToRemove')),
+    ...readContract(body),
+    rulesToMerge: readRuleSet(body.get('rulesToMerge')),
+    rulesToRemove: readStrings(body.get('rulesToRemove')),
+  }
+}
+
+/** Has only the fields of the body. Those that are null there are undefined. */
+export function readConfigChanges(body: Field): ConfigValue {
+  const changes: Record<string, unknown> = {}
+  for (const [name, read] of Object.entries(CONFIG_READERS)) {
+    const nameInBody = name === 'compatibilityLevel' ? 'compatibility' : name
+    const field = body.get(nameInBody)
+    if (body.has(nameInBody)) changes[name] = field && read(field)
+  }
+  return changes
+}
+
+/** Null removes the mode. */
+export function readNewMode(body: Field): Mode | null {
+  const text = body.get('mode')?.string().toUpperCase()
+  if (text === undefined && body.has('mode')) return null
+  const mode = MODES.find(known => known === text)
+  if (mode === undefined) throw errors.invalidMode()
+  return mode
+}
+
+function readLevel(field: Field): CompatibilityLevel {
+  const text = field.string().toUpperCase()
+  const level = COMPATIBILITY_LEVELS.find(known => known === text)
+  if (level === undefined) throw errors.invalidLevel()
+  return level
+}
+
+function readReference(field: Field): SchemaReference {
+  const name = field.get('name')?.string()
+  const subject = field.get('subject')?.string()
+  const version = field.get('version')?.integer()
+  if (name !== undefined && subject !== undefined && version !== undefined) return { name, subject, version }
+  throw errors.invalidSchema('Invalid reference: it needs a name, a subject and a version')
+}
+
+function readContract(body: Field): Contract {
+  return { metadata: readMetadata(body.get('metadata')), ruleSet: readRuleSet(body.get('ruleSet')) }
+}
+
+function readMetadata(field: Field | undefined): Metadata | undefined {
+  if (field === undefined) return undefined
+  return {
+    tags: sortedMap(field.get('tags')?.map(tags => sortedSet(readStrings(tags)))),
+    properties: sortedMap(field.get('properties')?.map(value => value.string())),
+    sensitive: unlessEmpty(sortedSet(readStrings(field.get('sensitive')))),
+  }
+}
+
+function readRuleSet(field: Field | undefined): RuleSet | undefined {
+  return field && ruleSetOf(list => field.get(list)?.list().map(readRule))
+}
+
+function readRule(field: Field): Rule {
+  const text = (name: string): string | undefined => field.get(name)?.string() || undefined
+  return {
+    name: field.get('name')?.string(),
+    doc: text('doc'),
+    kind: field.get('kind')?.oneOf(['TRANSFORM', 'CONDITION']) ?? 'TRANSFORM',
+    mode: field.get('mode')?.oneOf([...MIGRATION_MODES, ...DOMAIN_MODES]) ?? 'WRITEREAD',
+    type: text('type'),
+    tags: unlessEmpty(sortedSet(readStrings(field.get('tags')))),
+    params: sortedMap(field.get('params')?.map(value => value.string())),
+    expr: text('expr'),
+    onSuccess: text('onSuccess'),
+    onFailure: text('onFailure'),
+    disabled: field.get('disabled')?.boolean() ?? false,
+  }
+}
+
+function readTagChanges(added: Field | undefined, removed: Field | undefined): TagChange[] {
+  const read = (list: Field | undefined, change: 'add' | 'remove'): TagChange[] =>
+    (list?.list() ?? []).map(item => {
+      const entity = item.require('schemaEntity')
+      const entityType = entity.require('entityType').oneOf(['sr_record', 'sr_field'])
+      const entityPath = entity.require('entityPath').string()
+      return { entityType, entityPath, add: [], remove: [], [change]: readStrings(item.require('tags')) }
+    })
+  return [...read(added, 'add'), ...read(removed, 'remove')]
+}
+
+function readStrings(field: Field | undefined): string[] | undefined {
+  return field?.list().map(item => item.string())
+}
+
+function readAlias(field: Field): string | undefined {
+  const alias = field.string() ?? ''
+  if (isTooLong(alias)) throw errors.unprocessable('The alias is longer than a subject may be')
+  return alias || undefined
+}

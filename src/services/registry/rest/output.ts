@@ -1,0 +1,82 @@
+/** The bodies of responses. */
+import { printable } from '../../../runtime/printable.js'
+import type { Call } from '../operations/call.js'
+import { unlessEmpty } from '../operations/contract.js'
+import { errors } from '../operations/errors.js'
+import type { Listing } from '../operations/listing.js'
+import { guidOfDigest } from '../state/content.js'
+import type { SchemaVersion } from '../state/subject.js'
+import type { Input } from './input.js'
+
+/** The default and the maximum of `limit` in lists of schemas. */
+export const SCHEMAS_PER_PAGE = 1000
+const PAGE_LENGTH_MAX = 32 * 1048576
+
+export function jsonText(value: unknown): string {
+  return printable(JSON.stringify(value))
+}
+
+export interface PageOptions<T> {
+  readonly limitMax?: number
+  readonly present?: (item: T) => unknown
+}
+
+/** The items that `offset` and `limit` select, as JSON. */
+export async function page<T>(
+  { pace }: Call,
+  input: Input,
+  items: Listing<T>,
+  { limitMax = Number.POSITIVE_INFINITY, present = item => item }: PageOptions<T> = {},
+): Promise<string> {
+  const limit = input.integer('limit')
+  const count = limit > 0 ? Math.min(limit, limitMax) : limitMax
+  let skips = input.integer('offset')
+  if (skips < 0) throw errors.badRequest('offset must not be negative')
+  const texts: string[] = []
+  let length = 0
+  for (const item of items) {
+    if (pace.isDue) await pace.pause()
+    if (item === undefined || skips-- > 0) continue
+    const text = jsonText(present(item))
+    length += text.length
+    if (length > PAGE_LENGTH_MAX) {
+      throw errors.unprocessable(`The response is too large: set limit=${texts.length}, and use offset for the rest`)
+    }
+    if (texts.push(text) === count) break
+  }
+  return `[${texts.join(',')}]`
+}
+
+export function entityOf(stored: SchemaVersion) {
+  const { subject, version, id, schemaType, metadata, ruleSet, schema } = stored
+  const guid = guidOfDigest(stored.digest)
+  return {
+    subject,
+    version,
+    id,
+    guid,
+    schemaType,
+    references: unlessEmpty(stored.references),
+    metadata,
+    ruleSet,
+    schema,
+  }
+}
+
+/** Applies the query parameter `format`. */
+export async function formattedEntityOf({ state, schemas }: Call, input: Input, stored: SchemaVersion) {
+  const format = input.text('format').trim()
+  if (format === '') return entityOf(stored)
+  return { ...entityOf(stored), schema: await (await schemas.parse(state, stored)).formatted(format) }
+}
+
+/** Adds the time, the deletion flag, and the tags that the query parameter `findTags` asks for. */
+export async function detailedEntityOf(call: Call, input: Input, stored: SchemaVersion) {
+  const wanted = new Set(input.texts('findTags'))
+  const tagged = wanted.size === 0 ? [] : await (await call.schemas.parse(call.state, stored)).inlineTags()
+  const schemaTags = tagged
+    .filter(({ add }) => wanted.has('*') || add.some(tag => wanted.has(tag)))
+    .map(({ entityPath, entityType, add }) => ({ schemaEntity: { entityPath, entityType }, tags: add }))
+  const entity = await formattedEntityOf(call, input, stored)
+  return { ...entity, schemaTags: unlessEmpty(schemaTags), ts: stored.timestamp, deleted: stored.deleted }
+}

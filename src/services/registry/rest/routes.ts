@@ -1,0 +1,99 @@
+/** The REST API of Confluent's schema registry. */
+import { ApiError } from '#protocol/errors.js'
+import { Pace } from '../../../base/pace.js'
+import type { Clock } from '../../../runtime/ports.js'
+import { FormatError } from '../../../serde/formats/format.js'
+import type { Identify } from '../../http/caller.js'
+import { HttpError, type HttpRequest, type HttpResponse, type Method, type Route } from '../../http/route.js'
+import { Access } from '../operations/access.js'
+import { EquivalentSchemas } from '../operations/equivalent-schemas.js'
+import { errors, RegistryError } from '../operations/errors.js'
+import { listContexts } from '../operations/listing.js'
+import { ParsedSchemas } from '../operations/parsed-schemas.js'
+import type { RegistryState } from '../state/registry-state.js'
+import { type RegistryLog, StoreError } from '../store/log.js'
+import type { CompatibilityLevel } from '../store/records.js'
+import { compatibilityEndpoints } from './compatibility.js'
+import type { Endpoint, Endpoints } from './endpoint.js'
+import { Input } from './input.js'
+import { REGISTRY_JSON, responseTypeOf } from './media-types.js'
+import { jsonText, page } from './output.js'
+import { schemaEndpoints } from './schemas.js'
+import { settingsEndpoints } from './settings.js'
+import { subjectEndpoints } from './subjects.js'
+
+/** The release of Confluent's registry whose API this is. */
+const API_VERSION = '8.0.0'
+
+export interface RegistryRouteOptions {
+  readonly log: RegistryLog<RegistryState>
+  readonly identify: Identify
+  readonly clock: Clock
+  readonly defaultLevel: CompatibilityLevel
+  readonly clusterId: () => string
+  /** The cache of parsed schemas, if it is shared with other users of the state. */
+  readonly schemas?: ParsedSchemas
+}
+
+export function registryRoutes(options: RegistryRouteOptions): Route[] {
+  const { log, identify, clock, defaultLevel, schemas = new ParsedSchemas() } = options
+  const equivalents = new EquivalentSchemas()
+
+  async function serve(endpoint: Endpoint, request: HttpRequest): Promise<HttpResponse> {
+    const headers = { 'content-type': REGISTRY_JSON }
+    try {
+      const { permissions } = await identify(request)
+      headers['content-type'] = responseTypeOf(request.header('accept'))
+      await log.catchUp()
+      const { state } = log
+      const pace = new Pace(clock, request.signal)
+      const call = { state, log, schemas, equivalents, defaultLevel, pace, access: new Access(permissions, pace) }
+      const body = await endpoint(call, new Input(request, state))
+      return { status: 200, headers, body: typeof body === 'string' ? body : jsonText(body) }
+    } catch (error) {
+      const { status, code, message } = registryErrorOf(error)
+      if (error instanceof HttpError) Object.assign(headers, error.headers)
+      return { status, headers, body: jsonText({ error_code: code, message }) }
+    }
+  }
+
+  const tables = [
+    serverEndpoints(options),
+    subjectEndpoints,
+    schemaEndpoints,
+    compatibilityEndpoints,
+    settingsEndpoints,
+  ]
+  return tables
+    .flatMap(table => Object.entries(table))
+    .flatMap(([key, endpoint]) => {
+      const [method, path] = key.split(' ') as [Method, string]
+      const handle = (request: HttpRequest): Promise<HttpResponse> => serve(endpoint, request)
+      return ['', '/contexts/:context'].map(prefix => ({ method, path: prefix + path, handle }))
+    })
+}
+
+function serverEndpoints({ clusterId }: RegistryRouteOptions): Endpoints {
+  return {
+    'GET /': () => ({}),
+    'POST /': () => ({}),
+    'GET /contexts': (call, input) => page(call, input, listContexts(call)),
+    'GET /v1/metadata/id': () => {
+      const clusters = { 'kafka-cluster': clusterId(), 'schema-registry-cluster': 'schema-registry' }
+      return { scope: { path: [], clusters } }
+    },
+    'GET /v1/metadata/version': () => ({ version: API_VERSION, commitId: 'ottla' }),
+  }
+}
+
+/** Throws the error again if it is a bug. */
+function registryErrorOf(error: unknown): RegistryError {
+  if (error instanceof RegistryError) return error
+  if (error instanceof FormatError) return errors.invalidSchema(error.message)
+  if (error instanceof HttpError) return new RegistryError(error.status, error.message)
+  // The ACLs are not loaded yet.
+  if (error instanceof ApiError) return new RegistryError(503, error.message)
+  if (!(error instanceof StoreError)) throw error
+  if (error.problem === 'too-large') return errors.tooLarge(error.message)
+  return error.problem === 'timeout' ? errors.timedOut(error.message) : errors.storeFailed(error.message)
+}

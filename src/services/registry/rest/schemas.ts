@@ -1,0 +1,61 @@
+import type { SchemaType } from '../../../serde/formats/format.js'
+import type { Call } from '../operations/call.js'
+import { errors } from '../operations/errors.js'
+import { idsOfGuid, versionByGuid, versionById } from '../operations/ids.js'
+import { listSchemas, listUses } from '../operations/listing.js'
+import type { SchemaVersion } from '../state/subject.js'
+import { contextOf } from '../state/subject-name.js'
+import type { Endpoints } from './endpoint.js'
+import type { Input } from './input.js'
+import { detailedEntityOf, entityOf, formattedEntityOf, page, SCHEMAS_PER_PAGE } from './output.js'
+
+export const schemaEndpoints: Endpoints = {
+  'GET /schemas': (call, input) => {
+    const found = listSchemas(call, {
+      prefix: input.subjectPrefix(),
+      selection: input.selection(),
+      isLatestOnly: input.flag('latestOnly'),
+      followsAliases: input.flag('aliases'),
+      ruleType: input.text('ruleType'),
+    })
+    return page(call, input, found, {
+      limitMax: SCHEMAS_PER_PAGE,
+      present: ({ version, aliases }) => ({ ...entityOf(version), aliases }),
+    })
+  },
+
+  'GET /schemas/types': (): SchemaType[] => ['JSON', 'PROTOBUF', 'AVRO'],
+
+  'GET /schemas/ids/:id': async (call, input) => {
+    const found = await schemaOfPath(call, input)
+    const maxId = input.flag('fetchMaxId') ? call.state.idMax(contextOf(found.subject)) : undefined
+    return { ...(await detailedEntityOf(call, input, found)), id: undefined, maxId }
+  },
+
+  'GET /schemas/ids/:id/schema': async (call, input) =>
+    (await formattedEntityOf(call, input, await schemaOfPath(call, input))).schema,
+
+  'GET /schemas/ids/:id/subjects': (call, input) => pageOfUses(call, input, ({ subject }) => subject),
+
+  'GET /schemas/ids/:id/versions': (call, input) =>
+    pageOfUses(call, input, ({ subject, version }) => ({ subject, version })),
+
+  'GET /schemas/guids/:guid': async (call, input) => {
+    const entity = await detailedEntityOf(call, input, await versionByGuid(call, input.param('guid')))
+    return { ...entity, subject: undefined, version: undefined, id: undefined }
+  },
+
+  'GET /schemas/guids/:guid/ids': (call, input) => idsOfGuid(call, input.param('guid')),
+}
+
+async function schemaOfPath(call: Call, input: Input): Promise<SchemaVersion> {
+  const found = await versionById(call, input.id(), input.subjectHint())
+  if (found === undefined) throw errors.schemaNotFound(input.id())
+  return found
+}
+
+async function pageOfUses(call: Call, input: Input, present: (use: SchemaVersion) => unknown): Promise<string> {
+  const found = await versionById(call, input.id(), input.subjectHint())
+  if (found === undefined) throw errors.schemaNotFound()
+  return page(call, input, listUses(call, found, input.selection()), { present })
+}

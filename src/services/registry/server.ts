@@ -1,0 +1,92 @@
+import type { Broker } from '../../broker/create-broker.js'
+import { checkOrigin } from '../http/access.js'
+import type { Caller } from '../http/caller.js'
+import { servingNode } from '../http/logins.js'
+import { HttpError, type HttpRequest, type HttpResponse, json, type Method } from '../http/route.js'
+import { Router } from '../http/router.js'
+import { type HttpServer, startHttpServer } from '../http/server.js'
+import { listenAs, type ServiceParts } from '../http/service.js'
+import { openRegistry, type Registry } from './registry.js'
+
+const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
+
+/** The HTTP server of the registry. It keeps its port while the node restarts; each run has its own registry. */
+export class RegistryServer {
+  readonly #parts: ServiceParts
+  readonly #runs = new Map<Broker, { readonly registry: Registry; readonly router: Router }>()
+  /** The caller of each request that `call` makes, by the signal of the request. */
+  readonly #callers = new WeakMap<AbortSignal, Caller>()
+  #server: HttpServer | null = null
+
+  constructor(parts: ServiceParts) {
+    this.#parts = parts
+  }
+
+  /** Resolves with the URL. Rejects with a message for the user. */
+  async listen(): Promise<string> {
+    const { listener, logger } = this.#parts
+    this.#server = await listenAs('registry.listener', this.#parts, address =>
+      startHttpServer({
+        ...address,
+        logger,
+        tls: listener.tls,
+        // A client whose base URL ends with a slash sends two slashes in a row.
+        routes: { find: (method, path) => this.#router().find(method, path.replace(/\/{2,}/g, '/')) },
+        // The origin is checked even with logins: a browser that was given a password sends it on behalf of any page.
+        guard: request =>
+          checkOrigin(request, listener.hasSasl || listener.tls ? '' : address.host, 'change registry.listener'),
+        errorOf,
+      }),
+    )
+    return this.#server.url
+  }
+
+  /** A run of the node has started or ended. */
+  onRun(broker: Broker): void {
+    this.#runs.get(broker)?.registry.close()
+    this.#runs.delete(broker)
+    if (!broker.isServing) return
+    const identify = async (request: HttpRequest): Promise<Caller> =>
+      this.#callers.get(request.signal) ?? this.#parts.logins.identify(request)
+    const registry = openRegistry({ broker, identify })
+    this.#runs.set(broker, { registry, router: new Router(registry.routes) })
+  }
+
+  /** Handles a request from within this process, whose caller is already identified. */
+  async call(caller: Caller, method: Method, url: string, value: unknown): Promise<{ status: number; body: unknown }> {
+    const [path = ''] = url.split('?', 1)
+    const { route, params } = this.#router().find(method, path)
+    const { signal } = new AbortController()
+    this.#callers.set(signal, caller)
+    const { status, body = '' } = await route.handle({
+      path,
+      params,
+      query: new URLSearchParams(url.slice(path.length)),
+      signal,
+      clientAddress: '',
+      certificate: () => null,
+      header: name => (name === 'content-type' ? CONTENT_TYPE : undefined),
+      bytes: async () => Buffer.from(JSON.stringify(value) ?? ''),
+      json: async () => value,
+    })
+    try {
+      return { status, body: JSON.parse((typeof body === 'string' ? body : Buffer.concat(body).toString()) || 'null') }
+    } catch {
+      throw new HttpError(502, 'the response of the schema registry is not JSON')
+    }
+  }
+
+  async close(): Promise<void> {
+    for (const { registry } of this.#runs.values()) registry.close()
+    this.#runs.clear()
+    await this.#server?.close()
+  }
+
+  #router(): Router {
+    return this.#runs.get(servingNode(this.#parts.broker()))!.router
+  }
+}
+
+function errorOf({ status, message }: HttpError): HttpResponse {
+  return { ...json({ error_code: status, message }, status), headers: { 'content-type': CONTENT_TYPE } }
+}

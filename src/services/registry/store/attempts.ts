@@ -1,0 +1,54 @@
+import { Deadline, Retry } from '../../../base/retry.js'
+import { LATE, within } from '../../../base/waits.js'
+import type { Clock, Millis } from '../../../runtime/ports.js'
+import { StoreError } from './log.js'
+
+const BACK_OFF = { firstMs: 1, factor: 1.2, maxMs: 100 }
+
+/** The attempts of one request to use the schemas topic, until its deadline. */
+export class Attempts {
+  /** Why the last attempt failed. */
+  reason = 'it does not respond in time'
+  readonly #clock: Clock
+  readonly #retry: Retry
+
+  constructor(clock: Clock, timeoutMs: Millis) {
+    this.#clock = clock
+    this.#retry = new Retry(new Deadline(timeoutMs, clock), {
+      backOff: BACK_OFF,
+      isTemporary: error => error === LATE,
+      giveUp: () => this.#unavailable(),
+    })
+  }
+
+  /** Calls `work` until it succeeds or throws StoreError. */
+  repeat<T>(work: () => Promise<T>): Promise<T> {
+    return this.#retry.run(async () => {
+      const result = await this.once(work)
+      if (result === LATE) throw LATE
+      return result as T
+    })
+  }
+
+  /** Returns LATE if `work` fails or takes too long. Throws its StoreError, and throws one after the deadline. */
+  async once<T>(work: () => Promise<T>): Promise<T | typeof LATE> {
+    const { leftMs } = this.#retry.deadline
+    if (leftMs <= 0) throw this.#unavailable()
+    try {
+      return await within(this.#clock, leftMs, work())
+    } catch (error) {
+      if (error instanceof StoreError) throw error
+      this.reason = (error as Error).message
+      return LATE
+    }
+  }
+
+  /** Each pause is a little longer than the one before. */
+  pause(): Promise<void> {
+    return this.#retry.pause()
+  }
+
+  #unavailable(): StoreError {
+    return new StoreError('unavailable', `The schemas topic is not available: ${this.reason}.`)
+  }
+}

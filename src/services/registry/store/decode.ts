@@ -1,0 +1,189 @@
+/** Reads the records of Confluent's registry in any version, and those of Karapace. Unknown fields are ignored. */
+import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
+import { USED_ID_PREFIX } from './encode.js'
+import {
+  type ConfigValue,
+  type Metadata,
+  MODES,
+  type RegistryRecord,
+  type Rule,
+  type RuleSet,
+  type SchemaReference,
+  type SchemaValue,
+} from './records.js'
+
+const INT_MAX = 2 ** 31 - 1
+
+/** A damaged record, or one of an unknown type. */
+export interface Unreadable {
+  readonly type: 'UNREADABLE'
+  readonly reason: string
+  /** Empty if it is not known. */
+  readonly subject: string
+  /** The schema id that the record has taken. */
+  readonly id: number | 'unknown' | 'none'
+}
+
+type Fields = Readonly<Record<string, unknown>>
+type Read<T> = (value: unknown) => T
+
+/** Returns null for a record without effect. Never throws. */
+export function decodeRecord(
+  key: string | null,
+  value: string | null,
+  timestamp: number,
+): RegistryRecord | Unreadable | null {
+  try {
+    const fields = parse(key ?? '')
+    if (fields.keytype === 'NOOP' && !String(fields.subject).startsWith(USED_ID_PREFIX)) return null
+    // Old versions of Karapace write a tombstone as an empty value.
+    return recordOf(fields, value === null || value === '' || value === 'null' ? null : parse(value), timestamp)
+  } catch (error) {
+    return salvage(key ?? '', value ?? '', error instanceof SyntaxError ? 'invalid JSON' : (error as Error).message)
+  }
+}
+
+function salvage(key: string, value: string, reason: string): Unreadable {
+  const subject = /"subject"\s*:\s*"([^"]*)"/.exec(key + value)?.[1] ?? ''
+  const isSchema = value !== '' && (key.includes('"SCHEMA"') || /"schema"\s*:/.test(value))
+  // Without the delimiter, the number may have lost its last digits.
+  const id = Number(/"id"\s*:\s*"?(\d{1,10})[\s",}]/.exec(value)?.[1])
+  if (!isSchema) return { type: 'UNREADABLE', reason, subject, id: 'none' }
+  return { type: 'UNREADABLE', reason, subject, id: id <= INT_MAX ? id : 'unknown' }
+}
+
+function recordOf(key: Fields, value: Fields | null, timestamp: number): RegistryRecord | null {
+  const type = key.keytype
+  const subject = optional(key.subject, text) ?? null
+  switch (type) {
+    case 'SCHEMA':
+      if ((optional(key.magic, natural) ?? 0) > 1) throw new Error('unknown magic')
+      return { type, subject: subject ?? '', version: natural(key.version), value: value && schemaOf(value), timestamp }
+    case 'CONFIG':
+      return { type, subject, value: value && configOf(value) }
+    case 'MODE':
+      return { type, subject, value: value && { mode: oneOf(MODES, value.mode) } }
+    case 'DELETE_SUBJECT':
+      return value && { type, subject: subject ?? '', version: natural(value.version) }
+    case 'CLEAR_SUBJECT':
+      return value && { type, subject }
+    case 'CONTEXT':
+      return { type, context: text(key.context), exists: value !== null }
+    case 'NOOP':
+      return value && { type: 'USED_ID', subject: subject!.slice(USED_ID_PREFIX.length), id: natural(value.id) }
+    default:
+      throw new Error('unknown key type')
+  }
+}
+
+const NO_REFERENCES: readonly SchemaReference[] = []
+
+function schemaOf(value: Fields): SchemaValue {
+  return {
+    id: natural(value.id),
+    schemaType: optional(value.schemaType, text) || 'AVRO',
+    references: optional(value.references, listOf(referenceOf)) ?? NO_REFERENCES,
+    metadata: optional(value.metadata, metadataOf),
+    ruleSet: optional(value.ruleSet, ruleSetOf),
+    schema: optional(value.schema, text) ?? '',
+    deleted: optional(value.deleted, flag) ?? false,
+    md5: optional(value.md5, text),
+  }
+}
+
+function referenceOf(value: unknown): SchemaReference {
+  const { name, subject, version } = object(value)
+  return { name: text(name ?? ''), subject: text(subject ?? ''), version: version === -1 ? -1 : natural(version) }
+}
+
+function configOf(value: unknown): ConfigValue {
+  return pick<ConfigValue>(value, {
+    alias: text,
+    normalize: flag,
+    validateFields: flag,
+    validateRules: flag,
+    compatibilityLevel: level => oneOf(COMPATIBILITY_LEVELS, level),
+    compatibilityGroup: text,
+    defaultMetadata: metadataOf,
+    overrideMetadata: metadataOf,
+    defaultRuleSet: ruleSetOf,
+    overrideRuleSet: ruleSetOf,
+  })
+}
+
+function metadataOf(value: unknown): Metadata {
+  return pick<Metadata>(value, { tags: mapOf(listOf(text)), properties: mapOf(text), sensitive: listOf(text) })
+}
+
+function ruleSetOf(value: unknown): RuleSet {
+  return pick<RuleSet>(value, { migrationRules: listOf(ruleOf), domainRules: listOf(ruleOf) })
+}
+
+function ruleOf(value: unknown): Rule {
+  return pick<Rule>(value, {
+    name: text,
+    doc: text,
+    kind: text,
+    mode: text,
+    type: text,
+    tags: listOf(text),
+    params: mapOf(text),
+    expr: text,
+    onSuccess: text,
+    onFailure: text,
+    disabled: flag,
+  })
+}
+
+/** The fields that are known and not null. */
+function pick<T>(value: unknown, readers: { readonly [K in keyof T]-?: Read<T[K]> }): T {
+  const fields = object(value)
+  const present = Object.entries<Read<unknown>>(readers).filter(([name]) => fields[name] != null)
+  return Object.fromEntries(present.map(([name, read]) => [name, read(fields[name])])) as T
+}
+
+function parse(json: string): Fields {
+  return object(JSON.parse(json.startsWith('\ufeff') ? json.slice(1) : json))
+}
+
+function optional<T>(value: unknown, read: Read<T>): T | undefined {
+  return value == null ? undefined : read(value)
+}
+
+function listOf<T>(read: Read<T>): Read<T[]> {
+  return value => (Array.isArray(value) ? value.map(read) : expected('a list'))
+}
+
+function mapOf<T>(read: Read<T>): Read<Record<string, T>> {
+  return value =>
+    Object.fromEntries(
+      Object.entries(object(value)).flatMap(([name, each]) => (each === null ? [] : [[name, read(each)]])),
+    )
+}
+
+function object(value: unknown): Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+    ? (value as Fields)
+    : expected('an object')
+}
+
+function text(value: unknown): string {
+  return typeof value === 'string' ? value : expected('a string')
+}
+
+function flag(value: unknown): boolean {
+  return typeof value === 'boolean' ? value : expected('true or false')
+}
+
+function natural(value: unknown): number {
+  const number = typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : (value as number)
+  return Number.isInteger(number) && number >= 0 && number <= INT_MAX ? number : expected('an integer from 0 to 2^31-1')
+}
+
+function oneOf<T>(values: readonly T[], value: unknown): T {
+  return values.find(each => each === value) ?? expected(`one of ${values.join(', ')}`)
+}
+
+function expected(what: string): never {
+  throw new Error(`expected ${what}`)
+}

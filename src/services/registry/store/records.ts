@@ -1,0 +1,90 @@
+/** Records of the schemas topic. A null `value` is a tombstone. Subjects include their context: `:.name:subject`. */
+import type { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
+
+export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
+
+export const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const
+export type Mode = (typeof MODES)[number]
+
+export interface SchemaReference {
+  readonly name: string
+  readonly subject: string
+  readonly version: number
+}
+
+export interface Metadata {
+  readonly tags?: Readonly<Record<string, readonly string[]>> | undefined
+  readonly properties?: Readonly<Record<string, string>> | undefined
+  readonly sensitive?: readonly string[] | undefined
+}
+
+export interface Rule {
+  readonly name?: string | undefined
+  readonly doc?: string | undefined
+  readonly kind?: string | undefined
+  readonly mode?: string | undefined
+  readonly type?: string | undefined
+  readonly tags?: readonly string[] | undefined
+  readonly params?: Readonly<Record<string, string>> | undefined
+  readonly expr?: string | undefined
+  readonly onSuccess?: string | undefined
+  readonly onFailure?: string | undefined
+  readonly disabled?: boolean | undefined
+}
+
+export interface RuleSet {
+  readonly migrationRules?: readonly Rule[] | undefined
+  readonly domainRules?: readonly Rule[] | undefined
+}
+
+export interface SchemaValue {
+  readonly id: number
+  /** AVRO, JSON, PROTOBUF, or the type of a plugin of another registry. */
+  readonly schemaType: string
+  readonly references: readonly SchemaReference[]
+  readonly metadata?: Metadata | undefined
+  readonly ruleSet?: RuleSet | undefined
+  readonly schema: string
+  readonly deleted: boolean
+  /** Base64. Confluent's registry stores it when it has encrypted sensitive metadata. */
+  readonly md5?: string | undefined
+}
+
+export interface ConfigValue {
+  readonly alias?: string | undefined
+  readonly normalize?: boolean | undefined
+  readonly validateFields?: boolean | undefined
+  readonly validateRules?: boolean | undefined
+  readonly compatibilityLevel?: CompatibilityLevel | undefined
+  readonly compatibilityGroup?: string | undefined
+  readonly defaultMetadata?: Metadata | undefined
+  readonly overrideMetadata?: Metadata | undefined
+  readonly defaultRuleSet?: RuleSet | undefined
+  readonly overrideRuleSet?: RuleSet | undefined
+}
+
+export interface SchemaRecord {
+  readonly type: 'SCHEMA'
+  readonly subject: string
+  readonly version: number
+  readonly value: SchemaValue | null
+  /** The timestamp of the Kafka record. Set by the log when it replays the record. */
+  readonly timestamp?: number
+}
+
+export type RegistryRecord =
+  | SchemaRecord
+  /** A null subject means the whole registry. */
+  | { readonly type: 'CONFIG'; readonly subject: string | null; readonly value: ConfigValue | null }
+  | { readonly type: 'MODE'; readonly subject: string | null; readonly value: { readonly mode: Mode } | null }
+  /** Soft-deletes the versions up to and including `version`. */
+  | { readonly type: 'DELETE_SUBJECT'; readonly subject: string; readonly version: number }
+  /** Removes the soft-deleted versions. */
+  | { readonly type: 'CLEAR_SUBJECT'; readonly subject: string | null }
+  /** `context` begins with a dot. */
+  | { readonly type: 'CONTEXT'; readonly context: string; readonly exists: boolean }
+  /**
+   * New ids in the context of `subject` must be above `id`. The log replays this in place of a damaged record, and
+   * stores it with each hard deletion, because compaction removes all other traces of the id.
+   */
+  | { readonly type: 'USED_ID'; readonly subject: string; readonly id: number }

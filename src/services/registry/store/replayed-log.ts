@@ -1,0 +1,105 @@
+import * as batch from '#protocol/records/batch.js'
+import { inflatedAtOnceBytesMax } from '#protocol/records/compression/compression.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
+import type { Logger } from '../../../runtime/ports.js'
+import { decodeRecord } from './decode.js'
+import { Inventory } from './inventory.js'
+import type { ReplayedState } from './log.js'
+import type { RegistryRecord } from './records.js'
+
+const WARNINGS_MAX = 20
+
+/** A header of the first record of a write. The writer recognizes its batch by this random text. */
+export const WRITE_HEADER = 'ottla.write'
+
+/** The state after the batches below `offset`. A topic that is deleted or truncated gets a new one. */
+export class ReplayedLog<S extends ReplayedState> {
+  readonly state: S
+  readonly inventory = new Inventory()
+  /** Null if there is no topic. */
+  readonly topicId: string | null
+  offset = 0
+  /** The leader epoch of the last batch. */
+  lastEpoch = -1
+  lastProducerId = batch.noProducerId
+  /** The offset for which this node has sent a batch. `write` is the header of the record that was found there. */
+  watched: { readonly offset: number; write?: string | null } | null = null
+  readonly #logger: Logger
+  #warnings = 0
+
+  constructor(topicId: string | null, state: S, logger: Logger) {
+    this.topicId = topicId
+    this.state = state
+    this.#logger = logger
+  }
+
+  /** Keeps the ids of schemas that a truncation has removed. */
+  keepIdsOf(earlier: ReplayedLog<S>): void {
+    for (const used of earlier.inventory.usedIds) this.state.replay(this.inventory.reserve(used)!)
+  }
+
+  /** Yields between records. The state changes in one step for each batch, so that nobody sees half of a write. */
+  *replay(bytes: Uint8Array): Generator<void, void, void> {
+    for (const at of batch.batchPositions(bytes)) {
+      const end = lastOffsetAt(bytes, at) + 1
+      if (end <= this.offset) continue
+      const isCurrent = batch.magic(bytes, at) === batch.currentMagic
+      const records = isCurrent && batch.isControl(bytes, at) ? [] : yield* this.#decode(bytes, at, end)
+      for (const record of records) this.state.replay(record)
+      this.offset = end
+      this.lastEpoch = leaderEpochAt(bytes, at)
+      this.lastProducerId = isCurrent ? batch.producerId(bytes, at) : batch.noProducerId
+    }
+  }
+
+  *#decode(bytes: Uint8Array, at: number, end: number): Generator<void, RegistryRecord[], void> {
+    const records: RegistryRecord[] = []
+    const isCurrent = batch.magic(bytes, at) === batch.currentMagic
+    let next = isCurrent ? Math.max(this.offset, batch.baseOffset(bytes, at)) : this.offset
+    try {
+      if (isCurrent && !batch.hasValidCrc(bytes, at)) throw new InvalidRecordError('CORRUPT_MESSAGE', 'wrong checksum')
+      for (const stored of readRecords(bytes, at, inflatedAtOnceBytesMax)) {
+        if (stored.offset < next) continue
+        next = stored.offset + 1
+        const record = this.#recordOf(stored)
+        if (record !== null) records.push(record)
+        yield
+      }
+    } catch (error) {
+      // A compression type that is still loading is no damage: the batch is read again.
+      if (!(error instanceof InvalidRecordError) || error.kind === 'UNSUPPORTED_COMPRESSION_TYPE') throw error
+      this.#warn(next, error.message)
+      // Each of the remaining records may have taken an id, in any context.
+      for (const { subject, id } of [{ subject: '', id: 0 }, ...this.inventory.usedIds]) {
+        records.push(this.inventory.reserve({ subject, id: id + end - next })!)
+      }
+    }
+    return records
+  }
+
+  #recordOf({ offset, timestamp, key, value, headers }: StoredRecord): RegistryRecord | null {
+    if (offset === this.watched?.offset) {
+      this.watched.write = storedText(headers.find(header => header.key === WRITE_HEADER)?.value ?? null)
+    }
+    const keyText = storedText(key)
+    const record = decodeRecord(keyText, storedText(value), timestamp)
+    if (record?.type === 'UNREADABLE') {
+      this.#warn(offset, record.reason)
+      return this.inventory.reserve(record)
+    }
+    if (record !== null) this.inventory.add(record, keyText!, value?.length ?? 0)
+    return record
+  }
+
+  #warn(offset: number, reason: string): void {
+    const level = this.#warnings++ < WARNINGS_MAX ? 'warn' : 'debug'
+    this.#logger[level]({ offset, reason }, 'skipping an unreadable record of the schemas topic')
+  }
+}
+
+function storedText(bytes: Uint8Array | null): string | null {
+  if (bytes === null) return null
+  return (Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes)).toString()
+}

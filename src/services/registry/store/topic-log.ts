@@ -1,0 +1,134 @@
+import { LATE } from '../../../base/waits.js'
+import type { Millis, Timer } from '../../../runtime/ports.js'
+import { Attempts } from './attempts.js'
+import { type Decide, type RegistryLog, type ReplayedState, StoreError } from './log.js'
+import { type RegistryBroker, SchemasTopic } from './schemas-topic.js'
+import { TopicReader } from './topic-reader.js'
+import { TopicWriter, type WriterOptions } from './topic-writer.js'
+
+/**
+ * Each request catches up by itself. Polling keeps the state in memory fresh in case the partition loses its leader.
+ */
+const POLL_MS: Millis = 250
+const FIRST_POLL_MS: Millis = 10
+/** How long a read waits for the leader. The second, shorter time applies if the last read has waited in vain. */
+const READ_WAIT_MS: Millis = 2000
+const REPEATED_READ_WAIT_MS: Millis = 100
+/** How long `confirm` waits. */
+const CONFIRM_WAIT_MS: Millis = 5000
+/** A problem that lasts this long is logged. */
+const WARN_AFTER_MS: Millis = 30_000
+
+/** The log of a registry in the schemas topic. It follows the topic from its construction until `close`. */
+export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
+  /** Resolves when the topic is loaded or was refused, or when the log is closed. */
+  readonly ready: Promise<void>
+  /** How often `catchUp` has resolved without reaching the leader. */
+  staleReads = 0
+  readonly #options: WriterOptions<S>
+  readonly #reader: TopicReader<S>
+  readonly #writer: TopicWriter<S>
+  #markReady: () => void = () => {}
+  #timer: Timer | null = null
+  #isCutOff = false
+  #hadTopic = false
+  #workedAt: Millis
+  #loggedProblem = ''
+
+  constructor(broker: RegistryBroker, createState: () => S) {
+    const { ports, config } = broker.parts!
+    const topic = new SchemasTopic(broker)
+    this.#options = {
+      topic,
+      createState,
+      clock: ports.clock,
+      dataClock: ports.dataClock ?? ports.clock,
+      random: ports.random,
+      logger: ports.logger.child({ component: 'registry', topic: topic.name }),
+      bytesMax: config().get('registry.max.bytes'),
+      timeoutMs: config().get('registry.timeout.ms'),
+    }
+    this.#reader = new TopicReader(this.#options)
+    this.#writer = new TopicWriter(this.#options, this.#reader)
+    this.#workedAt = ports.clock.now()
+    this.ready = new Promise(resolve => {
+      this.#markReady = resolve
+    })
+    void this.#poll(FIRST_POLL_MS)
+  }
+
+  get state(): S {
+    return this.#reader.log.state
+  }
+
+  write<T>(decide: Decide<S, T>): Promise<T> {
+    return this.#writer.write(decide)
+  }
+
+  async catchUp(): Promise<void> {
+    const { clock, timeoutMs } = this.#options
+    if (!this.#reader.isLoaded) await new Attempts(clock, timeoutMs).repeat(this.#reader.read)
+    const deadline = clock.now() + timeoutMs
+    let isCurrent = false
+    do {
+      const attempts = new Attempts(clock, Math.min(timeoutMs, this.#isCutOff ? REPEATED_READ_WAIT_MS : READ_WAIT_MS))
+      const read = this.#isCutOff ? attempts.once(this.#readCurrent) : attempts.repeat(this.#readCurrent)
+      isCurrent = (await read.catch(() => LATE)) !== LATE
+    } while (!isCurrent && this.#reader.isReplaying && !this.#reader.isClosed && clock.now() < deadline)
+    this.#isCutOff = !isCurrent
+    if (!isCurrent) this.staleReads++
+  }
+
+  /** Like `catchUp`, but rejects with StoreError without a leader. For answers that something does not exist. */
+  confirm(): Promise<void> {
+    const { clock, timeoutMs } = this.#options
+    return new Attempts(clock, Math.min(timeoutMs, CONFIRM_WAIT_MS)).repeat(this.#readCurrent)
+  }
+
+  close(): void {
+    this.#reader.isClosed = true
+    this.#timer?.cancel()
+    this.#markReady()
+  }
+
+  readonly #readCurrent = async (): Promise<void> => {
+    const isConfirmed = !this.#reader.isClosed && (await this.#options.topic.confirmLeader())
+    await this.#reader.read()
+    if (!isConfirmed) throw new Error('this node cannot confirm who leads it')
+    this.#isCutOff = false
+  }
+
+  async #poll(pauseMs: Millis): Promise<void> {
+    const { clock } = this.#options
+    try {
+      await this.#follow()
+      this.#workedAt = clock.now()
+      this.#loggedProblem = ''
+    } catch (error) {
+      if (error instanceof StoreError) this.#markReady()
+      if (error instanceof StoreError || clock.now() - this.#workedAt > WARN_AFTER_MS) this.#report(error as Error)
+    }
+    if (this.#reader.isClosed) return
+    this.#timer = clock.at(clock.now() + pauseMs, () => void this.#poll(Math.min(2 * pauseMs, POLL_MS)))
+  }
+
+  async #follow(): Promise<void> {
+    const { topic } = this.#options
+    this.#hadTopic ||= topic.leader !== null
+    try {
+      // After a deletion only a write creates the topic, so that an operator can create it with other options.
+      if (!this.#hadTopic) await topic.create()
+      this.#hadTopic = true
+    } finally {
+      await (this.#isCutOff ? this.#readCurrent() : this.#reader.read())
+      this.#markReady()
+    }
+    topic.expectNoRetention()
+  }
+
+  #report({ message: reason }: Error): void {
+    if (reason === this.#loggedProblem || this.#reader.isClosed) return
+    this.#loggedProblem = reason
+    this.#options.logger.warn({ reason }, 'the registry cannot use the schemas topic')
+  }
+}

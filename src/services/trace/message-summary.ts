@@ -1,0 +1,102 @@
+import { errorName } from '#protocol/errors.js'
+import { type FieldSpec, type Fields, inRange } from '#protocol/schema.js'
+import { brokerOptionOf, findOption } from '../../config/options.js'
+import {
+  type Body,
+  type ClientRequest,
+  requestBodyOf,
+  responseBodyOf,
+} from '../../testing/controls/faults/client-request.js'
+import { type Item, itemsOf, type TopicNames, visitItems } from '../../testing/controls/faults/items.js'
+import { layoutOf } from '../../testing/controls/faults/layouts.js'
+
+export type Side = 'request' | 'response'
+
+/** A request or a response as plain data, without records and credentials. */
+export interface MessageSummary {
+  readonly message: Body | null
+  readonly topics: readonly string[]
+  readonly groups: readonly string[]
+  readonly errors: readonly string[]
+}
+
+export const NO_MESSAGE: MessageSummary = { message: null, topics: [], groups: [], errors: [] }
+
+/** The frames of these APIs may contain credentials, and are never kept. */
+export const WITH_CREDENTIALS = /^SaslAuthenticate|AlterConfigs|AlterUserScram|DelegationToken/
+
+/** Positions in the header of a record batch. */
+const LENGTH_AT = 8
+const LENGTH_END = 12
+const COUNT_AT = 57
+const HEADER_BYTES = 61
+
+export function summarize(request: ClientRequest, side: Side, frame: Buffer, nameOf: TopicNames): MessageSummary {
+  const { api, version } = request
+  // Even the size of this request tells something about a password.
+  if (api.name === 'SaslAuthenticate' && side === 'request') return NO_MESSAGE
+  const body = (side === 'request' ? requestBodyOf : responseBodyOf)(request, frame)
+  if (body === null) return NO_MESSAGE
+  const layout = layoutOf(api, version)
+  const items: Item[] = side === 'request' ? itemsOf(body, layout, nameOf) : []
+  if (side === 'response') visitItems(body, layout.response, {}, nameOf, ({ topic }) => items.push({ topic }))
+  const errors = new Set<string>()
+  const message = plainStruct(body, api[side].fields, { version, errors, nameOf })
+  const all = (key: 'topic' | 'group') => [...new Set(items.flatMap(item => item[key] ?? []))]
+  return { message, topics: all('topic'), groups: all('group'), errors: [...errors] }
+}
+
+interface Walk {
+  readonly version: number
+  readonly errors: Set<string>
+  readonly nameOf: TopicNames
+}
+
+/** Has the fields of this version, and the names of topics also in versions with ids. */
+function plainStruct(struct: Body, fields: Fields, walk: Walk): Body {
+  const plain: Body = {}
+  for (const [name, { spec }] of Object.entries(fields)) {
+    const value = struct[name]
+    if (inRange(spec.versions, walk.version)) plain[name] = plainValue(value, spec, walk)
+    else if (name === 'name' || name === 'topic') plain[name] = walk.nameOf(struct.topicId) ?? null
+    if ((name === 'errorCode' || name === 'partitionErrorCode') && value !== 0) walk.errors.add(errorName(value))
+  }
+  if (typeof plain.value === 'string' && mayBeSecret(plain.name)) plain.value = '[hidden]'
+  return plain
+}
+
+/** Byte fields are never shown. All credentials are byte fields, except for the values of options. */
+function plainValue(value: unknown, spec: FieldSpec, walk: Walk): unknown {
+  if (value === null) return null
+  switch (spec.kind) {
+    case 'struct':
+      return plainStruct(value as Body, spec.fields!, walk)
+    case 'array':
+      return (value as unknown[]).map(element => plainValue(element, spec.element!, walk))
+    case 'bytes':
+      return { bytes: (value as Uint8Array).length }
+    case 'records':
+      return { bytes: (value as Uint8Array).length, count: recordCount(value as Uint8Array) }
+    default:
+      // JSON has no Infinity.
+      return value === Infinity ? Number.MAX_SAFE_INTEGER : value
+  }
+}
+
+function mayBeSecret(name: string): boolean {
+  const option = findOption('topic', name) ?? findOption('group', name) ?? brokerOptionOf(name)
+  return option === null || option.type === 'PASSWORD'
+}
+
+/** The number of records in all whole batches. */
+function recordCount(batches: Uint8Array): number {
+  const view = new DataView(batches.buffer, batches.byteOffset, batches.length)
+  let count = 0
+  for (let at = 0; at + HEADER_BYTES <= batches.length; ) {
+    const bytes = LENGTH_END + view.getInt32(at + LENGTH_AT)
+    if (bytes < HEADER_BYTES || at + bytes > batches.length) break
+    count += view.getInt32(at + COUNT_AT)
+    at += bytes
+  }
+  return count
+}

@@ -1,0 +1,127 @@
+import { FRAME_SIZE_BYTES } from '#protocol/frame.js'
+import type { Logger, Timer } from '../../runtime/ports.js'
+import type { FrameHandler, ServerConnection } from '../../server/connection.js'
+import { shortClientId } from '../../server/current-request.js'
+import { OPENING_APIS } from '../../testing/controls/faults/client-apis.js'
+import { clientRequestOf } from '../../testing/controls/faults/client-request.js'
+import type { TopicNames } from '../../testing/controls/faults/items.js'
+import { ClientTimeline, type Completion, type TimelineClock } from './client-timeline.js'
+import type { TimelineSnapshot } from './timeline-types.js'
+
+export const WATCHED_CLIENTS_MAX = 16
+/** A timeline that nobody has read for this long is dropped. */
+export const WATCH_MS = 30_000
+/** Recorded requests of one connection that wait for their responses. */
+const WAITING_MAX = 1000
+const HEADER_BYTES_MIN = 10
+
+export interface TimelineParts {
+  readonly nodeId: number
+  readonly server: { frames: FrameHandler }
+  readonly nameOf: TopicNames
+  /** Real time: tests can move the clock of a node. */
+  readonly clock: TimelineClock
+  readonly logger: Logger
+}
+
+interface Waiting {
+  /** In the order of the requests. */
+  readonly requests: { readonly correlationId: number; readonly complete: Completion }[]
+  readonly stopObserving: () => void
+}
+
+/**
+ * Records the requests of the clients that somebody watches. While no client is watched, requests do not pass through
+ * this class at all.
+ */
+export class Timelines {
+  readonly #parts: TimelineParts
+  readonly #frames: FrameHandler
+  readonly #tap: FrameHandler
+  readonly #watches = new Map<string, { readonly timeline: ClientTimeline; readonly expiry: Timer }>()
+  readonly #waiting = new Map<ServerConnection, Waiting>()
+
+  constructor(parts: TimelineParts) {
+    const { frames } = parts.server
+    this.#parts = parts
+    this.#frames = frames
+    this.#tap = {
+      orderOf: (kind, apiKey) => frames.orderOf(kind, apiKey),
+      onFrame: (connection, buffer, start, end) => {
+        const watch = end - start < HEADER_BYTES_MIN ? undefined : this.#watches.get(shortClientId(buffer, start))
+        if (watch !== undefined)
+          this.#guarded(() => this.#onRequest(watch.timeline, connection, buffer.subarray(start, end)))
+        frames.onFrame(connection, buffer, start, end)
+      },
+    }
+  }
+
+  /** Starts or continues recording. Returns null if too many other clients are watched. */
+  watch(clientId: string): TimelineSnapshot | null {
+    const { clock, nameOf, server } = this.#parts
+    const before = this.#watches.get(clientId)
+    if (before === undefined && this.#watches.size >= WATCHED_CLIENTS_MAX) return null
+    before?.expiry.cancel()
+    const timeline = before?.timeline ?? new ClientTimeline(clock, nameOf)
+    this.#watches.set(clientId, { timeline, expiry: clock.at(clock.now() + WATCH_MS, () => this.#drop(clientId)) })
+    server.frames = this.#tap
+    return timeline.snapshot()
+  }
+
+  #drop(clientId: string): void {
+    this.#watches.get(clientId)?.expiry.cancel()
+    this.#watches.delete(clientId)
+    if (this.#watches.size > 0) return
+    this.#parts.server.frames = this.#frames
+    for (const { stopObserving } of this.#waiting.values()) stopObserving()
+  }
+
+  /** A failure in recording must not affect the client. */
+  #guarded(record: () => void): void {
+    try {
+      record()
+    } catch (error) {
+      this.#parts.logger.error({ err: error }, 'dropping the timelines of clients: cannot record a request')
+      for (const clientId of this.#watches.keys()) this.#drop(clientId)
+    }
+  }
+
+  #onRequest(timeline: ClientTimeline, connection: ServerConnection, frame: Buffer): void {
+    if (connection.listenerKind !== 'broker' || connection.login?.expectsBareMessage) return
+    const request = clientRequestOf(this.#parts.nodeId, frame)
+    if (request === null || (connection.gate !== null && !OPENING_APIS.has(request.api.name))) return
+    const { clientAddress: host, clientPort } = connection
+    const complete = timeline.add(request, frame, `${host.includes(':') ? `[${host}]` : host}:${clientPort}`)
+    if (complete === null) return
+    const { requests } = this.#waiting.get(connection) ?? this.#observe(connection)
+    if (requests.length < WAITING_MAX) requests.push({ correlationId: request.correlationId, complete })
+  }
+
+  #observe(connection: ServerConnection): Waiting {
+    const waiting: Waiting = {
+      requests: [],
+      stopObserving: () => {
+        forgetClose()
+        connection.responses.onWrite = null
+        this.#waiting.delete(connection)
+      },
+    }
+    const forgetClose = connection.onceClosed(() => {
+      for (const { complete } of waiting.requests) complete(null)
+      waiting.stopObserving()
+    })
+    connection.responses.onWrite = chunks => this.#guarded(() => onResponses(waiting, Buffer.concat(chunks)))
+    this.#waiting.set(connection, waiting)
+    return waiting
+  }
+}
+
+/** `bytes` may also have responses to requests that were not recorded. */
+function onResponses({ requests, stopObserving }: Waiting, bytes: Buffer): void {
+  for (let at = 0; at < bytes.length && requests.length > 0; ) {
+    const frame = bytes.subarray(at + FRAME_SIZE_BYTES, at + FRAME_SIZE_BYTES + bytes.readInt32BE(at))
+    if (frame.length >= 4 && frame.readInt32BE(0) === requests[0]!.correlationId) requests.shift()!.complete(frame)
+    at += FRAME_SIZE_BYTES + frame.length
+  }
+  if (requests.length === 0) stopObserving()
+}

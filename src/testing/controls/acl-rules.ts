@@ -1,0 +1,91 @@
+import type { CreateAclsRequest } from '#protocol/messages/create-acls.js'
+import {
+  AclOperation,
+  AclResourceType,
+  CLUSTER_NAME,
+  PatternType,
+  PermissionType,
+} from '../../metadata/acl/acl-codes.js'
+import type { AclOperationName, AclRule } from '../security-options.js'
+
+type Creation = CreateAclsRequest['creations'][number]
+
+/** Kafka's codes by the names in a rule. */
+const OPERATIONS: Readonly<Record<AclOperationName, number>> = {
+  all: AclOperation.ALL,
+  read: AclOperation.READ,
+  write: AclOperation.WRITE,
+  create: AclOperation.CREATE,
+  delete: AclOperation.DELETE,
+  alter: AclOperation.ALTER,
+  describe: AclOperation.DESCRIBE,
+  clusterAction: AclOperation.CLUSTER_ACTION,
+  describeConfigs: AclOperation.DESCRIBE_CONFIGS,
+  alterConfigs: AclOperation.ALTER_CONFIGS,
+  idempotentWrite: AclOperation.IDEMPOTENT_WRITE,
+}
+const RESOURCES = {
+  topic: AclResourceType.TOPIC,
+  group: AclResourceType.GROUP,
+  cluster: AclResourceType.CLUSTER,
+  transactionalId: AclResourceType.TRANSACTIONAL_ID,
+} as const
+const PERMISSIONS = { deny: PermissionType.DENY, allow: PermissionType.ALLOW } as const
+
+/** The ACLs that the argument `acls` stands for. Throws TypeError for a mistake: ignoring it could allow too much. */
+export function aclsOf(rules: readonly AclRule[]): Creation[] {
+  if (!Array.isArray(rules)) throw new TypeError('acls: allowed is a list of rules')
+  return rules.flatMap((rule: AclRule, index) => {
+    try {
+      return aclsOfRule(rule)
+    } catch (error) {
+      throw new TypeError(`acls[${index}]: ${(error as Error).message}`)
+    }
+  })
+}
+
+export function aclsOfRule(rule: AclRule): Creation[] {
+  const known = ['user', ...Object.keys(PERMISSIONS), ...Object.keys(RESOURCES), 'host']
+  const unknown = Object.keys(rule).find(name => !known.includes(name))
+  if (unknown !== undefined) throw new Error(`${unknown} is not known; allowed are ${known.join(', ')}`)
+  const client = { principal: principalOfUser(nameOf('user', rule.user)), host: nameOf('host', rule.host ?? '*') }
+  const resources = entriesOf(RESOURCES).flatMap(([kind, resourceType]) => {
+    const given = rule[kind]
+    if (given === undefined || given === false) return []
+    const name = kind === 'cluster' ? CLUSTER_NAME : nameOf(kind, given)
+    const isPrefix = name.length > 1 && name.endsWith('*')
+    return {
+      resourceType,
+      resourceName: isPrefix ? name.slice(0, -1) : name,
+      resourcePatternType: isPrefix ? PatternType.PREFIXED : PatternType.LITERAL,
+    }
+  })
+  const permissions = entriesOf(PERMISSIONS).flatMap(([kind, permissionType]) =>
+    [rule[kind] ?? []].flat().map(name => ({ permissionType, operation: operationOf(name) })),
+  )
+  if (resources.length === 0) throw new Error('a rule needs topic, group, transactionalId or cluster')
+  if (permissions.length === 0) throw new Error('a rule needs allow or deny')
+  return resources.flatMap(resource => permissions.map(permission => ({ ...client, ...resource, ...permission })))
+}
+
+/** Accepts 'alice' and Kafka's form, 'User:alice'. */
+export function principalOfUser(user: string): string {
+  return user.startsWith('User:') ? user : `User:${user}`
+}
+
+/** Also accepts Kafka's spellings: DescribeConfigs, DESCRIBE_CONFIGS. */
+function operationOf(name: string): number {
+  const letters = String(name).replace(/[-_]/g, '').toLowerCase()
+  const found = entriesOf(OPERATIONS).find(([known]) => known.toLowerCase() === letters)
+  if (found === undefined) throw new Error(`${name} is no operation; allowed are ${Object.keys(OPERATIONS).join(', ')}`)
+  return found[1]
+}
+
+function nameOf(property: string, value: unknown): string {
+  if (typeof value !== 'string' || value === '') throw new Error(`${property} must be a name`)
+  return value
+}
+
+function entriesOf<K extends string>(table: Readonly<Record<K, number>>): [K, number][] {
+  return Object.entries(table) as [K, number][]
+}

@@ -1,0 +1,139 @@
+import { RefusedError } from '../../base/errors.js'
+import { type Broker, createBroker } from '../../broker/create-broker.js'
+import type { BrokerPorts } from '../../broker/ports.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { keepProcessAlive } from '../../runtime/node/real-time.js'
+import { whileAlive } from '../../runtime/node/while-alive.js'
+import type { HttpControls, TestControls } from './control-types.js'
+import { createDataControls } from './data/data-controls.js'
+import type { DataControls } from './data/data-types.js'
+import type { SchemaSupport } from './data/encoding-input.js'
+import { OwnProducer } from './data/produce.js'
+import type { PartitionControls } from './faults/fault-types.js'
+import { Traffic } from './faults/traffic.js'
+import { Lifecycle } from './lifecycle/lifecycle.js'
+import type { ClockOptions } from './lifecycle/lifecycle-types.js'
+import type { NodeSet } from './lifecycle/node-set.js'
+
+export interface ControlsOptions {
+  readonly clock: ClockOptions['clock']
+  /** Whether running nodes keep the process alive. */
+  readonly keepsAlive: boolean
+  readonly schemas: SchemaSupport
+  /** The folder of tiered storage, if it ends with the nodes. */
+  readonly temporaryStore?: string | undefined
+}
+
+/** Connects the test controls to a set of nodes. */
+export class Controls {
+  readonly lifecycle: Lifecycle
+  readonly forTests: TestControls
+  readonly forClusters: TestControls & PartitionControls
+  readonly #nodes: NodeSet
+  readonly #traffic: Traffic
+  readonly #producer = new OwnProducer()
+  /** Ends the calls of `DataControls` that are in progress. */
+  readonly #interrupts = new Set<(reason: string) => void>()
+  readonly #options: ControlsOptions
+  #releaseProcess: (() => void) | null = null
+  #isClosed = false
+
+  /** Throws TypeError for an unknown kind of clock. */
+  constructor(nodes: NodeSet, ports: Pick<BrokerPorts, 'clock' | 'disk'>, options: ControlsOptions) {
+    const { clock: kind = 'real', temporaryStore } = options
+    if (kind !== 'real' && kind !== 'virtual') throw new TypeError("clock: allowed are 'real' and 'virtual'")
+    this.#nodes = nodes
+    this.#options = options
+    const traffic = new Traffic(ports.clock)
+    this.#traffic = traffic
+    const onRestore = (): void => this.#interrupt('the broker was reset or restored during this call')
+    // The trace is emptied after a restore, because removing the saved members of groups has left rebalances in it.
+    const onRestored = (): void => traffic.reset()
+    this.lifecycle = new Lifecycle({
+      ...ports,
+      nodes,
+      isVirtual: kind === 'virtual',
+      temporaryStore,
+      onRestore,
+      onRestored,
+    })
+    const { clock, reset, snapshot, restore } = this.lifecycle
+    this.forTests = {
+      createTopics: (...args) => this.#withData('createTopics', data => data.createTopics(...args)),
+      produce: (...args) => this.#withData('produce', data => data.produce(...args)),
+      records: (...args) => this.#withData('records', data => data.records(...args)),
+      groupStable: (...args) => this.#withData('groupStable', data => data.groupStable(...args)),
+      consumed: (...args) => this.#withData('consumed', data => data.consumed(...args)),
+      fault: options => traffic.fault(options),
+      trace: options => traffic.trace(options),
+      clock,
+      reset,
+      snapshot,
+      restore,
+    }
+    this.forClusters = {
+      ...this.forTests,
+      partition: (...sides) => traffic.partition(...sides),
+      heal: () => traffic.heal(),
+    }
+  }
+
+  /** Adds `stop` and `start` to `forTests` or `forClusters`. */
+  forHttp(controls: TestControls): HttpControls {
+    const node: HttpControls['node'] = nodeId => {
+      const found = this.#nodes.node(nodeId)
+      const stop = (): Promise<void> => {
+        // HTTP servers do not keep the process alive, but it must be there for the request that starts the node.
+        if (this.#options.keepsAlive && !this.#isClosed) this.#releaseProcess ??= keepProcessAlive()
+        return found.stop()
+      }
+      return { stop, start: () => found.start() }
+    }
+    return { ...controls, node }
+  }
+
+  /** Creates a node that the controls work on. Start it with `lifecycle.start`. */
+  createBroker(config: BrokerConfig, ports: BrokerPorts): Broker {
+    const { nodeId, quorumVoters } = config.node
+    return createBroker(config, this.#traffic.portsOf(nodeId, this.lifecycle.portsOf(config, ports), quorumVoters))
+  }
+
+  /** Call it before the nodes stop. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#releaseProcess?.()
+    this.#releaseProcess = null
+    this.#interrupt('the broker was closed during this call')
+    await this.lifecycle.close()
+  }
+
+  #interrupt(reason: string): void {
+    for (const interrupt of this.#interrupts) interrupt(reason)
+    this.#traffic.reset()
+  }
+
+  /** A call works on the data either before a reset or after it. A retry must not write into the next test. */
+  async #withData<T>(name: string, call: (data: DataControls) => Promise<T>): Promise<T> {
+    while (this.lifecycle.busy !== null) await this.lifecycle.busy
+    if (this.#isClosed) throw new RefusedError(`${name}: the broker is closed`)
+    let failure: Error | null = null
+    let interrupt: (reason: string) => void = () => {}
+    const interrupted = new Promise<never>((_resolve, reject) => {
+      interrupt = reason => {
+        failure = new RefusedError(`${name}: ${reason}`)
+        reject(failure)
+      }
+    })
+    const brokers = (): readonly Broker[] => {
+      if (failure !== null) throw failure
+      return this.#nodes.running()
+    }
+    this.#interrupts.add(interrupt)
+    try {
+      const data = createDataControls(brokers, this.#producer, this.#options.schemas)
+      return await whileAlive(() => Promise.race([interrupted, call(data)]))
+    } finally {
+      this.#interrupts.delete(interrupt)
+    }
+  }
+}

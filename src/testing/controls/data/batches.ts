@@ -1,0 +1,90 @@
+import { batchHeaderBytes } from '#protocol/records/batch.js'
+import { buildBatch, varintBytes } from '#protocol/records/build.js'
+import type { TopicConfig } from '../../../config/topic-config.js'
+import { partitionOfKey } from '../../../kafka-client/partitioner.js'
+import { counted } from '../../../runtime/counted.js'
+import type { Millis } from '../../../runtime/ports.js'
+import type { InputRecord, TopicRecords } from './record-input.js'
+
+const BATCH_BYTES_MAX = 262144
+/** What the deltas of timestamp and offset can add to a record that is not the first of its batch. */
+const DELTA_BYTES_MAX = 12
+
+export interface Producer {
+  readonly producerId: number
+  readonly producerEpoch: number
+}
+
+/** A producer id from 6 bytes, far above those that the controller hands out. */
+export function ownProducerId(bytes: Buffer): number {
+  return 2 ** 52 + bytes.readUIntBE(0, 6)
+}
+
+/** Throws TypeError for the first record that the topic would refuse, so that a list is not written in part. */
+export function checkRecords(
+  { records, place }: TopicRecords,
+  partitions: number,
+  config: TopicConfig,
+  nowMs: Millis,
+): void {
+  for (const record of records) {
+    const problem = problemOf(record, partitions, config, nowMs)
+    if (problem !== null) throw place.at(record.index).error(problem)
+  }
+}
+
+function problemOf(record: InputRecord, partitions: number, config: TopicConfig, nowMs: Millis): string | null {
+  const { partition, key, timestamp } = record
+  if ((partition ?? 0) >= partitions) {
+    return `there is no partition ${partition}: the topic has ${counted(partitions, 'partition')}`
+  }
+  if (key === null && config.cleanupPolicy.compact) return 'a record of a compacted topic needs a key'
+  const bytes = batchHeaderBytes + recordBytes(record)
+  const tooLarge = (option: string, limit: number): string => `needs ${bytes} bytes, but ${option} is ${limit}`
+  if (bytes > config.maxMessageBytes) return tooLarge('max.message.bytes', config.maxMessageBytes)
+  if (bytes > config.segmentBytes) return tooLarge('segment.bytes', config.segmentBytes)
+  if (timestamp === null || config.messageTimestampType !== 'CreateTime') return null
+  if (timestamp - nowMs > config.messageTimestampAfterMaxMs) {
+    return 'the timestamp is later than message.timestamp.after.max.ms allows'
+  }
+  const isOld = nowMs - timestamp > config.messageTimestampBeforeMaxMs
+  return isOld ? 'the timestamp is earlier than message.timestamp.before.max.ms allows' : null
+}
+
+/** The records of each partition that gets some, in their order. */
+export function byPartition(records: readonly InputRecord[], partitions: number): Map<number, InputRecord[]> {
+  const lists = new Map<number, InputRecord[]>()
+  for (const record of records) {
+    const partition = record.partition ?? (record.key === null ? 0 : partitionOfKey(record.key, partitions))
+    if (!lists.has(partition)) lists.set(partition, [])
+    lists.get(partition)!.push(record)
+  }
+  return lists
+}
+
+/** The next batch of a partition, with the records `[start, end)`. Their positions are their sequence numbers. */
+export function batchFrom(
+  records: readonly InputRecord[],
+  start: number,
+  producer: Producer,
+  config: TopicConfig,
+  nowMs: Millis,
+): { readonly batch: Buffer; readonly end: number } {
+  // A batch fills only half of the topic's limits, because the topic's compression can enlarge it.
+  let room = Math.min(BATCH_BYTES_MAX, config.maxMessageBytes / 2, config.segmentBytes / 2) - batchHeaderBytes
+  let end = start
+  for (; end < records.length; end++) {
+    room -= recordBytes(records[end]!) + DELTA_BYTES_MAX
+    if (room < 0 && end > start) break
+  }
+  const stamped = records.slice(start, end).map(record => ({ ...record, timestamp: record.timestamp ?? nowMs }))
+  return { batch: buildBatch({ ...producer, baseSequence: start, records: stamped }), end }
+}
+
+/** The size of the first record of a batch. Its attributes and both deltas have one byte each. */
+function recordBytes({ key, value, headers }: InputRecord): number {
+  const sized = (length = 0): number => varintBytes(length) + length
+  let bytes = 3 + sized(key?.length) + sized(value?.length) + varintBytes(headers.length)
+  for (const header of headers) bytes += sized(Buffer.byteLength(header.key)) + sized(header.value?.length)
+  return sized(bytes)
+}

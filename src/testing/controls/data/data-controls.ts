@@ -1,0 +1,121 @@
+import { Place, shown } from '../../../base/place.js'
+import type { Broker } from '../../../broker/create-broker.js'
+import { parseDuration } from '../../../runtime/duration.js'
+import type { Millis } from '../../../runtime/ports.js'
+import { consumed } from './consumed.js'
+import { createTopics } from './create-topics.js'
+import type { DataControls, WaitOptions } from './data-types.js'
+import { ENCODING_FIELDS, type GivenOptions, hasAny, NO_SCHEMAS, OVER_HTTP, WRITING_FIELDS } from './encoding-input.js'
+import { groupStable } from './group-stable.js'
+import { Operation, type OperationLimits } from './operation.js'
+import { OwnProducer } from './produce.js'
+import { FORMATS, RecordCollector, type RecordsQuery } from './read-records.js'
+import { recordsOf } from './record-input.js'
+import { topicNameOf, topicOf, topicsOf } from './topic-input.js'
+
+/** Jest and Vitest end a test after 5 s. The error of a wait must come before that. */
+const WAIT_MS = 4000
+/** Long enough for the election of new leaders. */
+const WRITE_MS = 30_000
+const WAIT_FIELDS = ['timeout', 'signal'] as const
+const DECODING_FIELDS = ['filter', ...ENCODING_FIELDS]
+export const RECORDS_FIELDS = [
+  'count',
+  'partition',
+  'fromOffset',
+  'format',
+  'metadata',
+  'uncommitted',
+  ...DECODING_FIELDS,
+]
+const GROUP_BYTES_MAX = 0x7fff
+
+const at = (name: string): Place => new Place([name])
+
+/**
+ * The controls for topics, records and groups. They check their arguments, and reject with TypeError. All controls of
+ * one cluster must share the producer, which keeps the order of their calls.
+ */
+export function createDataControls(
+  brokers: () => readonly Broker[],
+  producer = new OwnProducer(),
+  support = NO_SCHEMAS,
+): DataControls {
+  const begin = (title: string, options: unknown, names: readonly string[], defaultMs: Millis): Operation =>
+    new Operation(title, brokers, limitsOf(at('options').fields(options, [...names, ...WAIT_FIELDS]), defaultMs))
+  return {
+    async createTopics(given, options = {}) {
+      const topics = topicsOf(given, at('topics'))
+      await begin('createTopics', options, [], WRITE_MS).run(operation => createTopics(operation, topics))
+    },
+    async produce(name, given, options = {}) {
+      const topic = topicOf(name, null, at('topic')).name
+      const place = at('records')
+      const operation = begin(`produce('${topic}')`, options, WRITING_FIELDS, WRITE_MS)
+      const own: GivenOptions = { ...options }
+      const mayHaveSchema = support.usesSubjects || hasAny(own, WRITING_FIELDS)
+      const input = { topic, records: recordsOf(Array.isArray(given) ? given : [given], place, mayHaveSchema), place }
+      const encode = async () =>
+        (await import('../schemas/produced-records.js')).encodeProduced(operation, input, own, support)
+      const isPending = input.records.some(record => record.pending !== undefined)
+      return await producer.produce(operation, input, isPending ? encode : undefined)
+    },
+    async records(name, options) {
+      const topic = topicNameOf(name, at('topic'))
+      const operation = begin(`records('${topic}')`, options ?? {}, RECORDS_FIELDS, WAIT_MS)
+      const own: GivenOptions = { ...options }
+      const query = queryOf(topic, own)
+      const openDecoder = async () =>
+        (await import('../schemas/record-decoder.js')).RecordDecoder.open(operation, topic, own, support)
+      const collect = async () => {
+        const decoder = support.usesSubjects || hasAny(own, DECODING_FIELDS) ? await openDecoder() : null
+        return new RecordCollector(operation, query, decoder).collect()
+      }
+      return (await operation.run(collect)) as never
+    },
+    async groupStable(group, options = {}) {
+      const operation = begin(`groupStable('${shownGroup(group)}')`, options, ['members'], WAIT_MS)
+      const members = at('members').integer(options.members, 0)
+      return await operation.run(() => groupStable(operation, group, members))
+    },
+    async consumed(group, options = {}) {
+      const operation = begin(`consumed('${shownGroup(group)}')`, options, ['topics'], WAIT_MS)
+      const topics = options.topics === undefined ? null : topicNamesOf(options.topics, at('topics'))
+      await operation.run(() => consumed(operation, group, topics))
+    },
+  }
+}
+
+function limitsOf({ timeout, signal }: Readonly<Record<string, unknown>>, defaultMs: Millis): OperationLimits {
+  const given = signal as WaitOptions['signal']
+  if (given !== undefined && typeof given?.aborted !== 'boolean') throw at('signal').error('expected an AbortSignal')
+  return { timeoutMs: timeout === undefined ? defaultMs : parseDuration(timeout, 'timeout'), signal: given }
+}
+
+function queryOf(topic: string, options: GivenOptions): RecordsQuery {
+  const format = FORMATS.find(name => name === (options.format ?? 'text'))
+  if (format === undefined) throw at('format').error(`expected one of ${FORMATS.join(', ')}`)
+  return {
+    topic,
+    format,
+    count: at('count').integer(options.count, 0) ?? 0,
+    partition: at('partition').integer(options.partition, 0),
+    fromOffset: at('fromOffset').integer(options.fromOffset, 0) ?? 0,
+    isOverHttp: options[OVER_HTTP] === true,
+    metadata: at('metadata').flag(options.metadata),
+    uncommitted: at('uncommitted').flag(options.uncommitted),
+  }
+}
+
+function topicNamesOf(given: unknown, place: Place): string[] {
+  const names = place.list(given).map((name, index) => topicNameOf(name, place.at(index)))
+  if (names.length === 0) throw place.error('expected at least one topic')
+  return [...new Set(names)]
+}
+
+/** Checks a group id, and returns it for messages. */
+function shownGroup(given: unknown): string {
+  const group = at('group').text(given)
+  if (Buffer.byteLength(group) > GROUP_BYTES_MAX) throw at('group').error(`longer than ${GROUP_BYTES_MAX} bytes`)
+  return shown(group)
+}

@@ -1,0 +1,121 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
+import { ListGroups } from '#protocol/messages/list-groups.js'
+import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import { partitionOf } from '../../../base/java-order.js'
+import { listed } from '../../../base/place.js'
+import { GROUP_TOPIC } from '../../../controller/internal-topics.js'
+import { compileTopicPattern } from '../../../coordinator/group/consumer/topic-pattern.js'
+import { describeAnyGroup, type GroupView } from '../../../kafka-client/admin/described-group.js'
+import { counted } from '../../../runtime/counted.js'
+import type { Operation } from './operation.js'
+
+const OTHER_TYPE: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION]
+
+/** Committed offsets or lags by topic and partition. */
+export type GroupOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>
+
+/** Null if the group does not exist. May throw NotYet. */
+export function describeGroup(operation: Operation, groupId: string): Promise<GroupView | null> {
+  return describeAnyGroup(groupId, async (api, request, groupOf) => {
+    const response = await callCoordinator(operation, groupId, api, request)
+    const group = response === null ? null : groupOf(response)
+    if (group === null || OTHER_TYPE.includes(group.errorCode)) return null
+    operation.expect(group, 'the group coordinator')
+    return group
+  })
+}
+
+/** The numbers of records that a share group has not finished, where they are known. May throw NotYet. */
+export async function shareLags(operation: Operation, groupId: string): Promise<GroupOffsets> {
+  const request = { groups: [{ groupId, topics: null }] }
+  const group = (await callCoordinator(operation, groupId, DescribeShareGroupOffsets, request))?.groups[0]
+  if (group !== undefined) operation.expect(group, 'the group coordinator')
+  return new Map(
+    group?.topics.map(({ topicName, partitions }) => {
+      const known = partitions.filter(each => each.errorCode === ErrorCode.NONE && each.lag >= 0)
+      return [topicName, new Map(known.map(each => [each.partitionIndex, each.lag]))]
+    }),
+  )
+}
+
+/** Without the offsets of open transactions. May throw NotYet. */
+export async function committedOffsets(operation: Operation, groupId: string): Promise<GroupOffsets> {
+  const request = { groups: [{ groupId, topics: null }] }
+  const group = (await callCoordinator(operation, groupId, OffsetFetch, request))?.groups[0]
+  const offsets = new Map<string, Map<number, number>>()
+  if (group === undefined) return offsets
+  operation.expect(group, 'the group coordinator')
+  for (const { name, topicId, partitions } of group.topics) {
+    const topic = name || operation.image.topics.byId(topicId)?.name
+    const committed = partitions.filter(({ committedOffset }) => committedOffset >= 0)
+    if (topic !== undefined)
+      offsets.set(topic, new Map(committed.map(each => [each.partitionIndex, each.committedOffset])))
+  }
+  return offsets
+}
+
+/** The groups of the brokers that respond. With `states`, only those in these states. */
+export async function listGroups(operation: Operation, states: readonly string[] = []): Promise<string[]> {
+  const brokers = [...operation.image.cluster.brokers.values()].filter(({ fenced }) => !fenced)
+  const results = await Promise.allSettled(
+    brokers.map(({ id }) => operation.call(id, ListGroups, { statesFilter: states })),
+  )
+  const groups = results.flatMap(result => (result.status === 'fulfilled' ? result.value.groups : []))
+  return [...new Set(groups.map(({ groupId }) => groupId))].sort()
+}
+
+/** Repeats an attempt with the current state of a group. If that is missing, the TimeoutError names other groups. */
+export function watchGroup<T>(
+  operation: Operation,
+  groupId: string,
+  attempt: (group: GroupView | null) => Promise<T>,
+): Promise<T> {
+  let isMissing = false
+  return operation.retry(
+    async () => {
+      const group = await describeGroup(operation, groupId)
+      isMissing = group === null
+      return await attempt(group && (await withMatches(operation, group)))
+    },
+    async () => (isMissing ? `\n  Groups: ${listed(await listGroups(operation))}` : ''),
+  )
+}
+
+/**
+ * Adds the topics that match the group's regular expressions, which the coordinator may not have found yet. With ACLs
+ * it adds none, because only the coordinator knows which of them the members may see.
+ */
+async function withMatches({ node, image }: Operation, group: GroupView): Promise<GroupView> {
+  if (node.parts!.config().get('authorizer.class.name')) return group
+  const subscribed = new Set(group.subscribed)
+  for (const regex of group.regexes ?? []) {
+    const matches = await compileTopicPattern(regex)
+    if (typeof matches === 'string') continue
+    for (const { name } of image.topics.all()) if (matches(name)) subscribed.add(name)
+  }
+  return { ...group, subscribed }
+}
+
+export function stateText(group: GroupView | null): string {
+  if (group === null) return 'the group does not exist'
+  const { state, members } = group
+  const clients = members.length === 0 ? '' : ` (${listed(members.map(({ clientId }) => clientId))})`
+  return `the group is ${state} with ${counted(members.length, 'member')}${clients}`
+}
+
+/**
+ * Calls the coordinator of a group. Returns null if no group has ever existed. It avoids FindCoordinator, which would
+ * create the internal topic.
+ */
+async function callCoordinator<Q extends Fields, R extends Fields>(
+  operation: Operation,
+  groupId: string,
+  api: Api<Q, R>,
+  request: Encodable<Q>,
+): Promise<Decoded<R> | null> {
+  const topic = operation.image.topics.byName(GROUP_TOPIC)
+  if (topic === undefined) return null
+  return await operation.toLeader([operation.led(topic, partitionOf(groupId, topic.partitions.length))], api, request)
+}

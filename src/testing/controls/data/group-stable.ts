@@ -1,0 +1,143 @@
+import { mapConcurrently } from '../../../base/concurrency.js'
+import { TimeoutError } from '../../../base/errors.js'
+import type { GroupView } from '../../../kafka-client/admin/described-group.js'
+import type { FetchOperation } from '../../../replication/fetch/fetch-operation.js'
+import type { FetchPartition } from '../../../replication/fetch/fetch-partition.js'
+import type { Partition } from '../../../replication/partition/partition.js'
+import type { WaitingFetch } from '../../../replication/partition/waiting-fetches.js'
+import { counted } from '../../../runtime/counted.js'
+import { now } from '../../../runtime/node/real-time.js'
+import type { StableGroup, StableGroupMember } from './data-types.js'
+import { committedOffsets, describeGroup, listGroups, stateText, watchGroup } from './group-requests.js'
+import { NotYet, type Operation } from './operation.js'
+
+/** How long to wait for the first fetches. A member that is paused or busy sends none. */
+const FIRST_FETCH_MS_MAX = 1000
+
+/**
+ * Waits until a group is stable. A member without a committed offset then still has to look up the latest offset, and
+ * would skip a record that the test produces before that. So this also waits for a fetch of each such partition.
+ */
+export async function groupStable(operation: Operation, groupId: string, members: number | null): Promise<StableGroup> {
+  let stable: StableGroup | null = null
+  let fetches: Pick<FirstFetches, 'areMissing'> | null = null
+  try {
+    return await watchGroup(operation, groupId, async group => {
+      const count = group?.members.length ?? 0
+      if (members === 0 && count === 0) return { members: [] }
+      if (group?.state !== 'Stable' || count !== (members ?? count)) {
+        stable = null
+        fetches = null
+        throw new NotYet(`${stateText(group)}${members === null ? '' : `; expected ${counted(members, 'member')}`}`)
+      }
+      const unassigned = unassignedTopic(operation, group)
+      if (unassigned !== undefined) {
+        stable = null
+        fetches = null
+        throw new NotYet(`${stateText(group)}, but partitions of ${unassigned} are not assigned`)
+      }
+      stable = { members: group.members.map(stableMember) }
+      fetches ??=
+        group.type === 'share'
+          ? firstShareFetches(operation, groupId, group)
+          : await FirstFetches.of(operation, groupId, group)
+      if (fetches.areMissing()) throw new NotYet('the members do not fetch yet')
+      return stable
+    })
+  } catch (error) {
+    // The group is stable, and only its first fetches were missing.
+    if (error instanceof TimeoutError && stable !== null) return stable
+    throw error
+  }
+}
+
+function stableMember({ memberId, clientId, assignment }: GroupView['members'][number]): StableGroupMember {
+  const sorted = assignment.map(({ topicName, partitions }) => [topicName, partitions.toSorted((a, b) => a - b)])
+  return { memberId, clientId, assignment: Object.fromEntries(sorted) }
+}
+
+/**
+ * Finds a subscribed topic whose partitions are not all assigned. Consumer and share groups notice new topics only at a
+ * heartbeat, and a share group with members is always Stable.
+ */
+function unassignedTopic({ image }: Operation, { type, members, subscribed }: GroupView): string | undefined {
+  if (type !== 'consumer' && type !== 'share') return undefined
+  const assigned = new Map([...subscribed].map(name => [name, new Set<number>()]))
+  for (const { topicName, partitions } of members.flatMap(({ assignment }) => assignment)) {
+    for (const index of partitions) assigned.get(topicName)!.add(index)
+  }
+  return [...subscribed].find(name => assigned.get(name)!.size < (image.topics.byName(name)?.partitions.length ?? 0))
+}
+
+/** The first fetch of a share group decides where it starts. */
+function firstShareFetches(operation: Operation, groupId: string, group: GroupView): Pick<FirstFetches, 'areMissing'> {
+  const until = now() + FIRST_FETCH_MS_MAX
+  const hasStarted = ({ topic, index }: Partition) =>
+    operation.nodes.some(({ parts }) =>
+      parts!.broker?.shareDelivery.hasStartOffset({ groupId, topicId: topic.id, partition: index }),
+    )
+  return { areMissing: () => now() < until && !assignedHere(operation, group).every(hasStarted) }
+}
+
+/** A fetch does not name its group. So a partition needs as many fetching connections as groups have it assigned. */
+class FirstFetches {
+  readonly #until = now() + FIRST_FETCH_MS_MAX
+  readonly #partitions = new Map<Partition, { groups: number; readonly connections: Set<number> }>()
+  readonly #earlier = new Set<FetchOperation>()
+
+  static async of(operation: Operation, groupId: string, group: GroupView): Promise<FirstFetches> {
+    const fetches = new FirstFetches()
+    const offsets = await committedOffsets(operation, groupId)
+    for (const partition of assignedHere(operation, group)) {
+      if (offsets.get(partition.topic.name)?.has(partition.index)) continue
+      fetches.#partitions.set(partition, { groups: 1, connections: new Set() })
+      // A member of such a group joins again while its fetch for the lost assignment still waits, so that fetch must
+      // not count.
+      if (group.type !== 'classic') for (const fetch of waitingFetches(partition)) fetches.#earlier.add(fetch)
+    }
+    if (fetches.#partitions.size === 0) return fetches
+    const otherIds = (await listGroups(operation, ['Stable'])).filter(id => id !== groupId)
+    // The coordinator of another group may be down.
+    const others = await mapConcurrently(otherIds, id => describeGroup(operation, id).catch(() => null))
+    for (const partition of others.flatMap(other => (other?.type === 'share' ? [] : assignedHere(operation, other)))) {
+      const watched = fetches.#partitions.get(partition)
+      if (watched !== undefined) watched.groups++
+    }
+    return fetches
+  }
+
+  areMissing(): boolean {
+    for (const [partition, { groups, connections }] of this.#partitions) {
+      for (const fetch of waitingFetches(partition)) if (!this.#earlier.has(fetch)) connections.add(fetch.channel.id)
+      if (connections.size >= groups) this.#partitions.delete(partition)
+    }
+    return this.#partitions.size > 0 && now() < this.#until
+  }
+}
+
+/** The assigned partitions whose leaders run in this process. */
+function assignedHere({ nodes }: Operation, group: GroupView | null): Partition[] {
+  const assigned = (group?.members ?? []).flatMap(({ assignment }) => assignment)
+  return nodes.flatMap(node =>
+    assigned.flatMap(({ topicName, partitions }) => {
+      const hosted = node.parts!.broker?.replicas.topics.byName(topicName)?.hosted
+      return partitions.flatMap(index => hosted?.[index] ?? []).filter(({ isLeader }) => isLeader)
+    }),
+  )
+}
+
+/**
+ * The fetches of consumers that wait for records. To reach them, this adds a temporary entry to the partition's linked
+ * list.
+ */
+function waitingFetches(partition: Partition): FetchOperation[] {
+  const first: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved: () => {} }
+  const fetches: FetchOperation[] = []
+  partition.addWaiting(first)
+  for (let each = first.nextWaiting; each !== null; each = each.nextWaiting) {
+    const { operation } = each as Partial<FetchPartition>
+    if (operation && operation.parameters.replicaId < 0) fetches.push(operation)
+  }
+  partition.removeWaiting(first)
+  return fetches
+}

@@ -1,0 +1,54 @@
+import { loadCompression } from '#protocol/records/compression/compression.js'
+import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { yieldToOthers } from '../../../base/concurrency.js'
+import { fetchedBatches } from '../../../kafka-client/fetched-batches.js'
+import type { Fetched } from '../../../kafka-client/leader-requests.js'
+import { NotYet } from './operation.js'
+import type { PartitionRequests } from './partition-requests.js'
+
+/** Reads a partition as a consumer does: without markers and, unless `uncommitted`, only committed records. */
+export class PartitionReader {
+  /** Whether the last `read` ended at an open transaction. */
+  isBlocked = false
+  readonly #partition: PartitionRequests
+  readonly #uncommitted: boolean
+  #offset: number
+
+  constructor(partition: PartitionRequests, offset: number, uncommitted: boolean) {
+    this.#partition = partition
+    this.#offset = offset
+    this.#uncommitted = uncommitted
+  }
+
+  /** Yields the records of each batch, from the end of the last call to the current end. May throw NotYet. */
+  async *read(): AsyncGenerator<StoredRecord[]> {
+    const partition = this.#partition
+    // Unlike Fetch, ListOffsets fails while the high watermark of a new leader is behind.
+    const end = await partition.offset('end')
+    this.isBlocked = false
+    while (this.#offset < end) {
+      const before = this.#offset
+      const fetched = await partition.fetch(before, this.#uncommitted)
+      if (fetched === null) this.#offset = Math.max(before, await partition.offset('start'))
+      else {
+        yield* this.#batchesOf(fetched)
+        const { lastStableOffset } = fetched
+        this.isBlocked = !this.#uncommitted && lastStableOffset < end && this.#offset >= lastStableOffset
+        if (this.isBlocked) return
+      }
+      if (this.#offset === before) throw new NotYet(`${partition.name} returns no records at offset ${before}`)
+      if (this.#offset < end) await yieldToOthers()
+    }
+  }
+
+  async *#batchesOf({ records: bytes, abortedTransactions }: Fetched): AsyncGenerator<StoredRecord[]> {
+    for (const { position, batch, isVisible } of fetchedBatches(bytes, abortedTransactions)) {
+      const from = this.#offset
+      this.#offset = Math.max(from, batch.lastOffset + 1)
+      if (!isVisible) continue
+      await loadCompression(batch.compressionType)
+      const records = [...readRecords(bytes, position)].filter(({ offset }) => offset >= from)
+      if (records.length > 0) yield records
+    }
+  }
+}

@@ -1,0 +1,64 @@
+import { ErrorCode } from '#protocol/errors.js'
+import {
+  EARLIEST,
+  EARLIEST_LOCAL,
+  type Fetched,
+  fetchFromLeader,
+  LATEST,
+  listFromLeader,
+  type Produced,
+  produceToLeader,
+} from '../../../kafka-client/leader-requests.js'
+import type { TopicImage } from '../../../metadata/image.js'
+import type { Operation } from './operation.js'
+
+const FETCH_BYTES_MAX = 1048576
+const REQUEST_TIMEOUT_MS = 30_000
+const TIMESTAMPS = { start: EARLIEST, 'local start': EARLIEST_LOCAL, end: LATEST } as const
+
+/** Requests to the leader of one partition. Each is one attempt, and may throw NotYet. */
+export class PartitionRequests {
+  readonly operation: Operation
+  readonly topic: TopicImage
+  readonly index: number
+  readonly name: string
+
+  constructor(operation: Operation, topic: TopicImage, index: number) {
+    this.operation = operation
+    this.topic = topic
+    this.index = index
+    this.name = `${topic.name}-${index}`
+  }
+
+  /** The partition with its current leader. */
+  get led() {
+    return this.operation.led(this.topic, this.index)
+  }
+
+  /** The log start offset, the first offset that is not only in the object store, or the high watermark. */
+  async offset(which: keyof typeof TIMESTAMPS): Promise<number> {
+    const result = (await listFromLeader(this.operation, [this.led], TIMESTAMPS[which]))[0]!
+    this.operation.expect(result, this.name)
+    return result.offset
+  }
+
+  /** Does not wait for records. Null if the offset is out of range. */
+  async fetch(offset: number, uncommitted: boolean): Promise<Fetched | null> {
+    const limits = { isCommitted: !uncommitted, waitMs: 0, partitionBytes: FETCH_BYTES_MAX }
+    const result = (await fetchFromLeader(this.operation, [{ ...this.led, offset }], limits))[0]!
+    if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return null
+    this.operation.expect(result, this.name)
+    return result
+  }
+
+  /** Writes a batch with acks=all. The caller checks the error code. */
+  async append(records: Buffer): Promise<Produced> {
+    const { operation, topic } = this
+    if (operation.image.topics.byId(topic.id) === undefined) throw operation.error(`${topic.name} was deleted`)
+    return (await produceToLeader(operation, [{ ...this.led, records }], REQUEST_TIMEOUT_MS))[0]!
+  }
+}
+
+export function partitionsOf(operation: Operation, topic: TopicImage): PartitionRequests[] {
+  return topic.partitions.map((_, index) => new PartitionRequests(operation, topic, index))
+}

@@ -1,0 +1,86 @@
+import { randomBytes } from 'node:crypto'
+import { mapConcurrently, yieldToOthers } from '../../../base/concurrency.js'
+import { Place, suggestion } from '../../../base/place.js'
+import { topicConfigOf } from '../../../config/topic-config.js'
+import { ResourceType } from '../../../metadata/image.js'
+import { batchFrom, byPartition, checkRecords, ownProducerId, type Producer } from './batches.js'
+import { applyTopics, existingTopic } from './create-topics.js'
+import type { RecordPosition } from './data-types.js'
+import type { Operation } from './operation.js'
+import { PartitionRequests } from './partition-requests.js'
+import type { TopicRecords } from './record-input.js'
+import { topicOf } from './topic-input.js'
+
+const EPOCH_MAX = 0x7ffe
+
+/**
+ * An idempotent producer, so that retries write no duplicates. Calls for one topic run in their order. Each call has a
+ * new epoch and starts at sequence number 0, whatever happened to earlier calls or to the logs.
+ */
+export class OwnProducer {
+  /** The end of the last call for each topic that has calls in progress. */
+  readonly #last = new Map<string, Promise<unknown>>()
+  #producer: Producer = { producerId: -1, producerEpoch: EPOCH_MAX }
+
+  /** `encode` completes pending records. It runs in the order of the calls too. */
+  async produce(
+    operation: Operation,
+    input: TopicRecords,
+    encode?: () => Promise<TopicRecords>,
+  ): Promise<RecordPosition[]> {
+    const start = () => operation.run(async () => write(operation, (await encode?.()) ?? input, this.#nextEpoch()))
+    const written = this.#last.get(input.topic)?.then(start, start) ?? start()
+    this.#last.set(input.topic, written)
+    try {
+      return await written
+    } finally {
+      if (this.#last.get(input.topic) === written) this.#last.delete(input.topic)
+    }
+  }
+
+  #nextEpoch(): Producer {
+    const { producerId, producerEpoch } = this.#producer
+    this.#producer =
+      producerEpoch < EPOCH_MAX
+        ? { producerId, producerEpoch: producerEpoch + 1 }
+        : { producerId: ownProducerId(randomBytes(6)), producerEpoch: 0 }
+    return this.#producer
+  }
+}
+
+async function write(operation: Operation, input: TopicRecords, producer: Producer): Promise<RecordPosition[]> {
+  operation.restartTimeout()
+  const isMissing = (): boolean => operation.image.topics.byName(input.topic) === undefined
+  if (isMissing()) await operation.catchUp()
+  if (isMissing()) await autoCreate(operation, input)
+  const topic = await operation.retry(() => existingTopic(operation, input.topic))
+  const config = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, topic.name))
+  checkRecords(input, topic.partitions.length, config, operation.wallTime)
+  const positions = new Array<RecordPosition>(input.records.length)
+  await mapConcurrently([...byPartition(input.records, topic.partitions.length)], async ([partition, records]) => {
+    const leader = new PartitionRequests(operation, topic, partition)
+    for (let next = 0; next < records.length; ) {
+      const { batch, end } = batchFrom(records, next, producer, config, operation.wallTime)
+      const append = async (): Promise<number> => {
+        const result = await leader.append(batch)
+        operation.expect(result, leader.name)
+        return result.baseOffset
+      }
+      let offset = await operation.retry(append, () => '. Some records may have been written.')
+      while (next < end) positions[records[next++]!.index] = { partition, offset: offset++ }
+      operation.restartTimeout()
+      await yieldToOthers()
+    }
+  })
+  return positions
+}
+
+async function autoCreate(operation: Operation, input: TopicRecords): Promise<void> {
+  const { config, image } = operation
+  if (!config.get('auto.create.topics.enable')) {
+    const hint = suggestion(input.topic, image.topics.sortedNames())
+    throw operation.error(`the topic does not exist, and auto.create.topics.enable is false${hint}`)
+  }
+  checkRecords(input, config.get('num.partitions'), topicConfigOf(config, new Map()), operation.wallTime)
+  await applyTopics(operation, [topicOf(input.topic, null, new Place(['topic']))])
+}

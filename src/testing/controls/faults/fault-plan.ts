@@ -1,0 +1,111 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { TopicsImage } from '../../../metadata/image.js'
+import { errorResponse } from '../../../request/error-response.js'
+import type { Body, ClientRequest } from './client-request.js'
+import type { ActiveFault } from './fault-list.js'
+import type { Effect, FaultRule } from './fault-rule.js'
+import {
+  addFailures,
+  type Failures,
+  type Item,
+  itemsOf,
+  keyOf,
+  rootOf,
+  type TopicNames,
+  withoutItems,
+} from './items.js'
+import { hasLevel, type Layout, layoutOf } from './layouts.js'
+import { passes } from './request-filter.js'
+
+/** What faults do with one request. */
+export interface FaultPlan {
+  readonly hits: readonly ActiveFault[]
+  /** The effect of the last hit that is more than a delay; null without hits. */
+  readonly effect: Effect | null
+  /** The response, if the node does not get the request. */
+  readonly response?: Body
+  /** What the node gets instead of the request. */
+  readonly request?: Body
+  /** Changes the response of the node. */
+  readonly amend?: (response: Body) => Body
+}
+
+/** Makes the client of an unknown fetch session name all of its partitions again. */
+export const NEW_SESSION: FaultPlan = {
+  hits: [],
+  effect: null,
+  response: { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND },
+}
+
+/** Decides which of the faults hit a request, and counts their hits. */
+export function planFaults(
+  request: ClientRequest,
+  body: Body,
+  candidates: readonly ActiveFault[],
+  topics: TopicsImage,
+): FaultPlan {
+  const { api, version } = request
+  const layout = layoutOf(api, version)
+  const nameOf: TopicNames = id => topics.byId(id)?.name
+  const named = asksForAllTopics(request, body)
+    ? [{}, ...Array.from(topics.all(), ({ name, id }) => ({ topic: name, topicId: id }))]
+    : itemsOf(body, layout, nameOf)
+  const hits: ActiveFault[] = []
+  const failures: Failures = new Map()
+  let effect: Effect | null = null
+  for (const fault of candidates) {
+    const { rule } = fault
+    const isPartial = failsItems(rule, layout) || (rule.effect === 'error' && failures.size > 0)
+    const matched = matching(named, rule, layout, topics)
+    const items = isPartial ? failable(matched, rule, layout).filter(item => !failures.has(keyOf(item))) : matched
+    if (items.length === 0 || !fault.tryHit()) continue
+    hits.push(fault)
+    if (effect === null || rule.effect !== 'delay') effect = rule.effect
+    if (isPartial) for (const item of items) failures.set(keyOf(item), { item, code: rule.code })
+    else if (rule.effect === 'error')
+      return { hits, effect, response: errorResponse(api, version, body, rule.code, null) }
+    else if (rule.effect !== 'delay') break
+  }
+  if (failures.size === 0) return { hits, effect }
+  const root = rootOf(body)
+  const amend = (response: Body) => addFailures(response, root, layout, failures, nameOf)
+  // Clients need the brokers of a Metadata response even if all topics fail.
+  const rest =
+    withoutItems(body, layout, failures, nameOf) ?? (api.name === 'Metadata' ? { ...body, topics: [] } : null)
+  if (rest === null) return { hits, effect, response: amend({}) }
+  // A Fetch with an error does not wait for records.
+  return { hits, effect, amend, request: api.name === 'Fetch' ? { ...rest, maxWaitMs: 0 } : rest }
+}
+
+function asksForAllTopics({ api, version }: ClientRequest, { topics }: Body): boolean {
+  return api.name === 'Metadata' && (topics === null || (version === 0 && topics.length === 0))
+}
+
+function hasTopicFilter({ topic, partition }: FaultRule): boolean {
+  return topic !== undefined || partition !== undefined
+}
+
+/** Whether the error of a rule belongs to single items, and not to the request as a whole. */
+function failsItems(rule: FaultRule, { response, isInnerError }: Layout): boolean {
+  if (rule.effect !== 'error' || response.length === 0) return false
+  if (hasTopicFilter(rule) || isInnerError?.(rule.code) === true) return true
+  return rule.group !== undefined && (hasLevel(response, 'group') || hasLevel(response, 'resource'))
+}
+
+function matching(items: readonly Item[], rule: FaultRule, layout: Layout, topics: TopicsImage): Item[] {
+  const { partition } = rule
+  const found = items.filter(({ group, topic }) => passes(rule.group, group) && passes(rule.topic, topic))
+  if (partition === undefined) return found
+  if (layout.outerErrors !== 'topic') return found.filter(item => item.partition === partition)
+  // A request that describes a topic asks for all of its partitions.
+  return found.flatMap(item => (topics.partition(item.topic ?? '', partition) ? [{ ...item, partition }] : []))
+}
+
+/** The items at which the response has a place for the error. */
+function failable(items: readonly Item[], rule: FaultRule, { response, outerErrors, isInnerError }: Layout): Item[] {
+  if (outerErrors === 'group' && !hasTopicFilter(rule) && !isInnerError?.(rule.code)) {
+    return items.map(({ group }) => ({ group }))
+  }
+  const level = outerErrors === 'topic' ? 'topic' : response.at(-1)![1]
+  return items.filter(item => item[level === 'resource' ? 'resourceName' : (level as keyof Item)] !== undefined)
+}

@@ -1,0 +1,45 @@
+import type { QuorumVoter } from '../../../config/broker-config.js'
+import type { MetadataImage } from '../../../metadata/image.js'
+
+interface Address {
+  readonly host: string
+  readonly port: number
+}
+
+/** Which node has which address, as far as the nodes of this process know. */
+export class NodeAddresses {
+  readonly #local = new Map<number, { image: () => MetadataImage; voters: readonly QuorumVoter[] }>()
+  /** The node of this process that listens on a port, or did so last. */
+  readonly #listening = new Map<number, number>()
+
+  onNode(nodeId: number, image: () => MetadataImage, voters: readonly QuorumVoter[]): void {
+    this.#local.set(nodeId, { image, voters })
+  }
+
+  onListen(nodeId: number, port: number): void {
+    this.#listening.set(port, nodeId)
+  }
+
+  nodeIds(): ReadonlySet<number> {
+    return new Set([...this.#local.keys(), ...this.#known().map(({ id }) => id)].sort((a, b) => a - b))
+  }
+
+  /**
+   * Finds the node at an address. The port alone is only the last resort, because containers all use the same ports.
+   */
+  nodeAt({ host, port }: Address): number | undefined {
+    const found = this.#known().find(({ endpoints }) => endpoints.some(one => one.host === host && one.port === port))
+    return found?.id ?? this.#listening.get(port)
+  }
+
+  #known(): { readonly id: number; readonly endpoints: readonly Address[] }[] {
+    return [...this.#local.values()].flatMap(({ image, voters }) => {
+      const { brokers, controllers } = image().cluster
+      return [
+        ...voters.map(voter => ({ id: voter.nodeId, endpoints: [voter] })),
+        ...brokers.values(),
+        ...controllers.values(),
+      ]
+    })
+  }
+}

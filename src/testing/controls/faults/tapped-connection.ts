@@ -1,0 +1,189 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { encodeRequest, encodeResponse, FRAME_SIZE_BYTES } from '#protocol/frame.js'
+import type { Clock, Millis } from '../../../runtime/ports.js'
+import type { ServerConnection } from '../../../server/connection.js'
+import type { TappedNode } from '../../../server/request-tap.js'
+import type { ResponseOutput } from '../../../server/response-queue.js'
+import type { RequestEntry, TraceLog } from '../../../services/trace/trace-log.js'
+import { type Body, type ClientRequest, expectsResponse, requestBodyOf, responseBodyOf } from './client-request.js'
+import type { ActiveFault, FaultList } from './fault-list.js'
+import { type FaultPlan, NEW_SESSION, planFaults } from './fault-plan.js'
+import { SessionPartitions } from './session-partitions.js'
+
+export interface TapParts extends TappedNode {
+  readonly faults: FaultList
+  readonly trace: TraceLog
+  /** Real time, in which the timeouts of clients run. */
+  readonly clock: Clock
+  /** The time of the node. */
+  readonly wallTime: () => Millis
+}
+
+/** A request whose response has not been sent. */
+interface Exchange {
+  readonly request: ClientRequest
+  readonly entry: RequestEntry
+  readonly plan: FaultPlan | null
+  /** `FaultList.added` when the request arrived. */
+  readonly faultsAdded: number
+}
+
+/**
+ * Traces the requests of one client connection, and carries out the faults that hit them.
+ *
+ *   ServerConnection -> onRequest -> dispatcher -> ResponseQueue -> write -> transport
+ *                       delay, close, respond,                      add errors,
+ *                       remove failed items                         lose the response
+ */
+export class TappedConnection implements ResponseOutput {
+  readonly #connection: ServerConnection
+  readonly #parts: TapParts
+  /** In the order of the requests. The server limits their number. */
+  readonly #exchanges: Exchange[] = []
+  readonly #session = new SessionPartitions()
+  /** Responses keep their order, so a request without a response is the last one that the connection handles. */
+  isSilent = false
+
+  constructor(connection: ServerConnection, parts: TapParts) {
+    this.#connection = connection
+    this.#parts = parts
+    connection.responses.redirect(this)
+  }
+
+  /** `frame` is valid only in this turn. */
+  onRequest(request: ClientRequest, frame: Buffer): void {
+    const { faults, trace, wallTime } = this.#parts
+    const entry = trace.addRequest(request, frame, wallTime())
+    if (this.isSilent) return
+    if (request.api.name === 'Fetch') this.#session.onFetch(request, frame)
+    const candidates = faults.candidatesFor(request)
+    const kept = candidates.some(({ rule }) => rule.delayMs > 0) ? Buffer.from(frame) : frame
+    const body = candidates.length === 0 ? null : requestBodyOf(request, kept)
+    const plan = body === null ? null : this.#plan(request, body, candidates)
+    if (expectsResponse(request, frame)) this.#exchanges.push({ request, entry, plan, faultsAdded: faults.added })
+    if (plan === null) {
+      this.#dispatch(frame)
+      return
+    }
+    entry.fault = plan.effect
+    const delaying = plan.hits.filter(({ rule }) => rule.delayMs > 0)
+    if (delaying.length === 0) this.#carryOut(request, kept, plan)
+    else this.#delay(delaying, kept.length, () => this.#carryOut(request, kept, plan))
+  }
+
+  #plan(request: ClientRequest, body: Body, candidates: readonly ActiveFault[]): FaultPlan {
+    const whole = request.api.name === 'Fetch' ? this.#session.withoutSession(body) : body
+    return whole === null ? NEW_SESSION : planFaults(request, whole, candidates, this.#parts.image().topics)
+  }
+
+  #dispatch(frame: Buffer): void {
+    this.#parts.frames.onFrame(this.#connection, frame, 0, frame.length)
+  }
+
+  /** Delays a request. Later requests of the connection wait too. */
+  #delay(causes: readonly ActiveFault[], keptBytes: number, proceed: () => void): void {
+    const { clock, faults, turn } = this.#parts
+    const connection = this.#connection
+    connection.responses.observer = null
+    const place = connection.responses.defer('serial', keptBytes)
+    const end = (): void => {
+      timer.cancel()
+      for (const cancel of cancels) cancel()
+      if (connection.closed) {
+        place.sendNothing()
+        return
+      }
+      turn.enter()
+      place.sendNothing()
+      proceed()
+      turn.leave()
+    }
+    const timer = clock.at(clock.now() + causes.reduce((sum, { rule }) => sum + rule.delayMs, 0), end)
+    const cancels = [faults.onceRemoved(causes, end), connection.onceClosed(end)]
+  }
+
+  #carryOut(request: ClientRequest, frame: Buffer, plan: FaultPlan): void {
+    const connection = this.#connection
+    const { effect } = plan
+    if (effect === 'noResponse') this.#fallSilent(plan.hits.at(-1)!)
+    else if (effect === 'disconnect') connection.closeAfterResponses()
+    else {
+      const hasResponse = expectsResponse(request, frame)
+      if (plan.response === undefined) this.#dispatch(plan.request ? requestFrame(request, plan.request) : frame)
+      else if (hasResponse) connection.responses.send([responseFrame(request, plan.response)])
+      // With acks=0, a closed connection is the only way to report an error.
+      if (effect === 'loseResponse' || (effect === 'error' && !hasResponse)) connection.closeAfterResponses()
+    }
+  }
+
+  #fallSilent(cause: ActiveFault): void {
+    const connection = this.#connection
+    const close = (): void => connection.closeAfterResponses()
+    this.isSilent = true
+    if (cause.isRemoved) close()
+    else connection.onceClosed(this.#parts.faults.onceRemoved([cause], close))
+  }
+
+  get bytesWaiting(): number {
+    return this.#connection.transport.bytesWaiting
+  }
+
+  write(chunks: readonly Uint8Array[], done?: () => void): boolean {
+    const [first] = chunks
+    const bytes =
+      chunks.length === 1 ? Buffer.from(first!.buffer, first!.byteOffset, first!.length) : Buffer.concat(chunks)
+    const frames: Buffer[] = []
+    let isChanged = false
+    for (let at = 0; at < bytes.length; ) {
+      const frame = bytes.subarray(at, at + FRAME_SIZE_BYTES + bytes.readInt32BE(at))
+      const sent = this.#onResponse(frame)
+      if (sent !== null) frames.push(sent)
+      isChanged ||= sent !== frame
+      at += frame.length
+    }
+    if (frames.length > 0) return this.#connection.transport.write(isChanged ? frames : chunks, done)
+    done?.()
+    return true
+  }
+
+  /** Returns what the client gets. Both frames begin with their size. */
+  #onResponse(frame: Buffer): Buffer | null {
+    const exchange = this.#exchanges[0]
+    const correlationId = frame.length < 2 * FRAME_SIZE_BYTES ? null : frame.readInt32BE(FRAME_SIZE_BYTES)
+    if (exchange === undefined || exchange.request.correlationId !== correlationId) return frame
+    this.#exchanges.shift()
+    const { request, entry, plan } = exchange
+    if (plan?.effect === 'loseResponse') return null
+    const amend = plan?.amend ?? (this.#hasMissedFault(exchange) ? withoutRecords : null)
+    const body = amend === null ? null : responseBodyOf(request, frame.subarray(FRAME_SIZE_BYTES))
+    const sent = body === null ? frame : responseFrame(request, amend!(body))
+    this.#parts.trace.addResponse(entry, sent.subarray(FRAME_SIZE_BYTES))
+    return sent
+  }
+
+  /**
+   * A consumer nearly always has a Fetch waiting. If that returned the records that a test produces after it has added
+   * a fault, the fault would come too late. So it returns none, and the consumer fetches again.
+   */
+  #hasMissedFault({ request, faultsAdded }: Exchange): boolean {
+    const { faults } = this.#parts
+    return faultsAdded !== faults.added && request.api.name === 'Fetch' && faults.candidatesFor(request).length > 0
+  }
+}
+
+function withoutRecords(response: Body): Body {
+  for (const { partitions } of response.responses) {
+    for (const partition of partitions) partition.records = Buffer.alloc(0)
+  }
+  return response
+}
+
+function requestFrame(request: ClientRequest, body: Body): Buffer {
+  return Buffer.concat(encodeRequest(request.api, request, body)).subarray(FRAME_SIZE_BYTES)
+}
+
+function responseFrame({ api, version, correlationId }: ClientRequest, body: Body): Buffer {
+  // Clients read this error in version 0, which every broker knows.
+  const isVersionError = api.name === 'ApiVersions' && body.errorCode === ErrorCode.UNSUPPORTED_VERSION
+  return Buffer.concat(encodeResponse(api, isVersionError ? 0 : version, correlationId, body))
+}

@@ -1,0 +1,91 @@
+import type { BrokerPorts } from '../../../broker/ports.js'
+import type { QuorumVoter } from '../../../config/broker-config.js'
+import type { RebalanceListener } from '../../../coordinator/group/group-turn.js'
+import type { Clock } from '../../../runtime/ports.js'
+import type { FrameHandler, ServerConnection } from '../../../server/connection.js'
+import type { RequestTap } from '../../../server/request-tap.js'
+import { TraceLog } from '../../../services/trace/trace-log.js'
+import type { Trace, TraceControls, TraceOptions } from '../../../services/trace/trace-types.js'
+import { OPENING_APIS } from './client-apis.js'
+import { clientRequestOf } from './client-request.js'
+import { FaultList } from './fault-list.js'
+import { faultRuleOf } from './fault-rule.js'
+import type { Fault, FaultControls, FaultOptions, PartitionControls } from './fault-types.js'
+import { NetworkCuts } from './network-cuts.js'
+import { NodeAddresses } from './node-addresses.js'
+import { FILTER_OPTIONS, filterOf, optionsOf } from './request-filter.js'
+import { type TapParts, TappedConnection } from './tapped-connection.js'
+
+/** The faults, network cuts and trace of a cluster. They work through the ports of its nodes, and outlast restarts. */
+export class Traffic implements FaultControls, PartitionControls, TraceControls {
+  readonly #clock: Clock
+  readonly #nodeIds = new Set<number>()
+  readonly #faults = new FaultList()
+  readonly #addresses = new NodeAddresses()
+  readonly #cuts = new NetworkCuts(this.#addresses)
+  readonly #trace: TraceLog
+
+  /** `clock`: real time, for delays and durations. */
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#trace = new TraceLog(clock)
+  }
+
+  /** The ports with which a node has to be created. `voters`: its `controller.quorum.voters`. */
+  portsOf(nodeId: number, ports: BrokerPorts, voters: readonly QuorumVoter[] = []): BrokerPorts {
+    this.#nodeIds.add(nodeId)
+    const trace = this.#trace
+    const wallTime = () => ports.clock.wallTime()
+    const tap: RequestTap = node => {
+      this.#addresses.onNode(nodeId, node.image, voters)
+      trace.topicNames.setImage(nodeId, node.image)
+      return tappedFrames(nodeId, { ...node, faults: this.#faults, trace, clock: this.#clock, wallTime })
+    }
+    const onRebalance: RebalanceListener = ({ groupId, epoch, reason }) =>
+      trace.addRebalance({ timestamp: wallTime(), nodeId, group: groupId, generation: epoch, reason })
+    const own = { tap, onRebalance, network: this.#cuts.networkOf(nodeId, ports.network, ports.clock) }
+    return { ...ports, ...own }
+  }
+
+  fault(options: FaultOptions): Fault {
+    return this.#faults.add(faultRuleOf(options, this.#nodeIds))
+  }
+
+  partition(...sides: readonly (readonly number[])[]): void {
+    this.#cuts.cut(sides)
+  }
+
+  heal(): void {
+    this.#cuts.heal()
+  }
+
+  trace(options: TraceOptions = {}): Trace {
+    return this.#trace.read(filterOf('trace', optionsOf('trace', options, FILTER_OPTIONS), this.#nodeIds))
+  }
+
+  /** Removes all faults and cuts, and empties the trace. Call it also before the nodes stop: cuts keep sockets open. */
+  reset(): void {
+    this.#faults.clear()
+    this.#cuts.heal()
+    this.#trace.clear()
+  }
+}
+
+/** Passes the requests of clients to a `TappedConnection`, and all others to the dispatcher. */
+function tappedFrames(nodeId: number, parts: TapParts): FrameHandler {
+  const { frames } = parts
+  const connections = new WeakMap<ServerConnection, TappedConnection>()
+  return {
+    orderOf: (kind, apiKey) => frames.orderOf(kind, apiKey),
+    onFrame: (connection, buffer, start, end) => {
+      const { listenerKind, login, gate } = connection
+      const frame = buffer.subarray(start, end)
+      const mayBeClient = listenerKind === 'broker' && !login?.expectsBareMessage
+      const request = mayBeClient ? clientRequestOf(nodeId, frame) : null
+      if (request !== null && (gate === null || OPENING_APIS.has(request.api.name))) {
+        if (!connections.has(connection)) connections.set(connection, new TappedConnection(connection, parts))
+        connections.get(connection)!.onRequest(request, frame)
+      } else if (!connections.get(connection)?.isSilent) frames.onFrame(connection, buffer, start, end)
+    },
+  }
+}

@@ -1,0 +1,60 @@
+import { OperationError, RefusedError, StartError, TimeoutError } from '../../../base/errors.js'
+import { Place } from '../../../base/place.js'
+import { recordsBodyOf } from '../../../services/http/body.js'
+import { HttpError, type HttpRequest, type HttpResponse, json, type Route } from '../../../services/http/route.js'
+import { isContent, withContents } from '../data/json-records.js'
+
+/** The properties of the body. The controls check their types, as they do for callers in JavaScript. */
+// biome-ignore lint/suspicious/noExplicitAny: unchecked JSON
+export type Body = Readonly<Record<string, any>>
+
+export const BODY = new Place([])
+
+/**
+ * The HTTP status for each class of error. None is 408, 503 or 504, because some HTTP clients repeat a request after
+ * those, which could write records twice.
+ */
+const STATUSES = [
+  [TypeError, 400],
+  [RangeError, 400],
+  [RefusedError, 409],
+  [OperationError, 409],
+  [StartError, 409],
+  [TimeoutError, 424],
+] as const
+
+/**
+ * The route `POST /test/NAME`. `fields`: the allowed properties of the body, or null if the control checks them.
+ *
+ * Routes that only read use POST too. A browser sends Origin with every POST, but not with a GET to a host name that
+ * the page's owner has pointed at this machine.
+ */
+export function controlRoute(
+  name: string,
+  fields: readonly string[] | null,
+  handle: (body: Body, request: HttpRequest) => HttpResponse | undefined | Promise<HttpResponse | undefined>,
+): Route {
+  return {
+    method: 'POST',
+    path: `/test/${name}`,
+    handle: async request => {
+      if (request.header('origin') !== undefined || request.header('sec-fetch-site') !== undefined) {
+        throw new HttpError(403, 'web pages cannot call the test controls')
+      }
+      if (request.query.toString() !== '') throw new HttpError(400, 'send the arguments as a JSON object in the body')
+      const body = (await (fields?.includes('valueSchema') ? bodyWithContents(request) : request.json())) ?? {}
+      if (typeof body !== 'object' || Array.isArray(body)) throw new HttpError(400, 'the body must be a JSON object')
+      try {
+        if (fields !== null) BODY.fields(body, fields)
+        return (await handle(body, request)) ?? json({})
+      } catch (error) {
+        const status = STATUSES.find(([type]) => error instanceof type)?.[1]
+        throw status === undefined ? error : new HttpError(status, (error as Error).message)
+      }
+    },
+  }
+}
+
+async function bodyWithContents(request: HttpRequest): Promise<unknown> {
+  return withContents(recordsBodyOf(await request.bytes(), isContent))
+}

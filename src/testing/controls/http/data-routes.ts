@@ -1,0 +1,68 @@
+import { printable } from '../../../runtime/printable.js'
+import { type HttpResponse, json, type Route } from '../../../services/http/route.js'
+import { RECORDS_FIELDS } from '../data/data-controls.js'
+import type { DataControls, RecordsOptions, RecordToProduce, TopicRecord } from '../data/data-types.js'
+import { OVER_HTTP, WRITING_FIELDS } from '../data/encoding-input.js'
+import { RawJson } from '../data/json-input.js'
+import { BODY, controlRoute } from './control-route.js'
+
+/** A long response is made in pieces of about this many characters, because the length of a string is limited. */
+const PIECE_LENGTH = 65536
+
+/** Topics, records and groups. A wait ends when its client disconnects. */
+export function dataRoutes(controls: DataControls): Route[] {
+  return [
+    controlRoute('createTopics', ['topics', 'timeout'], async ({ topics, timeout }, { signal }) => {
+      await controls.createTopics(topics, { timeout, signal })
+    }),
+    controlRoute('produce', ['topic', 'records', ...WRITING_FIELDS, 'timeout'], async (body, { signal }) => {
+      const { topic, records, ...options } = body
+      const list = BODY.at('records').list(records) as RecordToProduce[]
+      return json(await controls.produce(topic, list, overHttp({ ...options, signal })))
+    }),
+    controlRoute('records', ['topic', ...RECORDS_FIELDS, 'timeout'], async ({ topic, ...options }, { signal }) => {
+      const records = await controls.records(topic, overHttp({ ...options, signal }))
+      return listResponse(records, record => recordJson(record, options.format === 'bytes'))
+    }),
+    controlRoute('groupStable', ['group', 'members', 'timeout'], async ({ group, ...options }, { signal }) =>
+      json(await controls.groupStable(group, { ...options, signal })),
+    ),
+    controlRoute('consumed', ['group', 'topics', 'timeout'], async ({ group, ...options }, { signal }) => {
+      await controls.consumed(group, { ...options, signal })
+    }),
+  ]
+}
+
+function overHttp(options: RecordsOptions): RecordsOptions {
+  return Object.assign(options, { [OVER_HTTP]: true })
+}
+
+function listResponse<T>(items: readonly T[], toJson: (item: T) => string): HttpResponse {
+  const body: Buffer[] = []
+  let piece = '['
+  for (const [index, item] of items.entries()) {
+    piece += `${index === 0 ? '' : ','}${printable(toJson(item))}`
+    if (piece.length < PIECE_LENGTH) continue
+    body.push(Buffer.from(piece))
+    piece = ''
+  }
+  return { ...json([]), body: [...body, Buffer.from(`${piece}]\n`)] }
+}
+
+/** A record in the form in which `produce` accepts it: bytes are Base64, and JSON keeps its digits. */
+function recordJson(record: TopicRecord<unknown, unknown>, hasBytes: boolean): string {
+  const encode = (bytes: unknown) => (bytes === null ? null : Buffer.from(bytes as Uint8Array).toString('base64'))
+  const members = Object.entries(record).map(([name, content]) => {
+    if (content instanceof RawJson) return `"${name}":${content.rawJSON.replace(/[\t\r\n]/g, '')}`
+    if (content instanceof Uint8Array || (hasBytes && content === null)) {
+      return `"${name}Base64":${JSON.stringify(encode(content))}`
+    }
+    if (name !== 'headers' || !hasBytes) return `"${name}":${JSON.stringify(content)}`
+    const headers = Object.entries(content).map(([key, each]) => [
+      key,
+      Array.isArray(each) ? each.map(encode) : encode(each),
+    ])
+    return `"headersBase64":${JSON.stringify(Object.fromEntries(headers))}`
+  })
+  return `{${members.join(',')}}`
+}

@@ -1,0 +1,51 @@
+import { HttpError, json, type Route } from '../../../services/http/route.js'
+import type { Fault, FaultControls, PartitionControls } from '../faults/fault-types.js'
+import { BODY, controlRoute } from './control-route.js'
+import { Handles } from './handles.js'
+
+/** With more faults than this, the oldest one that has ended is forgotten. The controls limit the active ones. */
+const KEPT_MAX = 10_000
+
+/** Faults of requests, and cuts between nodes. */
+export class FaultRoutes {
+  readonly routes: readonly Route[]
+  /** The faults by id. `times` is set to 0 when a fault is removed. */
+  readonly #faults = new Handles<{ readonly fault: Fault; times: number }>('fault')
+
+  constructor(controls: FaultControls & Partial<PartitionControls>) {
+    const { partition = needsCluster, heal = needsCluster } = controls
+    this.routes = [
+      controlRoute('fault', null, options => json({ id: this.#add(controls.fault(options), options.times) })),
+      controlRoute('fault/hits', ['id'], ({ id }) => json({ hits: this.#faults.get(id).fault.hits })),
+      controlRoute('fault/remove', ['id'], ({ id }) => {
+        const kept = this.#faults.get(id)
+        kept.fault.remove()
+        kept.times = 0
+      }),
+      controlRoute('partition', ['sides'], ({ sides }) => {
+        partition.apply(controls, BODY.at('sides').list(sides) as number[][])
+      }),
+      controlRoute('heal', [], () => {
+        heal.call(controls)
+      }),
+    ]
+  }
+
+  /** A reset has removed all faults. */
+  onReset(): void {
+    for (const kept of this.#faults.byId.values()) kept.times = 0
+  }
+
+  #add(fault: Fault, times = Infinity): number {
+    const { byId } = this.#faults
+    for (const [id, kept] of byId) {
+      if (byId.size < KEPT_MAX) break
+      if (kept.fault.hits >= kept.times) byId.delete(id)
+    }
+    return this.#faults.add({ fault, times })
+  }
+}
+
+function needsCluster(): void {
+  throw new HttpError(409, 'partition and heal need a cluster')
+}

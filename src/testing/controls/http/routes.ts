@@ -1,0 +1,21 @@
+import { json, type Route, text } from '../../../services/http/route.js'
+import type { HttpControls } from '../control-types.js'
+import { controlRoute } from './control-route.js'
+import { dataRoutes } from './data-routes.js'
+import { FaultRoutes } from './fault-routes.js'
+import { lifecycleRoutes } from './lifecycle-routes.js'
+
+/** The test controls over HTTP. See docs/http-controls.md. */
+export function controlRoutes(controls: HttpControls): readonly Route[] {
+  const faults = new FaultRoutes(controls)
+  return [
+    ...dataRoutes(controls),
+    ...faults.routes,
+    ...lifecycleRoutes(controls, () => faults.onReset()),
+    controlRoute('trace', null, options => {
+      const trace = controls.trace(options)
+      return json({ requests: trace.requests, rebalances: trace.rebalances, dropped: trace.dropped })
+    }),
+    controlRoute('trace/text', null, options => text(`${controls.trace(options).text}\n`)),
+  ]
+}

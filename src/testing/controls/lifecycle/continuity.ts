@@ -1,0 +1,123 @@
+import { ApiError } from '#protocol/errors.js'
+import type { NodeParts } from '../../../broker/node-parts.js'
+import { type Command, USER_RECORDS_MAX } from '../../../controller/command.js'
+import { type MetadataImage, NO_LEADER, type PartitionImage } from '../../../metadata/image.js'
+import { partitionRecord } from '../../../metadata/image-to-records.js'
+import type { MetadataRecord } from '../../../metadata/record.js'
+
+/** The partitions of a snapshot, by topic id. */
+export type SavedPartitions = ReadonlyMap<string, readonly PartitionImage[]>
+
+export function savePartitions(image: MetadataImage): SavedPartitions {
+  return new Map([...image.topics.all()].map(({ id, partitions }) => [id, [...partitions]]))
+}
+
+/** Waits until a condition holds. Rejects if that takes too long. */
+export type Until = (what: string, holds: () => boolean | Promise<boolean>) => Promise<void>
+
+/**
+ * Lets clients continue after a restore. They remember numbers that must never go back:
+ *
+ *   producer ids    if a new producer got the id of an old one, records would be dropped as duplicates
+ *   leader epochs   clients ignore metadata with a lower epoch; a higher one makes consumers check their position
+ */
+export class Continuity {
+  #nextProducerId = 0
+  #leaderEpoch = 0
+
+  /** Notes the numbers that clients may have seen. */
+  remember(image: MetadataImage): void {
+    this.#nextProducerId = Math.max(this.#nextProducerId, image.producerIds.nextProducerId)
+    for (const { partitions } of image.topics.all()) {
+      for (const { leaderEpoch } of partitions) this.#leaderEpoch = Math.max(this.#leaderEpoch, leaderEpoch)
+    }
+  }
+
+  /** Prepares nodes that have started from a snapshot, before clients reach them. */
+  async resume(nodes: readonly NodeParts[], saved: SavedPartitions, until: Until): Promise<void> {
+    let offset = -1
+    const run = (command: Command<number>): Promise<void> =>
+      until('the active controller', async () => {
+        offset = await runOnActive(nodes, command)
+        return offset !== -1
+      })
+    // A second election during the start ends the new sessions, too.
+    await until('the heartbeats of the brokers', () =>
+      nodes.every(({ broker, image }) => broker === null || !image().cluster.broker(broker.replicas.nodeId)?.fenced),
+    )
+    await run(this.#skipProducerIds)
+    const all = [...saved].flatMap(([topicId, partitions]) => partitions.map((was, index) => ({ topicId, index, was })))
+    for (let at = 0; at < all.length; at += USER_RECORDS_MAX) {
+      await run(this.#electAgain(all.slice(at, at + USER_RECORDS_MAX)))
+    }
+    await until('the metadata', () => nodes.every(({ publisher }) => publisher.publishedOffset >= offset))
+    for (const { broker, controller } of nodes) {
+      if (controller !== null) controller.driver.uncleanElections = 0
+      if (broker === null) continue
+      // The producers are expired, because a log accepts any sequence number from a producer that it does not know.
+      for (const { log } of broker.replicas.onlinePartitions()) log.state.producers.expire(Number.POSITIVE_INFINITY, 0)
+      // The saved members are removed, because new consumers would have to wait until their sessions expire.
+      await until('the group coordinator', () => broker.groups.removeMembers('a snapshot was restored'))
+    }
+  }
+
+  readonly #skipProducerIds: Command<number> = ({ image, nextOffset }) => {
+    const nextProducerId = this.#nextProducerId
+    if (nextProducerId <= image.producerIds.nextProducerId) return { records: [], response: nextOffset - 1 }
+    const value = { brokerId: -1, brokerEpoch: -1, nextProducerId }
+    return { records: [{ type: 'ProducerIdsRecord', version: 0, value }], response: nextOffset }
+  }
+
+  /** The restart has shrunk each ISR as after a crash. But no replica has lost a record, so the saved ISR is valid. */
+  #electAgain(partitions: readonly { topicId: string; index: number; was: PartitionImage }[]): Command<number> {
+    return ({ image, nextOffset }) => {
+      const records: MetadataRecord[] = []
+      for (const { topicId, index, was } of partitions) {
+        const now = image.topics.partitionById(topicId, index)
+        if (now === undefined) continue
+        const isValid = was.leader !== NO_LEADER && was.replicas.join() === now.replicas.join()
+        const next = {
+          ...(isValid ? was : now),
+          directories: now.directories,
+          leaderEpoch: Math.max(this.#leaderEpoch, now.leaderEpoch) + 1,
+          partitionEpoch: now.partitionEpoch + 1,
+        }
+        records.push(partitionRecord(topicId, index, next, image.features.metadataVersion))
+      }
+      return { records, response: nextOffset + records.length - 1 }
+    }
+  }
+}
+
+/**
+ * A new controller gives each broker a full session, and refuses its next process until that is over. Call this when a
+ * node starts from a snapshot: all earlier processes have ended.
+ */
+export function endOldSessions({ quorum, controller, ports }: NodeParts, isRestoring: () => boolean): void {
+  const expire: Command<void> = ({ image, sessions }) => {
+    for (const id of image.cluster.brokers.keys()) if (sessions.get(id)?.lastContact !== Infinity) sessions.expire(id)
+    return { records: [], response: undefined }
+  }
+  const onLeaderChange = (): void => {
+    if (!isRestoring()) return
+    // The controller must hear of the change first. It refuses the command if another node leads.
+    Promise.resolve()
+      .then(() => controller?.driver.run(expire))
+      .catch(error => {
+        if (!(error instanceof ApiError)) ports.logger.error({ err: error }, 'cannot end the sessions of a snapshot')
+      })
+  }
+  quorum.register({ onSnapshot: () => {}, onCommitted: () => {}, onLeaderChange })
+}
+
+/** Returns the response, or -1 if no controller is active. */
+async function runOnActive(nodes: readonly NodeParts[], command: Command<number>): Promise<number> {
+  for (const { controller } of nodes) {
+    try {
+      if (controller !== null) return await controller.driver.run(command)
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error
+    }
+  }
+  return -1
+}

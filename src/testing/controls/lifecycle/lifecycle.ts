@@ -1,0 +1,278 @@
+import { metaPropertiesName } from '#storage/directory/meta-properties.js'
+import { OperationError, RefusedError } from '../../../base/errors.js'
+import type { Broker } from '../../../broker/create-broker.js'
+import type { NodeParts } from '../../../broker/node-parts.js'
+import type { BrokerPorts } from '../../../broker/ports.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { tieringSettingsOf } from '../../../config/tiering-settings.js'
+import type { MetadataImage } from '../../../metadata/image.js'
+import { parseDuration } from '../../../runtime/duration.js'
+import { whileAlive } from '../../../runtime/node/while-alive.js'
+import { printable } from '../../../runtime/printable.js'
+import { Continuity, endOldSessions, type SavedPartitions, savePartitions, type Until } from './continuity.js'
+import type { LifecycleControls, Snapshot } from './lifecycle-types.js'
+import type { NodeSet } from './node-set.js'
+import { RestartGate } from './restart-gate.js'
+import { restoreLogger } from './restore-logger.js'
+import { restoreFiles, type SavedFiles, saveFiles, withQueuedWrites } from './saved-files.js'
+import { restoreObjects, type SavedObjects, saveObjects } from './saved-objects.js'
+import { newestImage, nextTurn, settle, settleReplication } from './settle.js'
+import { VirtualTime } from './virtual-time.js'
+
+/** How long one step of a restore may wait for the nodes. */
+const STEP_MS_MAX = 60_000
+
+interface SavedState {
+  readonly files: SavedFiles
+  readonly objects: SavedObjects
+  readonly partitions: SavedPartitions
+  readonly restoreTime: () => void
+  readonly startNodes: () => Promise<void>
+}
+
+export interface LifecycleOptions extends Pick<BrokerPorts, 'clock' | 'disk'> {
+  readonly nodes: NodeSet
+  readonly isVirtual: boolean
+  /** The folder of tiered storage, if it ends with the nodes. Snapshots include no other store. */
+  readonly temporaryStore?: string | undefined
+  /** Called before the nodes end for a restore. */
+  readonly onRestore: () => void
+  /** Called before clients reach the new nodes. */
+  readonly onRestored: () => void
+}
+
+/**
+ * The clock, snapshots and resets. A snapshot is a copy of the files of all nodes. A restore kills the nodes, puts the
+ * files back and starts new nodes, so no state in memory can leak into the next test. A reset restores the snapshot
+ * that was taken at the start.
+ */
+export class Lifecycle implements LifecycleControls {
+  readonly #options: LifecycleOptions
+  readonly #time: VirtualTime
+  readonly #gate = new RestartGate()
+  readonly #continuity = new Continuity()
+  readonly #snapshots = new WeakMap<Snapshot, SavedState>()
+  /** The metadata of the latest process of each node, also if it has stopped. */
+  readonly #images = new Map<number, () => MetadataImage>()
+  /** The state after the start, or why it was not saved. */
+  #initial: SavedState | Error = new RefusedError('the broker has not started yet')
+  #keptDirectory: string | null = null
+  #hasKeptStore = false
+  #last: Promise<void> | null = null
+  #isRestoring = false
+  #isClosed = false
+
+  constructor(options: LifecycleOptions) {
+    this.#options = options
+    this.#time = new VirtualTime(options.clock, () => this.#serving)
+  }
+
+  /** Resolves when all calls so far have ended; null if none is in progress. */
+  get busy(): Promise<void> | null {
+    return this.#last
+  }
+
+  /** Call it before new directories are formatted. Data that an earlier run has left is never replaced. */
+  protectKeptData(directories: readonly string[]): void {
+    this.#keptDirectory ??= directories.find(path => this.#options.disk.exists(`${path}/${metaPropertiesName}`)) ?? null
+  }
+
+  portsOf(config: BrokerConfig, ports: BrokerPorts): BrokerPorts {
+    const { node } = config
+    const store = tieringSettingsOf(config)?.location
+    if (store !== undefined)
+      this.#hasKeptStore ||= store.kind !== 'folder' || store.path !== this.#options.temporaryStore
+    const isPlaintext = node.listeners.every(({ securityProtocol }) => securityProtocol === 'PLAINTEXT')
+    return {
+      ...ports,
+      network: this.#gate.networkOf(node.nodeId, ports.network, isPlaintext),
+      logger: restoreLogger(ports.logger, () => this.#gate.isShut),
+      ...(this.#options.isVirtual ? { dataClock: this.#time.clock } : {}),
+    }
+  }
+
+  /** Starts a node that has the ports of `portsOf`. */
+  start(broker: Broker): Promise<void> {
+    const started = broker.start()
+    const { parts, nodeId } = broker
+    if (parts === null) return started
+    const previous = this.#images.get(nodeId)
+    if (previous !== undefined) this.#continuity.remember(previous())
+    this.#images.set(nodeId, parts.image)
+    if (this.#isRestoring) endOldSessions(parts, () => this.#isRestoring)
+    return started
+  }
+
+  /** Saves the state to which `reset` returns. */
+  saveInitial(): void {
+    try {
+      this.#initial = this.#save()
+    } catch (error) {
+      this.#initial = error as Error
+    }
+  }
+
+  /** Refuses further calls, and waits for those that were made. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#last
+    this.#initial = new RefusedError('the broker is closed')
+    this.#images.clear()
+  }
+
+  readonly clock: LifecycleControls['clock'] = {
+    now: () => this.#time.clock.wallTime(),
+    advance: duration =>
+      this.#inOrder('clock.advance', () => {
+        const ms = Math.round(parseDuration(duration, 'clock.advance'))
+        if (!this.#options.isVirtual) {
+          throw new RefusedError(
+            "the clock is real; start with clock: 'virtual', --clock virtual or OTTLA_CLOCK=virtual",
+          )
+        }
+        this.#expectWholeCluster()
+        return this.#time.advance(ms)
+      }),
+  }
+
+  readonly reset = (): Promise<void> =>
+    this.#inOrder('reset', () => {
+      if (this.#initial instanceof Error) throw this.#initial
+      return this.#restore(this.#initial)
+    })
+
+  readonly snapshot = (): Promise<Snapshot> =>
+    this.#inOrder('snapshot', async () => {
+      await settleReplication(this.#options.clock, this.#serving, 'leaders')
+      const state = this.#save()
+      const bytes = [...state.objects.values()].reduce((sum, { length }) => sum + length, state.files.bytes)
+      const snapshot = Object.freeze({ bytes })
+      this.#snapshots.set(snapshot, state)
+      return snapshot
+    })
+
+  readonly restore = (snapshot: Snapshot): Promise<void> =>
+    this.#inOrder('restore', () => {
+      const state = this.#snapshots.get(snapshot)
+      if (state !== undefined) return this.#restore(state)
+      throw new TypeError('restore: allowed is the result of `await snapshot()` of the same broker or cluster')
+    })
+
+  /** Stops the only node. It stays in order with resets, which start it again. */
+  stopAlone(stop: () => Promise<void>): Promise<void> {
+    return this.#inOrder('stop', () => {
+      // While this node is stopped, `reset` could not tell that there are others.
+      this.#expectWholeCluster()
+      if (this.#options.isVirtual) this.#time.beforeStop()
+      return stop()
+    })
+  }
+
+  startAlone(start: () => Promise<void>): Promise<void> {
+    return this.#inOrder('start', async () => {
+      await start()
+      await this.#time.afterStart()
+    })
+  }
+
+  get #serving(): readonly NodeParts[] {
+    return this.#options.nodes.running().flatMap(broker => (broker.isServing ? [broker.parts!] : []))
+  }
+
+  async #inOrder<T>(name: string, work: () => Promise<T>): Promise<T> {
+    if (this.#isClosed) throw new RefusedError(`${name}: the broker is closed`)
+    const result = whileAlive(() => Promise.resolve(this.#last).then(work))
+    const ended = (): void => {
+      if (this.#last === last) this.#last = null
+    }
+    const last = result.then(ended, ended)
+    this.#last = last
+    try {
+      return await result
+    } catch (error) {
+      throw error instanceof RefusedError ? new RefusedError(`${name}: ${error.message}`) : error
+    }
+  }
+
+  /**
+   * Throws if a node of the cluster runs in another process. A node that is restored alone loses acknowledged records,
+   * and one that skips time alone disagrees with the others.
+   */
+  #expectWholeCluster(): void {
+    for (const { image, config, quorum } of this.#serving) {
+      const { brokers, controllers } = image().cluster
+      const voters = config().node.quorumVoters.map(({ nodeId }) => nodeId)
+      const ids = [...brokers.keys(), ...controllers.keys(), ...voters, quorum.leaderPlace.leaderId]
+      const other = ids.find(id => id !== -1 && !this.#images.has(id))
+      if (other !== undefined) throw new RefusedError(`node ${other} of this cluster runs in another process`)
+    }
+  }
+
+  #expectReplaceable(): void {
+    this.#expectWholeCluster()
+    if (this.#hasKeptStore) {
+      const remedy = 'a snapshot includes only the temporary store of `tieredStorage: true`'
+      throw new RefusedError(`the objects of tiered storage are kept, and could not be put back; ${remedy}`)
+    }
+    if (this.#keptDirectory === null) return
+    const remedy = 'use a new directory, or a temporary one (no dataDirectory, --ephemeral, or a new container)'
+    throw new RefusedError(`${printable(this.#keptDirectory)} has data of an earlier run, which is kept; ${remedy}`)
+  }
+
+  #save(): SavedState {
+    this.#expectReplaceable()
+    const { disk, nodes, temporaryStore } = this.#options
+    const image = newestImage(this.#serving)
+    if (image === undefined) throw new RefusedError('no node is running')
+    for (const directory of this.#serving.flatMap(({ directories }) => directories.data)) {
+      // DeleteRecords changes only the memory until the next checkpoint.
+      if ([...directory.logs()].some(log => log.state.hasOwnStart)) directory.checkpoint()
+    }
+    const open = this.#serving.flatMap(({ directories }) => directories.all)
+    const files = saveFiles(withQueuedWrites(disk, open), nodes.directories())
+    return {
+      files,
+      objects: temporaryStore === undefined ? new Map() : saveObjects(disk, temporaryStore, files.bytes),
+      partitions: savePartitions(image),
+      restoreTime: this.#time.save(),
+      startNodes: nodes.save(),
+    }
+  }
+
+  async #restore(state: SavedState): Promise<void> {
+    this.#expectReplaceable()
+    const { clock, disk, nodes, temporaryStore, onRestore, onRestored } = this.#options
+    this.#gate.shut()
+    try {
+      onRestore()
+      await nodes.kill()
+      // The killed nodes close their connections, and end what they had scheduled for this turn.
+      await nextTurn(clock)
+      for (const image of this.#images.values()) this.#continuity.remember(image())
+      this.#images.clear()
+      restoreFiles(disk, nodes.directories(), state.files)
+      if (temporaryStore !== undefined) await restoreObjects(disk, temporaryStore, state.objects)
+      state.restoreTime()
+      this.#isRestoring = true
+      await state.startNodes()
+      this.#isRestoring = false
+      await this.#continuity.resume(this.#serving, state.partitions, this.#until)
+      await settleReplication(clock, this.#serving, 'leaders')
+      onRestored()
+    } catch (error) {
+      // Serve no half-restored data. The next restore can start the nodes again.
+      await nodes.kill()
+      throw error
+    } finally {
+      this.#isRestoring = false
+      await this.#gate.open()
+    }
+    // Clients in this process must see that their connections are closed before the test uses them again.
+    for (let turn = 0; turn < 2; turn++) await nextTurn(clock)
+  }
+
+  readonly #until: Until = async (what, holds) => {
+    if (await settle(this.#options.clock, STEP_MS_MAX, holds)) return
+    throw new OperationError(`the restored nodes have waited ${STEP_MS_MAX / 1000} s for ${what}`)
+  }
+}

@@ -1,0 +1,94 @@
+import { FrameCounter } from '../../../base/frame-counter.js'
+import type { Connection, ConnectionHandler } from '../../../runtime/ports.js'
+
+/**
+ * An accepted connection without TLS and login. While it is idle, a node knows nothing about it, so the next node can
+ * take it over. That spares the client a reconnect, which takes librdkafka up to two seconds.
+ */
+export class MovableConnection implements Connection {
+  readonly remoteAddress: string
+  readonly remotePort: number
+  readonly localPort: number
+  readonly #inner: Connection
+  readonly #keep: (connection: MovableConnection) => boolean
+  readonly #requests = new FrameCounter()
+  readonly #responses = new FrameCounter()
+  /** Null while no node has the connection. */
+  #handler: ConnectionHandler | null = null
+  #isStarted = false
+  #isEnding = false
+  #isClosed = false
+
+  /** `keep` is called when a node destroys the idle connection. If it returns true, the connection stays open. */
+  constructor(inner: Connection, keep: (connection: MovableConnection) => boolean) {
+    this.#inner = inner
+    this.#keep = keep
+    this.remoteAddress = inner.remoteAddress
+    this.remotePort = inner.remotePort
+    this.localPort = inner.localPort
+  }
+
+  start(handler: ConnectionHandler): void {
+    this.#handler = handler
+    if (this.#isClosed) handler.onClose(null)
+    if (this.#isStarted) return
+    this.#isStarted = true
+    this.#inner.start({
+      onData: (buffer, start, end) => this.#onData(buffer, start, end),
+      nextBuffer: () => this.#handler?.nextBuffer?.() ?? null,
+      onDrain: () => this.#handler?.onDrain(),
+      onClose: error => {
+        this.#isClosed = true
+        this.#handler?.onClose(error)
+      },
+    })
+  }
+
+  #onData(buffer: Buffer, start: number, end: number): boolean {
+    this.#requests.add(buffer, start, end)
+    if (this.#handler !== null) return this.#handler.onData(buffer, start, end)
+    // No node has the connection now. It is closed, because the request may be meant for the previous node.
+    this.destroy()
+    return false
+  }
+
+  write(chunks: readonly Uint8Array[], done?: () => void): boolean {
+    for (const chunk of chunks) this.#responses.add(chunk, 0, chunk.length)
+    return this.#inner.write(chunks, done)
+  }
+
+  expectRequest(): boolean {
+    return this.#inner.expectRequest?.() ?? false
+  }
+
+  get bytesWaiting(): number {
+    return this.#inner.bytesWaiting
+  }
+
+  get bytesLeaving(): number {
+    return this.#inner.bytesLeaving
+  }
+
+  resume(): void {
+    this.#inner.resume()
+  }
+
+  end(): void {
+    this.#isEnding = true
+    this.#inner.end()
+  }
+
+  destroy(): void {
+    const isAnswered = this.#requests.begun === this.#responses.begun && this.#responses.isBetweenFrames
+    const isIdle = isAnswered && this.bytesWaiting === 0 && !this.#isEnding && this.#handler !== null
+    if (isIdle && this.#keep(this)) {
+      // The old node is told that the connection is closed. Otherwise each node would keep its successor in memory.
+      void Promise.resolve(this.#handler).then(handler => handler?.onClose(null))
+      this.#handler = null
+      this.#inner.resume()
+    } else {
+      this.#isEnding = true
+      this.#inner.destroy()
+    }
+  }
+}

@@ -1,0 +1,21 @@
+import type { Broker } from '../../../broker/create-broker.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import type { NodeSwitch } from './lifecycle-types.js'
+
+/** The nodes that the controls work on: one, or those of an embedded cluster. */
+export interface NodeSet {
+  /** The nodes that run or are starting. */
+  running(): readonly Broker[]
+  /** The node with this id; null stands for the only one. Throws TypeError if there is no such node. */
+  node(nodeId: number | null): NodeSwitch
+  /** The log directories of all nodes, also of stopped ones. */
+  directories(): readonly string[]
+  /** Ends all nodes without a shutdown. Resolves when nothing changes their files any more. */
+  kill(): Promise<void>
+  /** Returns a function that goes back to the present list of nodes, and starts them. Call that after `kill`. */
+  save(): () => Promise<void>
+}
+
+export function directoriesOf({ node }: BrokerConfig): readonly string[] {
+  return [...new Set([...node.logDirs, node.metadataLogDir])]
+}

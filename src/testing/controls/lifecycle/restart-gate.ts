@@ -1,0 +1,127 @@
+import type { Connection, ConnectOptions, Listener, ListenOptions, Network } from '../../../runtime/ports.js'
+import { MovableConnection } from './movable-connection.js'
+
+/** Connections that wait for the end of a restart. Further ones are closed. */
+const WAITING_MAX = 10_000
+
+type Accept = (connection: Connection) => void
+
+interface Owner {
+  readonly nodeId: number
+  readonly isPlaintext: boolean
+}
+
+/** An open port. It refers only to its current node, so that earlier ones do not stay in memory. */
+interface Port extends Owner {
+  options: ListenOptions
+  /** Null while the port is being opened. */
+  listener: Listener | null
+  /** Null between the end of a node and its next start. */
+  accept: Accept | null
+}
+
+/**
+ * Keeps the ports of nodes open while they restart, so that no other process takes them and no client is refused.
+ * Clients wait until the data is complete. Only the nodes can reach each other meanwhile.
+ */
+export class RestartGate {
+  /** In the order in which they were opened. */
+  readonly #ports = new Set<Port>()
+  readonly #waiting = new Map<Connection, Port>()
+  /** Both port numbers of each connection that a node has opened during the restart. */
+  readonly #ownConnections = new Set<string>()
+  #isShut = false
+
+  get isShut(): boolean {
+    return this.#isShut
+  }
+
+  /** `isPlaintext`: the node has neither TLS nor logins, so its idle connections can stay open. */
+  networkOf(nodeId: number, network: Network, isPlaintext: boolean): Network {
+    return {
+      listen: (options, accept) => this.#listen(network, { nodeId, isPlaintext }, options, accept),
+      connect: options => (this.#isShut ? this.#connect(network, options) : network.connect(options)),
+      addressOf: host => network.addressOf(host),
+      loadTls: network.loadTls,
+    }
+  }
+
+  /** Call it before the nodes end. */
+  shut(): void {
+    this.#isShut = true
+  }
+
+  /** Lets the clients in, and closes the ports that no node has taken again. */
+  async open(): Promise<void> {
+    this.#isShut = false
+    this.#ownConnections.clear()
+    this.#admit()
+    for (const connection of this.#waiting.keys()) connection.destroy()
+    this.#waiting.clear()
+    await Promise.all([...this.#ports].filter(({ accept }) => accept === null).map(port => this.#close(port)))
+  }
+
+  async #listen(network: Network, owner: Owner, options: ListenOptions, accept: Accept): Promise<Listener> {
+    // A node opens its listeners in the same order each time, so those on "any port" get their previous ones.
+    const isSame = (kept: Port): boolean =>
+      kept.accept === null &&
+      kept.nodeId === owner.nodeId &&
+      kept.options.host === options.host &&
+      [kept.options.port, kept.listener?.port].includes(options.port)
+    const port: Port = [...this.#ports].find(isSame) ?? { ...owner, options, listener: null, accept }
+    port.options = options
+    port.accept = accept
+    port.listener ??= await this.#openListener(network, port)
+    this.#ports.add(port)
+    this.#admit()
+    return { port: port.listener.port, close: async () => (port.accept === accept ? this.#close(port) : undefined) }
+  }
+
+  #openListener(network: Network, port: Port): Promise<Listener> {
+    const onAcceptError = (error: Error): void => port.options.onAcceptError?.(error)
+    return network.listen({ ...port.options, onAcceptError }, connection => this.#onConnection(connection, port))
+  }
+
+  async #close(port: Port): Promise<void> {
+    port.accept = null
+    if (!this.#isShut && this.#ports.delete(port)) await port.listener?.close()
+  }
+
+  async #connect(network: Network, { tls, ...options }: ConnectOptions): Promise<Connection> {
+    // The other node must admit the connection before a handshake can succeed.
+    const connection = await network.connect(options)
+    if (this.#isShut) this.#ownConnections.add(`${connection.localPort} ${options.port}`)
+    this.#admit()
+    try {
+      return (await tls?.connect(connection, options.host, options.timeoutMs)) ?? connection
+    } catch (error) {
+      connection.destroy()
+      throw error
+    }
+  }
+
+  #onConnection(accepted: Connection, port: Port): void {
+    const keep = (idle: Connection): boolean => port.accept === null && this.#hold(idle, port)
+    const connection = port.isPlaintext ? new MovableConnection(accepted, keep) : accepted
+    if (this.#mayEnter(connection, port)) port.accept!(connection)
+    else if (!this.#hold(connection, port)) connection.destroy()
+  }
+
+  #hold(connection: Connection, port: Port): boolean {
+    if (!this.#isShut || this.#waiting.size >= WAITING_MAX) return false
+    this.#waiting.set(connection, port)
+    return true
+  }
+
+  #admit(): void {
+    for (const [connection, port] of this.#waiting) {
+      if (!this.#mayEnter(connection, port)) continue
+      this.#waiting.delete(connection)
+      port.accept!(connection)
+    }
+  }
+
+  #mayEnter({ remotePort, localPort }: Connection, { accept }: Port): boolean {
+    return accept !== null && (!this.#isShut || this.#ownConnections.has(`${remotePort} ${localPort}`))
+  }
+}

@@ -1,0 +1,123 @@
+import {
+  cleanerCheckpointName,
+  highWatermarkCheckpointName,
+  logStartCheckpointName,
+  recoveryPointCheckpointName,
+} from '#storage/directory/checkpoint.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { metaPropertiesName } from '#storage/directory/meta-properties.js'
+import type { Disk } from '#storage/disk.js'
+import { epochCheckpointName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
+import { generationName } from '#storage/log/log-generation.js'
+import { RefusedError } from '../../../base/errors.js'
+import { COMMITTED_NAME, HISTORY_NAME } from '../../../raft/history/history-files.js'
+
+const MIB = 1048576
+const SNAPSHOT_BYTES_MAX = 512 * MIB
+
+/** The names that a node writes. Files with other names, and the lock file, are neither saved nor deleted. */
+const DIRECTORY_FILES = new Set([
+  metaPropertiesName,
+  'bootstrap.checkpoint',
+  '.kafka_cleanshutdown',
+  cleanerCheckpointName,
+  highWatermarkCheckpointName,
+  logStartCheckpointName,
+  recoveryPointCheckpointName,
+])
+const PARTITION_FILES = new Set([
+  epochCheckpointName,
+  partitionMetadataName,
+  'quorum-state',
+  HISTORY_NAME,
+  COMMITTED_NAME,
+])
+const NUMBERED_FILE = /^\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)$/
+const CHANGE_SUFFIXES = /(\.(deleted|cleaned|swap|part|async|tmp))+$/
+/**
+ * A snapshot leaves out the files that are being written or removed in the background. It also leaves out the votes of
+ * the quorum: all voters start again together, and would first wait for their old leader.
+ */
+const NOT_SAVED = /\.(deleted|cleaned|part|tmp)$|\/quorum-state$/
+
+/** The content of log directories. */
+export interface SavedFiles {
+  readonly folders: ReadonlySet<string>
+  readonly files: ReadonlyMap<string, Buffer>
+  readonly bytes: number
+}
+
+type Reads = Pick<Disk, 'exists' | 'list' | 'fileSize' | 'readFile'>
+
+/** Reads the open directories through their own disks, which include the writes that wait in their queues. */
+export function withQueuedWrites(disk: Disk, open: readonly LogDirectory[]): Reads {
+  const innermostFirst = open.toSorted((left, right) => right.path.length - left.path.length)
+  const diskOf = (path: string): Disk =>
+    innermostFirst.find(directory => `${path}/`.startsWith(`${directory.path}/`))?.io.disk ?? disk
+  return {
+    exists: path => diskOf(path).exists(path),
+    list: path => diskOf(path).list(path),
+    fileSize: path => diskOf(path).fileSize(path),
+    readFile: path => diskOf(path).readFile(path),
+  }
+}
+
+/** Reads log directories in one synchronous step. The result is what a killed process would leave. */
+export function saveFiles(disk: Reads, directories: readonly string[], bytesMax = SNAPSHOT_BYTES_MAX): SavedFiles {
+  const { folders, paths } = listOwn(disk, directories, { withDeleted: false })
+  const saved = paths.filter(path => !NOT_SAVED.test(path))
+  const bytes = saved.reduce((sum, path) => sum + disk.fileSize(path), 0)
+  expectSnapshotSize(bytes, bytesMax)
+  return { folders: new Set(folders), files: new Map(saved.map(path => [path, disk.readFile(path)])), bytes }
+}
+
+export function expectSnapshotSize(bytes: number, bytesMax = SNAPSHOT_BYTES_MAX): void {
+  if (bytes > bytesMax) {
+    throw new RefusedError(`the data has ${Math.ceil(bytes / MIB)} MiB; a snapshot holds at most ${bytesMax / MIB} MiB`)
+  }
+}
+
+/** Replaces the files of stopped nodes. `directories`: all that may have data now. */
+export function restoreFiles(disk: Disk, directories: readonly string[], saved: SavedFiles): void {
+  const { folders, paths } = listOwn(disk, directories, { withDeleted: true })
+  for (const path of paths) if (!saved.files.has(path)) disk.remove(path)
+  for (const folder of folders) {
+    if (!saved.folders.has(folder) && disk.list(folder).length === 0) disk.removeDirectory(folder)
+  }
+  for (const folder of saved.folders) if (!disk.exists(folder)) disk.makeDirectory(folder)
+  for (const [path, content] of saved.files) restoreFile(disk, path, content)
+}
+
+/** Most files are unchanged or have only grown. Comparing them is cheaper than writing them. */
+function restoreFile(disk: Disk, path: string, content: Buffer): void {
+  const file = disk.open(path, { create: true })
+  try {
+    const isKept = file.size >= content.length && file.read(0, content.length).equals(content)
+    const keptBytes = isKept ? content.length : 0
+    if (file.size > keptBytes) file.truncate(keptBytes)
+    if (!isKept) file.append([content])
+  } finally {
+    file.close()
+  }
+}
+
+function listOwn(disk: Reads, directories: readonly string[], { withDeleted }: { readonly withDeleted: boolean }) {
+  const folders: string[] = []
+  const paths: string[] = []
+  for (const directory of new Set(directories)) {
+    for (const { name, isDirectory } of disk.exists(directory) ? disk.list(directory) : []) {
+      const path = `${directory}/${name}`
+      if (!isDirectory && DIRECTORY_FILES.has(name.replace(CHANGE_SUFFIXES, ''))) paths.push(path)
+      const folder = isDirectory ? parseFolderName(name) : null
+      if (folder !== null && (withDeleted || folder.state !== 'delete')) folders.push(path)
+    }
+  }
+  for (const folder of folders) {
+    for (const { name, isDirectory } of disk.list(folder)) {
+      const plain = name.replace(CHANGE_SUFFIXES, '')
+      if (!isDirectory && (PARTITION_FILES.has(plain) || NUMBERED_FILE.test(plain) || generationName.test(plain)))
+        paths.push(`${folder}/${name}`)
+    }
+  }
+  return { folders, paths }
+}

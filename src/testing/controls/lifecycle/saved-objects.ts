@@ -1,0 +1,53 @@
+import { parentOf } from '#storage/directory/durable-directory.js'
+import type { Disk } from '#storage/disk.js'
+import { isMissing } from '#storage/disk-error.js'
+import { folderCallsEnded } from '../../../runtime/node/folder-calls.js'
+import { expectSnapshotSize } from './saved-files.js'
+
+/** The files in the temporary folder of tiered storage, by path. */
+export type SavedObjects = ReadonlyMap<string, Buffer>
+
+/**
+ * Call this in the same turn as `saveFiles`. A file that comes or goes meanwhile belongs to a copy or a deletion that
+ * the saved metadata shows as unfinished, so the restored nodes do not need it.
+ */
+export function saveObjects(disk: Disk, folder: string, bytesBefore: number): SavedObjects {
+  const saved = new Map<string, Buffer>()
+  let bytes = bytesBefore
+  for (const path of filesIn(disk, folder)) {
+    unlessRemoved(() => {
+      bytes += disk.fileSize(path)
+      expectSnapshotSize(bytes)
+      saved.set(path, disk.readFile(path))
+    })
+  }
+  return saved
+}
+
+/** Replaces the objects after all nodes were killed. */
+export async function restoreObjects(disk: Disk, folder: string, saved: SavedObjects): Promise<void> {
+  // A thread may still be deleting a file for a node that was killed.
+  await folderCallsEnded()
+  for (const path of filesIn(disk, folder)) if (!saved.has(path)) disk.remove(path)
+  // The key of an object is used only once, so an object that exists is unchanged.
+  for (const [path, content] of saved) {
+    if (disk.exists(path)) continue
+    disk.makeDirectory(parentOf(path))
+    disk.writeFile(path, content)
+  }
+}
+
+function filesIn(disk: Disk, folder: string): string[] {
+  return (unlessRemoved(() => disk.list(folder)) ?? []).flatMap(({ name, isDirectory }) =>
+    isDirectory ? filesIn(disk, `${folder}/${name}`) : [`${folder}/${name}`],
+  )
+}
+
+function unlessRemoved<T>(read: () => T): T | null {
+  try {
+    return read()
+  } catch (error) {
+    if (isMissing(error)) return null
+    throw error
+  }
+}

@@ -1,0 +1,65 @@
+/** Checks `EncodingOptions`. */
+import { listed, type Place } from '../../../base/place.js'
+import { FormatError } from '../../../serde/formats/format.js'
+import type { PartChoice } from '../../../serde/record-codec.js'
+import type { Part } from '../../../serde/types.js'
+import { PLAIN_FORMATS } from '../../../serde/types.js'
+import type { GivenOptions } from '../data/encoding-input.js'
+import { unwrapped } from './js-values.js'
+import { detailsOf, readSchema, SCHEMA_FIELDS } from './schema-input.js'
+
+export const PARTS = ['key', 'value'] as const
+const FORMATS = ['auto', 'schema', ...PLAIN_FORMATS] as const
+
+export interface Choice extends PartChoice {
+  readonly version: number | null
+  /** The name of an option that asks for the registry, if there is one. */
+  readonly registryOption: string | undefined
+}
+
+/** Null for a part that no option mentions. */
+export type Choices = Readonly<Record<Part, Choice | null>>
+
+/** Relative paths begin at `folder`; null refuses all paths. Rejects with TypeError. */
+export async function choicesOf(options: GivenOptions, place: Place, folder: string | null): Promise<Choices> {
+  const key = await choiceOf(options, 'key', place, folder)
+  return { key, value: await choiceOf(options, 'value', place, folder) }
+}
+
+async function choiceOf(
+  options: GivenOptions,
+  part: Part,
+  place: Place,
+  folder: string | null,
+): Promise<Choice | null> {
+  const given = (name: string): unknown => options[part + name]
+  const at = (name: string): Place => place.at(part + name)
+  const text = (name: string) => (given(name) === undefined ? undefined : at(name).text(given(name)))
+  const [first, second] = ['Schema', 'Subject', 'Version', 'Message'].filter(name => given(name) !== undefined)
+  if (first === undefined && given('Format') === undefined) return null
+  const decoding = FORMATS.find(name => name === (given('Format') ?? 'schema'))
+  if (decoding === undefined) throw at('Format').error(`expected one of ${listed(FORMATS)}`)
+  if (first !== undefined && decoding !== 'schema' && decoding !== 'auto') {
+    throw at(first).error(`cannot be combined with the format ${decoding}`)
+  }
+  if (first === 'Schema' && second !== undefined && second !== 'Message') {
+    throw at(second).error(`cannot be combined with ${part}Schema`)
+  }
+  const fields = first === 'Schema' ? at(first).fields(detailsOf(unwrapped(given(first))), SCHEMA_FIELDS) : null
+  const schema = fields === null ? undefined : (await readSchema(fields, at('Schema'), folder)).schema
+  const message = text('Message')
+  try {
+    if (message !== undefined) schema?.indexesOf?.(message)
+  } catch (error) {
+    throw error instanceof FormatError ? at('Message').error(error.message) : error
+  }
+  const asksRegistry = schema === undefined && (first !== undefined || decoding === 'schema')
+  return {
+    decoding,
+    schema,
+    subject: text('Subject'),
+    message,
+    version: at('Version').integer(given('Version'), 1),
+    registryOption: asksRegistry ? part + (first ?? 'Format') : undefined,
+  }
+}

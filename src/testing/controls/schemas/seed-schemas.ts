@@ -1,0 +1,111 @@
+/**
+ * The records of a seed use only the schemas of that seed, and never what the registry has by now. So they can be
+ * checked before the node starts, and they have the same bytes at each start.
+ */
+import { dirname } from 'node:path'
+import type { TextInput } from '../../../serde/files/record-input.js'
+import { hashOf } from '../../../serde/files/stored-schema.js'
+import { FormatError } from '../../../serde/formats/format.js'
+import type { PartChoice } from '../../../serde/record-codec.js'
+import type { RegistryAccess } from '../../../serde/registry/access.js'
+import type { Part } from '../../../serde/types.js'
+import type { TopicRecords } from '../data/record-input.js'
+import type { GivenSeed, Seed, SeedRecords, SeedSchemas } from '../seed/seed.js'
+import { type Choices, choicesOf, PARTS } from './choices.js'
+import { encodeRecords, isMarked, misnamedSubject, namesSchema, type Plan, withSchemaId } from './encode-records.js'
+import { lookupIn, patientRegistry } from './own-registry.js'
+import { registerSubjects, type SeedSubjects, type SeedVersion, subjectsOf } from './subjects.js'
+
+const AUTO: PartChoice = { decoding: 'auto' }
+/** Stands for the ids until the schemas are registered. */
+const SOME_ID = 1
+
+/** Reads the schemas and encodes the records. Rejects with TypeError. */
+export async function withSchemas({ schemas, ...seed }: GivenSeed): Promise<Seed> {
+  const folder = seed.file === null ? '.' : dirname(seed.file)
+  const subjects = await subjectsOf(schemas ?? {}, seed.place.at('schemas'), folder)
+  const topics: SeedTopic[] = []
+  for (const input of seed.records) {
+    topics.push(new SeedTopic(input, await choicesOf(input.options, input.optionsPlace, folder), subjects))
+  }
+  const encodeAll = async (idOf: (version: SeedVersion) => number): Promise<TopicRecords[]> => {
+    const encoded: TopicRecords[] = []
+    for (const topic of topics) encoded.push(await topic.encode(idOf))
+    return encoded
+  }
+  const records = await encodeAll(() => SOME_ID)
+  if (schemas === undefined) return { ...seed, records, schemas: null }
+  const register: SeedSchemas['register'] = async (operation, registry) => {
+    const patient = patientRegistry(operation, registry)!
+    const request: RegistryAccess['request'] = (...call) =>
+      patient.request(...call).finally(() => operation.restartTimeout())
+    const registered = await registerSubjects({ request }, subjects)
+    return encodeAll(version => registered.get(version)!.id)
+  }
+  return { ...seed, records, schemas: { register, topics: topics.filter(each => each.hasIds).map(each => each.name) } }
+}
+
+/** Finds the version of a subject for each key and value of one topic. */
+class SeedTopic {
+  /** Whether `encode` has used an id. */
+  hasIds = false
+  readonly #input: SeedRecords
+  readonly #choices: Choices
+  readonly #subjects: SeedSubjects
+
+  constructor(input: SeedRecords, choices: Choices, subjects: SeedSubjects) {
+    this.#input = input
+    this.#choices = choices
+    this.#subjects = subjects
+    for (const part of PARTS) {
+      const { registryOption, subject = `${input.topic}-${part}`, version } = choices[part] ?? {}
+      if (registryOption === undefined) continue
+      const { length = 0 } = subjects.get(subject)?.versions ?? {}
+      if (length === 0) throw input.optionsPlace.at(registryOption).error(missing(subject))
+      input.optionsPlace.at(`${part}Version`).integer(version ?? undefined, 1, length)
+    }
+  }
+
+  get name(): string {
+    return this.#input.topic
+  }
+
+  encode(idOf: (version: SeedVersion) => number): Promise<TopicRecords> {
+    const known = { key: new Map<SeedVersion, PartChoice>(), value: new Map<SeedVersion, PartChoice>() }
+    return encodeRecords(this.#input, lookupIn(null), (input, part, hasIdHeader): Plan => {
+      const chosen = this.#choices[part]
+      const version = this.#versionOf(input, part)
+      if (version === undefined) {
+        const choice = chosen ?? (isMarked(input) ? AUTO : null)
+        if (choice === null && part === 'value' && this.#subjects.has(this.name)) throw misnamedSubject(this.name)
+        return { input, choice }
+      }
+      this.hasIds = true
+      const schemaId = idOf(version)
+      const choice = known[part].get(version) ?? { schema: version.file.schema, schemaId, message: chosen?.message }
+      known[part].set(version, choice)
+      return { input: hasIdHeader ? input : withSchemaId(input, schemaId), choice }
+    })
+  }
+
+  /** The id in an exported record belongs to another registry, so the hash of its schema finds the version. */
+  #versionOf(input: TextInput, part: Part): SeedVersion | undefined {
+    const { decoding = 'auto', schema, subject: chosenSubject, version = null } = this.#choices[part] ?? {}
+    const isPlain = (input.format ?? 'schema') !== 'schema' || (decoding !== 'auto' && decoding !== 'schema')
+    if (isPlain || schema !== undefined) return undefined
+    const subject = chosenSubject ?? input.subject ?? `${this.name}-${part}`
+    const versions = this.#subjects.get(subject)?.versions ?? []
+    if (version !== null) return versions[version - 1]
+    const withHash = (among: readonly SeedVersion[]) =>
+      among.find(({ file }) => hashOf(file.schema) === input.schemaHash)
+    const others = (): SeedVersion[] => [...this.#subjects.values()].flatMap(each => each.versions)
+    const exported = input.schemaHash === undefined ? undefined : withHash(versions.length > 0 ? versions : others())
+    const found = exported ?? versions.at(-1)
+    if (found === undefined && namesSchema(input)) throw new FormatError(`${part}: ${missing(subject)}`)
+    return found
+  }
+}
+
+function missing(subject: string): string {
+  return `a seed uses only its own schemas: add the subject ${subject} to schemas`
+}

@@ -1,0 +1,159 @@
+import { TimeoutError } from '../../../base/errors.js'
+import type { Broker } from '../../../broker/create-broker.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { validateTopicConfigs } from '../../../config/resource-checks.js'
+import { topicConfigOf } from '../../../config/topic-config.js'
+import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
+import { counted } from '../../../runtime/counted.js'
+import type { Millis } from '../../../runtime/ports.js'
+import { printable } from '../../../runtime/printable.js'
+import { checkRecords } from '../data/batches.js'
+import { applyTopics, checkTopics, conflictOf, type Mode, setConfig } from '../data/create-topics.js'
+import type { SchemaSupport } from '../data/encoding-input.js'
+import { NotYet, Operation } from '../data/operation.js'
+import type { TopicRecords } from '../data/record-input.js'
+import type { Seed } from './seed.js'
+import { applyAccess, checkAccess } from './seed-access.js'
+import { needsRecords, writeRecords } from './seed-records.js'
+
+export interface SeedTimeouts {
+  /** The timeout of each step, such as waiting until enough brokers have started. */
+  readonly stepMs: Millis
+  /**
+   * How long to wait for the leaders of existing topics. After that, the node starts without checking their records.
+   */
+  readonly leadersMs: Millis
+}
+
+const TIMEOUTS: SeedTimeouts = { stepMs: 120_000, leadersMs: 10_000 }
+
+/**
+ * Checks a seed against the running cluster, and then adds what is missing. Every step can be repeated, also by several
+ * nodes at the same time. Rejects with TypeError, before any change, if the cluster would refuse a part. Only the
+ * compatibility of schemas is not known until they are registered, which is the first change.
+ */
+export async function applySeed(
+  seed: Seed,
+  brokers: () => readonly Broker[],
+  registry: SchemaSupport['registry'],
+  timeouts = TIMEOUTS,
+): Promise<void> {
+  if (seed.topics.length + seed.config.size + seed.users.length + seed.acls.length === 0 && !seed.schemas) return
+  const title = seed.file === null ? 'creating topics and records' : `applying ${printable(seed.file)}`
+  const begin = (timeoutMs: Millis): Operation => new Operation(title, brokers, { timeoutMs })
+  await begin(timeouts.stepMs).run(async operation => {
+    // A controller has no credentials for brokers, and they may wait for it to become ready.
+    if (operation.nodes.every(node => node.parts!.broker === null)) {
+      return warn(operation, 'this node ignores the seed: only nodes with the role broker apply it')
+    }
+    await operation.catchUp()
+    let missing = await missingRecords(begin(timeouts.leadersMs), seed.records)
+    await check(operation, seed, missing)
+    if (seed.schemas !== null) {
+      const records = await registerSchemas(operation, begin(timeouts.leadersMs), seed, registry)
+      // A seed that was written in part is recognized only by its records with the real ids.
+      missing = await missingRecords(begin(timeouts.leadersMs), records)
+      operation.restartTimeout()
+    }
+    await setClusterConfig(operation, seed, 'apply')
+    await applyAccess(operation, seed)
+    const created = await applyTopics(operation, seed.topics)
+    // Meanwhile the number of partitions may have changed, and others may have written.
+    const older = missing.filter(({ topic }) => !created.has(topic))
+    const stillMissing = new Set(await missingRecords(begin(timeouts.leadersMs), older))
+    for (const input of missing) {
+      const isNew = created.has(input.topic)
+      if (isNew || stillMissing.has(input)) await writeRecords(operation, input, isNew)
+    }
+  })
+}
+
+/** Returns the records that can be written. `brief` is for the first attempt. */
+async function registerSchemas(
+  operation: Operation,
+  brief: Operation,
+  { schemas, records }: Seed,
+  registry: SchemaSupport['registry'],
+): Promise<readonly TopicRecords[]> {
+  try {
+    return await schemas!.register(brief, registry)
+  } catch (error) {
+    if (!(error instanceof TimeoutError)) throw error
+    const topic = operation.image.topics.byName(operation.config.get('registry.topic')!)
+    // The other nodes of a new cluster may still be starting. But a node must be able to restart while one is down.
+    if (topic?.partitions[0]?.leader !== NO_LEADER) return await schemas!.register(operation, registry)
+    warn(operation, `skipping the seed's schemas and the records that need them: ${error.message}`)
+    return records.filter(({ topic }) => !schemas!.topics.includes(topic))
+  }
+}
+
+/** Throws TypeError if the seed has schemas, but this broker has no registry. */
+export function expectRegistry({ schemas, place }: Seed, config: BrokerConfig): void {
+  if (schemas === null || !config.node.roles.broker || config.get('registry.listener')) return
+  const remedy = 'start with --registry PORT, or set registry.listener (KAFKA_REGISTRY_LISTENER in the image)'
+  throw place.at('schemas').error(`this node has no schema registry: ${remedy}`)
+}
+
+async function missingRecords(operation: Operation, inputs: readonly TopicRecords[]): Promise<TopicRecords[]> {
+  const missing: TopicRecords[] = []
+  for (const input of inputs) {
+    try {
+      const exists = operation.image.topics.byName(input.topic) !== undefined
+      if (!exists || (await needsRecords(operation, input))) missing.push(input)
+    } catch (error) {
+      if (!(error instanceof TimeoutError)) throw error
+      // A node must be able to restart while another one is down.
+      warn(operation, `skipping the seed's records for ${input.topic}: ${error.message}`)
+    }
+  }
+  return missing
+}
+
+function withStoreHint(problem: string): string {
+  if (!problem.startsWith('Tiered Storage functionality is disabled')) return problem
+  return `${problem} Pass tieredStorage: true, or start the node with --tiered-storage URL.`
+}
+
+async function check(operation: Operation, seed: Seed, missing: readonly TopicRecords[]): Promise<void> {
+  checkAccess(operation, seed)
+  await setClusterConfig(operation, seed, 'check')
+  const { config: current, image } = operation
+  const { config } = current.withDynamic(new Map([...current.clusterConfig, ...seed.config]), current.brokerConfig)
+  const inputs = new Map(missing.map(input => [input.topic, input]))
+  for (const topic of seed.topics) {
+    const conflict = conflictOf(operation, topic)
+    if (conflict !== null) warn(operation, `the seed differs from ${topic.name}: ${conflict}, which it keeps`)
+    const overrides = new Map([...image.configs.of(ResourceType.TOPIC, topic.name), ...topic.config])
+    const problem = topic.config.size === 0 ? null : validateTopicConfigs(overrides, config)
+    if (problem !== null) throw topic.place.at('config').error(withStoreHint(problem))
+    const existing = image.topics.byName(topic.name)?.partitions.length ?? 0
+    const partitions = Math.max(existing, topic.partitions ?? 0) || config.get('num.partitions')
+    const input = inputs.get(topic.name)
+    if (input !== undefined) checkRecords(input, partitions, topicConfigOf(config, overrides), operation.wallTime)
+  }
+  if (seed.file !== null) await waitForBrokers(operation, seed, config)
+  await checkTopics(operation, seed.topics)
+}
+
+function setClusterConfig(operation: Operation, { config, place }: Seed, mode: Mode): Promise<void> {
+  return operation.retry(() => setConfig(operation, ResourceType.BROKER, { name: '', config, place }, mode))
+}
+
+/** The other nodes of a new cluster may still be starting. */
+async function waitForBrokers(operation: Operation, { topics }: Seed, config: BrokerConfig): Promise<void> {
+  const brokers = (): number => operation.image.cluster.brokers.size
+  for (const { name, replicationFactor, place } of topics) {
+    const needed = replicationFactor ?? config.get('default.replication.factor')
+    if (brokers() >= needed || operation.image.topics.byName(name) !== undefined) continue
+    const need = place.describe(`the replication factor is ${needed}`)
+    const reason = (): string => `${need}, but the cluster has ${counted(brokers(), 'broker')}`
+    warn(operation, `the seed waits for more brokers: ${reason()}`)
+    await operation.retry(() => {
+      if (brokers() < needed) throw new NotYet(reason())
+    })
+  }
+}
+
+function warn({ node }: Operation, message: string): void {
+  node.parts!.ports.logger.child({ component: 'seed' }).warn({}, message)
+}

@@ -1,0 +1,127 @@
+import { isUtf8 } from 'node:buffer'
+import { DocumentError, type ParsedDocument, positionIn } from '../../../base/document.js'
+import { parseJsonDocument } from '../../../base/json-document.js'
+import { type Path, Place, shown } from '../../../base/place.js'
+import { checkBrokerChange } from '../../../config/broker-change.js'
+import type { ConfigMap } from '../../../config/layers.js'
+import { decodeText } from '../../../config/text-file.js'
+import { parseRange } from '../../../metadata/acl/acl-hosts.js'
+import type { AclRule } from '../../security-options.js'
+import { aclsOfRule } from '../acl-rules.js'
+import { isContent, pathInRecord, withContents } from '../data/json-records.js'
+import { configOf } from '../data/topic-input.js'
+import { completed, contentOf, type GivenSeed, type Seed, type SeedAcl, type SeedUser } from './seed.js'
+import type { ScalarForm } from './yaml-document.js'
+
+const MIB = 1048576
+const SEED_BYTES_MAX = 64 * MIB
+/** The YAML parser needs more than a hundred times the size of a file as memory. */
+const YAML_LENGTH_MAX = 4 * MIB
+/** Names are limited because a string in a Kafka request has at most 32767 bytes. */
+const NAME_BYTES_MAX = 32_000
+const SECTIONS = ['topics', 'schemas', 'records', 'config', 'users', 'acls'] as const
+const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId', 'cluster', 'host'] as const
+
+/** Parses and checks a seed file. Rejects with a TypeError that begins with 'path:line:column'. */
+export async function parseSeedFile(file: string, bytes: Uint8Array): Promise<Seed> {
+  const refusal = (where: string, message: string): TypeError => new Place([], () => where).error(message)
+  if (bytes.length > SEED_BYTES_MAX) throw refusal(file, `a seed file may have at most ${SEED_BYTES_MAX / MIB} MiB`)
+  // Other encodings are refused, because a guessed code page would silently change records and passwords.
+  if (!isUtf8(bytes) && !['fffe', 'feff'].includes(Buffer.from(bytes.subarray(0, 2)).toString('hex'))) {
+    throw refusal(file, 'save the file as UTF-8, or as UTF-16 with a byte-order mark')
+  }
+  const text = decodeText(bytes).replace(/\r\n?/g, '\n')
+  const positionOf = (offset: number): string => positionIn(file, text, offset)
+  try {
+    const { value, offsetOf } = await parse(file, text)
+    return await completed(seedOf(value, file, new Place([], path => positionOf(offsetOf(path)))))
+  } catch (error) {
+    throw error instanceof DocumentError ? refusal(positionOf(error.offset), error.message) : error
+  }
+}
+
+function isJsonFile(file: string): boolean {
+  return /\.json$/i.test(file)
+}
+
+async function parse(file: string, text: string): Promise<ParsedDocument> {
+  if (isJsonFile(file)) return parseJsonDocument(text, isContent)
+  if (text.length > YAML_LENGTH_MAX) {
+    throw new DocumentError(0, `a YAML file may have at most ${YAML_LENGTH_MAX / MIB} MiB; use a .json file`)
+  }
+  const { parseYaml } = await import('./yaml-document.js')
+  return parseYaml(text, formOf)
+}
+
+/** Where text is expected, YAML values such as 007 or 1.10 must stay as they were written. */
+function formOf(path: Path): ScalarForm {
+  const [section, item, field] = path
+  if (section === 'topics') return field === 'config' || typeof item === 'number' ? 'text' : 'value'
+  if (section === 'acls') return field === 'cluster' ? 'value' : 'text'
+  if (section !== 'records') return section === 'schemas' ? 'exact' : 'text'
+  const inRecord = pathInRecord(path)
+  if (inRecord === undefined) return path.length > 3 ? 'exact' : /Version$/.test(`${field}`) ? 'value' : 'text'
+  const [name = '', ...inside] = inRecord
+  if (/^(partition|timestamp|offset|\w+SchemaId)$/.test(`${name}`)) return 'value'
+  if (name === 'key' || name === 'value') return inside.length === 0 ? 'content' : 'exact'
+  const isHeader = `${name}`.startsWith('header')
+  return inside.length <= (isHeader ? (typeof inside[1] === 'number' ? 2 : 1) : 0) ? 'text' : 'exact'
+}
+
+function seedOf(value: unknown, file: string, place: Place): GivenSeed {
+  const unwrap = isJsonFile(file) ? withContents : undefined
+  const { config, users, acls, ...sections } = place.fields(value ?? {}, SECTIONS)
+  return {
+    file,
+    place,
+    ...contentOf(
+      { ...sections, schemas: (unwrap?.({ schemas: sections.schemas }) ?? sections).schemas },
+      place,
+      unwrap,
+    ),
+    config: clusterConfigOf(config ?? {}, place.at('config')),
+    users: usersOf(users ?? {}, place.at('users')),
+    acls: place
+      .at('acls')
+      .list(acls ?? [])
+      .flatMap((rule, index) => ruleOf(rule, place.at('acls').at(index))),
+  }
+}
+
+function clusterConfigOf(given: unknown, place: Place): ConfigMap {
+  const config = configOf('broker', given, place)
+  for (const entry of config) {
+    const problem = checkBrokerChange(new Map([entry]), false, null)
+    if (problem !== null) throw place.at(entry[0]).error(`${problem}. Set it in the options of each node.`)
+  }
+  return config
+}
+
+function usersOf(given: unknown, place: Place): SeedUser[] {
+  return place.entries(given, "{ alice: 'secret' }").map(([name, password]) => {
+    // The message leaves out the name: after a typing mistake, as in { alice:secret }, it contains the password.
+    if (typeof password !== 'string' || password === '')
+      throw place.unnamed(name).error('a user needs a password, as text')
+    expectName(name, place.at(name))
+    return { name, password, place: place.at(name) }
+  })
+}
+
+function ruleOf(given: unknown, place: Place): SeedAcl[] {
+  const rule = place.fields(given, RULE_FIELDS)
+  place.at('cluster').flag(rule.cluster)
+  for (const [field, value] of Object.entries(rule)) {
+    if (field !== 'cluster') for (const name of [value].flat()) expectName(name, place.at(field))
+  }
+  const range = typeof rule.host === 'string' && rule.host.includes('/') ? parseRange(rule.host) : null
+  if (typeof range === 'string') throw place.at('host').error(shown(range))
+  try {
+    return aclsOfRule(rule as AclRule).map(creation => ({ creation, place }))
+  } catch (error) {
+    throw place.error(shown((error as Error).message))
+  }
+}
+
+function expectName(name: unknown, place: Place): void {
+  if (Buffer.byteLength(place.text(name)) > NAME_BYTES_MAX) throw place.error(`longer than ${NAME_BYTES_MAX} bytes`)
+}

@@ -1,0 +1,101 @@
+import { createHash } from 'node:crypto'
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeProducers } from '#protocol/messages/describe-producers.js'
+import { batchPositions } from '#protocol/records/batch.js'
+import { describeBatch } from '#protocol/records/reader.js'
+import { mapConcurrently, yieldToOthers } from '../../../base/concurrency.js'
+import { topicConfigOf } from '../../../config/topic-config.js'
+import { ResourceType } from '../../../metadata/image.js'
+import { batchFrom, byPartition, ownProducerId } from '../data/batches.js'
+import { existingTopic } from '../data/create-topics.js'
+import { NotYet, type Operation } from '../data/operation.js'
+import { type PartitionRequests, partitionsOf } from '../data/partition-requests.js'
+import type { InputRecord, TopicRecords } from '../data/record-input.js'
+
+/*
+ * The records of a seed are written once, and the log itself tells how far that has come:
+ *
+ * - The producer id is a hash of the records. So all nodes, at every start, are the same idempotent producer.
+ * - The sequence number of a record is its position among the seed's records for its partition. So the leader appends
+ *   a batch only once, however many nodes send it.
+ * - The leader's state of that producer says where to continue. After that state has expired, the last batch says it.
+ *
+ * A log that has records but neither sign of the seed is left alone: retention or compaction may have removed the
+ * seed's records, and writing them again would replace newer values.
+ */
+
+/** The number of the seed's records that a partition has; null if it has records, but no sign of the seed. */
+type Progress = number | null
+
+/** Whether a topic has never had records, or lacks some of this seed. */
+export async function needsRecords(operation: Operation, input: TopicRecords): Promise<boolean> {
+  const { partitions, lists, producerId } = await planOf(operation, input)
+  const all = await mapConcurrently(partitions, each => operation.retry(() => progressOf(each, producerId)))
+  if (all.includes(null) && all.every(progress => !progress)) return false
+  return [...lists].some(([index, { length }]) => index >= all.length || (all[index] ?? length) < length)
+}
+
+/** Writes the missing records. `isNew`: this node has just created the topic, so other records are from clients. */
+export async function writeRecords(operation: Operation, input: TopicRecords, isNew: boolean): Promise<void> {
+  const { partitions, lists, producerId } = await planOf(operation, input)
+  const config = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, input.topic))
+  await mapConcurrently([...lists], async ([index, records]) => {
+    const partition = partitions[index]
+    if (partition === undefined) throw input.place.at(records[0]!.index).error(`there is no partition ${index}`)
+    let next = 0
+    const writeBatch = async (): Promise<number> => {
+      const start = (await progressOf(partition, producerId)) ?? (isNew || next > 0 ? next : records.length)
+      if (start >= records.length) return start
+      const { batch, end } = batchFrom(records, start, { producerId, producerEpoch: 0 }, config, operation.wallTime)
+      const result = await partition.append(batch)
+      if (result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) throw new NotYet('another node writes the seed')
+      operation.expect(result, partition.name)
+      return end
+    }
+    while (next < records.length) {
+      next = await operation.retry(writeBatch)
+      operation.restartTimeout()
+      await yieldToOthers()
+    }
+  })
+}
+
+async function planOf(operation: Operation, { topic, records }: TopicRecords) {
+  const partitions = partitionsOf(operation, await operation.retry(() => existingTopic(operation, topic)))
+  const { length } = partitions
+  return { partitions, lists: byPartition(records, length), producerId: producerIdOf(records, length) }
+}
+
+/** The hash includes the number of partitions, because that decides where each key goes. */
+function producerIdOf(records: readonly InputRecord[], partitions: number): number {
+  const hash = createHash('sha256').update(`${partitions};`)
+  for (const { key, value, headers, partition, timestamp } of records) {
+    const parts = [key, value, ...headers.flatMap(header => [header.key, header.value])]
+    hash.update(`${partition},${timestamp},${parts.map(part => part?.length)};`)
+    for (const part of parts) if (part !== null) hash.update(part)
+  }
+  return ownProducerId(hash.digest())
+}
+
+async function progressOf(partition: PartitionRequests, producerId: number): Promise<Progress> {
+  const { operation, topic, index } = partition
+  // The end offset comes first: the state of the producer then includes all that other nodes wrote before it.
+  const end = await partition.offset('end')
+  if (end === 0) return 0
+  const request = { topics: [{ name: topic.name, partitionIndexes: [index] }] }
+  const result = (await operation.toLeader([partition.led], DescribeProducers, request)).topics[0]!.partitions[0]!
+  operation.expect(result, partition.name)
+  const state = result.activeProducers.find(each => each.producerId === producerId)
+  if (state !== undefined) {
+    if (state.lastSequence >= end) throw new NotYet(`the records of ${partition.name} are not replicated yet`)
+    return state.lastSequence + 1
+  }
+  const fetched = await partition.fetch(end - 1, true)
+  if (fetched?.records.length === 0 && (await partition.offset('local start')) >= end) {
+    throw new NotYet(`the last record of ${partition.name} has not come from the object store yet`)
+  }
+  const bytes = fetched?.records ?? new Uint8Array()
+  const [at] = batchPositions(bytes)
+  const last = at === undefined ? null : describeBatch(bytes, at)
+  return last?.producerId === producerId ? last.lastSequence + 1 : null
+}

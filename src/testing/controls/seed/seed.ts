@@ -1,0 +1,93 @@
+import type { CreateAclsRequest } from '#protocol/messages/create-acls.js'
+import { kindOf, Place } from '../../../base/place.js'
+import type { ConfigMap } from '../../../config/layers.js'
+import type { SeedOptions } from '../data/data-types.js'
+import { type GivenOptions, hasAny, type SchemaSupport, WRITING_FIELDS } from '../data/encoding-input.js'
+import type { Operation } from '../data/operation.js'
+import { recordsOf, type TopicRecords } from '../data/record-input.js'
+import { type InputTopic, topicOf, topicsOf } from '../data/topic-input.js'
+
+/** What a cluster must contain. Everything that can be checked without the cluster has been checked. */
+export interface Seed {
+  /** The path of the file; null for arguments. */
+  readonly file: string | null
+  readonly place: Place
+  /** Dynamic options of all brokers. */
+  readonly config: ConfigMap
+  /** Includes the topics that only `records` names. */
+  readonly topics: readonly InputTopic[]
+  readonly users: readonly SeedUser[]
+  readonly acls: readonly SeedAcl[]
+  /** Their schema ids are placeholders. */
+  readonly records: readonly TopicRecords[]
+  /** Null without the section `schemas`. */
+  readonly schemas: SeedSchemas | null
+}
+
+export interface SeedSchemas {
+  /** The topics whose records have schema ids. */
+  readonly topics: readonly string[]
+  /** Registers the schemas that are missing. Returns the records of the seed with the real ids. */
+  register(operation: Operation, registry: SchemaSupport['registry']): Promise<readonly TopicRecords[]>
+}
+
+/** A seed whose schemas have not been read yet, and whose records may be pending. */
+export interface GivenSeed extends Omit<Seed, 'records' | 'schemas'> {
+  readonly records: readonly SeedRecords[]
+  readonly schemas: unknown
+}
+
+/** The records of a topic, with options like those of `produce`. */
+export interface SeedRecords extends TopicRecords {
+  readonly options: GivenOptions
+  readonly optionsPlace: Place
+}
+
+export interface SeedUser {
+  readonly name: string
+  readonly password: string
+  readonly place: Place
+}
+
+export interface SeedAcl {
+  readonly creation: CreateAclsRequest['creations'][number]
+  readonly place: Place
+}
+
+type Sections = { readonly [N in keyof SeedOptions]?: unknown }
+
+/** The seed for the arguments `topics`, `schemas` and `records`. Rejects with TypeError. */
+export async function seedOfArguments(sections: Sections): Promise<Seed> {
+  const place = new Place([])
+  return completed({ file: null, place, config: new Map(), users: [], acls: [], ...contentOf(sections, place) })
+}
+
+/** Loads the codec only if the seed needs it. */
+export async function completed(seed: GivenSeed): Promise<Seed> {
+  const isPending = ({ records }: SeedRecords): boolean => records.some(record => record.pending !== undefined)
+  if (seed.schemas === undefined && !seed.records.some(isPending)) return { ...seed, schemas: null }
+  return (await import('../schemas/seed-schemas.js')).withSchemas(seed)
+}
+
+/** `unwrap` prepares the entry of each topic in `records`. */
+export function contentOf(
+  { topics: givenTopics, records: givenRecords, schemas }: Sections,
+  root: Place,
+  unwrap = (entry: unknown): unknown => entry,
+): Pick<GivenSeed, 'topics' | 'records' | 'schemas'> {
+  const topics = new Map(topicsOf(givenTopics ?? {}, root.at('topics')).map(topic => [topic.name, topic]))
+  const entries = root.at('records').entries(givenRecords ?? {}, "{ orders: [{ value: 'a' }] }")
+  const records = entries.map(([topic, given]): SeedRecords => {
+    const optionsPlace = root.at('records').at(topic)
+    if (!topics.has(topic)) topics.set(topic, topicOf(topic, null, optionsPlace))
+    const entry = unwrap(given)
+    const hasOptions = kindOf(entry) === 'Object' && 'records' in (entry as object)
+    const { records: list, ...options } = hasOptions
+      ? optionsPlace.fields(entry, ['records', ...WRITING_FIELDS])
+      : { records: entry }
+    const place = hasOptions ? optionsPlace.at('records') : optionsPlace
+    const mayHaveSchema = schemas !== undefined || hasAny(options, WRITING_FIELDS)
+    return { topic, records: recordsOf(list ?? [], place, mayHaveSchema), place, options, optionsPlace }
+  })
+  return { topics: [...topics.values()], records: records.filter(each => each.records.length > 0), schemas }
+}

@@ -1,0 +1,141 @@
+import { type ErrorCode, isAlias, isMap, isScalar, isSeq, type ParsedNode, parseDocument, type YAMLMap } from 'yaml'
+import { DEPTH_MAX, DocumentError, type ParsedDocument } from '../../../base/document.js'
+import { kindOf, type Path, Place } from '../../../base/place.js'
+import { JSON_NUMBER, RawJson } from '../data/json-input.js'
+
+/**
+ * The size limit after aliases are expanded. It counts the characters of all text, and a fixed amount for each value.
+ */
+const EXPANDED_SIZE_MAX = 64 * 1048576
+const VALUE_SIZE = 30
+const QUOTE = 'put text with special characters in quotes'
+/** These texts replace the messages of the parser, which may quote the file. */
+const MESSAGES: Partial<Record<ErrorCode, string>> = {
+  BAD_DQ_ESCAPE: 'unknown escape in double quotes',
+  BAD_INDENT: 'wrong indentation, or a bracket is not closed',
+  MISSING_CHAR: 'a quote, bracket, comma, colon or space is missing',
+  MULTIPLE_DOCS: 'expected only one document',
+  RESOURCE_EXHAUSTION: 'too many levels of lists and objects',
+  TAB_AS_INDENT: 'indent with spaces, not with tabs',
+  TAG_RESOLVE_FAILED: `unknown tag; ${QUOTE}`,
+}
+
+/**
+ * What a number or a boolean becomes:
+ *
+ *   text     the text that was written
+ *   content  RawJson with that text, or the text if it is not JSON
+ *   exact    its value, or RawJson if that has another text
+ *   value    its value, which must not lose digits
+ */
+export type ScalarForm = 'text' | 'content' | 'exact' | 'value'
+
+/** Throws DocumentError. */
+export function parseYaml(text: string, formOf: (path: Path) => ScalarForm): ParsedDocument {
+  // The parser's own check for repeated names takes quadratic time.
+  const options = { schema: 'core', resolveKnownTags: false, merge: false, uniqueKeys: false, prettyErrors: false }
+  const { contents, errors, warnings } = parseDocument(text, options)
+  const problem = errors[0] ?? warnings[0]
+  if (problem !== undefined) {
+    const message = MESSAGES[problem.code] ?? `check the indentation, and ${QUOTE}`
+    throw new DocumentError(problem.pos[0], `invalid YAML: ${message}`)
+  }
+  return { value: new YamlValues(formOf).of(contents, []), offsetOf: path => offsetOf(contents, path) }
+}
+
+/** Converts nodes to values, and expands aliases and merge keys (<<). */
+class YamlValues {
+  readonly #formOf: (path: Path) => ScalarForm
+  readonly #anchors = new Map<string, ParsedNode>()
+  /** Anchors can be defined again. An alias keeps the node that it had at its place in the file. */
+  readonly #targets = new Map<ParsedNode, ParsedNode>()
+  readonly #anchored = new Set<ParsedNode>()
+  #size = 0
+
+  constructor(formOf: (path: Path) => ScalarForm) {
+    this.#formOf = formOf
+  }
+
+  of(given: ParsedNode | null, path: Path, depth = 0): unknown {
+    if (given === null) return null
+    const node = this.#resolve(given)
+    const [offset] = given.range
+    this.#size += VALUE_SIZE + (isScalar(node) ? node.source.length : 0)
+    if (this.#size > EXPANDED_SIZE_MAX) throw new DocumentError(offset, 'aliases make the content too large')
+    if (depth > DEPTH_MAX) throw new DocumentError(offset, `more than ${DEPTH_MAX} levels of lists and objects`)
+    if (isMap(node)) return this.#objectOf(node, path, depth + 1)
+    if (isSeq(node)) return node.items.map((item, index) => this.of(item, [...path, index], depth + 1))
+    if (!isScalar(node) || node.value === null) return null
+    const form = this.#formOf(path)
+    const isJson =
+      typeof node.value !== 'string' && (JSON_NUMBER.test(node.source) || /^(true|false)$/.test(node.source))
+    if (form === 'text' || form === 'content')
+      return form === 'content' && isJson ? new RawJson(node.source) : node.source
+    const { value, source } = node
+    if (typeof value !== 'number' || (String(value) === source && isExact(value, source))) return value
+    const isKept = isExact(value, source)
+    if (form === 'exact' && isJson) return new RawJson(source, isKept ? value : undefined)
+    if (isKept) return value
+    const message = 'this number cannot be kept exactly; put it in quotes, or give the whole key or value as a string'
+    throw new DocumentError(offset, new Place(path).describe(message))
+  }
+
+  #resolve(node: ParsedNode): ParsedNode {
+    if (isAlias(node)) {
+      const target = this.#targets.get(node) ?? this.#anchors.get(node.source)
+      if (target === undefined) throw new DocumentError(node.range[0], `invalid YAML: unknown alias; ${QUOTE}`)
+      this.#targets.set(node, target)
+      return target
+    }
+    if (node.anchor !== undefined && !this.#anchored.has(node)) {
+      this.#anchored.add(node)
+      this.#anchors.set(node.anchor, node)
+    }
+    return node
+  }
+
+  #objectOf(node: YAMLMap.Parsed, path: Path, depth: number): object {
+    const entries = new Map<string, unknown>()
+    const names = new Set<string>()
+    for (const pair of node.items) {
+      const key = this.#resolve(pair.key)
+      const { value } = pair
+      const refusal = (message: string): DocumentError => new DocumentError(pair.key.range[0], message)
+      if (!isScalar(key)) throw refusal(`expected a name; ${QUOTE}`)
+      const name = key.source
+      if (names.has(name)) throw refusal('this name appears twice')
+      names.add(name)
+      this.#size += name.length
+      if (name !== '<<' || key.type !== 'PLAIN') {
+        entries.set(name, this.of(value, [...path, name], depth))
+        continue
+      }
+      for (const source of isSeq(value) ? value.items : [value]) {
+        const merged = this.of(source, path, depth)
+        if (kindOf(merged) !== 'Object') throw refusal('<< needs an object')
+        for (const [inner, each] of Object.entries(merged as object)) if (!entries.has(inner)) entries.set(inner, each)
+      }
+    }
+    return Object.fromEntries(entries)
+  }
+}
+
+/** Whether a number has the digits that were written. Leading zeros count, as in the postal code 01234. */
+function isExact(value: number, source: string): boolean {
+  if (!Number.isFinite(value) || /^[+-]?0\d/.test(source)) return false
+  if (/^([+-]?\d+$|0[xo])/.test(source)) return Number.isSafeInteger(value)
+  const digitsOf = (text: string) => /[1-9](\d*[1-9])?/.exec(text.replace(/\.|e.*/gi, ''))?.[0]
+  return digitsOf(source) === digitsOf(String(value))
+}
+
+function offsetOf(root: ParsedNode | null, path: Path): number {
+  let node: ParsedNode | null | undefined = root
+  let offset = root?.range[0] ?? 0
+  for (const step of path) {
+    const pairs: YAMLMap.Parsed['items'] = isMap(node) ? node.items : []
+    const pair = pairs.find(({ key }) => isScalar(key) && key.source === step)
+    node = isSeq(node) && typeof step === 'number' ? node.items[step] : pair?.value
+    offset = (pair?.key ?? node)?.range[0] ?? offset
+  }
+  return offset
+}

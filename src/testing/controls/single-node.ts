@@ -1,0 +1,112 @@
+import { startErrorOf } from '../../base/start-error.js'
+import type { Broker } from '../../broker/create-broker.js'
+import type { BrokerPorts } from '../../broker/ports.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { Controls, type ControlsOptions } from './controls.js'
+import type { NodeSwitch } from './lifecycle/lifecycle-types.js'
+import { directoriesOf, type NodeSet } from './lifecycle/node-set.js'
+import { RunDisk } from './lifecycle/run-disk.js'
+import { SamePorts } from './lifecycle/same-ports.js'
+import { unsyncedDisk } from './lifecycle/unsynced-disk.js'
+
+export interface SingleNodeOptions extends ControlsOptions {
+  /** A directory that is deleted when the process ends. */
+  readonly temporary: string | undefined
+}
+
+/** One node with test controls. Create it before its directories are formatted. */
+export class SingleNode implements NodeSet {
+  readonly controls: Controls
+  readonly failed: Promise<Error>
+  readonly #config: BrokerConfig
+  readonly #ports: BrokerPorts
+  readonly #samePorts = new SamePorts()
+  #fail: (error: Error) => void = () => {}
+  #run: { readonly broker: Broker; readonly disk: RunDisk }
+  #isRunning = false
+
+  constructor(config: BrokerConfig, ports: BrokerPorts, { temporary, ...options }: SingleNodeOptions) {
+    this.#config = config
+    const isTemporary = directoriesOf(config).every(directory => directory === temporary)
+    this.#ports = isTemporary ? { ...ports, disk: unsyncedDisk(ports.disk) } : ports
+    this.failed = new Promise(resolve => {
+      this.#fail = resolve
+    })
+    this.controls = new Controls(this, ports, options)
+    this.controls.lifecycle.protectKeptData(directoriesOf(config))
+    this.#run = this.#create()
+  }
+
+  /** A reset or a start after `stop` replaces it. */
+  get broker(): Broker {
+    return this.#run.broker
+  }
+
+  start(): Promise<void> {
+    this.#isRunning = true
+    return this.controls.lifecycle.start(this.broker)
+  }
+
+  /** Stops the node for good. */
+  async close(): Promise<void> {
+    await this.controls.close()
+    await this.#stop()
+  }
+
+  node(nodeId: number | null): NodeSwitch {
+    const own = this.#config.node.nodeId
+    if ((nodeId ?? own) !== own) throw new TypeError(`node: this is node ${own}`)
+    const { lifecycle } = this.controls
+    return {
+      stop: () => lifecycle.stopAlone(() => this.#stop()),
+      start: () => lifecycle.startAlone(() => this.#startAgain()),
+    }
+  }
+
+  running(): readonly Broker[] {
+    return this.#isRunning ? [this.broker] : []
+  }
+
+  directories(): readonly string[] {
+    return directoriesOf(this.#config)
+  }
+
+  kill(): Promise<void> {
+    if (this.#isRunning) this.broker.abandon()
+    this.#isRunning = false
+    return this.#run.disk.kill()
+  }
+
+  save(): () => Promise<void> {
+    return () => {
+      this.#run = this.#create()
+      return this.start()
+    }
+  }
+
+  async #stop(): Promise<void> {
+    if (!this.#isRunning) return
+    await this.broker.stop()
+    this.#isRunning = false
+  }
+
+  async #startAgain(): Promise<void> {
+    if (this.#isRunning) return
+    // The previous run may still be deleting files.
+    await this.kill()
+    try {
+      await this.save()()
+    } catch (error) {
+      await this.#stop()
+      throw startErrorOf(error)
+    }
+  }
+
+  #create() {
+    const disk = new RunDisk(this.#ports.disk)
+    const network = this.#samePorts.networkOf(this.#ports.network)
+    const broker = this.controls.createBroker(this.#config, { ...this.#ports, network, disk: disk.disk })
+    void broker.failed.then(this.#fail)
+    return { broker, disk }
+  }
+}

@@ -1,0 +1,91 @@
+/** Makes one backup. It continues the newest one of the destination, and what interrupted runs have uploaded. */
+import type { Client } from '../../kafka-client/client.js'
+import { Failure } from '../../kafka-client/failure.js'
+import type { ObjectStore } from '../../object-store/object-store.js'
+import type { RegistryAccess } from '../../serde/registry/access.js'
+import { BackupRun } from './backup-run.js'
+import { Chain } from './chain.js'
+import { MANIFESTS, manifestKey, sequenceOf } from './format/keys.js'
+import type { Manifest, SavedSelection } from './format/manifest.js'
+import { Lease } from './lease.js'
+import { findMark } from './mark.js'
+import { findProgress } from './progress.js'
+import { Report } from './source/report.js'
+import { isSelected } from './source/selection.js'
+import { StartingPoint } from './starting-point.js'
+
+const RUNS_MAX = 20
+const GUARDED_RUN = 3
+const GUARD_TERMS = { sequence: 1, needs: [MANIFESTS] }
+
+export interface BackupOptions extends SavedSelection {
+  /** Copy everything again. */
+  readonly isFull: boolean
+  /** Allow a destination whose newest backup is of another cluster. */
+  readonly takesOver: boolean
+  /** Do not check that the objects of the previous backup still exist. */
+  readonly trustsObjects?: boolean
+  /** The name under which the caller commits the mark of each backup, if it does. */
+  readonly markName?: string | undefined
+  /** It is used if the cluster has no topic of schemas that can be read. */
+  registry(): Promise<RegistryAccess | null>
+  readonly signal: AbortSignal
+  onProgress(addedBytes: number): void
+  wallTime(): number
+  readonly objectBytes?: number
+}
+
+interface RunOptions extends BackupOptions {
+  readonly clusterId: string
+  /** Whether another lease already protects the objects of all backups. */
+  readonly isGuarded: boolean
+}
+
+export async function backUp(client: Client, store: ObjectStore, options: BackupOptions): Promise<Manifest> {
+  const clusterId = (await client.metadata([])).clusterId ?? ''
+  for (let count = 1; count <= RUNS_MAX; count++) {
+    // Faster backups may replace each choice before its lease is written. So later runs first protect all backups.
+    const guard = count < GUARDED_RUN ? null : await Lease.take(store, options.signal, options.wallTime, GUARD_TERMS)
+    const running = runOnce(client, store, { ...options, clusterId, isGuarded: guard !== null })
+    const { manifest, isBehind } = await running.finally(() => guard?.end())
+    if (manifest === null) continue
+    if (!isBehind) return manifest
+    const next = await backUp(client, store, { ...options, isFull: false })
+    return { ...next, addedBytes: manifest.addedBytes + next.addedBytes }
+  }
+  throw new Failure(`other backups have replaced what this one continues ${RUNS_MAX} times`)
+}
+
+/** The manifest is null if another backup has taken the place of the one that this run has chosen to continue. */
+async function runOnce(client: Client, store: ObjectStore, options: RunOptions) {
+  const { clusterId, isGuarded, topics, exclude, without, signal, wallTime } = options
+  const selection = { topics, exclude, without }
+  const chain = new Chain(store, clusterId, options.takesOver, signal)
+  const { sequence, base: previous, fullSequence, repairs, notes } = await chain.findHead(selection)
+  const wanted = { clusterId, selection, fullSequence, base: options.isFull ? null : (previous?.id ?? null) }
+  const progress = await findProgress(store, wanted, signal)
+  const base = progress.base === null ? null : previous
+  const isBaseOlder = base !== null && sequenceOf(base.id) < sequence
+  const needs = [...(isBaseOlder ? [manifestKey(base.id, base.timeMs)] : []), ...progress.runs.map(({ id }) => id)]
+  const lease = await Lease.take(store, signal, wallTime, { sequence: sequence + 1, needs })
+  try {
+    // The choice must still be right now that the lease protects it.
+    if (base !== null && !isGuarded && (isBaseOlder || (await chain.hasGrown(sequence)))) {
+      if ((await chain.findHead(selection)).base?.id !== base.id) return { manifest: null, isBehind: false }
+    }
+    const report = new Report()
+    for (const note of notes) report.note(note)
+    const from = new StartingPoint(lease, base, report, wallTime())
+    await from.resume(progress.runs)
+    from.dropTopics(name => repairs.some(one => isSelected(one.selection, name)))
+    if (!options.trustsObjects || from.parent !== null) await from.dropBrokenLogs()
+    const start = { ...wanted, base: progress.base, parent: from.parent }
+    const { markName } = options
+    const mark = base === null || markName === undefined ? 'unknown' : await findMark(client, markName, base)
+    const generation = Math.max(previous?.fullSequence ?? 0, ...repairs.map(one => one.fullSequence))
+    const run = new BackupRun({ client, options, chain, lease, report, start, from, previous, generation, mark })
+    return { manifest: await run.complete(), isBehind: run.isBehind }
+  } finally {
+    await lease.end(progress.replaced)
+  }
+}

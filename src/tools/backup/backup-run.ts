@@ -1,0 +1,177 @@
+/** Copies a cluster under one lease, and publishes the result at its place in the chain. */
+
+import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure } from '../../kafka-client/failure.js'
+import { HttpError } from '../../services/http/route.js'
+import type { BackupOptions } from './back-up.js'
+import type { Chain, Rival } from './chain.js'
+import { findOmissions, omissionsText, selectionText } from './coverage.js'
+import { sequenceOf } from './format/keys.js'
+import type { Manifest, SavedTopic } from './format/manifest.js'
+import { startOffsetsOf } from './format/read-batches.js'
+import type { RunStart } from './format/receipt.js'
+import { IndexWriter } from './index-writer.js'
+import type { Lease } from './lease.js'
+import type { MarkState } from './mark.js'
+import { OBJECT_BYTES, ObjectWriter } from './object-writer.js'
+import { addedTo, savedGroups, savedTopics } from './saved-state.js'
+import { reportAbsentTopics } from './source/absent-topics.js'
+import { readClusterOptions } from './source/cluster-options.js'
+import { Partitions } from './source/partitions.js'
+import { saveRegistry } from './source/registry.js'
+import type { Report } from './source/report.js'
+import { readSecurity } from './source/security.js'
+import { isSelected } from './source/selection.js'
+import { Snapshotter } from './source/snapshot.js'
+import type { StartingPoint } from './starting-point.js'
+
+/** A run that is overtaken takes at most this many snapshots, because the other backups may always be faster. */
+const SNAPSHOTS_MAX = 3
+/** A full backup that is overtaken while it writes its manifest writes it again, this far ahead of the others. */
+const SEQUENCE_LEADS = [2, 20, 200, 2000]
+
+export interface RunParts {
+  readonly client: Client
+  readonly options: BackupOptions
+  readonly chain: Chain
+  readonly lease: Lease
+  readonly report: Report
+  readonly start: RunStart
+  readonly from: StartingPoint
+  /** The newest backup that could be continued, even if this run copies everything. */
+  readonly previous: Manifest | null
+  /** The highest `fullSequence` at the start. */
+  readonly generation: number
+  /** Of the backup that this run continues. */
+  readonly mark: MarkState
+}
+
+type Contents = Omit<Manifest, 'id' | 'completedMs' | 'index' | 'indexChunksMax'>
+
+export class BackupRun {
+  /** Whether this full backup has taken a place above backups that may have later records. */
+  isBehind = false
+  readonly #parts: RunParts
+  readonly #writer: ObjectWriter
+  readonly #partitions: Partitions
+  readonly #snapshotter: Snapshotter
+
+  constructor(parts: RunParts) {
+    const { client, options, lease, report, start, from } = parts
+    const writer = new ObjectWriter(lease, start, options.objectBytes ?? OBJECT_BYTES)
+    const partitions = new Partitions(client, options, from.topics, parts.mark, report, options.signal)
+    const onProgress = () => options.onProgress(writer.bytes)
+    const copierParts = { partitions, writer, report, wallTime: options.wallTime, onProgress }
+    this.#parts = parts
+    this.#writer = writer
+    this.#partitions = partitions
+    this.#snapshotter = new Snapshotter(copierParts, !options.without.includes('groups'))
+  }
+
+  /** Resolves with null if a full backup has replaced the generation that this run continues. */
+  async complete(): Promise<Manifest | null> {
+    const { chain, lease, options } = this.#parts
+    try {
+      for (let count = 1, highest = sequenceOf(lease.id) - 1; ; count++) {
+        const contents = await this.#save()
+        const rivals = await chain.findRivals(highest)
+        if (this.#isReplaced(rivals)) return null
+        const isLast = rivals.length === 0 || count === SNAPSHOTS_MAX
+        // Without another snapshot, only the clocks tell its place. But a full backup must become the newest.
+        const earlier = isLast && !options.isFull ? rivals.filter(({ timeMs }) => timeMs <= contents.timeMs) : rivals
+        highest = earlier[0]?.sequence ?? highest
+        this.isBehind = options.isFull && rivals.length > 0
+        if (isLast) return await this.#publish(contents, highest + 1)
+      }
+    } finally {
+      await this.#writer.settle()
+    }
+  }
+
+  #isReplaced(rivals: readonly Rival[]): boolean {
+    const { options, generation } = this.#parts
+    return !options.isFull && rivals.some(({ fullSequence }) => fullSequence > generation)
+  }
+
+  /** Takes a snapshot, and resolves when its records are durable. A second call copies only what is new. */
+  async #save(): Promise<Contents> {
+    const { client, options, report, start, from, previous } = this.#parts
+    const partitions = this.#partitions
+    const snapshot = await this.#snapshotter.take()
+    const base = start.base === null ? null : previous
+    const saved = savedTopics(snapshot, partitions, from.hasUncutCommits, report)
+    const groups = options.without.includes('groups') ? null : savedGroups(snapshot, saved, base, report)
+    const groupsAndOptions = await readClusterOptions(client, groups, previous, report)
+    const topics = [...saved, ...(await this.#saveSchemas(saved))]
+    const expected = [...(previous?.topics.map(({ name }) => name) ?? []), ...(previous?.refusedTopics ?? [])]
+    const refusedTopics = await reportAbsentTopics(partitions, options, topics, expected, report)
+    const security = await readSecurity(client, options.without, report)
+    await this.#writer.finish()
+    const logs = snapshot.topics.flatMap(({ logs }) => logs)
+    return {
+      timeMs: snapshot.timeMs,
+      clusterId: start.clusterId,
+      selection: start.selection,
+      producerIdMax: logs.reduce((most, log) => Math.max(most, log.producerIdMax), base?.producerIdMax ?? -1),
+      topics,
+      refusedTopics,
+      ...groupsAndOptions,
+      hasExactOffsets: snapshot.hasExactOffsets && partitions.unavailable.size === 0,
+      ...security,
+      problems: report.problems,
+      notes: report.notes,
+      addedBytes: this.#writer.bytes,
+    }
+  }
+
+  async #saveSchemas(saved: readonly SavedTopic[]): Promise<SavedTopic[]> {
+    const { options, report, from } = this.#parts
+    if (!isSelected(options, SCHEMAS_TOPIC) || saved.some(({ name }) => name === SCHEMAS_TOPIC)) return []
+    const registry = await options.registry()
+    if (registry === null) return []
+    const before = from.topics.find(({ name, id }) => name === SCHEMAS_TOPIC && id === null)
+    try {
+      return [await saveRegistry(registry, before, this.#writer, options.wallTime())]
+    } catch (error) {
+      if (!(error instanceof HttpError)) throw error
+      report.problem(`The schemas are ${before ? 'those of the previous backup' : 'left out'}: ${error.message}`)
+      return before === undefined ? [] : [before]
+    }
+  }
+
+  /**
+   * Another backup may appear between the last look at the chain and the manifest. Each run looks again after it has
+   * published, so at least one of the two sees the other.
+   */
+  async #publish(contents: Contents, firstSequence: number): Promise<Manifest | null> {
+    const { client, options, chain, lease, start, from } = this.#parts
+    const added = addedTo(contents.topics, [...from.objects, ...this.#writer.objects])
+    const index = await new IndexWriter(lease, startOffsetsOf(contents.topics)).write(from.index, added)
+    await from.expectObjects()
+    if (((await client.metadata([])).clusterId ?? '') !== start.clusterId) throw new Failure('the cluster was replaced')
+    for (let count = 0, sequence = firstSequence; ; count++) {
+      const fullSequence = options.isFull ? sequence : this.#parts.generation
+      const place = { id: lease.idAt(sequence), completedMs: options.wallTime(), fullSequence }
+      const manifest = this.#withOmissions({ ...place, ...contents, ...index })
+      await lease.publish(manifest)
+      const rivals = await chain.findRivals(sequence - 1, manifest.id)
+      if (!options.isFull) return this.#isReplaced(rivals) ? null : manifest
+      if (!rivals.some(one => one.fullSequence < sequence)) return manifest
+      const lead = SEQUENCE_LEADS[count]
+      if (lead === undefined) throw new Failure('other backups keep overtaking this one. Stop them, and run it again')
+      this.isBehind = true
+      sequence = rivals[0]!.sequence + lead
+    }
+  }
+
+  #withOmissions(manifest: Manifest): Manifest {
+    const { previous, start } = this.#parts
+    const omissions = previous === null ? [] : findOmissions(manifest, previous)
+    if (omissions.length === 0) return manifest
+    const flags = selectionText(start.selection)
+    const subject = flags === '' ? 'This backup' : `This backup (${flags})`
+    const note = `${subject} lacks what backup ${previous!.id} has: ${omissionsText(omissions)}.`
+    return { ...manifest, notes: [...manifest.notes, note] }
+  }
+}

@@ -1,0 +1,144 @@
+/*
+ * The order of the backups in a destination, and the choice of the one to continue.
+ *
+ * A backup notes the highest sequence, takes its snapshot, and publishes it with the next sequence unless another
+ * backup has appeared meanwhile. In that case it first catches up with the cluster. So a higher sequence shows a later
+ * state, whatever the clocks say. Only backups that end at the same moment share a sequence.
+ *
+ * `--full` begins a new generation, because the objects of the earlier backups may be damaged. Each manifest names its
+ * generation in `fullSequence`. Within a sequence the later generation comes first, and then the later time.
+ * All later backups join the new generation. If the full backup has only some topics, a wider one copies those again.
+ */
+import { sortedBy } from '../../base/lists.js'
+import type { ObjectStore } from '../../object-store/object-store.js'
+import { StoreFailure } from '../../object-store/store-failure.js'
+import { covers, selectionOf } from './coverage.js'
+import { isDamage } from './format/document.js'
+import { type BackupName, sequenceOf } from './format/keys.js'
+import { findBackup, listSequences, type Manifest, readManifest, type SavedSelection } from './format/manifest.js'
+
+/** A search for a backup with a wider selection reads at most this many manifests. */
+export const SEARCHED_BACKUPS_MAX = 1000
+
+/** The destination belongs to another cluster. */
+export class OtherClusterError extends Error {}
+
+export interface ChainEntry {
+  readonly name: BackupName
+  /** A failure if it is damaged, or was pruned after the listing. */
+  readonly manifest: Manifest | StoreFailure
+}
+
+export interface Generation {
+  readonly selection: SavedSelection
+  readonly fullSequence: number
+}
+
+export interface ChainHead {
+  /** The highest sequence; 0 if there is no backup. */
+  readonly sequence: number
+  /** The newest backup that covers the selection, or else the newest one. Null if none can be continued. */
+  readonly base: Manifest | null
+  /** The generation of `base`. Null unless it covers the selection. */
+  readonly fullSequence: number | null
+  /** The narrower backups after `base` that are of a later generation. */
+  readonly repairs: readonly Generation[]
+  readonly notes: readonly string[]
+}
+
+/** Reads the backups whose names are wanted, the newest first. */
+export async function* readChain(
+  store: ObjectStore,
+  signal: AbortSignal | undefined,
+  { above = 0, isWanted = () => true }: { above?: number; isWanted?: (name: BackupName) => boolean } = {},
+): AsyncGenerator<ChainEntry> {
+  for await (const names of listSequences(store, signal)) {
+    if (sequenceOf(names[0]!.id) <= above) return
+    const entries: ChainEntry[] = []
+    for (const name of names.filter(isWanted)) {
+      const manifest = await readManifest(store, name, signal).catch(error => {
+        if (isDamage(error)) return error
+        throw error
+      })
+      entries.push({ name, manifest })
+    }
+    yield* sortedBy(entries, ({ manifest }) => (manifest instanceof StoreFailure ? 0 : -(manifest.fullSequence ?? 0)))
+  }
+}
+
+/** The backups of a destination, as one run sees them. Its calls reject if the newest is of another cluster. */
+export class Chain {
+  readonly #store: ObjectStore
+  readonly #clusterId: string
+  readonly #takesOver: boolean
+  readonly #signal: AbortSignal
+
+  constructor(store: ObjectStore, clusterId: string, takesOver: boolean, signal: AbortSignal) {
+    this.#store = store
+    this.#clusterId = clusterId
+    this.#takesOver = takesOver
+    this.#signal = signal
+  }
+
+  async findHead(selection: SavedSelection): Promise<ChainHead> {
+    const notes: string[] = []
+    let newest: Manifest | null = null
+    let sequence = 0
+    const passed: Generation[] = []
+    const after = (base: Manifest | null) => passed.filter(one => one.fullSequence > (base?.fullSequence ?? 0))
+    for await (const { name, manifest } of readChain(this.#store, this.#signal)) {
+      sequence ||= sequenceOf(name.id)
+      if (manifest instanceof StoreFailure) {
+        if (manifest.kind === 'damaged') notes.push(`Backup ${name.id} cannot be continued: ${manifest.message}.`)
+        // A prune has deleted the newest of the listing, so there is a newer one.
+        else if (await this.hasGrown(sequence)) return this.findHead(selection)
+        continue
+      }
+      if (newest === null) this.#expectOwn(manifest)
+      // A damaged manifest may have replaced the ones before it.
+      if (manifest.clusterId !== this.#clusterId || notes.length > 0 || passed.length === SEARCHED_BACKUPS_MAX) break
+      if (covers(selectionOf(manifest), selection)) {
+        return { sequence, base: manifest, fullSequence: manifest.fullSequence ?? 0, repairs: after(manifest), notes }
+      }
+      newest ??= manifest
+      passed.push({ selection: selectionOf(manifest), fullSequence: manifest.fullSequence ?? 0 })
+    }
+    return { sequence, base: newest, fullSequence: null, repairs: after(newest), notes }
+  }
+
+  /** Whether there is a backup with a higher sequence. */
+  async hasGrown(sequence: number): Promise<boolean> {
+    const newest = await findBackup(this.#store, () => true, this.#signal)
+    return newest !== null && sequenceOf(newest.id) > sequence
+  }
+
+  /** The backups with a higher sequence than `above`, the newest first, except for the one with the id `own`. */
+  async findRivals(above: number, own?: string): Promise<Rival[]> {
+    const rivals: Rival[] = []
+    const filter = { above, isWanted: ({ id }: BackupName) => id !== own }
+    for await (const { name, manifest } of readChain(this.#store, this.#signal, filter)) {
+      const found = manifest instanceof StoreFailure ? null : manifest
+      if (found !== null && rivals.length === 0) this.#expectOwn(found)
+      const isOwn = found?.clusterId === this.#clusterId
+      const fullSequence = isOwn ? (found.fullSequence ?? 0) : -1
+      rivals.push({ sequence: sequenceOf(name.id), timeMs: name.timeMs, fullSequence })
+    }
+    return rivals
+  }
+
+  #expectOwn({ clusterId }: Manifest): void {
+    if (clusterId === this.#clusterId || this.#takesOver) return
+    throw new OtherClusterError(
+      `${this.#store.url} has the backups of cluster ${clusterId}, but this is cluster ${this.#clusterId}. ` +
+        'Choose another destination, or add --take-over if this cluster replaces that one',
+    )
+  }
+}
+
+/** A backup that was published while this run was in progress. */
+export interface Rival {
+  readonly sequence: number
+  readonly timeMs: number
+  /** -1 if it is of another cluster, or cannot be read. */
+  readonly fullSequence: number
+}

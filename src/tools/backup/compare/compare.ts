@@ -1,0 +1,60 @@
+/*
+ * Compares a backup with a running cluster: its source, or one that was restored from it. It only reads.
+ *
+ * This is a check of the code that makes backups, so it reads the cluster in its own way. It shares only the reader of
+ * the format and the meaning of --topics with that code. docs/backup-check.md lists the rules.
+ */
+import type { Client } from '../../../kafka-client/client.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { wallTime } from '../../../runtime/node/real-time.js'
+import type { Manifest } from '../format/manifest.js'
+import type { Context } from './context.js'
+import { type Comparison, Findings } from './findings.js'
+import { compareGroups } from './groups.js'
+import { compareRecords } from './records.js'
+import { compareSecurity } from './security.js'
+import { compareTopics } from './topics.js'
+
+const KEYS_MAX = 1_000_000
+
+export interface CompareOptions {
+  readonly signal?: AbortSignal
+  readonly wallTime?: () => number
+  readonly onProgress?: (equalRecords: number) => void
+  /** The most keys of compacted topics that are held in memory. */
+  readonly keysMax?: number
+}
+
+/** Rejects if the backup is damaged, or if no broker responds. */
+export async function compareBackup(
+  client: Client,
+  store: ObjectStore,
+  manifest: Manifest,
+  options: CompareOptions = {},
+): Promise<Comparison & { readonly clusterId: string }> {
+  const { signal = new AbortController().signal, keysMax = KEYS_MAX } = options
+  const findings = new Findings()
+  const clusterId = (await client.metadata([])).clusterId ?? ''
+  const isSource = clusterId === manifest.clusterId
+  const context: Context = {
+    client,
+    manifest,
+    findings,
+    signal,
+    isSource,
+    isSuspect: isSource && manifest.selection === undefined,
+    wallTime: options.wallTime ?? wallTime,
+    onProgress: () => options.onProgress?.(findings.records),
+  }
+  for (const text of manifest.problems)
+    findings.add(isSource ? 'wrong' : 'unchecked', `The backup has a problem: ${text}`)
+  const without = manifest.selection?.without ?? []
+  if (without.length > 0) findings.add('unchecked', `The backup was made --without ${without.join(',')}.`)
+  // Rare kinds of changes come first, so that the limit of the lists does not hide them.
+  const pairs = await compareTopics(context, store)
+  await compareSecurity(context, without)
+  if (!without.includes('groups')) await compareGroups(context, pairs)
+  await compareRecords(context, store, pairs, keysMax)
+  signal.throwIfAborted()
+  return { clusterId, ...findings.comparison }
+}

@@ -1,0 +1,71 @@
+import { Failure } from '../../../kafka-client/failure.js'
+
+const SENTENCES_MAX = 100
+
+/** The result of comparing a backup with a cluster. Each list has at most 100 sentences, and then counts the rest. */
+export interface Comparison {
+  /** Differences that the later work of a healthy cluster does not explain. */
+  readonly wrong: readonly string[]
+  /** Differences that may have arisen since the backup. */
+  readonly changed: readonly string[]
+  /** What was not compared, or cannot be decided. */
+  readonly unchecked: readonly string[]
+  /** False if a part of the cluster could not be read. `unchecked` names it. */
+  readonly isComplete: boolean
+  /** The number of records that both have at the same offsets. */
+  readonly records: number
+}
+
+export type Verdict = 'wrong' | 'changed' | 'unchecked'
+
+export class Findings {
+  records = 0
+  #isComplete = true
+  readonly #sentences: Record<Verdict, string[]> = { wrong: [], changed: [], unchecked: [] }
+  readonly #counts: Record<Verdict, number> = { wrong: 0, changed: 0, unchecked: 0 }
+
+  add(verdict: Verdict, sentence: string): void {
+    if (this.#counts[verdict]++ < SENTENCES_MAX) this.#sentences[verdict].push(sentence)
+  }
+
+  /**
+   * Notes that the cluster has not told something. `isNeeded` is false if the backup has nothing to compare it with.
+   * Throws any error that is not from the cluster.
+   */
+  unreadable(subject: string, error: unknown, isNeeded = true): void {
+    if (!(error instanceof Failure)) throw error
+    if (isNeeded) this.#isComplete = false
+    this.add('unchecked', `${subject} cannot be read: ${error.message.replace(/\.?$/, '.')}`)
+  }
+
+  get comparison(): Comparison {
+    const list = (verdict: Verdict) => {
+      const more = this.#counts[verdict] - SENTENCES_MAX
+      return [...this.#sentences[verdict], ...(more > 0 ? [`There are ${more} more.`] : [])]
+    }
+    const [wrong, changed, unchecked] = [list('wrong'), list('changed'), list('unchecked')]
+    return { wrong, changed, unchecked, isComplete: this.#isComplete, records: this.records }
+  }
+}
+
+/** Counts offsets, and keeps only the lowest and the highest. */
+export class OffsetTally {
+  count = 0
+  #first = Infinity
+  #last = -1
+
+  add(offset: number): void {
+    this.count++
+    this.#first = Math.min(this.#first, offset)
+    this.#last = Math.max(this.#last, offset)
+  }
+
+  /** Such as "3 keys (offsets 5 to 9)". */
+  text(noun: string): string {
+    return `${this.count} ${noun}${this.count === 1 ? '' : 's'} (${offsetsText(this.#first, this.#last + 1)})`
+  }
+}
+
+export function offsetsText(start: number, end: number): string {
+  return end - start === 1 ? `offset ${start}` : `offsets ${start} to ${end - 1}`
+}

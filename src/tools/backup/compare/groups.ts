@@ -1,0 +1,101 @@
+/** Compares the offsets and options of groups. */
+import { ErrorCode } from '#protocol/errors.js'
+import { ListConfigResources } from '#protocol/messages/list-config-resources.js'
+import { unique } from '../../../base/lists.js'
+import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
+import { listGroups, offsetsOfGroups } from '../../../kafka-client/admin/group-list.js'
+import type { Committed } from '../../../kafka-client/admin/group-offsets.js'
+import { checked, hasCode } from '../../../kafka-client/failure.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
+import type { SavedPartition } from '../format/manifest.js'
+import { type Context, survey } from './context.js'
+import { offsetsText } from './findings.js'
+import { optionDifferences, RESOURCES, readLiveOptions } from './options.js'
+import type { TopicPair } from './topics.js'
+
+const SHOWN_PARTITIONS_MAX = 3
+
+/** The offsets of one group in one saved partition. */
+interface Position {
+  readonly name: string
+  readonly log: SavedPartition
+  readonly saved: number | undefined
+  readonly live: number | undefined
+}
+
+export async function compareGroups(context: Context, pairs: readonly TopicPair[]): Promise<void> {
+  const { manifest, findings, isSuspect } = context
+  const live = await survey(context, 'Some groups', async brokers =>
+    offsetsOfGroups(brokers, await listGroups(brokers)),
+  )
+  const saved = new Map(manifest.groups.map(group => [group.id, group]))
+  const all = unique([...saved.keys(), ...(live?.keys() ?? []), ...(await configuredGroups(context))])
+  const ids = all.filter(id => backupNameOf(id) === null)
+  const hasOptions = (id: string) => Object.keys(saved.get(id)?.options ?? {}).length > 0
+  const options = await readLiveOptions(context, 'group', ids, hasOptions)
+  for (const [id, now] of options) {
+    for (const text of optionDifferences(saved.get(id)?.options ?? {}, now)) {
+      findings.add(isSuspect && !hasOptions(id) ? 'wrong' : 'changed', `Group '${id}': ${text}.`)
+    }
+  }
+  const logs = new Map(
+    pairs.flatMap(
+      ({ saved }) =>
+        saved?.partitions.map((log, partition) => [nameOf({ topic: saved.name, partition }), log] as const) ?? [],
+    ),
+  )
+  // The start offset of a share group may stay behind records that it has acknowledged. Its lag does not count them.
+  const nextOffset = (one: Committed) =>
+    one.lag === 0 ? Math.max(one.offset, logs.get(nameOf(one))?.endOffset ?? 0) : one.offset
+  const byName = (offsets: readonly Committed[] = []) => new Map(offsets.map(one => [nameOf(one), nextOffset(one)]))
+  for (const id of ids) {
+    const [then, now] = [byName(saved.get(id)?.offsets), byName(live?.get(id))]
+    const names = unique([...then.keys(), ...now.keys()]).filter(name => logs.has(name))
+    const positions = names.map(name => ({ name, log: logs.get(name)!, saved: then.get(name), live: now.get(name) }))
+    for (const position of positions) checkContinuation(context, id, position)
+    reportMoves(
+      context,
+      id,
+      positions.filter(one => one.saved !== one.live),
+    )
+  }
+}
+
+/** A group may have options without existing. Brokers before Kafka 4.1 cannot list such groups. */
+async function configuredGroups({ client, findings }: Context): Promise<string[]> {
+  const { resourceType } = RESOURCES.group
+  try {
+    const response = checked(await client.toAny(ListConfigResources, { resourceTypes: [resourceType] }), 'the list')
+    return response.configResources.filter(one => one.resourceType === resourceType).map(one => one.resourceName)
+  } catch (error) {
+    if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION))
+      findings.unreadable('Groups that have only options', error, false)
+    return []
+  }
+}
+
+/** A restored group must find each record that it has not processed. */
+function checkContinuation({ findings, isSuspect }: Context, id: string, { name, log, saved, live }: Position): void {
+  if (saved !== undefined && saved > log.endOffset) {
+    findings.add('wrong', `Group '${id}' has offset ${saved} in ${name}, but the saved log ends at ${log.endOffset}.`)
+  }
+  // Kafka Streams deletes the records of its repartition topics only after it has committed their offsets.
+  const isPurged = name.startsWith(`${id}-`) && /-repartition-\d+$/.test(name)
+  const next = saved ?? (isPurged ? 0 : log.startOffset)
+  if (next >= log.startOffset) return
+  const fact = `Group '${id}' would continue with ${offsetsText(next, log.startOffset)} of ${name}, which the backup lacks`
+  // A group that has not moved has missed these records in the cluster, too.
+  const hasMoved = live !== undefined && live > next
+  if ((isPurged && saved !== undefined) || (hasMoved && isSuspect)) findings.add('wrong', `${fact}.`)
+  else if (hasMoved) findings.add('unchecked', `${fact}. The cluster may have deleted them before the group read them.`)
+}
+
+function reportMoves({ findings }: Context, id: string, moved: readonly Position[]): void {
+  if (moved.length === 0) return
+  const shown = moved.slice(0, SHOWN_PARTITIONS_MAX)
+  const texts = shown.map(
+    ({ name, saved, live }) => `from ${saved ?? 'no offset'} to ${live ?? 'no offset'} in ${name}`,
+  )
+  const rest = moved.length > shown.length ? `, and in ${moved.length - shown.length} more` : ''
+  findings.add('changed', `Group '${id}' has moved ${texts.join(', ')}${rest}.`)
+}

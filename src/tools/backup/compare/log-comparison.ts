@@ -1,0 +1,228 @@
+import * as batch from '#protocol/records/batch.js'
+import { lastOffsetAt } from '#storage/segment/any-batch.js'
+import type { SavedPartition } from '../format/manifest.js'
+import type { Context } from './context.js'
+import { OffsetTally, offsetsText, type Verdict } from './findings.js'
+import { FETCH_BYTES_MAX, type LiveLog } from './live-log.js'
+import { isSameBytes, isSameEntry, type LogEntry, readEntries } from './log-entries.js'
+import { type KeyBudget, type Side, TableDifference } from './table-difference.js'
+
+/** Allows for clocks that differ, and for records that were written but not yet replicated. */
+const CLOCK_MARGIN_MS = 300_000
+const SCANS_MAX = 10
+
+export interface LogParts {
+  readonly live: LiveLog
+  /** Undefined if the backup lacks the partition. */
+  readonly saved: SavedPartition | undefined
+  readonly isCompacted: boolean
+  /** For how long a tombstone is certain to stay. */
+  readonly tombstoneMs: number
+  readonly budget: KeyBudget
+}
+
+/** Walks through the saved and the live log of one partition side by side. */
+export class LogComparison {
+  readonly verdicts: [Verdict, string][] = []
+  readonly #context: Context
+  readonly #parts: LogParts
+  readonly #live: LiveLog
+  readonly #start: number
+  readonly #end: number
+  readonly #lateCommits: ReadonlySet<number>
+  readonly #table: TableDifference
+  readonly #lacking = new OffsetTally()
+  readonly #compacted = new OffsetTally()
+  /** The producers whose last saved batch is not a marker. */
+  readonly #openProducers = new Set<number>()
+  /** The first offset at which the two logs have different entries. The comparison stops there. */
+  #divergence: number | null = null
+
+  constructor(context: Context, parts: LogParts) {
+    this.#context = context
+    this.#parts = parts
+    this.#live = parts.live
+    this.#start = parts.saved?.startOffset ?? 0
+    this.#end = parts.saved?.endOffset ?? 0
+    this.#lateCommits = new Set(parts.saved?.lateCommits)
+    this.#table = new TableDifference(parts.budget)
+  }
+
+  /** Takes the next saved batches. Afterwards it holds at most `readAheadBytes` of the live log. */
+  async compare(batches: Buffer, readAheadBytes: number): Promise<void> {
+    for (const at of batch.batchPositions(batches)) {
+      if (this.#divergence !== null) break
+      const saved = batches.subarray(at, at + batch.sizeInBytes(batches, at))
+      const limit = Math.min(lastOffsetAt(saved, 0) + 1, this.#end)
+      this.#live.fetchBytes = Math.max(batches.length - at, readAheadBytes)
+      const live = await this.#live.peek(limit)
+      if (limit <= this.#live.start) this.#skipDeleted()
+      else if (this.#isPlain(saved, limit) && isSameBytes(saved, live)) this.#skipEqual(saved, limit)
+      else await this.#merge(await readEntries(saved, this.#start, limit), limit)
+    }
+    this.#live.keepAtMost(readAheadBytes)
+  }
+
+  /** Completes `verdicts` after the last saved batch. */
+  async finish(): Promise<void> {
+    const live = this.#live
+    live.fetchBytes = FETCH_BYTES_MAX
+    if (this.#divergence === null) await this.#merge([], this.#end)
+    if (this.#lacking.count > 0) this.#say('wrong', `the backup lacks ${this.#lacking.text('record')}`)
+    if (this.#divergence !== null) return
+    if (live.end < this.#end) {
+      return this.#say('wrong', `the backup has ${offsetsText(live.end, this.#end)}, but the log ends at ${live.end}`)
+    }
+    this.#table.endBackup()
+    await this.#judgeEnd()
+    await this.#judgeTable()
+    const deletedEnd = Math.min(live.start, this.#end)
+    // A restore adds an ABORT marker for each open transaction.
+    const end = this.#end + (this.#context.isSource ? 0 : (this.#parts.saved?.openTransactions.length ?? 0))
+    const changes = [
+      ...(deletedEnd > this.#start ? [`deleted ${offsetsText(this.#start, deletedEnd)}`] : []),
+      ...(this.#compacted.count > 0 ? [`compacted ${this.#compacted.text('record')}`] : []),
+      ...(live.end > end ? [`added ${offsetsText(end, live.end)}`] : []),
+    ]
+    const isExplained = this.verdicts.every(([verdict]) => verdict !== 'wrong')
+    if (isExplained && changes.length > 0) this.#say('changed', `the cluster has ${changes.join(', and ')}`)
+  }
+
+  release(): void {
+    this.#table.clear()
+    this.#live.keepAtMost(0)
+  }
+
+  /** Whether the records of a batch need no look if the cluster has the same bytes. */
+  #isPlain(saved: Buffer, limit: number): boolean {
+    if (!this.#table.isEmpty || batch.magic(saved, 0) < batch.currentMagic || batch.isControl(saved, 0)) return false
+    return batch.baseOffset(saved, 0) >= Math.max(this.#start, this.#live.offset) && batch.lastOffset(saved, 0) < limit
+  }
+
+  #skipEqual(saved: Buffer, limit: number): void {
+    const count = batch.recordsCount(saved, 0)
+    if (count > 0 && batch.isTransactional(saved, 0)) this.#openProducers.add(batch.producerId(saved, 0))
+    this.#context.findings.records += count
+    this.#live.offset = limit
+  }
+
+  /** The cluster no longer has any of the records so far, so their differences have ended. */
+  #skipDeleted(): void {
+    this.#table.clear()
+    this.#openProducers.clear()
+  }
+
+  /** Compares all offsets before `limit`. `saved` are the remaining saved entries among them. */
+  async #merge(saved: readonly LogEntry[], limit: number): Promise<void> {
+    let next = 0
+    const takeSavedBefore = (offset: number) => {
+      while ((saved[next]?.record.offset ?? Infinity) < offset) this.#take(saved[next++]!, 'backup')
+    }
+    for await (const entries of this.#live.read(limit)) {
+      for (const live of entries) {
+        const { offset } = live.record
+        takeSavedBefore(offset)
+        const own = saved[next]?.record.offset === offset ? saved[next++]! : null
+        if (own !== null && !isSameEntry(own, this.#asAtBackup(live))) {
+          this.#divergence = offset
+          this.#table.clear()
+          return this.#say('wrong', `the backup and the cluster have different records from offset ${offset} on`)
+        }
+        this.#take(own ?? live, own === null ? 'cluster' : 'both')
+      }
+    }
+    takeSavedBefore(limit)
+  }
+
+  /** A backup may abort a transaction that was committed while it ran, but none that was committed before. */
+  #asAtBackup(live: LogEntry): LogEntry {
+    const isLate = live.marker === 'COMMIT' && this.#lateCommits.has(live.record.offset) && !this.#isOld(live)
+    return isLate ? { ...live, marker: 'ABORT' } : live
+  }
+
+  #isOld({ record: { timestamp } }: LogEntry, marginMs = CLOCK_MARGIN_MS): boolean {
+    return timestamp >= 0 && timestamp < this.#context.manifest.timeMs - marginMs
+  }
+
+  #take(entry: LogEntry, side: Side): void {
+    const { marker, producerId, record } = entry
+    if (marker !== null) return this.#takeMarker(entry, side)
+    if (side === 'cluster' && (!this.#parts.isCompacted || record.offset < this.#start)) {
+      return this.#lacking.add(record.offset)
+    }
+    if (side === 'both') this.#context.findings.records++
+    if (side === 'backup' && record.offset >= this.#live.start) this.#compacted.add(record.offset)
+    if (side !== 'cluster' && producerId !== null) this.#openProducers.add(producerId)
+    this.#table.add(entry, side)
+  }
+
+  #takeMarker({ marker, producerId, record: { offset } }: LogEntry, side: Side): void {
+    if (producerId === null) return
+    const wasOpen = this.#openProducers.delete(producerId)
+    if (wasOpen && side === 'cluster' && marker === 'COMMIT') this.#lacking.add(offset)
+    const otherwise = this.#lateCommits.has(offset) ? 'later' : 'aborted'
+    this.#table.endTransaction(producerId, marker === 'COMMIT' ? 'committed' : otherwise)
+  }
+
+  /** Checks by its timestamp that the first record after the backup's end was written after the backup's time. */
+  async #judgeEnd(): Promise<void> {
+    const { isSource, isSuspect } = this.#context
+    const live = this.#live
+    if (!isSource) return
+    const first = await live.peekEntry()
+    if (first === null) return
+    const lack = `the backup lacks the records from offset ${first.record.offset} on`
+    const isEmpty = this.#end === 0
+    if (this.#parts.saved?.isStale) this.#say('wrong', `${lack}, because it could not read them`)
+    else if ((first.hasBrokerTime && this.#isOld(first)) || (isSuspect && isEmpty && this.#isOld(first, 0))) {
+      this.#say('wrong', `${lack}, although the first is older than the backup`)
+    } else if (this.#isOld(first)) {
+      this.#say('unchecked', `${lack}. The first has an older timestamp, but its producer may have sent it later`)
+    }
+  }
+
+  async #judgeTable(): Promise<void> {
+    const table = this.#table
+    if (table.hasOverflowed) {
+      return this.#say('unchecked', 'too many keys have been compacted to compare the tables; compare a --full backup')
+    }
+    const [lacking, undeleted] = [table.tally('lacking'), table.tally('undeleted')]
+    if (lacking.count > 0) this.#say('wrong', `the backup lacks the last value of ${lacking.text('key')}`)
+    if (undeleted.count > 0) this.#say('wrong', `the backup lacks ${undeleted.text('tombstone')}`)
+    if (table.tally('extra').count === 0) return
+    const { gaps, isSettled } = await this.#readLaterWrites()
+    const extra = table.tally('extra', this.#live.start)
+    if (extra.count === 0) return
+    // A key also vanishes if a later tombstone has expired. Each such tombstone leaves an offset without a record.
+    const ageMs = this.#context.wallTime() - this.#context.manifest.timeMs
+    const mayBeDeleted = gaps >= extra.count && ageMs + CLOCK_MARGIN_MS >= this.#parts.tombstoneMs
+    const fact = `the backup has values for ${extra.text('key')} that the cluster lacks`
+    if (mayBeDeleted || !isSettled) this.#say('unchecked', `${fact}. Compaction may have removed their later records`)
+    else this.#say('wrong', `${fact}, and no later record explains that`)
+  }
+
+  /**
+   * Reads the live log after the backup's end, and counts its offsets without a record. The cleaner may meanwhile drop
+   * a record in favour of one beyond the end of the scan, so a scan that finds gaps is followed by another.
+   */
+  async #readLaterWrites(): Promise<{ gaps: number; isSettled: boolean }> {
+    const live = this.#live
+    live.fetchBytes = FETCH_BYTES_MAX
+    let [found, gaps] = [0, 0]
+    for (let scan = 0; scan < SCANS_MAX; scan++) {
+      await live.refreshRange()
+      for await (const entries of live.read(live.end)) {
+        found += entries.length
+        for (const entry of entries) this.#table.addLater(entry)
+        if (this.#table.isEmpty) return { gaps, isSettled: true }
+      }
+      if (live.offset - this.#end - found === gaps) return { gaps, isSettled: true }
+      gaps = live.offset - this.#end - found
+    }
+    return { gaps, isSettled: false }
+  }
+
+  #say(verdict: Verdict, text: string): void {
+    this.verdicts.push([verdict, `${this.#live.name}: ${text}.`])
+  }
+}

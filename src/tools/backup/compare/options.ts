@@ -1,0 +1,54 @@
+/** Reads and compares the options of topics and groups. */
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { batches, unique } from '../../../base/lists.js'
+import { refusal } from '../../../kafka-client/failure.js'
+import type { Context } from './context.js'
+
+type Values = Readonly<Record<string, string>>
+
+export interface LiveOptions {
+  /** Those that are set for the topic or group itself. */
+  readonly own: Values
+  readonly all: Values
+}
+
+export const RESOURCES = { topic: { resourceType: 2, source: 1 }, group: { resourceType: 32, source: 8 } } as const
+const RESOURCES_PER_REQUEST = 500
+/** Brokers before Kafka 4.0 have no options of groups, and call the request invalid. */
+const ABSENT: readonly number[] = [
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.INVALID_REQUEST,
+]
+
+/** A refusal leaves the comparison incomplete only if the options of that name are `isNeeded`. */
+export async function readLiveOptions(
+  { client, findings }: Context,
+  kind: keyof typeof RESOURCES,
+  names: readonly string[],
+  isNeeded: (name: string) => boolean,
+): Promise<Map<string, LiveOptions>> {
+  const { resourceType, source } = RESOURCES[kind]
+  const found = new Map<string, LiveOptions>()
+  for (const some of batches(names, RESOURCES_PER_REQUEST)) {
+    const resources = some.map(resourceName => ({ resourceType, resourceName, configurationKeys: null }))
+    for (const result of (await client.toAny(DescribeConfigs, { resources })).results) {
+      const { resourceName: name, errorCode, configs } = result
+      if (ABSENT.includes(errorCode)) continue
+      const values = (list: typeof configs) =>
+        Object.fromEntries(list.flatMap(one => (one.value === null ? [] : [[one.name, one.value]])))
+      if (errorCode === ErrorCode.NONE) {
+        found.set(name, { own: values(configs.filter(one => one.configSource === source)), all: values(configs) })
+      } else findings.unreadable('Options', refusal(result, `${kind} '${name}'`), isNeeded(name))
+    }
+  }
+  return found
+}
+
+/** Compares the values that apply, because a restore may turn a default into an option of the topic. */
+export function optionDifferences(saved: Values, { own, all }: LiveOptions): string[] {
+  return unique([...Object.keys(saved), ...Object.keys(own)])
+    .filter(name => saved[name] !== all[name])
+    .map(name => `${name} is ${saved[name] ?? 'not set'} in the backup, and ${all[name] ?? 'not set'} in the cluster`)
+}

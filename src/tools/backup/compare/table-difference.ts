@@ -1,0 +1,137 @@
+/*
+ * Finds the keys for which two copies of a compacted log give different tables.
+ *
+ * Either copy may lack records: the cluster has been cleaned since the backup, and its leader may now be a replica that
+ * is cleaned less. That is harmless if a later record of the key follows. So a key is remembered from a record that
+ * only one side has until the next record that both have, and equal logs need no memory.
+ *
+ * Only committed records count. A record waits in a queue until its transaction and all earlier ones have ended.
+ */
+import { createHash } from 'node:crypto'
+import { entryOf } from '../../../base/lists.js'
+import { OffsetTally } from './findings.js'
+import type { LogEntry } from './log-entries.js'
+
+export type Side = 'backup' | 'cluster' | 'both'
+/** A `later` transaction is not committed in the backup, but the cluster may have committed it afterwards. */
+export type Outcome = 'committed' | 'aborted' | 'later'
+
+/** How many more keys and waiting records all partitions together may remember. */
+export interface KeyBudget {
+  left: number
+}
+
+interface Write {
+  readonly key: string
+  readonly offset: number
+  readonly side: Side
+  readonly isTombstone: boolean
+  readonly transaction: { outcome: Outcome | null }
+}
+
+/**
+ * extra: only the backup has the last value. lacking: only the cluster has it. undeleted: the cluster has a tombstone
+ * after a value that only the backup has.
+ */
+type Kind = 'extra' | 'lacking' | 'undeleted'
+
+const NO_TRANSACTION = { outcome: 'committed' } as const
+const DIGEST_BYTES = 32
+
+export class TableDifference {
+  /** The budget has run out, so nothing is known about the keys. */
+  hasOverflowed = false
+  readonly #budget: KeyBudget
+  readonly #keys = new Map<string, { readonly kind: Kind; readonly offset: number; readonly isSaved: boolean }>()
+  readonly #transactions = new Map<number, Write['transaction']>()
+  #queue: Write[] = []
+  /** The number of writes at the start of the queue that have been applied. */
+  #applied = 0
+  #charged = 0
+
+  constructor(budget: KeyBudget) {
+    this.#budget = budget
+  }
+
+  /** If so, records that both sides have need not be added. */
+  get isEmpty(): boolean {
+    return this.#charged === 0
+  }
+
+  /** Takes the records before the end of the backup, in the order of their offsets. */
+  add({ record: { key, offset, value }, producerId }: LogEntry, side: Side): void {
+    if (key === null || this.hasOverflowed || (side === 'both' && this.isEmpty)) return
+    const transaction =
+      producerId === null ? NO_TRANSACTION : entryOf(this.#transactions, producerId, () => ({ outcome: null }))
+    this.#queue.push({ key: identify(key), offset, side, isTombstone: value === null, transaction })
+    this.#drain()
+    if (this.#budget.left >= 0) return
+    this.hasOverflowed = true
+    this.clear()
+  }
+
+  endTransaction(producerId: number, outcome: Outcome): void {
+    const transaction = this.#transactions.get(producerId)
+    if (transaction === undefined) return
+    transaction.outcome = outcome
+    this.#transactions.delete(producerId)
+    this.#drain()
+  }
+
+  endBackup(): void {
+    for (const producerId of this.#transactions.keys()) this.endTransaction(producerId, 'later')
+  }
+
+  /** Takes a record after the end of the backup. It explains why the cluster has dropped the saved value of its key. */
+  addLater({ record: { key }, marker }: LogEntry): void {
+    if (key !== null && marker === null) this.#supersede(identify(key))
+    this.#charge()
+  }
+
+  /** The last records of the keys that differ in this way, from offset `start` on. */
+  tally(kind: Kind, start = 0): OffsetTally {
+    const tally = new OffsetTally()
+    for (const one of this.#keys.values()) if (one.kind === kind && one.offset >= start) tally.add(one.offset)
+    return tally
+  }
+
+  clear(): void {
+    this.#keys.clear()
+    this.#transactions.clear()
+    this.#queue = []
+    this.#applied = 0
+    this.#charge()
+  }
+
+  #drain(): void {
+    while (this.#queue[this.#applied]?.transaction.outcome) this.#apply(this.#queue[this.#applied++]!)
+    if (this.#applied * 2 > this.#queue.length) {
+      this.#queue = this.#queue.slice(this.#applied)
+      this.#applied = 0
+    }
+    this.#charge()
+  }
+
+  #apply({ key, offset, side, isTombstone, transaction: { outcome } }: Write): void {
+    if (outcome === 'later') this.#supersede(key)
+    if (outcome !== 'committed') return
+    const isSaved = side === 'cluster' ? this.#keys.get(key)?.isSaved === true : !isTombstone
+    if (side === 'both' || (isTombstone && !isSaved)) this.#keys.delete(key)
+    else if (side === 'backup') this.#keys.set(key, { kind: 'extra', offset, isSaved })
+    else this.#keys.set(key, { kind: isTombstone ? 'undeleted' : 'lacking', offset, isSaved })
+  }
+
+  #supersede(key: string): void {
+    if (this.#keys.get(key)?.kind === 'extra') this.#keys.delete(key)
+  }
+
+  #charge(): void {
+    const size = this.#keys.size + this.#queue.length
+    this.#budget.left -= size - this.#charged
+    this.#charged = size
+  }
+}
+
+function identify(key: Uint8Array): string {
+  return (key.length < DIGEST_BYTES ? Buffer.from(key) : createHash('sha256').update(key).digest()).toString('latin1')
+}

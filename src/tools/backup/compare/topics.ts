@@ -1,0 +1,104 @@
+/** Compares which topics exist, and their partitions and options. */
+import { ErrorCode } from '#protocol/errors.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
+import { refusal } from '../../../kafka-client/failure.js'
+import { findTopics, type Topic } from '../../../kafka-client/partitions.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { StoreFailure } from '../../../object-store/store-failure.js'
+import { listBackups, readManifest, type SavedTopic } from '../format/manifest.js'
+import { isSelected } from '../source/selection.js'
+import type { Context } from './context.js'
+import { type LiveOptions, optionDifferences, readLiveOptions } from './options.js'
+
+const EARLIER_BACKUPS_MAX = 20
+
+export interface TopicPair {
+  readonly live: Topic
+  /** Undefined if the backup lacks the topic, or has an earlier one of its name. */
+  readonly saved: SavedTopic | undefined
+  readonly options: LiveOptions | undefined
+}
+
+/** Resolves with the topics whose records are to be compared. */
+export async function compareTopics(context: Context, store: ObjectStore): Promise<TopicPair[]> {
+  const { client, manifest, findings, isSource } = context
+  const unpaired = new Map(manifest.topics.map(topic => [topic.name, topic]))
+  const everything = { topics: [], exclude: [] }
+  const all = (await findTopics(client, null)).filter(({ name }) => isSelected(everything, name))
+  let topics = all.filter(({ name }) => unpaired.has(name) || isSelected(manifest.selection ?? everything, name))
+  if (topics.length < all.length) {
+    findings.add(
+      'unchecked',
+      `--topics or --exclude of the backup leave out ${all.length - topics.length} of ${all.length} topics.`,
+    )
+  }
+  const schemas = unpaired.get(SCHEMAS_TOPIC)
+  if (isSource && schemas?.id === null && all.find(({ name }) => name === SCHEMAS_TOPIC)?.id !== ZERO_UUID) {
+    findings.add('unchecked', 'The schemas were saved from a registry, not from a topic.')
+    unpaired.delete(SCHEMAS_TOPIC)
+    topics = topics.filter(({ name }) => name !== SCHEMAS_TOPIC)
+  }
+  const options = await readLiveOptions(
+    context,
+    'topic',
+    topics.map(({ name }) => name),
+    name => unpaired.has(name),
+  )
+  const pairs = topics.map(live => {
+    const named = unpaired.get(live.name)
+    const saved = isSource && (named?.id ?? live.id) !== live.id ? undefined : named
+    if (saved !== undefined) unpaired.delete(live.name)
+    return { live, saved, options: options.get(live.name) }
+  })
+  await reportOnlySaved(context, [...unpaired.keys()])
+  const earlier = isSource && pairs.some(({ saved }) => !saved) ? await earlierTopics(context, store) : null
+  for (const pair of pairs) {
+    const { name, id } = pair.live
+    if (pair.saved !== undefined) compareSettings(context, pair.saved, pair)
+    else if (earlier?.has(id))
+      findings.add('wrong', `The backup lacks topic '${name}', which the earlier backup ${earlier.get(id)} has.`)
+    else findings.add('changed', `Topic '${name}' is only in the cluster.`)
+  }
+  return pairs
+}
+
+async function reportOnlySaved({ client, findings, isSource }: Context, names: readonly string[]): Promise<void> {
+  for (const topic of (await client.metadata(names)).topics) {
+    if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+      findings.unreadable('Records', refusal(topic, `topic '${topic.name}'`))
+    else if (isSource) findings.add('changed', `Topic '${topic.name}' was deleted.`)
+    else findings.add('wrong', `The cluster lacks topic '${topic.name}'.`)
+  }
+}
+
+function compareSettings({ findings }: Context, saved: SavedTopic, { live, options }: TopicPair): void {
+  const subject = `Topic '${saved.name}'`
+  const counts = (what: string, then: number, now: number) =>
+    `${subject}: the number of ${what} is ${then} in the backup, and ${now} in the cluster.`
+  const [then, now] = [saved.partitions.length, live.partitions.length]
+  if (then !== now) findings.add(then > now ? 'wrong' : 'changed', counts('partitions', then, now))
+  if (live.partitions.every(({ replicas }) => replicas.length !== saved.replicationFactor)) {
+    findings.add('changed', counts('replicas', saved.replicationFactor, live.partitions[0]?.replicas.length ?? 0))
+  }
+  for (const text of options ? optionDifferences({ ...saved.inherited, ...saved.options }, options) : []) {
+    findings.add('changed', `${subject}: ${text}.`)
+  }
+}
+
+/** For the id of each topic, a backup that proves that it existed before the compared one. */
+async function earlierTopics({ manifest, signal }: Context, store: ObjectStore): Promise<Map<string | null, string>> {
+  const backups = new Map<string | null, string>()
+  let count = 0
+  for await (const name of listBackups(store, signal)) {
+    if (name.timeMs >= manifest.timeMs) continue
+    if (count++ === EARLIER_BACKUPS_MAX) break
+    const earlier = await readManifest(store, name, signal).catch(error => {
+      if (error instanceof StoreFailure && ['missing', 'damaged'].includes(error.kind)) return null
+      throw error
+    })
+    if (earlier === null || earlier.completedMs > manifest.timeMs) continue
+    for (const { id } of earlier.topics) if (!backups.has(id)) backups.set(id, earlier.id)
+  }
+  return backups
+}

@@ -1,0 +1,111 @@
+/**
+ * The index tells which batches are in which data object. It is a tree of pages that later backups share, so a backup
+ * writes only about what it adds. The index may still list chunks that its backup does not need, and their objects may
+ * have been pruned.
+ */
+import { crc32c } from '#protocol/records/checksum/crc32c.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { DOCUMENT_BYTES_MAX, damaged, decodeDocument } from './document.js'
+import { writerOf } from './keys.js'
+import { count, listOf, number, recordOf, type Shape, text } from './shape.js'
+
+export interface IndexReference {
+  readonly key: string
+  readonly crc: number
+  /** 0 for a page that a backup wrote about its own objects. Pages of one level are combined into one of the next. */
+  readonly level: number
+  /** The number of chunks in the page and below it. */
+  readonly chunks: number
+}
+
+export interface IndexPage {
+  /** Their objects come before those of this page. */
+  readonly children: readonly IndexReference[]
+  readonly objects: readonly DataObject[]
+}
+
+/** A data object consists of nothing but chunks. */
+export interface DataObject {
+  readonly key: string
+  readonly size: number
+  /** In the order of their positions. */
+  readonly chunks: readonly Chunk[]
+}
+
+/** Whole batches of one partition, as the source has sent them. */
+export interface Chunk {
+  readonly log: string
+  /** The `endOffset` of the log's previous chunk. Compaction may have removed the records at this offset. */
+  readonly baseOffset: number
+  /** The offset after the last batch. */
+  readonly endOffset: number
+  readonly maxTimestamp: number
+  readonly position: number
+  readonly size: number
+  /** CRC-32C of all bytes. The checksum of a batch does not cover its offset and its leader epoch. */
+  readonly crc: number
+}
+
+const ownKey: Shape<string> = (value): value is string => text(value) && writerOf(value) !== null
+
+export const INDEX_REFERENCE = recordOf<IndexReference>({ key: ownKey, crc: count, level: count, chunks: count })
+
+const CHUNK = recordOf<Chunk>({
+  log: text,
+  baseOffset: count,
+  endOffset: count,
+  maxTimestamp: number,
+  position: count,
+  size: count,
+  crc: count,
+})
+
+const OBJECT = recordOf<DataObject>({ key: ownKey, size: count, chunks: listOf(CHUNK) })
+
+export const DATA_OBJECT: Shape<DataObject> = (value): value is DataObject => OBJECT(value) && isLaidOut(value)
+
+const PAGE = recordOf<IndexPage>({
+  children: listOf(INDEX_REFERENCE),
+  objects: listOf(DATA_OBJECT),
+})
+
+const OBJECT_BYTES_MAX = 2 ** 31 - 1
+
+export function checksumOf(bytes: Uint8Array): number {
+  return crc32c(bytes, 0, bytes.length)
+}
+
+export async function readPage(store: ObjectStore, page: IndexReference, signal?: AbortSignal): Promise<IndexPage> {
+  const { key } = page
+  const bytes = await store.get(key, DOCUMENT_BYTES_MAX, signal)
+  if (checksumOf(bytes) !== page.crc) throw damaged(store, key, 'its checksum is wrong')
+  const value = await decodeDocument(store, key, bytes)
+  // Levels that decrease rule out cycles.
+  if (!PAGE(value) || value.children.some(({ level }) => level >= page.level)) {
+    throw damaged(store, key, 'it is not an index page')
+  }
+  return value
+}
+
+function isLaidOut({ size, chunks }: DataObject): boolean {
+  const startOf = (at: number) => chunks[at]?.position ?? size
+  return size <= OBJECT_BYTES_MAX && chunks.every((chunk, at) => chunk.position + chunk.size <= startOf(at + 1))
+}
+
+/** All objects of an index. The chunks of each log come in the order of their offsets. */
+export async function* objectsOf(
+  index: readonly IndexReference[],
+  read: (page: IndexReference) => Promise<IndexPage>,
+): AsyncGenerator<DataObject> {
+  for (const reference of index) {
+    const { children, objects } = await read(reference)
+    yield* objectsOf(children, read)
+    yield* objects
+  }
+}
+
+/** Leaves out the chunks of other logs, and those before the start offsets. Null if none remains. */
+export function neededPart(object: DataObject, startOffsets: ReadonlyMap<string, number>): DataObject | null {
+  const chunks = object.chunks.filter(({ log, endOffset }) => endOffset > (startOffsets.get(log) ?? Infinity))
+  return chunks.length === 0 ? null : { ...object, chunks }
+}

@@ -1,0 +1,142 @@
+/** Reads the records of a backup. Each data object is requested once, however many partitions it has. */
+import * as batch from '#protocol/records/batch.js'
+import { buildEndTransactionMarker, coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { StoreFailure } from '../../../object-store/store-failure.js'
+import { damaged } from './document.js'
+import { type Chunk, checksumOf, type DataObject, neededPart, objectsOf, readPage } from './index-pages.js'
+import type { Manifest, SavedPartition, SavedTopic } from './manifest.js'
+
+/** With objects of 16 MiB, a reader holds 80 MiB. */
+const OBJECTS_AHEAD = 4
+/** Buffers of this size fit all usual objects. The system provides memory only for the part that is used. */
+const BUFFER_BYTES = 16 * 1024 * 1024
+const SMALL_BYTES = 64 * 1024
+
+export interface SavedBatches {
+  readonly topic: SavedTopic
+  readonly partition: number
+  readonly chunk: Chunk
+  /** Whole batches of any magic. They are valid until the caller asks for the next ones. */
+  readonly bytes: Buffer
+}
+
+/**
+ * The batches of `manifest.topics`, which the caller may have narrowed. Partitions alternate, and the batches of each
+ * come in the order of their offsets. Rejects with a StoreFailure that names a missing or damaged object.
+ */
+export async function* readBatches(
+  store: ObjectStore,
+  manifest: Pick<Manifest, 'id' | 'topics' | 'index'>,
+  signal?: AbortSignal,
+): AsyncGenerator<SavedBatches> {
+  const logs = new Map(
+    manifest.topics.flatMap(topic =>
+      topic.partitions.map((saved, partition) => [saved.log, { topic, partition, saved }] as const),
+    ),
+  )
+  const objects = neededObjects(store, manifest, signal)
+  // Buffers are used again, because filling new memory takes longer than all the rest.
+  const spare: Buffer[] = []
+  for await (const { object, chunks, buffer } of ahead(objects, async object => {
+    const buffer = object.size < SMALL_BYTES ? undefined : (spare.pop() ?? Buffer.allocUnsafeSlow(BUFFER_BYTES))
+    return { object, buffer, chunks: await readChunks(store, object, signal, buffer) }
+  })) {
+    for (const [at, chunk] of object.chunks.entries()) {
+      const { topic, partition, saved } = logs.get(chunk.log)!
+      yield { topic, partition, chunk, bytes: withLateCommitsAborted(chunks[at]!, chunk, saved) }
+    }
+    if (buffer !== undefined) spare.push(buffer)
+  }
+}
+
+export function startOffsetsOf(topics: readonly SavedTopic[]): Map<string, number> {
+  return new Map(topics.flatMap(({ partitions }) => partitions.map(({ log, startOffset }) => [log, startOffset])))
+}
+
+/** The objects with the chunks that the topics need. Rejects if the chunks of a partition do not cover it. */
+export async function* neededObjects(
+  store: ObjectStore,
+  { id, topics, index }: Pick<Manifest, 'id' | 'topics' | 'index'>,
+  signal?: AbortSignal,
+): AsyncGenerator<DataObject> {
+  const starts = startOffsetsOf(topics)
+  const ends = new Map(starts)
+  const broken = new Set<string>()
+  for await (const whole of objectsOf(index, page => readPage(store, page, signal))) {
+    const object = neededPart(whole, starts)
+    if (object === null) continue
+    for (const { log, baseOffset, endOffset } of object.chunks) {
+      if (Math.max(baseOffset, starts.get(log)!) !== ends.get(log)) broken.add(log)
+      ends.set(log, endOffset)
+    }
+    if (broken.size > 0) break
+    yield object
+  }
+  const isShort = ({ log, startOffset, lastBatch }: SavedPartition) =>
+    ends.get(log) !== Math.max(startOffset, lastBatch?.endOffset ?? 0)
+  for (const { name, partitions } of topics) {
+    const at = partitions.findIndex(one => (broken.size > 0 ? broken.has(one.log) : isShort(one)))
+    if (at < 0) continue
+    throw new StoreFailure('damaged', `the index of backup ${id} in ${store.url} lacks records of ${name}-${at}`)
+  }
+}
+
+/** The bytes of each of `object.chunks`, after checking them. They are in `buffer` if they fit. */
+export async function readChunks(
+  store: ObjectStore,
+  object: DataObject,
+  signal?: AbortSignal,
+  buffer?: Buffer,
+): Promise<Buffer[]> {
+  const { key, chunks } = object
+  const start = chunks[0]!.position
+  const length = chunks.at(-1)!.position + chunks.at(-1)!.size - start
+  const bytes =
+    buffer !== undefined && length <= buffer.length ? buffer.subarray(0, length) : Buffer.allocUnsafeSlow(length)
+  if ((await store.read(key, start, bytes, signal)) < bytes.length) throw damaged(store, key, 'it is too short')
+  return chunks.map(({ position, size, crc }) => {
+    const chunk = bytes.subarray(position - start, position - start + size)
+    if (checksumOf(chunk) !== crc) throw damaged(store, key, `the checksum of the bytes from ${position} on is wrong`)
+    return chunk
+  })
+}
+
+/** Maps items in their order, and works on the next few while the caller uses a result. */
+export async function* ahead<T, R>(
+  items: AsyncIterable<T> | Iterable<T>,
+  work: (item: T) => Promise<R>,
+): AsyncGenerator<R> {
+  const started: Promise<R>[] = []
+  try {
+    for await (const item of items) {
+      const result = work(item)
+      // The failure is thrown when its turn comes.
+      result.catch(() => {})
+      started.push(result)
+      if (started.length > OBJECTS_AHEAD) yield await started.shift()!
+    }
+    while (started.length > 0) yield await started.shift()!
+  } finally {
+    await Promise.allSettled(started)
+  }
+}
+
+function withLateCommitsAborted(bytes: Buffer, chunk: Chunk, { lateCommits }: SavedPartition): Buffer {
+  const offsets = new Set(lateCommits.filter(offset => offset >= chunk.baseOffset && offset < chunk.endOffset))
+  if (offsets.size === 0) return bytes
+  const batches = [...batch.batchPositions(bytes)].map(at => {
+    const baseOffset = batch.baseOffset(bytes, at)
+    if (!offsets.has(baseOffset)) return bytes.subarray(at, at + batch.sizeInBytes(bytes, at))
+    return buildEndTransactionMarker({
+      type: 'ABORT',
+      baseOffset,
+      coordinatorEpoch: coordinatorEpochOf(readControlMarker(bytes, at)?.value ?? null),
+      producerId: batch.producerId(bytes, at),
+      producerEpoch: batch.producerEpoch(bytes, at),
+      timestamp: batch.maxTimestamp(bytes, at),
+      partitionLeaderEpoch: batch.partitionLeaderEpoch(bytes, at),
+    })
+  })
+  return Buffer.concat(batches)
+}

@@ -1,0 +1,73 @@
+/**
+ * A receipt describes one data object of a backup that has no manifest yet. It is written with its object, and has
+ * the same number. With the receipts, the next backup continues an interrupted one. progress.ts explains how.
+ */
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { DOCUMENT_BYTES_MAX, damaged, decodeDocument } from './document.js'
+import { DATA_OBJECT, type DataObject } from './index-pages.js'
+import { PARTITION, type SavedPartition, type SavedSelection, type SavedTopic, SELECTION } from './manifest.js'
+import { count, flag, listOf, mapOf, nullable, recordOf, text } from './shape.js'
+
+export interface Receipt {
+  readonly start: RunStart
+  readonly object: DataObject
+  /** Whether the run has copied a COMMIT marker of these partitions. */
+  readonly hasCommits: boolean
+  /** Those with chunks in the object. */
+  readonly topics: readonly TopicProgress[]
+}
+
+/** What a run has started from. All its receipts have the same. */
+export interface RunStart {
+  readonly clusterId: string
+  readonly selection: SavedSelection
+  /** The id of the backup that it continues. Null if it copies everything. */
+  readonly base: string | null
+  /** The `fullSequence` of the newest backup that covered its selection. Null if there was none. */
+  readonly fullSequence: number | null
+  /** The interrupted run that it continues. */
+  readonly parent: RunPrefix | null
+}
+
+/** The first data objects of a run. */
+export interface RunPrefix {
+  readonly id: string
+  readonly objects: number
+}
+
+export interface TopicProgress extends Pick<SavedTopic, 'name' | 'id' | 'options' | 'inherited'> {
+  readonly logs: readonly LogProgress[]
+}
+
+export interface LogProgress {
+  readonly partition: number
+  /** The log after its last chunk in the object. */
+  readonly after: SavedPartition
+}
+
+const RECEIPT = recordOf<Receipt>({
+  start: recordOf<RunStart>({
+    clusterId: text,
+    selection: SELECTION,
+    base: nullable(text),
+    fullSequence: nullable(count),
+    parent: nullable(recordOf<RunPrefix>({ id: text, objects: count })),
+  }),
+  object: DATA_OBJECT,
+  hasCommits: flag,
+  topics: listOf(
+    recordOf<TopicProgress>({
+      name: text,
+      id: nullable(text),
+      options: mapOf(text),
+      inherited: mapOf(text),
+      logs: listOf(recordOf<LogProgress>({ partition: count, after: PARTITION })),
+    }),
+  ),
+})
+
+export async function readReceipt(store: ObjectStore, key: string, signal: AbortSignal): Promise<Receipt> {
+  const value = await decodeDocument(store, key, await store.get(key, DOCUMENT_BYTES_MAX, signal))
+  if (!RECEIPT(value)) throw damaged(store, key, 'it is not a receipt')
+  return value
+}

@@ -1,0 +1,95 @@
+/*
+ * Continues the index of the previous backup. As in counting, 16 pages of one level become one page of the next, so a
+ * manifest refers to at most 15 pages of each level. Small pages are merged, and large ones become children. When the
+ * index has doubled, it is written again without the chunks that are no longer needed. So the work for each chunk grows
+ * only with the logarithm of the number of backups.
+ */
+import { sum } from '../../base/lists.js'
+import { encodeDocument } from './format/document.js'
+import {
+  checksumOf,
+  type DataObject,
+  type IndexPage,
+  type IndexReference,
+  neededPart,
+  objectsOf,
+  readPage,
+} from './format/index-pages.js'
+import { indexKey } from './format/keys.js'
+import type { Manifest } from './format/manifest.js'
+import type { Lease } from './lease.js'
+
+const FAN_OUT = 16
+const PAGE_CHUNKS = 20_000
+
+type Index = Pick<Manifest, 'index' | 'indexChunksMax'>
+
+export class IndexWriter {
+  readonly #lease: Lease
+  readonly #startOffsets: ReadonlyMap<string, number>
+  readonly #pageChunks: number
+  #pages: IndexReference[] = []
+  #written = 0
+
+  /** `startOffsets`: of the logs of the new backup. */
+  constructor(lease: Lease, startOffsets: ReadonlyMap<string, number>, pageChunks = PAGE_CHUNKS) {
+    this.#lease = lease
+    this.#startOffsets = startOffsets
+    this.#pageChunks = pageChunks
+  }
+
+  async write(previous: Index | null, added: readonly DataObject[]): Promise<Index> {
+    const isKept = previous !== null && chunksIn(previous.index) <= previous.indexChunksMax
+    if (isKept) this.#pages = [...previous.index]
+    else await this.#append(this.#objectsOf(previous?.index ?? []))
+    await this.#append(added)
+    const indexChunksMax = isKept ? previous.indexChunksMax : 2 * chunksIn(this.#pages) + this.#pageChunks
+    return { index: this.#pages, indexChunksMax }
+  }
+
+  async #append(all: AsyncIterable<DataObject> | Iterable<DataObject>): Promise<void> {
+    for await (const objects of this.#inPages(all)) {
+      this.#pages.push(await this.#put({ children: [], objects }, 0))
+      for (let level = 0; this.#pages.at(-FAN_OUT)?.level === level; level++) {
+        const children = this.#pages.splice(-FAN_OUT)
+        const isSmall = chunksIn(children) < this.#pageChunks
+        const merged: DataObject[] = []
+        if (isSmall) for await (const some of this.#inPages(this.#objectsOf(children))) merged.push(...some)
+        this.#pages.push(await this.#put({ children: isSmall ? [] : children, objects: merged }, level + 1))
+      }
+    }
+  }
+
+  /** Leaves out the chunks that are not needed. */
+  async *#inPages(all: AsyncIterable<DataObject> | Iterable<DataObject>): AsyncGenerator<DataObject[]> {
+    let objects: DataObject[] = []
+    let chunks = 0
+    for await (const whole of all) {
+      const object = neededPart(whole, this.#startOffsets)
+      if (object === null) continue
+      objects.push(object)
+      chunks += object.chunks.length
+      if (chunks < this.#pageChunks) continue
+      yield objects
+      objects = []
+      chunks = 0
+    }
+    if (objects.length > 0) yield objects
+  }
+
+  #objectsOf(pages: readonly IndexReference[]): AsyncGenerator<DataObject> {
+    return objectsOf(pages, page => readPage(this.#lease.store, page, this.#lease.signal))
+  }
+
+  async #put(page: IndexPage, level: number): Promise<IndexReference> {
+    const key = indexKey(this.#lease.id, this.#written++)
+    const bytes = await encodeDocument(page)
+    await this.#lease.put(key, bytes)
+    const chunks = chunksIn(page.children) + sum(page.objects.map(object => object.chunks.length))
+    return { key, crc: checksumOf(bytes), level, chunks }
+  }
+}
+
+function chunksIn(pages: readonly IndexReference[]): number {
+  return sum(pages.map(({ chunks }) => chunks))
+}

@@ -1,0 +1,45 @@
+/** Preconditions of the deletions of backups and restores. A violation is a bug and ends the command. */
+import { strict as assert } from 'node:assert'
+import { restoringClusterId } from '#storage/directory/meta-properties.js'
+import type { Disk } from '#storage/disk.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { parseManifestKey, sequenceOf, writerOf } from './format/keys.js'
+
+/** What a prune has found to be in use. */
+export interface InUse {
+  /** The sequence of the newest backup; 0 if there is none. */
+  readonly newestSequence: number
+  /** The manifests that stay, and the objects that they refer to. */
+  readonly keys: ReadonlySet<string>
+  /** The ids of the running backups. */
+  readonly running: ReadonlySet<string>
+}
+
+export function expectPrunable(key: string, { newestSequence, keys, running }: InUse): void {
+  const writer = writerOf(key)
+  assert(writer !== null, `only own files are deleted: no backup has written ${key}`)
+  assert(!keys.has(key), `kept backups stay complete: one of them needs ${key}`)
+  if (parseManifestKey(key) === null) {
+    assert(!running.has(writer), `kept backups stay complete: ${key} belongs to a running one`)
+    return
+  }
+  const sequence = sequenceOf(writer)
+  assert(sequence < newestSequence, `kept backups stay complete: ${key} is the newest one`)
+  for (const id of running)
+    assert(sequenceOf(id) !== sequence + 1, `kept backups stay complete: ${id} continues ${key}`)
+}
+
+/** A backup that has failed deletes only what it has written itself. */
+export function expectWrittenBy(id: string, key: string): void {
+  assert(writerOf(key) === id, `only own files are deleted: backup ${id} has not written ${key}`)
+}
+
+/** A restore empties only a directory that has the mark of an unfinished restore. */
+export function expectUnfinishedRestore(disk: Disk, path: string): void {
+  assert(restoringClusterId(disk, path) !== null, `only own files are deleted: no restore has marked ${path}`)
+}
+
+/** A restore truncates only a log that it has just created. */
+export function expectNewLog({ size, directoryPath }: PartitionLog): void {
+  assert(size === 0, `only own files are deleted: ${directoryPath} has records`)
+}

@@ -1,0 +1,140 @@
+/*
+ * A running backup has a lease: a small object that it writes again every few minutes. The lease locks nothing, so it
+ * needs no conditional PUT. It tells `prune` to keep the objects of this run, the backups whose sequence is one less,
+ * and what the lines of the lease name: a manifest, and interrupted runs. prune.ts explains why that is enough.
+ */
+import { randomBytes } from 'node:crypto'
+import { Failure } from '../../kafka-client/failure.js'
+import type { ObjectStore } from '../../object-store/object-store.js'
+import { StoreFailure } from '../../object-store/store-failure.js'
+import { startTimer } from '../../runtime/node/real-time.js'
+import { INDEX, leaseKey, manifestKey, PROGRESS, runTokenOf } from './format/keys.js'
+import { encodeManifest, type Manifest } from './format/manifest.js'
+import { expectWrittenBy } from './invariants.js'
+
+/** A lease that was not written for so long belongs to a backup that has died. */
+export const LEASE_MS = 6 * 3_600_000
+const LEASE_BYTES_MAX = 16 * 1024 * 1024
+const RENEWAL_MS = 5 * 60_000
+const CLEANUP_MS = 5000
+const CLEANUP_MS_PER_RECEIPT = 20
+
+export interface LeaseTerms {
+  /** One more than the highest sequence at the start. */
+  readonly sequence: number
+  /**
+   * What this run continues: the key of a manifest that is not the newest, and the ids of interrupted runs. The folder
+   * of the manifests stands for any of them.
+   */
+  readonly needs: readonly string[]
+}
+
+export class Lease {
+  readonly store: ObjectStore
+  /** The keys of the run's objects have it. Its manifest has a higher sequence if other backups overtake it. */
+  readonly id: string
+  readonly signal: AbortSignal
+  readonly #content: Buffer
+  readonly #wallTime: () => number
+  readonly #keys: string[] = []
+  #cancelRenewal = (): void => {}
+  #renewedMs: number
+  #hasLapsed = false
+  #isPublished = false
+  /** A manifest whose upload has failed may still appear. */
+  #isInDoubt = false
+
+  private constructor(store: ObjectStore, signal: AbortSignal, wallTime: () => number, terms: LeaseTerms) {
+    this.store = store
+    this.id = `${terms.sequence}-${randomBytes(6).toString('hex')}`
+    this.signal = signal
+    this.#content = Buffer.from(terms.needs.join('\n'))
+    this.#wallTime = wallTime
+    this.#renewedMs = wallTime()
+  }
+
+  static async take(
+    store: ObjectStore,
+    signal: AbortSignal,
+    wallTime: () => number,
+    terms: LeaseTerms = { sequence: 1, needs: [] },
+  ): Promise<Lease> {
+    const lease = new Lease(store, signal, wallTime, terms)
+    try {
+      await lease.#renew()
+    } catch (error) {
+      await lease.end()
+      throw error
+    }
+    lease.#keepRenewing()
+    return lease
+  }
+
+  /** The id for a manifest of this run. */
+  idAt(sequence: number): string {
+    return `${sequence}-${runTokenOf(this.id)}`
+  }
+
+  put(key: string, bytes: Buffer): Promise<void> {
+    this.#keys.push(key)
+    return this.store.put(key, bytes, this.signal)
+  }
+
+  /** Writes a manifest. All objects that it refers to must be durable. */
+  async publish(manifest: Manifest): Promise<void> {
+    const bytes = await encodeManifest(manifest)
+    this.#noticeLapse()
+    if (this.#hasLapsed) throw new Failure('the backup was suspended for hours, so its objects may have been pruned')
+    this.#isInDoubt = true
+    await this.store.put(manifestKey(manifest.id, manifest.timeMs), bytes, this.signal)
+    this.#isInDoubt = false
+    this.#isPublished = true
+  }
+
+  /**
+   * Deletes the lease. A run that has published also deletes its receipts, and the `replaced` ones of other runs. A run
+   * that has failed deletes what no later run can use. Never rejects: what it cannot delete is left to `prune`. No
+   * `put` may be in progress.
+   */
+  async end(replaced: readonly string[] = []): Promise<void> {
+    this.#cancelRenewal()
+    if (this.#isInDoubt) return
+    const receipts = this.#keys.filter(key => key.startsWith(PROGRESS))
+    const unusable = this.#keys.filter(key => receipts.length === 0 || key.startsWith(INDEX))
+    for (const key of this.#keys) expectWrittenBy(this.id, key)
+    const garbage = this.#isPublished ? [...replaced, ...receipts] : unusable
+    const limit = new AbortController()
+    const limitMs = CLEANUP_MS + (this.#isPublished ? garbage.length * CLEANUP_MS_PER_RECEIPT : 0)
+    const cancel = startTimer(limitMs, () => limit.abort())
+    await this.store.delete([leaseKey(this.id), ...garbage], limit.signal).catch(() => {})
+    cancel()
+  }
+
+  #keepRenewing(): void {
+    this.#cancelRenewal = startTimer(RENEWAL_MS, () => {
+      this.#renew().catch(() => {})
+      this.#keepRenewing()
+    })
+  }
+
+  async #renew(): Promise<void> {
+    const startedMs = this.#wallTime()
+    await this.store.put(leaseKey(this.id), this.#content, this.signal)
+    this.#noticeLapse()
+    this.#renewedMs = startedMs
+  }
+
+  #noticeLapse(): void {
+    this.#hasLapsed ||= this.#wallTime() - this.#renewedMs > LEASE_MS / 2
+  }
+}
+
+/** The `needs` of a lease. Empty if its run has ended. */
+export async function readNeeds(store: ObjectStore, key: string, signal: AbortSignal): Promise<string[]> {
+  try {
+    return (await store.get(key, LEASE_BYTES_MAX, signal)).toString().split('\n')
+  } catch (error) {
+    if (error instanceof StoreFailure && error.kind === 'missing') return []
+    throw error
+  }
+}

@@ -1,0 +1,341 @@
+import { randomBytes } from 'node:crypto'
+import * as batch from '#protocol/records/batch.js'
+import { readControlMarker } from '#protocol/records/control.js'
+import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.js'
+import { Failure } from '../../kafka-client/failure.js'
+import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import type { Part } from './cut.js'
+import type { LastBatch, OffsetRange, SavedPartition, SavedTopic } from './format/manifest.js'
+import { Holes } from './holes.js'
+import { compareHistory, describeBatch, type FoundBatch, isThinned, type OtherHistory } from './same-history.js'
+
+/** Batches that continue a log. */
+export interface Taken {
+  readonly log: string
+  readonly baseOffset: number
+  readonly endOffset: number
+  readonly maxTimestamp: number
+  readonly bytes: Uint8Array
+  /** The log just after these batches. A later backup can continue from this state. */
+  readonly after: SavedPartition
+}
+
+export function newLogId(): string {
+  return randomBytes(8).toString('hex')
+}
+
+/** A high watermark, and the leader epoch in which it was read. */
+interface Sample {
+  readonly offset: number
+  readonly leaderEpoch: number
+}
+
+/** How far one partition is saved, and what its batches tell about transactions. It does no I/O. */
+export class LogCopy implements TopicPartition {
+  readonly topic: string
+  /** Null if the source has no topic ids. */
+  readonly knownTopicId: string | null
+  readonly partition: number
+  readonly name: string
+  readonly holes: Holes
+  leader: number | null = null
+  leaderEpoch = -1
+  isCompacted = false
+  topicOptions: Pick<SavedTopic, 'options' | 'inherited'> = { options: {}, inherited: {} }
+  /** It must not change during a backup, because the writer keeps the order of chunks only within a lifetime. */
+  lifetime = ''
+  /** Whether the next fetch must first show that the source still has the saved history. */
+  needsCheck = false
+  /** Whether the cluster may have returned to an earlier state since the history was last checked. */
+  mayBeRolledBack = false
+  /** Is called for each batch that is taken, with the part of a transaction to which its records belong. */
+  onBatch: ((bytes: Uint8Array, position: number, part: Part | null) => void) | null = null
+  producerIdMax: number
+  hasCommits = false
+  /** Whether the source has deleted records that the current cut needs. */
+  isOvertaken = false
+  /** The partition in the previous backup, as long as this copy continues it. */
+  #previous: SavedPartition | null
+  /** The state after the last batches that this backup has taken. */
+  #after: SavedPartition | null = null
+  #log: string
+  #startOffset: number
+  #offset: number
+  #lastBatch: LastBatch | null
+  #bytes: number
+  #unread: OffsetRange | null
+  /** The last leader epoch in which the source is known to have had the saved history. */
+  #provenEpoch: number
+  #cutMs = 0
+  #samples: Sample[] = []
+  #closed: Part[] = []
+  readonly #open = new Map<number, Part>()
+
+  constructor(id: TopicPartition & { readonly knownTopicId?: string | null }, previous: SavedPartition | null) {
+    this.topic = id.topic
+    this.knownTopicId = id.knownTopicId ?? null
+    this.partition = id.partition
+    this.name = nameOf(this)
+    this.holes = new Holes(previous)
+    this.#previous = previous
+    this.#log = previous?.log ?? newLogId()
+    this.#startOffset = previous?.startOffset ?? 0
+    this.#offset = previous?.endOffset ?? 0
+    this.#lastBatch = previous?.lastBatch ?? null
+    this.#bytes = previous?.bytes ?? 0
+    this.#unread = previous?.unread ?? null
+    this.leaderEpoch = previous?.leaderEpoch ?? -1
+    this.#provenEpoch = this.leaderEpoch
+    this.producerIdMax = previous?.progress?.producerIdMax ?? -1
+    for (const { producerId, producerEpoch, firstOffset } of previous?.openTransactions ?? []) {
+      this.#begin(producerId, producerEpoch, firstOffset).slots.push(0)
+    }
+  }
+
+  get isFirstCopy(): boolean {
+    return this.#previous === null || this.#previous.isUnfinished === true
+  }
+
+  get after(): SavedPartition | null {
+    return this.#after
+  }
+
+  get unread(): OffsetRange | null {
+    return this.#unread
+  }
+
+  get startOffset(): number {
+    return this.#startOffset
+  }
+
+  /** The next offset to save. */
+  get offset(): number {
+    return this.#offset
+  }
+
+  get target(): number {
+    return this.#samples.at(-1)?.offset ?? 0
+  }
+
+  get sampleCount(): number {
+    return this.#samples.length
+  }
+
+  get isDone(): boolean {
+    return this.#offset >= this.target && !this.#isChecking
+  }
+
+  get fetchOffset(): number {
+    return this.#isChecking ? this.#offset - 1 : this.#offset
+  }
+
+  get parts(): Part[] {
+    return [...this.#closed, ...this.#open.values()]
+  }
+
+  get #isEmpty(): boolean {
+    return this.#offset === this.#startOffset
+  }
+
+  get #isChecking(): boolean {
+    return this.needsCheck && !this.#isEmpty
+  }
+
+  /** Starts a new cut. Its samples must be read after `timeMs`. */
+  beginCut(timeMs: number): void {
+    this.#cutMs = timeMs
+    this.#samples = []
+    this.#closed = []
+    this.holes.areNew = false
+    this.isOvertaken = false
+    for (const { slots } of this.#open.values()) slots.splice(0, slots.length, 0)
+  }
+
+  /** Sets the next sample, or moves the last one. Samples must ascend. */
+  setSample(slot: number, offset: number): void {
+    this.#samples[slot] = { offset, leaderEpoch: this.leaderEpoch }
+    this.needsCheck ||= this.#previous?.endOffset === this.#offset && offset > this.#offset
+  }
+
+  /** Call this when the copy has reached its target, and is not in doubt. */
+  complete(): void {
+    this.holes.complete(this.#cutMs)
+  }
+
+  /** Forgets all that is saved, and the samples. */
+  restart(): void {
+    this.#forget(0)
+    this.beginCut(this.#cutMs)
+  }
+
+  /** Follows the source's log start offset. */
+  startAt(offset: number): void {
+    // A crash or an election can bring deleted records back.
+    if (offset > this.#offset || offset < this.#startOffset) this.#forget(offset)
+    this.#startOffset = offset
+    if (this.#isEmpty) this.#open.clear()
+    if (this.#unread === null || offset <= this.#unread.startOffset) return
+    this.#unread = offset < this.#unread.endOffset ? { ...this.#unread, startOffset: offset } : null
+  }
+
+  skipUnread(endOffset: number): void {
+    this.#unread = { startOffset: this.#unread?.startOffset ?? this.#offset, endOffset }
+    this.#offset = endOffset
+    this.needsCheck = false
+  }
+
+  /** For a compacted partition that has no batch from `fetchOffset` to the target. */
+  takeNothing(): OtherHistory | null {
+    const history = this.#check(null)
+    if (history !== 'same') return history
+    this.#skipToTarget()
+    return null
+  }
+
+  /**
+   * Takes the batches before the target from the response to a fetch at `fetchOffset`, which was sent at `sentMs`.
+   * Returns null if there are none.
+   */
+  take(bytes: Uint8Array, sentMs: number, nowMs: number): Taken | null | OtherHistory {
+    if (this.#isEmpty) this.holes.begin(sentMs)
+    else this.holes.continueAt(nowMs)
+    const baseOffset = this.#lastBatch?.endOffset ?? this.#startOffset
+    let start = -1
+    let end = 0
+    let maxTimestamp = -1
+    for (const at of batch.batchPositions(bytes)) {
+      const isLegacy = batch.magic(bytes, at) < batch.currentMagic
+      const found = describeBatch(bytes, at)
+      if (found.endOffset <= this.fetchOffset) continue
+      const history = this.#check(found)
+      if (history !== 'same') return history
+      if (found.endOffset <= this.#offset) continue
+      if (!isLegacy && found.baseOffset >= this.target) this.#skipToTarget()
+      if (this.#offset >= this.target) break
+      if (this.#isAfterItsSample(found)) return 'diverged'
+      if (!(isLegacy ? legacyHasValidCrc : batch.hasValidCrc)(bytes, at) || !Number.isSafeInteger(found.endOffset)) {
+        if (start >= 0) break
+        throw new Failure(`${this.name}: the batch at offset ${this.#offset} has a wrong checksum`)
+      }
+      if (!isLegacy) this.#follow(bytes, at)
+      else if (this.isCompacted) this.holes.addHole()
+      maxTimestamp = Math.max(maxTimestamp, (isLegacy ? legacyMaxTimestamp : batch.maxTimestamp)(bytes, at))
+      if (start < 0) start = at
+      end = at + batch.sizeInBytes(bytes, at)
+      this.holes.addBatch(found)
+      this.#lastBatch = found
+      this.#offset = found.endOffset
+    }
+    if (start < 0) return null
+    this.#bytes += end - start
+    const { endOffset, leaderEpoch, crc } = this.#lastBatch!
+    this.#lastBatch = { endOffset, leaderEpoch, crc }
+    const after = this.savedAsStale(new Set())
+    this.#after = after
+    return { log: this.#log, baseOffset, endOffset, maxTimestamp, bytes: bytes.subarray(start, end), after }
+  }
+
+  slotOf(offset: number): number {
+    return offset < this.#samples[0]!.offset ? 0 : this.#samples.findIndex(sample => offset < sample.offset)
+  }
+
+  saved(late: ReadonlySet<Part>, timeMs: number): SavedPartition {
+    return {
+      log: this.#log,
+      startOffset: this.#startOffset,
+      endOffset: this.#offset,
+      leaderEpoch: this.leaderEpoch,
+      lastBatch: this.#lastBatch,
+      openTransactions: [...this.#open.values()].map(({ producerId, epoch, firstOffset }) => {
+        return { producerId, producerEpoch: epoch, firstOffset }
+      }),
+      lateCommits: this.#closed.filter(part => late.has(part)).map(({ marker }) => marker!.offset),
+      bytes: this.#bytes,
+      firstBytes: this.isFirstCopy ? this.#bytes : this.#previous!.firstBytes,
+      timeMs,
+    }
+  }
+
+  /** The state of a copy that lacks records of the cut, or is in doubt. */
+  savedAsStale(late: ReadonlySet<Part>): SavedPartition {
+    return {
+      ...this.saved(late, this.holes.sinceMs),
+      isStale: true,
+      ...(this.isFirstCopy && { isUnfinished: true }),
+      ...(this.#unread !== null && { unread: this.#unread }),
+      progress: { ...this.holes.progress, producerIdMax: this.producerIdMax },
+    }
+  }
+
+  #forget(offset: number): void {
+    this.#previous = null
+    this.#after = null
+    this.#log = newLogId()
+    this.#startOffset = offset
+    this.#offset = offset
+    this.#lastBatch = null
+    this.#bytes = 0
+    this.#unread = null
+    this.#open.clear()
+    this.holes.dropDoubt()
+  }
+
+  #skipToTarget(): void {
+    if (this.#offset >= this.target) return
+    this.#offset = this.target
+    this.holes.addHole()
+  }
+
+  #check(found: FoundBatch | null): 'same' | OtherHistory {
+    if (this.#isChecking) {
+      const saved = { endOffset: this.#offset, leaderEpoch: this.#provenEpoch, lastBatch: this.#lastBatch }
+      const history = compareHistory(saved, this, found)
+      if (history !== 'same') return history
+      if (this.leaderEpoch !== this.#provenEpoch) this.holes.changeLeader(this.isCompacted)
+    }
+    this.needsCheck = false
+    this.mayBeRolledBack = false
+    this.#provenEpoch = this.leaderEpoch
+    return 'same'
+  }
+
+  /** Such a batch has replaced the records that the sample has counted. */
+  #isAfterItsSample({ baseOffset, leaderEpoch }: FoundBatch): boolean {
+    if (this.leaderEpoch === this.#samples[0]!.leaderEpoch) return false
+    return leaderEpoch > (this.#samples[this.slotOf(baseOffset)]?.leaderEpoch ?? Infinity)
+  }
+
+  #follow(bytes: Uint8Array, at: number): void {
+    const offset = batch.baseOffset(bytes, at)
+    const producerId = batch.producerId(bytes, at)
+    if (offset > this.#offset || isThinned(bytes, at)) this.holes.addHole()
+    this.producerIdMax = Math.max(this.producerIdMax, producerId)
+    if (batch.isControl(bytes, at)) return this.#end(bytes, at)
+    if (!batch.isTransactional(bytes, at)) return this.onBatch?.(bytes, at, null)
+    const epoch = batch.producerEpoch(bytes, at)
+    const part = this.#open.get(producerId) ?? this.#begin(producerId, epoch, offset)
+    const slot = this.slotOf(offset)
+    // Records of an older epoch are those of a hanging transaction. They say nothing about the times of this one.
+    if (epoch !== part.epoch) part.slots.length = 0
+    part.epoch = epoch
+    if (part.slots.at(-1) !== slot) part.slots.push(slot)
+    this.onBatch?.(bytes, at, part)
+  }
+
+  #begin(producerId: number, epoch: number, firstOffset: number): Part {
+    const part: Part = { partition: this.name, producerId, firstOffset, epoch, slots: [], marker: null, consumed: [] }
+    this.#open.set(producerId, part)
+    return part
+  }
+
+  #end(bytes: Uint8Array, at: number): void {
+    const part = this.#open.get(batch.producerId(bytes, at))
+    if (part === undefined || !batch.isTransactional(bytes, at)) return
+    const offset = batch.baseOffset(bytes, at)
+    const isCommit = readControlMarker(bytes, at)?.type === 'COMMIT'
+    part.marker = { isCommit, offset, slot: this.slotOf(offset), timestamp: batch.maxTimestamp(bytes, at) }
+    this.hasCommits ||= isCommit
+    this.#open.delete(part.producerId)
+    if (part.marker.slot > 0) this.#closed.push(part)
+  }
+}

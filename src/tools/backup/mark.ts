@@ -1,0 +1,56 @@
+/** Tells the cluster about a completed backup. kafka-client/backup-groups.ts describes how. */
+import { ErrorCode } from '#protocol/errors.js'
+import { OffsetCommit } from '#protocol/messages/offset-commit.js'
+import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { batches, unique } from '../../base/lists.js'
+import {
+  type BackupMark,
+  backupGroupOf,
+  decodeBackupMark,
+  encodeBackupMark,
+} from '../../kafka-client/admin/backup-groups.js'
+import { offsetFetchOf, outcomesOf } from '../../kafka-client/admin/group-offsets.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure } from '../../kafka-client/failure.js'
+import { byTopic } from '../../kafka-client/partitions.js'
+import type { Manifest } from './format/manifest.js'
+
+/** The offsets of a request must fit into one batch of the coordinator. */
+const PARTITIONS_PER_REQUEST = 500
+/** A topic may have been deleted since, and the schemas of a registry are in no topic of the cluster. */
+const HARMLESS: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
+
+export async function commitMark(client: Client, name: string, { topics }: Manifest, mark: BackupMark): Promise<void> {
+  const groupId = backupGroupOf(name)
+  const committedMetadata = encodeBackupMark(mark)
+  const offsets = topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ endOffset }, partition) => ({ topic, partition, endOffset })),
+  )
+  for (const some of batches(offsets, PARTITIONS_PER_REQUEST)) {
+    const topics = byTopic(some, ({ partition, endOffset }) => {
+      return { partitionIndex: partition, committedOffset: endOffset, committedMetadata }
+    })
+    await client.toCoordinator(groupId, OffsetCommit, { groupId, memberId: '', topics }, response =>
+      response.topics.flatMap(({ partitions }) => partitions).filter(({ errorCode }) => !HARMLESS.includes(errorCode)),
+    )
+  }
+}
+
+/** With 'unknown', no marks are written, or they cannot be read. */
+export type MarkState = 'found' | 'missing' | 'unknown'
+
+/** A cluster that still has the mark of a backup has not returned to a state from before that backup. */
+export async function findMark(client: Client, name: string, { completedMs }: Manifest): Promise<MarkState> {
+  const groupId = backupGroupOf(name)
+  try {
+    const response = await client.toCoordinator(groupId, OffsetFetch, offsetFetchOf([groupId]), whole =>
+      outcomesOf(whole.groups[0] ?? whole),
+    )
+    const { topics } = response.groups[0] ?? response
+    const texts = unique(topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
+    return texts.some(text => decodeBackupMark(text)?.completedMs === completedMs) ? 'found' : 'missing'
+  } catch (error) {
+    if (error instanceof Failure) return 'unknown'
+    throw error
+  }
+}

@@ -1,0 +1,127 @@
+/** Chooses the backup that stands for the cluster: the newest one, unless that has only some of the topics. */
+import { Failure } from '../../../kafka-client/failure.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { StoreFailure } from '../../../object-store/store-failure.js'
+import { dateOf } from '../../../runtime/node/real-time.js'
+import { type ChainEntry, readChain, SEARCHED_BACKUPS_MAX } from '../chain.js'
+import { covers, findOmissions, omissionsText, selectionOf, selectionText } from '../coverage.js'
+import { type BackupName, isNamedBy } from '../format/keys.js'
+import { type Manifest, readManifest } from '../format/manifest.js'
+import { isSelected, type Selection } from '../source/selection.js'
+
+/** A backup of all topics is chosen unasked only if it is at most this much older, as that of a daily job is. */
+const OLDER_MS_MAX = 26 * 3_600_000
+/** How far a restore looks back for what a backup has excluded or could not read. */
+const COMPARED_BACKUPS_MAX = 20
+
+export interface BackupChoices {
+  /** The id of a backup, or the number before its dash. By default the newest one. */
+  readonly backup?: string | undefined
+  /** In ms since 1970. */
+  readonly atMs?: number | undefined
+  /** Names, in which `*` stands for any text. By default all. */
+  readonly topics?: readonly string[] | undefined
+  readonly exclude?: readonly string[] | undefined
+}
+
+interface Found {
+  readonly name: BackupName
+  readonly manifest: Manifest
+}
+
+export interface ChosenBackup extends Found {
+  /** The first backup after `atMs`. */
+  readonly next: BackupName | null
+  /** Sentences about what it lacks, and about newer backups. */
+  readonly notes: readonly string[]
+}
+
+export async function chooseBackup(
+  store: ObjectStore,
+  {
+    backup,
+    atMs = Infinity,
+    topics = [],
+    exclude = [],
+    allowsAnyAge = false,
+  }: BackupChoices & { readonly allowsAnyAge?: boolean },
+  signal?: AbortSignal,
+): Promise<ChosenBackup> {
+  let next: BackupName | null = null
+  const isWanted = (name: BackupName): boolean => {
+    const isMatch = backup === undefined ? name.timeMs <= atMs : isNamedBy(name, backup)
+    if (!isMatch) next = name
+    return isMatch
+  }
+  const entries = readChain(store, signal, { isWanted })
+  const first: ChainEntry | undefined = (await entries.next()).value
+  if (first === undefined) {
+    if (next === null) throw new Failure(`there is no completed backup in ${store.url}`)
+    if (backup !== undefined)
+      throw new Failure(`there is no backup ${backup} in ${store.url}: see \`ottla backup list\``)
+    const manifest = await readManifest(store, next, signal)
+    return { name: next, manifest, next: null, notes: selectionNotes(manifest) }
+  }
+  const { name, manifest } = first
+  if (manifest instanceof StoreFailure) throw manifest
+  if (backup !== undefined) return { name, manifest, next: null, notes: selectionNotes(manifest) }
+  return { next, ...(await lookBack({ name, manifest }, entries, { topics, exclude }, allowsAnyAge)) }
+}
+
+/** Looks in the `earlier` backups for what the newest lacks of the `wanted` topics. */
+async function lookBack(newest: Found, earlier: AsyncIterable<ChainEntry>, wanted: Selection, allowsAnyAge: boolean) {
+  let chosen = newest
+  let elsewhere: string | null = null
+  let count = 0
+  // The newest backup without `--topics` tells which topics the cluster has. Earlier ones may have deleted topics.
+  let hasSeenAll = false
+  for await (const { name, manifest } of searchDepth(newest.manifest, wanted) === 0 ? [] : earlier) {
+    if (++count > Math.min(searchDepth(chosen.manifest, wanted), hasSeenAll ? COMPARED_BACKUPS_MAX : Infinity)) break
+    if (manifest instanceof StoreFailure) continue
+    if (manifest.clusterId !== newest.manifest.clusterId) break
+    const older = { ...manifest, topics: manifest.topics.filter(topic => isSelected(wanted, topic.name)) }
+    const isBetter = !hasSeenAll && isWider(older, chosen.manifest, wanted)
+    hasSeenAll ||= selectionOf(manifest).topics.length === 0
+    if (isBetter) {
+      chosen = { name, manifest }
+      elsewhere = null
+      continue
+    }
+    const omissions = findOmissions(chosen.manifest, older)
+    if (omissions.length > 0)
+      elsewhere ??= `this backup lacks what ${describe(manifest)} has: ${omissionsText(omissions)}`
+  }
+  const notes = [...selectionNotes(chosen.manifest), ...(elsewhere === null ? [] : [elsewhere])]
+  if (chosen === newest) return { ...chosen, notes }
+  const partial = `${describe(newest.manifest)} is newer, but was made with ${selectionText(selectionOf(newest.manifest))}`
+  if (newest.name.timeMs - chosen.name.timeMs > OLDER_MS_MAX && !allowsAnyAge) {
+    throw new Failure(`${describe(chosen.manifest)} has more topics; ${partial}. Choose one with --backup`)
+  }
+  return { ...chosen, notes: [...notes, `${partial}. For that one, add --backup ${newest.name.id}`] }
+}
+
+/** The number of earlier backups that are compared with this one. */
+function searchDepth({ selection, problems }: Manifest, wanted: Selection): number {
+  if (selection === undefined) return 1
+  const isCovered = covers(selection, { ...wanted, without: [] })
+  if (!isCovered && selection.topics.length > 0) return SEARCHED_BACKUPS_MAX
+  return isCovered && problems.length === 0 ? 0 : COMPARED_BACKUPS_MAX
+}
+
+/** Whether `older` has topics beyond the `--topics` of `newer`, and its own `--topics` leave out none of those. */
+function isWider(older: Manifest, newer: Manifest, wanted: Selection): boolean {
+  const isNamed = (by: Manifest, name: string) => isSelected({ topics: selectionOf(by).topics, exclude: [] }, name)
+  return (
+    older.topics.some(({ name }) => !isNamed(newer, name)) &&
+    newer.topics.every(({ name }) => !isSelected(wanted, name) || isNamed(older, name))
+  )
+}
+
+function selectionNotes(manifest: Manifest): string[] {
+  const flags = selectionText(selectionOf(manifest))
+  return flags === '' ? [] : [`this backup was made with ${flags}, so it has only a part of the cluster`]
+}
+
+function describe({ id, timeMs }: Manifest): string {
+  return `backup ${id} from ${dateOf(timeMs).toISOString()}`
+}

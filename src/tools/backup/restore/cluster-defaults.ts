@@ -1,0 +1,59 @@
+/**
+ * The defaults of the new cluster. Dynamic defaults are metadata, so a restore brings them back. The files of the nodes
+ * belong to the user, so it only says where they differ from those of the old brokers.
+ */
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { type ConfigMap, EMPTY_CONFIG } from '../../../config/layers.js'
+import { type BrokerOptionName, brokerSynonyms, findOption } from '../../../config/options.js'
+import { parseValue } from '../../../config/values.js'
+import { brokerDefaultNames } from '../format/broker-defaults.js'
+import type { Manifest } from '../format/manifest.js'
+
+const MIN_ISR = 'min.insync.replicas'
+
+/** Returns the options of a node with the dynamic defaults that the restore writes. */
+export function restoreDefaults(manifest: Manifest, node: BrokerConfig): [BrokerConfig, notes: string[]] {
+  const { cluster = {}, node: ofFiles = {} } = manifest.brokerOptions ?? {}
+  const inheritedMinIsr = manifest.topics.find(({ inherited }) => MIN_ISR in inherited)?.inherited[MIN_ISR]
+  const names = brokerDefaultNames()
+  const isGiven = (name: string): boolean => brokerSynonyms(name).some(one => node.staticConfig.has(one))
+  const wanted = new Map(
+    Object.entries(cluster).filter(([name, text]) => names.has(name) && (!isGiven(name) || hasValue(node, name, text))),
+  )
+  // Eligible leader replicas need one value for the cluster. Without one, the first controller takes it from its file.
+  const minIsr = Number(
+    isGiven(MIN_ISR) ? node.get(MIN_ISR) : (cluster[MIN_ISR] ?? ofFiles[MIN_ISR] ?? inheritedMinIsr),
+  )
+  wanted.delete(MIN_ISR)
+  if (minIsr > 1) wanted.set(MIN_ISR, String(minIsr))
+  const { config } = node.withDynamic(wanted, EMPTY_CONFIG)
+  const lost = new Map(
+    Object.entries({ ...cluster, ...ofFiles }).filter(([name, text]) => !hasValue(config, name, text)),
+  )
+  const notes: string[] = []
+  if (config.clusterConfig.size > 0) {
+    notes.push(
+      `these defaults of the cluster win over the files of the nodes: ${listed(config.clusterConfig)}. ` +
+        'To change them, use `ottla configs set --cluster`',
+    )
+  }
+  if (lost.size > 0) notes.push(`the new nodes lack these options of the old brokers: ${listed(lost)}`)
+  if (manifest.brokerOptions === undefined) {
+    const ofTopics = inheritedMinIsr === undefined ? `${MIN_ISR}, log.flush.interval.messages, ` : ''
+    notes.push(
+      `the backup lacks the options of the old brokers, such as ${ofTopics}default.replication.factor and ` +
+        'offsets.retention.minutes. Give them to the new nodes before their first start',
+    )
+  }
+  return [config, notes]
+}
+
+function hasValue(config: BrokerConfig, name: string, text: string): boolean {
+  const option = findOption('broker', name)
+  const parsed = option === null ? null : parseValue(name, option, text)
+  return parsed?.ok === true && String(parsed.value) === String(config.get(name as BrokerOptionName))
+}
+
+function listed(options: ConfigMap): string {
+  return [...options].map(([name, value]) => `${name}=${value}`).join(', ')
+}

@@ -1,0 +1,133 @@
+/**
+ * Cuts a backup at a time before it was made. Each partition ends before its first batch with a later timestamp.
+ *
+ * A transaction has a part in each of its partitions, and each part ends with a COMMIT marker. If one part is lost at
+ * the cut, the others must be aborted. The logs do not say which parts belong together. So a part is kept only if it
+ * surely ended before all lost parts of its producer began, and a part that is not kept counts as lost in turn:
+ *
+ *   partition A   ..a1 C1....a2 C2..|.......      C2 is lost in B, so it becomes ABORT in A
+ *   partition B   ....b1 C1....b2...|.C2....      C1 is kept if it is older than a2 and b2
+ *
+ * With transaction version 2, each transaction has its own epoch, which settles the question. Older clients keep their
+ * epoch, so the order within a partition and the timestamps must show it.
+ */
+import * as batch from '#protocol/records/batch.js'
+import { readControlMarker } from '#protocol/records/control.js'
+import { baseOffsetAt, maxTimestampAt } from '#storage/segment/any-batch.js'
+import { entryOf, groupBy } from '../../../base/lists.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import type { SavedPartition, SavedTopic } from '../format/manifest.js'
+import type { SavedBatches } from '../format/read-batches.js'
+
+/** How many of its last commits before the cut are remembered for a producer in a partition. */
+const COMMITS_MAX = 100
+
+/** A committed transaction in one partition. */
+interface Part {
+  readonly log: string
+  readonly markerOffset: number
+  readonly markerMs: number
+  readonly markerEpoch: number
+  /** Its first batch was not appended before this time. */
+  readonly earliestMs: number
+}
+
+/** The transactions of one producer in one partition. */
+interface Track {
+  readonly producerId: number
+  /** The first batch of the open transaction. */
+  open: { readonly epoch: number; readonly timestamp: number; readonly afterMs: number } | null
+  readonly kept: Part[]
+  hasForgotten: boolean
+  /** The earliest part that is lost. The later ones need no check of their own. */
+  lost: Part | null
+}
+
+interface Scan {
+  endOffset: number
+  lastMarkerMs: number
+  readonly tracks: Map<number, Track>
+}
+
+/** `read` yields all batches of the topics. Returns the topics with earlier ends, and with more `lateCommits`. */
+export async function cutAt(
+  timeMs: number,
+  topics: readonly SavedTopic[],
+  read: AsyncIterable<SavedBatches>,
+): Promise<SavedTopic[]> {
+  const scans = new Map<string, Scan>()
+  for await (const { topic, partition, bytes } of read) {
+    const saved = topic.partitions[partition]!
+    const scan = entryOf(scans, saved.log, () => ({ endOffset: saved.endOffset, lastMarkerMs: -1, tracks: new Map() }))
+    for (const at of batch.batchPositions(bytes)) {
+      if (maxTimestampAt(bytes, at) > timeMs) scan.endOffset = Math.min(scan.endOffset, baseOffsetAt(bytes, at))
+      const isTransactional = batch.magic(bytes, at) === batch.currentMagic && batch.isTransactional(bytes, at)
+      if (isTransactional) track(scan, saved.log, bytes, at)
+    }
+  }
+  const tracks = [...scans.values()].flatMap(scan => [...scan.tracks.values()])
+  const aborted = [...groupBy(tracks, ({ producerId }) => producerId).values()].flatMap(partsToAbort)
+  const abortedByLog = groupBy(aborted, ({ log }) => log)
+  const cut = (saved: SavedPartition): SavedPartition => ({
+    ...saved,
+    endOffset: Math.max(saved.startOffset, scans.get(saved.log)?.endOffset ?? saved.endOffset),
+    lateCommits: [...saved.lateCommits, ...(abortedByLog.get(saved.log) ?? []).map(part => part.markerOffset)],
+  })
+  return topics.map(topic => ({ ...topic, partitions: topic.partitions.map(cut) }))
+}
+
+function track(scan: Scan, log: string, bytes: Buffer, at: number): void {
+  const producerId = batch.producerId(bytes, at)
+  const [epoch, timestamp] = [batch.producerEpoch(bytes, at), batch.maxTimestamp(bytes, at)]
+  const own = entryOf(scan.tracks, producerId, () => ({
+    producerId,
+    open: null,
+    kept: [],
+    hasForgotten: false,
+    lost: null,
+  }))
+  if (!batch.isControl(bytes, at)) {
+    own.open ??= { epoch, timestamp, afterMs: scan.lastMarkerMs }
+    return
+  }
+  const { open } = own
+  own.open = null
+  scan.lastMarkerMs = timestamp
+  if (open === null || readControlMarker(bytes, at)?.type !== 'COMMIT') return
+  // A client may give its records any time, and one after the marker is surely not the time of the append.
+  const earliestMs = Math.max(open.afterMs + 1, open.timestamp < timestamp ? open.timestamp : -1)
+  const markerOffset = batch.baseOffset(bytes, at)
+  const hasOwnEpoch = epoch > open.epoch
+  const part = { log, markerOffset, markerMs: timestamp, markerEpoch: epoch, earliestMs: hasOwnEpoch ? -1 : earliestMs }
+  if (markerOffset >= scan.endOffset) own.lost ??= part
+  else if (own.kept.push(part) > COMMITS_MAX) {
+    own.kept.shift()
+    own.hasForgotten = true
+  }
+}
+
+/** The tracks are those of one producer. */
+function partsToAbort(tracks: readonly Track[]): Part[] {
+  const aborted: Part[] = []
+  const unchecked = tracks.flatMap(({ lost }) => lost ?? [])
+  for (let lost = unchecked.pop(); lost !== undefined; lost = unchecked.pop()) {
+    for (const { producerId, kept, hasForgotten } of tracks) {
+      while (kept.length > 0 && !isBefore(kept.at(-1)!, lost)) {
+        unchecked.push(kept.at(-1)!)
+        aborted.push(kept.pop()!)
+      }
+      if (kept.length > 0 || !hasForgotten) continue
+      throw new Failure(
+        `cannot cut the backup at this time: the logs do not show which of the last ${COMMITS_MAX} transactions of ` +
+          `producer ${producerId} are whole. Choose another time, or restore a backup without cutting it`,
+      )
+    }
+  }
+  return aborted
+}
+
+/** Whether `part` surely belongs to an earlier transaction than `other`. */
+function isBefore(part: Part, other: Part): boolean {
+  if (part.markerEpoch !== other.markerEpoch) return part.markerEpoch < other.markerEpoch
+  return part.log === other.log ? part.markerOffset < other.markerOffset : part.markerMs < other.earliestMs
+}

@@ -1,0 +1,102 @@
+/** The internal topics with the positions of groups, as their coordinators would have written them. */
+import { buildBatch } from '#protocol/records/build.js'
+import { partitionOf } from '../../../base/java-order.js'
+import { groupBy, sum } from '../../../base/lists.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { GROUP_TOPIC, internalTopic, SHARE_TOPIC } from '../../../controller/internal-topics.js'
+import { offsetRecord } from '../../../coordinator/group/records.js'
+import { shareRecords } from '../../../coordinator/group/share/records.js'
+import type { ShardRecord } from '../../../coordinator/shard-machine.js'
+import { coordinatorKeyOf } from '../../../coordinator/share/coordinator-key.js'
+import { snapshotRecord } from '../../../coordinator/share/records.js'
+import type { Random } from '../../../runtime/ports.js'
+import { InFlight } from '../../../share-delivery/partition/in-flight.js'
+import type { SavedGroup } from '../format/manifest.js'
+import type { PlannedPartition, UnplacedTopic } from './plan-types.js'
+
+const INT32_MAX = 2 ** 31 - 1
+const BATCH_BYTES = 64 * 1024
+/** The first epoch of a share group, which is also that of its state. */
+const SHARE_EPOCH = 1
+/**
+ * Restored offsets do not expire until the group commits again. With the time of the backup they could expire at once,
+ * and the time of the restore differs from replica to replica.
+ */
+const NEVER = Number.MAX_SAFE_INTEGER
+
+export interface GroupPlace {
+  readonly broker: BrokerConfig
+  readonly topicIds: ReadonlyMap<string, string>
+  readonly timeMs: number
+  readonly random: Random
+}
+
+/** A record, and the text whose hash selects its partition. */
+type Routed = readonly [route: string, record: ShardRecord]
+
+/** A topic without records is left out: the brokers create it when they need it. */
+export function groupTopicsOf(groups: readonly SavedGroup[], place: GroupPlace): UnplacedTopic[] {
+  const withOffsets = groups.filter(({ offsets }) => offsets.length > 0)
+  const records = {
+    [GROUP_TOPIC]: withOffsets.flatMap(group =>
+      (group.type === 'share' ? shareGroupRecords : offsetRecords)(group, place).map((one): Routed => [group.id, one]),
+    ),
+    [SHARE_TOPIC]: withOffsets.flatMap(group => (group.type === 'share' ? shareStateRecords(group, place) : [])),
+  }
+  return Object.entries(records).flatMap(([name, routed]) => (routed.length === 0 ? [] : topicOf(name, routed, place)))
+}
+
+/** The offsets alone make an empty group, which members of any protocol may join. */
+function offsetRecords({ id, offsets }: SavedGroup, { topicIds, timeMs }: GroupPlace): ShardRecord[] {
+  return offsets.map(({ topic, partition, offset, metadata }) => {
+    // Without a leader epoch, a consumer does not compare its position with the history of the old cluster.
+    const value = { offset, leaderEpoch: -1, metadata, commitTimestampMs: timeMs, expireTimestampMs: NEVER }
+    return offsetRecord(id, topic, partition, { ...value, topicId: topicIds.get(topic)! })
+  })
+}
+
+function shareGroupRecords({ id: groupId, offsets }: SavedGroup, { topicIds }: GroupPlace): ShardRecord[] {
+  const initializedTopics = [...groupBy(offsets, ({ topic }) => topic)].map(([topicName, ofTopic]) => ({
+    topicId: topicIds.get(topicName)!,
+    topicName,
+    partitions: ofTopic.map(({ partition }) => partition),
+  }))
+  return [
+    shareRecords.record('epoch', { groupId }, { epoch: SHARE_EPOCH, metadataHash: 0n }),
+    shareRecords.record('partitions', { groupId }, { initializingTopics: [], initializedTopics, deletingTopics: [] }),
+  ]
+}
+
+function shareStateRecords({ id: groupId, offsets }: SavedGroup, { topicIds, timeMs }: GroupPlace): Routed[] {
+  return offsets.map(({ topic, partition, offset, deliveries = [] }) => {
+    const key = { groupId, topicId: topicIds.get(topic)!, partition }
+    const epochs = { snapshotEpoch: 0, stateEpoch: SHARE_EPOCH, leaderEpoch: 0 }
+    const deliveryCompleteCount = Math.min(new InFlight(offset, deliveries).completeCount, INT32_MAX)
+    const state = { startOffset: offset, deliveryCompleteCount, stateBatches: deliveries }
+    const snapshot = { ...epochs, ...state, createTimestamp: timeMs, writeTimestamp: timeMs }
+    return [coordinatorKeyOf(key), snapshotRecord(key, snapshot)]
+  })
+}
+
+function topicOf(name: string, routed: readonly Routed[], { broker, timeMs, random }: GroupPlace): UnplacedTopic {
+  const { numPartitions, replicationFactor, configs } = internalTopic(name, broker)
+  const byPartition = groupBy(routed, ([route]) => partitionOf(route, numPartitions))
+  const partitions = Array.from({ length: numPartitions }, (_, partition) =>
+    partitionWith(byPartition.get(partition)?.map(([, record]) => record) ?? [], timeMs),
+  )
+  const options = new Map(configs.map(({ name, value }) => [name, value!]))
+  return { name, id: random.uuid(), options, replicationFactor, partitions }
+}
+
+function partitionWith(records: readonly ShardRecord[], timestamp: number): PlannedPartition {
+  const batches: Buffer[] = []
+  for (let first = 0, end = 0; first < records.length; first = end) {
+    for (let bytes = 0; end < records.length && bytes < BATCH_BYTES; end++) {
+      bytes += (records[end]!.key?.length ?? 0) + (records[end]!.value?.length ?? 0)
+    }
+    const some = records.slice(first, end).map(({ key, value }) => ({ key, value, timestamp }))
+    batches.push(buildBatch({ baseOffset: first, partitionLeaderEpoch: 0, records: some }))
+  }
+  const bytes = sum(batches.map(({ length }) => length))
+  return { startOffset: 0, endOffset: records.length, leaderEpoch: 0, bytes, batches }
+}

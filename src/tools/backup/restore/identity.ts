@@ -1,0 +1,60 @@
+/**
+ * Keeps two restores of one backup apart. Tiered storage reads and deletes objects by topic id, so two clusters with
+ * equal ids and one bucket delete each other's records.
+ *
+ * The machines of one restore must find the same ids without talking to each other. So the ids are a hash of all that
+ * the machines have in common: the label, the plan, and the addresses of the controllers. If two restores are equal in
+ * all of that, only the objects that the first one has uploaded can show it.
+ */
+import { mapConcurrently } from '../../../base/concurrency.js'
+import { unique } from '../../../base/lists.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { tieringSettingsOf } from '../../../config/tiering-settings.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { openStore } from '../../../object-store/open-store.js'
+import type { PlannedTopic, RestorePlan } from './plan-types.js'
+
+/**
+ * The addresses that go into the ids. The nodes of a cluster may name their controllers differently, so a restore
+ * demands equal lists only with tiered storage.
+ */
+export function controllerAddresses(config: BrokerConfig): string[] {
+  if (tieringSettingsOf(config) === null) return []
+  const { quorumVoters, quorumBootstrapServers } = config.node
+  const controllers = quorumVoters.length > 0 ? quorumVoters : quorumBootstrapServers
+  return unique(controllers.map(({ host, port }) => `${host.toLowerCase()}:${port}`)).sort()
+}
+
+/** Rejects if a cluster with the topic ids of the plan has used the tiered storage. Resolves with notes. */
+export async function checkLabelIsNew(plan: RestorePlan, config: BrokerConfig, signal?: AbortSignal) {
+  const settings = tieringSettingsOf(config)
+  if (settings === null) return []
+  const notes = [
+    `all nodes must name the same controllers (${controllerAddresses(config).join(', ')}). With these addresses, ` +
+      'never use this --label again for another cluster: it would delete the tiered objects of this one',
+  ]
+  let store: ObjectStore | undefined
+  let used: PlannedTopic | undefined
+  try {
+    store = await openStore(settings.location)
+    used = plan.topics[(await mapConcurrently(plan.topics, topic => hasObjects(store!, topic, signal))).indexOf(true)]
+  } catch (error) {
+    // A restore needs no tiered storage, and may run without its credentials.
+    signal?.throwIfAborted()
+    notes.push(`tiered storage cannot be checked for an earlier restore with this label: ${(error as Error).message}`)
+  } finally {
+    store?.close()
+  }
+  if (used === undefined) return notes
+  throw new Failure(
+    `${store!.url} already has objects of topic '${used.name}' from a restore with this label, and two such clusters ` +
+      "would delete each other's records. Use a new --label on all machines. To add this node to that cluster, " +
+      'start it with empty directories instead',
+  )
+}
+
+async function hasObjects(store: ObjectStore, { name, id }: PlannedTopic, signal?: AbortSignal): Promise<boolean> {
+  for await (const page of store.list(`${name}-${id}/`, signal)) if (page.length > 0) return true
+  return false
+}

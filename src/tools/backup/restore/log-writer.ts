@@ -1,0 +1,159 @@
+import { batchSizeAt, currentMagic, magic, noTimestamp, recordsCount } from '#protocol/records/batch.js'
+import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import type { LogConfig } from '#storage/log/log-config.js'
+import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '#storage/segment/any-batch.js'
+import type { PlannedPartition, RestorePlan } from './plan-types.js'
+
+/** The most bytes of one append, unless a single batch is larger. A segment ends only between two appends. */
+const APPEND_BYTES_MAX = 1024 * 1024
+/** The index of a segment has offsets of 31 bits, relative to its first one. */
+const APPEND_OFFSETS_MAX = 2 ** 30
+/** After this many bytes, a sync begins in the background, so that the device works while the next bytes are read. */
+const SYNC_BYTES = 16 * 1024 * 1024
+/** Segments are rolled by age at most this often within the retention. */
+const SEGMENTS_PER_RETENTION = 100
+const PRODUCER_EPOCH_MAX = 0x7fff
+
+/**
+ * The options for writing old records. Retention deletes whole segments, so segments still end by the age of their
+ * records. But a short `segment.ms` must not turn years of a quiet or compacted topic into a file for each batch.
+ */
+export function configForRestoring(config: LogConfig): LogConfig {
+  const { cleanupPolicy, retentionMs, segmentMs } = config
+  const expires = cleanupPolicy.delete && retentionMs >= 0
+  return {
+    ...config,
+    segmentMs: expires ? Math.max(segmentMs, retentionMs / SEGMENTS_PER_RETENTION) : Infinity,
+    maxCompactionLagMs: Infinity,
+  }
+}
+
+function hasNoRecords(batches: Buffer, at: number): boolean {
+  return magic(batches, at) === currentMagic && recordsCount(batches, at) === 0
+}
+
+/**
+ * Writes the same batches into the new logs of all local replicas of one partition, as their followers would.
+ *
+ * It leaves out the batches that compaction has emptied. A fetch ends with its segment, and KafkaJS repeats a fetch
+ * forever if the response has only such batches. Segments end at other offsets than in the source, so any of these
+ * batches could become the last of its segment.
+ */
+export class LogWriter {
+  readonly #create: (startOffset: number) => readonly PartitionLog[]
+  readonly #planned: PlannedPartition
+  readonly #timeMs: number
+  readonly #producerId: number
+  #lastTimestamp: number = noTimestamp
+  /** Empty until their first offset is known. */
+  #logs: readonly PartitionLog[] = []
+  #unsyncedBytes = 0
+
+  constructor(create: (startOffset: number) => readonly PartitionLog[], planned: PlannedPartition, plan: RestorePlan) {
+    this.#create = create
+    this.#planned = planned
+    this.#timeMs = plan.timeMs
+    this.#producerId = plan.producerId
+  }
+
+  /** Appends whole batches, and leaves out those from the planned end offset on. */
+  write(batches: Buffer): void {
+    for (let at = 0; at < batches.length && lastOffsetAt(batches, at) < this.#planned.endOffset; ) {
+      this.#begin(baseOffsetAt(batches, at))
+      const end = this.#endOfAppend(batches, at)
+      if (!hasNoRecords(batches, at)) this.#append(batches, at, end)
+      at = end
+    }
+    this.#unsyncedBytes += batches.length
+    if (this.#unsyncedBytes < SYNC_BYTES) return
+    this.#unsyncedBytes = 0
+    for (const log of this.#logs) log.syncInBackground()
+  }
+
+  /** Completes, syncs and closes the logs. */
+  async finish(): Promise<void> {
+    const { startOffset, endOffset } = this.#planned
+    this.#begin(startOffset)
+    if (this.#first.logEndOffset < endOffset) this.#fillUpTo(endOffset)
+    this.#abortOpenTransactions()
+    for (const log of this.#logs) log.advanceStart(startOffset)
+    await Promise.all(this.#logs.map(log => log.close()))
+    // The directory keeps its closed logs for the checkpoint files, which need no producers.
+    for (const log of this.#logs) log.state.forgetProducers()
+  }
+
+  get #first(): PartitionLog {
+    return this.#logs[0]!
+  }
+
+  /** The first batch may begin before the start offset, or after it in a compacted topic. */
+  #begin(firstOffset: number): void {
+    if (this.#logs.length === 0) this.#logs = this.#create(Math.min(firstOffset, this.#planned.startOffset))
+  }
+
+  /** Where the batches from `start` on must be split: to begin a new segment, or around a batch without records. */
+  #endOfAppend(batches: Buffer, start: number): number {
+    const { segmentBytes, segmentMs } = this.#first.config
+    const bytesMax = Math.min(APPEND_BYTES_MAX, segmentBytes / 4)
+    const offsetMax = Math.min(baseOffsetAt(batches, start) + APPEND_OFFSETS_MAX, this.#planned.endOffset - 1)
+    const timestampMax = maxTimestampAt(batches, start) + segmentMs / 4
+    let at = start
+    while (at < batches.length) {
+      const size = batchSizeAt(batches, at, batches.length)
+      if (size === 0) throw new Error('its last batch is incomplete')
+      // The log would ignore such a batch, as a follower does.
+      if (leaderEpochAt(batches, at) > this.#planned.leaderEpoch) throw new Error('a batch has an unknown leader epoch')
+      if (hasNoRecords(batches, at)) return at > start ? at : at + size
+      const isBeyond =
+        at + size - start > bytesMax ||
+        lastOffsetAt(batches, at) > offsetMax ||
+        maxTimestampAt(batches, at) > timestampMax
+      if (isBeyond && at > start) break
+      this.#lastTimestamp = maxTimestampAt(batches, at)
+      at += size
+    }
+    return at
+  }
+
+  #append(batches: Buffer, start: number, end: number): void {
+    const options = { origin: 'replication', leaderEpoch: this.#planned.leaderEpoch, nowMs: this.#timeMs } as const
+    for (const log of this.#logs) log.append(batches, start, end, options)
+  }
+
+  /**
+   * The last offsets have no record. A marker that ends no transaction keeps the end offset, and takes consumers and
+   * followers there. It has the time of the batch before it, so that retention and lookups by time do not change.
+   */
+  #fillUpTo(endOffset: number): void {
+    const marker = buildEndTransactionMarker({
+      type: 'ABORT',
+      producerId: this.#producerId,
+      producerEpoch: 0,
+      coordinatorEpoch: 0,
+      timestamp: this.#lastTimestamp < 0 ? this.#timeMs : this.#lastTimestamp,
+      baseOffset: endOffset - 1,
+      partitionLeaderEpoch: this.#planned.leaderEpoch,
+    })
+    this.#append(marker, 0, marker.length)
+  }
+
+  /** No coordinator of the new cluster knows these transactions, so they would hold the last stable offset forever. */
+  #abortOpenTransactions(): void {
+    if (this.#first.size === 0) return
+    const open = this.#first.activeProducers().filter(producer => producer.currentTransactionStartOffset >= 0)
+    for (const { producerId, producerEpoch, coordinatorEpoch } of open) {
+      const marker = buildEndTransactionMarker({
+        type: 'ABORT',
+        producerId,
+        // The higher epoch fences the producer, if it is still running.
+        producerEpoch: Math.min(producerEpoch + 1, PRODUCER_EPOCH_MAX),
+        coordinatorEpoch: Math.max(coordinatorEpoch, 0),
+        timestamp: this.#timeMs,
+        baseOffset: this.#first.logEndOffset,
+        partitionLeaderEpoch: this.#planned.leaderEpoch,
+      })
+      this.#append(marker, 0, marker.length)
+    }
+  }
+}

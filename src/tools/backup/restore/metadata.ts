@@ -1,0 +1,131 @@
+/**
+ * The metadata of a restored cluster. It looks like that of a cluster whose brokers have all shut down cleanly: they
+ * are registered and fenced, no partition has a leader, and the replicas are eligible leaders (KIP-966). A restored
+ * broker proves its clean shutdown with the epoch of its registration. One with an empty directory cannot, so it never
+ * becomes the leader of a partition that it has yet to copy.
+ */
+import { ErrorCode } from '#protocol/errors.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { topicConfigOf } from '../../../config/topic-config.js'
+import { alterClientQuotas } from '../../../controller/alter-client-quotas.js'
+import type { Command } from '../../../controller/command.js'
+import { Controller } from '../../../controller/controller.js'
+import { createAcls } from '../../../controller/create-acls.js'
+import type { Outcome } from '../../../kafka-client/failure.js'
+import { PermissionType } from '../../../metadata/acl/acl-codes.js'
+import { DirectoryId } from '../../../metadata/directory-id.js'
+import { bootstrapFeatureRecords } from '../../../metadata/format/bootstrap-records.js'
+import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
+import { brokerRecord, partitionRecord } from '../../../metadata/image-to-records.js'
+import { METADATA_VERSION, METADATA_VERSION_MAX } from '../../../metadata/metadata-version.js'
+import type { MetadataRecord } from '../../../metadata/record.js'
+import { MetadataState } from '../../../metadata/state/metadata-state.js'
+import { LeaderRecovery } from '../../../metadata/state/partition-state.js'
+import type { Random } from '../../../runtime/ports.js'
+import type { Manifest, SavedAcl } from '../format/manifest.js'
+import type { Changes } from './changes.js'
+import type { PlannedBroker, PlannedTopic } from './plan-types.js'
+
+/** A broker that registers gets a higher one. */
+export const RESTORED_BROKER_EPOCH = 0
+/** Producers of the old cluster may still be running, with ids that it gave out after the backup. */
+const PRODUCER_ID_GAP = 100_000_000
+
+/** An id that no producer of the old or the new cluster has. */
+export function unusedProducerId({ producerIdMax }: Manifest): number {
+  // Some hosted services draw ids from all 63 bits. Those are far above the ids that this cluster will give out.
+  const highest = producerIdMax < Number.MAX_SAFE_INTEGER / 2 ? producerIdMax : 0
+  return highest + PRODUCER_ID_GAP
+}
+
+export function clusterRecords(brokers: readonly PlannedBroker[], broker: BrokerConfig, nextProducerId: number) {
+  return [
+    ...brokers.map(one => registration(one, true)),
+    ...configRecords(ResourceType.BROKER, '', broker.clusterConfig),
+    { type: 'ProducerIdsRecord', version: 0, value: { brokerId: -1, brokerEpoch: -1, nextProducerId } },
+  ] satisfies MetadataRecord[]
+}
+
+export function topicRecords(topic: PlannedTopic, broker: BrokerConfig): MetadataRecord[] {
+  const { name, id, options } = topic
+  const { minInsyncReplicas } = topicConfigOf(broker, options)
+  const partitions = topic.replicas.map((replicas, index) => {
+    const partition = {
+      replicas,
+      directories: replicas.map(() => DirectoryId.UNASSIGNED),
+      isr: [],
+      removingReplicas: [],
+      addingReplicas: [],
+      // A leader that may commit records alone would leave the others eligible although they lack those records.
+      elr: minInsyncReplicas > 1 ? replicas : replicas.slice(0, 1),
+      lastKnownElr: [],
+      leader: NO_LEADER,
+      leaderRecoveryState: LeaderRecovery.RECOVERED,
+      leaderEpoch: topic.partitions[index]!.leaderEpoch,
+      partitionEpoch: 0,
+    }
+    return partitionRecord(id, index, partition, METADATA_VERSION_MAX)
+  })
+  const first: MetadataRecord = { type: 'TopicRecord', version: 0, value: { name, topicId: id } }
+  return [first, ...partitions, ...configRecords(ResourceType.TOPIC, name, options)]
+}
+
+export function configRecords(resourceType: number, resourceName: string, options: ReadonlyMap<string, string>) {
+  return [...options].map(
+    ([name, value]): MetadataRecord => ({
+      type: 'ConfigRecord',
+      version: 0,
+      value: { resourceType, resourceName, name, value },
+    }),
+  )
+}
+
+/** The records for ACLs and quotas. A controller checks them, because another kind of Kafka may have allowed more. */
+export function accessRecords(
+  { acls, quotas }: Pick<Manifest, 'acls' | 'quotas'>,
+  { broker, random, changes }: { readonly broker: BrokerConfig; readonly random: Random; readonly changes: Changes },
+): MetadataRecord[] {
+  const state = new MetadataState()
+  for (const record of bootstrapFeatureRecords(new Map([[METADATA_VERSION, METADATA_VERSION_MAX]])))
+    state.replay(record)
+  const identity = { nodeId: broker.node.nodeId, clusterId: '', supportedFeatures: [] }
+  const parts = { identity, staticConfig: broker, state, kraftVersion: () => 0, random, clock: { wallTime: () => 0 } }
+  const controller = new Controller(parts, 0)
+  const run = <R>(kind: string, name: string, command: Command<R>, resultOf: (response: R) => Outcome) => {
+    try {
+      const { records, response } = controller.evaluate(command, 0, 0)
+      const { errorCode, errorMessage } = resultOf(response)
+      if (errorCode !== ErrorCode.NONE) throw new Error(errorMessage ?? '')
+      for (const record of records) state.replay(record)
+      return records
+    } catch (error) {
+      changes.add(kind, name, `left out: ${(error as Error).message}`)
+      return []
+    }
+  }
+  const ofAcls = acls.flatMap(acl => {
+    const command = createAcls({ creations: [{ ...acl, resourcePatternType: acl.patternType }] })
+    return run('ACL', aclName(acl), command, ({ results }) => results[0]!)
+  })
+  const ofQuotas = quotas.flatMap(quota => {
+    const entity = Object.entries(quota.entity).map(([entityType, entityName]) => ({ entityType, entityName }))
+    const name = entity.map(({ entityType, entityName }) => `${entityType}=${entityName ?? '(default)'}`).join('/')
+    return Object.entries(quota.values).flatMap(([key, value]) => {
+      const entries = [{ entity, ops: [{ key, value, remove: false }] }]
+      const command = alterClientQuotas({ entries, validateOnly: false }, new Set())
+      return run('quota', `${key}=${value} of ${name}`, command, response => response.entries[0]!)
+    })
+  })
+  return [...ofAcls, ...ofQuotas]
+}
+
+function aclName({ principal, resourceName, permissionType }: SavedAcl): string {
+  return `that ${permissionType === PermissionType.DENY ? 'denies' : 'allows'} ${principal} '${resourceName}'`
+}
+
+export function registration({ id, rack }: PlannedBroker, fenced: boolean): MetadataRecord {
+  const unknown = { incarnationId: ZERO_UUID, endpoints: [], features: [], directories: [], cordonedDirectories: null }
+  const state = { fenced, inControlledShutdown: false, isMigratingZkBroker: false }
+  return brokerRecord({ id, rack, epoch: RESTORED_BROKER_EPOCH, ...unknown, ...state }, METADATA_VERSION_MAX)
+}

@@ -1,0 +1,32 @@
+import { ReplicaPlacement } from '../../../controller/replica-placement.js'
+import { MetadataState } from '../../../metadata/state/metadata-state.js'
+import { plan } from '../../../planner/plan.js'
+import type { Random } from '../../../runtime/ports.js'
+import { registration } from './metadata.js'
+import type { PlannedBroker, PlannedTopic, UnplacedTopic } from './plan-types.js'
+
+/** Places replicas as the controller does for new topics. Their sizes are known, so the planner then evens them out. */
+export function placed(
+  topics: readonly UnplacedTopic[],
+  brokers: readonly PlannedBroker[],
+  random: Random,
+): PlannedTopic[] {
+  const state = new MetadataState()
+  for (const broker of brokers) state.replay(registration(broker, false))
+  const placement = new ReplicaPlacement(state.cluster, random)
+  const replicasOf = new Map(
+    topics.map(one => [one.name, [...placement.place(one.partitions.length, one.replicationFactor)]]),
+  )
+  const partitions = topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ bytes }, partition) => {
+      const replicas = replicasOf.get(topic)![partition]!
+      const health = { leader: replicas[0]!, isr: replicas, minIsr: 1, isMoving: false }
+      return { topic, partition, replicas, directories: replicas.map(() => null), bytes, ...health }
+    }),
+  )
+  const nodes = brokers.map(broker => ({ ...broker, isUp: true, directories: [] }))
+  for (const { topic, partition, to } of plan({ nodes, partitions }, { evens: 'all' }).moves) {
+    replicasOf.get(topic)![partition] = to
+  }
+  return topics.map(topic => ({ ...topic, replicas: replicasOf.get(topic.name)! }))
+}

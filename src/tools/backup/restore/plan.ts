@@ -1,0 +1,149 @@
+import { createHash } from 'node:crypto'
+import { uuidOfHash } from '../../../base/hashed-uuid.js'
+import { sortedBy, unique } from '../../../base/lists.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { usage } from '../../../kafka-client/failure.js'
+import { scramRecord } from '../../../metadata/format/add-scram.js'
+import { ResourceType } from '../../../metadata/image.js'
+import type { MetadataRecord } from '../../../metadata/record.js'
+import { counted } from '../../../runtime/counted.js'
+import type { Random } from '../../../runtime/ports.js'
+import type { Manifest, SavedTopic } from '../format/manifest.js'
+import { mayRedeliver } from '../format/saved-offsets.js'
+import { Changes } from './changes.js'
+import { restoreDefaults } from './cluster-defaults.js'
+import { groupTopicsOf } from './group-topics.js'
+import { controllerAddresses } from './identity.js'
+import { accessRecords, clusterRecords, configRecords, topicRecords, unusedProducerId } from './metadata.js'
+import { placed } from './placement.js'
+import type { PlannedBroker, PlannedPartition, RestorePlan, UnplacedTopic } from './plan-types.js'
+import { seededRandom } from './seeded-random.js'
+import type { Source } from './source.js'
+import { groupOptionsOf, subscriptionOptionsOf, topicOptionsOf } from './topic-options.js'
+
+export interface PlanChoices {
+  /** All brokers of the new cluster. */
+  readonly brokers: readonly PlannedBroker[]
+  /** Tells this restore from all others. The ids and the placement follow from it and from the plan. */
+  readonly label: string
+  /** Changes the topic ids, but neither the cluster id nor the placement, which a dry run shows. */
+  readonly salt?: string
+  /** By default it is a hash of the plan, so that nodes with different plans refuse each other. */
+  readonly clusterId?: string | undefined
+  /** By default each topic keeps its own, if there are enough brokers. */
+  readonly replicationFactor?: number | undefined
+  readonly keepsOldRecords: boolean
+  /** Arguments of `--add-scram`. */
+  readonly addScram?: readonly string[] | undefined
+}
+
+/**
+ * `node` has the options of the new nodes. All topics get new ids: tiered storage reads and deletes objects by topic
+ * id, so the new cluster leaves those of the old one alone, even in the same bucket.
+ */
+export function planOf(source: Source, node: BrokerConfig, choices: PlanChoices): [RestorePlan, notes: string[]] {
+  const { manifest, timeMs } = source
+  const brokers = sortedBy(choices.brokers, ({ id }) => id)
+  if ((choices.replicationFactor ?? 1) > brokers.length) {
+    throw usage(
+      `--replication-factor ${choices.replicationFactor}: the cluster has ${counted(brokers.length, 'broker')}`,
+    )
+  }
+  const [broker, notes] = restoreDefaults(manifest, node)
+  // A draft with fixed ids shows all that the choices and options decide. The real ids follow from its hash.
+  const draft = planContents(source, broker, choices, seededRandom(''))
+  const seed = hashAll([
+    [manifest.id, timeMs, choices.label, choices.clusterId, controllerAddresses(node)],
+    ...draft.records,
+    ...draft.topics.map(one => [one.name, one.replicationFactor, one.partitions.length, [...one.options]]),
+  ])
+  const contents = planContents(source, broker, choices, seededRandom(`${seed} ${choices.salt ?? ''}`))
+  const topics = placed(contents.topics, brokers, seededRandom(seed))
+  const records = [...contents.records, ...topics.flatMap(topic => topicRecords(topic, broker))]
+  const clusterId =
+    choices.clusterId ?? hashAll([seed, ...topics.flatMap(one => topicRecords({ ...one, id: '' }, broker))])
+  const producerId = unusedProducerId(manifest)
+  return [
+    { clusterId, timeMs, producerId, defaults: broker.clusterConfig, topics, records },
+    [...notes, ...contents.notes],
+  ]
+}
+
+function hashAll(values: readonly unknown[]): string {
+  const hash = createHash('sha256')
+  for (const value of values) hash.update(JSON.stringify(value))
+  return uuidOfHash(hash.digest())
+}
+
+/** Plans the topics without their replicas, and the records of all other metadata. */
+function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices, random: Random) {
+  const { manifest, timeMs } = source
+  const brokers = sortedBy(choices.brokers, ({ id }) => id)
+  const changes = new Changes()
+  const saved = manifest.topics.map((topic): UnplacedTopic => {
+    const replicationFactor = factorOf(topic, choices, changes)
+    const options = topicOptionsOf(topic, { ...choices, broker, replicationFactor }, changes)
+    return { name: topic.name, id: random.uuid(), options, replicationFactor, partitions: partitionsOf(topic, source) }
+  })
+  const topicIds = new Map(saved.map(({ name, id }) => [name, id]))
+  const internal = groupTopicsOf(manifest.groups, { broker, topicIds, timeMs, random }).map(topic => ({
+    ...topic,
+    replicationFactor: Math.min(topic.replicationFactor, brokers.length),
+  }))
+  for (const { id } of manifest.groups.filter(mayRedeliver)) {
+    changes.add('share group', id, 'records that were acknowledged after the saved start offsets are delivered again')
+  }
+  const secrets = (choices.addScram ?? []).map(text => scramRecord(text, () => Buffer.from(random.uuid(), 'latin1')))
+  const records = [
+    ...clusterRecords(brokers, broker, unusedProducerId(manifest) + 1),
+    ...manifest.groups.flatMap(one => configRecords(ResourceType.GROUP, one.id, groupOptionsOf(one, broker, changes))),
+    ...Object.entries(manifest.clientMetrics ?? {}).flatMap(([name, options]) =>
+      configRecords(ResourceType.CLIENT_METRICS, name, subscriptionOptionsOf(name, options, changes)),
+    ),
+    ...accessRecords(manifest, { broker, random, changes }),
+    ...secrets,
+  ]
+  return {
+    topics: [...saved, ...internal],
+    records,
+    notes: [...changes.lines, ...accessNotes(manifest, secrets, broker)],
+  }
+}
+
+function factorOf({ name, replicationFactor }: SavedTopic, choices: PlanChoices, changes: Changes): number {
+  if (choices.replicationFactor !== undefined) return choices.replicationFactor
+  const factor = Math.min(Math.max(replicationFactor, 1), choices.brokers.length)
+  if (factor < replicationFactor) {
+    changes.add('topic', name, `the replication factor is ${factor} instead of ${replicationFactor}`)
+  }
+  return factor
+}
+
+function partitionsOf({ partitions }: SavedTopic, { bytes }: Source): PlannedPartition[] {
+  return partitions.map(({ log, startOffset, endOffset, leaderEpoch, lastBatch }) => ({
+    startOffset,
+    endOffset,
+    leaderEpoch: Math.max(0, leaderEpoch, lastBatch?.leaderEpoch ?? 0),
+    bytes: bytes.get(log) ?? 0,
+    batches: null,
+  }))
+}
+
+function accessNotes({ acls, scramUsers }: Manifest, secrets: readonly MetadataRecord[], broker: BrokerConfig) {
+  const added = secrets.flatMap(({ type, value }) => (type === 'UserScramCredentialRecord' ? value.name : []))
+  const lockedOut = scramUsers.filter(({ user }) => !added.includes(user))
+  const notes: string[] = []
+  if (lockedOut.length > 0) {
+    const { user, mechanism } = lockedOut[0]!
+    // The example is pasted into a shell, and the flag has no escapes.
+    const name = /^[\w.@-]+$/.test(user) ? user : 'NAME'
+    notes.push(
+      `a backup has no SCRAM secrets, so these users cannot log in: ${unique(lockedOut.map(one => one.user)).join(', ')}. ` +
+        `Add --add-scram '${mechanism}=[name=${name},password=...]', or run \`ottla users set\` later`,
+    )
+  }
+  if (acls.length > 0 && !broker.get('authorizer.class.name')) {
+    notes.push('the ACLs act only if the nodes start with authorizer.class.name')
+  }
+  return notes
+}

@@ -1,0 +1,119 @@
+/** Builds the directories of new nodes from a backup. No node runs meanwhile. See docs/restore.md. */
+
+import type { Disk } from '#storage/disk.js'
+import { maxTimestampAt } from '#storage/segment/any-batch.js'
+import { sum, unique } from '../../../base/lists.js'
+import type { BrokerConfig } from '../../../config/broker-config.js'
+import { EMPTY_CONFIG } from '../../../config/layers.js'
+import { topicConfigOf } from '../../../config/topic-config.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import type { Manifest } from '../format/manifest.js'
+import { readBatches, type SavedBatches } from '../format/read-batches.js'
+import { type ClusterFolder, Destination } from './destination.js'
+import { checkLabelIsNew } from './identity.js'
+import { type PlanChoices, planOf } from './plan.js'
+import type { RestorePlan } from './plan-types.js'
+import { noteTimestamp, readSource, type Source, type SourceChoices } from './source.js'
+import { checkNodes, type LocalNode, writeNodes } from './write-nodes.js'
+
+/** Records that retention deletes within this time count as expiring, because the nodes may not start at once. */
+const EXPIRY_MARGIN_MS = 3_600_000
+
+export interface RestoreOptions extends SourceChoices, PlanChoices {
+  readonly store: ObjectStore
+  readonly disk: Disk
+  /** The nodes whose directories are written. The plan uses the options of the first. */
+  readonly nodes: readonly LocalNode[]
+  /** Other machines restore further nodes with this label, so it is not random and may have been used before. */
+  readonly sharesLabel?: boolean
+  readonly folder?: ClusterFolder | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+export class Restore {
+  readonly plan: RestorePlan
+  /** Sentences about all that differs from the old cluster. */
+  readonly notes: string[]
+  /** The options of the first node, with the dynamic defaults of the plan. */
+  readonly #broker: BrokerConfig
+  readonly #options: RestoreOptions
+  readonly #source: Source
+  readonly #destination: Destination
+
+  /** Checks all that it can without the records. Changes no file. */
+  static async prepare(options: RestoreOptions): Promise<Restore> {
+    const { store, disk, nodes, folder = null, signal } = options
+    const directories = unique(nodes.flatMap(({ config: { node } }) => [...node.logDirs, node.metadataLogDir]))
+    const destination = new Destination(disk, directories, folder)
+    destination.expectNoData()
+    const source = await readSource(store, options, nodes[0]!.config.get('registry.topic')!, signal)
+    const restore = new Restore(options, source, destination)
+    if (options.sharesLabel) restore.notes.push(...(await checkLabelIsNew(restore.plan, restore.#broker, signal)))
+    return restore
+  }
+
+  private constructor(options: RestoreOptions, source: Source, destination: Destination) {
+    this.#options = options
+    this.#source = source
+    this.#destination = destination
+    const { config } = options.nodes[0]!
+    const [plan, notes] = planOf(source, config, options)
+    this.#broker = config.withDynamic(plan.defaults, EMPTY_CONFIG).config
+    this.plan = plan
+    this.notes = [...source.notes, ...notes]
+    checkNodes(plan, options.nodes, options.disk)
+  }
+
+  /** It has only what is restored. */
+  get manifest(): Manifest {
+    return this.#source.manifest
+  }
+
+  /** The size of the batches that these nodes hold, counting each replica or each partition. */
+  bytesOf(nodeIds: readonly number[], counting: 'replicas' | 'partitions'): number {
+    const ofTopics = this.plan.topics.map(({ partitions, replicas }) =>
+      partitions.map(({ bytes }, index) => {
+        const copies = replicas[index]!.filter(id => nodeIds.includes(id)).length
+        return bytes * (counting === 'replicas' ? copies : Math.min(copies, 1))
+      }),
+    )
+    return sum(ofTopics.map(sum))
+  }
+
+  /** The topics that will lose records to retention soon after the start. Before `run`, it may miss some. */
+  expiringTopics(nowMs: number): string[] {
+    const expiring = this.plan.topics.filter(({ name, options, partitions }) => {
+      const { cleanupPolicy, retentionMs, retentionBytes } = topicConfigOf(this.#broker, options)
+      const ageMs = nowMs + EXPIRY_MARGIN_MS - (this.#source.oldestMs.get(name) ?? Infinity)
+      const isLarge = retentionBytes >= 0 && partitions.some(({ bytes }) => bytes > retentionBytes)
+      return cleanupPolicy.delete && (isLarge || (retentionMs >= 0 && ageMs > retentionMs))
+    })
+    return expiring.map(({ name }) => name)
+  }
+
+  /** `onBytes` is called with the size of the batches that were just read. */
+  run(onBytes: (bytes: number) => void = () => {}): Promise<void> {
+    return writeNodes(this.plan, this.#options.nodes, this.#destination, isWanted => this.#read(isWanted, onBytes))
+  }
+
+  async *#read(
+    isWanted: (topic: string, partition: number) => boolean,
+    onBytes: (bytes: number) => void,
+  ): AsyncGenerator<SavedBatches> {
+    const { store, signal } = this.#options
+    const { manifest, oldestMs } = this.#source
+    // The reader needs no chunk of a partition that starts after its last batch.
+    const topics = manifest.topics.map(topic => ({
+      ...topic,
+      partitions: topic.partitions.map((saved, index) =>
+        isWanted(topic.name, index) ? saved : { ...saved, startOffset: Number.MAX_SAFE_INTEGER },
+      ),
+    }))
+    for await (const batches of readBatches(store, { ...manifest, topics }, signal)) {
+      signal?.throwIfAborted()
+      noteTimestamp(oldestMs, batches.topic.name, maxTimestampAt(batches.bytes, 0))
+      yield batches
+      onBytes(batches.bytes.length)
+    }
+  }
+}

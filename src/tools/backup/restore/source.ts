@@ -1,0 +1,123 @@
+/** Chooses what to restore: one of the backups, some of its topics, and perhaps an earlier end. */
+import { Failure, suggestion } from '../../../kafka-client/failure.js'
+import type { ObjectStore } from '../../../object-store/object-store.js'
+import { dateOf } from '../../../runtime/node/real-time.js'
+import { damaged } from '../format/document.js'
+import type { Manifest, SavedGroup, SavedTopic } from '../format/manifest.js'
+import { neededObjects, readBatches } from '../format/read-batches.js'
+import { limitOffset } from '../format/saved-offsets.js'
+import { mayBeCompacted } from '../source/options.js'
+import { isSelected, matches } from '../source/selection.js'
+import { type BackupChoices, chooseBackup } from './choice.js'
+import { cutAt } from './cut.js'
+
+export type SourceChoices = BackupChoices
+
+export interface Source {
+  /** It has only what is restored. */
+  readonly manifest: Manifest
+  /** The time that the restored cluster shows, ms since 1970. */
+  readonly timeMs: number
+  /** By log. */
+  readonly bytes: ReadonlyMap<string, number>
+  /** By topic: it has records with this timestamp or an older one. */
+  readonly oldestMs: Map<string, number>
+  readonly notes: readonly string[]
+}
+
+/** Reads the manifest and the index. Only a cut reads the records, too. */
+export async function readSource(
+  store: ObjectStore,
+  choices: SourceChoices,
+  schemaTopic: string,
+  signal?: AbortSignal,
+): Promise<Source> {
+  const { name: chosen, manifest: whole, next, notes: ofChoice } = await chooseBackup(store, choices, signal)
+  if (!isCoherent(whole.topics)) throw damaged(store, chosen.key, 'its topics contradict each other')
+  const notes = [...ofChoice, ...whole.problems.map(problem => `the backup reports: ${problem}`)]
+  if (!whole.hasExactOffsets && whole.groups.length > 0) {
+    notes.push('groups that commit in transactions may be behind their output, and process some records again')
+  }
+  let topics = selected(whole.topics, choices, schemaTopic)
+  const timeMs = Math.min(choices.atMs ?? Infinity, whole.timeMs)
+  if (timeMs < whole.timeMs) {
+    // A record may have an older timestamp than its schema, so the schemas stay.
+    const others = topics.filter(({ name }) => name !== schemaTopic)
+    const cut = await cutAt(timeMs, others, readBatches(store, { ...whole, topics: others }, signal))
+    topics = [...cut, ...topics.filter(({ name }) => name === schemaTopic)]
+    notes.push(
+      `the records are cut at ${textOfTime(timeMs)} by their timestamps. All else is from ${textOfTime(whole.timeMs)}: ` +
+        'a group that had read beyond the cut continues there',
+    )
+    const tables = others.filter(mayBeCompacted).map(({ name }) => name)
+    if (tables.length > 0) {
+      notes.push(
+        `keys that changed after the cut may have lost their earlier values to compaction in ${tables.join(', ')}`,
+      )
+    }
+  } else if (next !== null) {
+    notes.push(
+      `this is the last backup before ${textOfTime(choices.atMs!)}. For the records up to that time, add --backup ${next.id}`,
+    )
+  }
+  const manifest = { ...whole, topics, groups: groupsWithin(whole.groups, topics) }
+  return { manifest, timeMs, notes, ...(await measure(store, manifest, signal)) }
+}
+
+export function textOfTime(timeMs: number): string {
+  return dateOf(timeMs).toISOString()
+}
+
+function isCoherent(topics: readonly SavedTopic[]): boolean {
+  const isDistinct = (names: readonly string[]): boolean => new Set(names).size === names.length
+  const all = topics.flatMap(({ partitions }) => partitions)
+  return (
+    isDistinct(topics.map(({ name }) => name)) &&
+    isDistinct(all.map(({ log }) => log)) &&
+    topics.every(({ partitions }) => partitions.length > 0) &&
+    all.every(({ startOffset, endOffset }) => startOffset <= endOffset)
+  )
+}
+
+function selected(all: readonly SavedTopic[], choices: SourceChoices, schemaTopic: string): SavedTopic[] {
+  const { topics: patterns = [], exclude = [] } = choices
+  const names = all.map(({ name }) => name)
+  const unknown = [...patterns, ...exclude].find(pattern => !names.some(name => matches(pattern, name)))
+  if (unknown !== undefined) throw new Failure(`the backup has no topic '${unknown}'${suggestion(unknown, names)}`)
+  const topics = patterns.length === 0 ? [] : [...patterns, schemaTopic]
+  return all.filter(({ name }) => isSelected({ topics, exclude }, name))
+}
+
+/** Keeps the offsets of the restored partitions, and none beyond their ends. */
+function groupsWithin(groups: readonly SavedGroup[], topics: readonly SavedTopic[]): SavedGroup[] {
+  const partitionsOf = new Map(topics.map(({ name, partitions }) => [name, partitions]))
+  return groups.map(group => ({
+    ...group,
+    offsets: group.offsets.flatMap(one => {
+      const endOffset = partitionsOf.get(one.topic)?.[one.partition]?.endOffset
+      return endOffset === undefined ? [] : limitOffset(one, endOffset)
+    }),
+  }))
+}
+
+async function measure(store: ObjectStore, manifest: Manifest, signal?: AbortSignal) {
+  const logs = new Map(
+    manifest.topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ log, endOffset }) => [log, { name, endOffset }]),
+    ),
+  )
+  const [bytes, oldestMs] = [new Map<string, number>(), new Map<string, number>()]
+  for await (const { chunks } of neededObjects(store, manifest, signal)) {
+    for (const { log, baseOffset, size, maxTimestamp } of chunks) {
+      const { name, endOffset } = logs.get(log)!
+      if (baseOffset >= endOffset) continue
+      bytes.set(log, (bytes.get(log) ?? 0) + size)
+      noteTimestamp(oldestMs, name, maxTimestamp)
+    }
+  }
+  return { bytes, oldestMs }
+}
+
+export function noteTimestamp(oldestMs: Map<string, number>, topic: string, timestamp: number): void {
+  if (timestamp >= 0) oldestMs.set(topic, Math.min(oldestMs.get(topic) ?? Infinity, timestamp))
+}

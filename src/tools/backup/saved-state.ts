@@ -1,0 +1,94 @@
+/** Turns a snapshot into the topics and groups of a manifest. */
+import { sortedBy } from '../../base/lists.js'
+import { Failure } from '../../kafka-client/failure.js'
+import { inOrder } from '../../kafka-client/partitions.js'
+import type { Chunk, DataObject } from './format/index-pages.js'
+import type { Manifest, SavedGroup, SavedOffset, SavedPartition, SavedTopic } from './format/manifest.js'
+import { limitOffset, mayRedeliver } from './format/saved-offsets.js'
+import { LogCopy } from './log-copy.js'
+import type { Partitions } from './source/partitions.js'
+import type { Report } from './source/report.js'
+import type { Snapshot } from './source/snapshot.js'
+
+/** A partition that cannot be read is saved as stale, unless that could split a transaction. */
+export function savedTopics(
+  { topics, cut, timeMs }: Snapshot,
+  { unavailable, refusedOptions }: Partitions,
+  hasUncutCommits: boolean,
+  report: Report,
+): SavedTopic[] {
+  const hasCommits = hasUncutCommits || topics.some(({ logs }) => logs.some(log => log.hasCommits))
+  return sortedBy(topics, ({ name }) => name).map(({ logs, previous: before, ...topic }) => {
+    if (refusedOptions.has(topic.name)) report.problem(refusedOptions.get(topic.name)!)
+    const partitions = logs.map(log => {
+      const { name, unread, holes } = log
+      const skipped = unread === null ? undefined : `offsets ${unread.startOffset} to ${unread.endOffset - 1}`
+      const reason = unavailable.get(log) ?? skipped
+      if (reason !== undefined && hasCommits) {
+        const remedy = `To save the other topics, add --exclude ${log.topic}`
+        throw new Failure(`${name} cannot be read, and may have parts of transactions (${reason}). ${remedy}`)
+      }
+      if (unavailable.has(log)) {
+        const { saved, extent } = salvage(log, before?.partitions[log.partition])
+        report.problem(`${name} cannot be read, and is ${extent} (${reason}).`)
+        return saved
+      }
+      if (skipped !== undefined) report.problem(`${name} cannot be read at ${skipped}, and lacks records there.`)
+      if (holes.isInDoubt) {
+        report.problem(`${name} may have deleted keys: its delete.retention.ms is too short for the time of a copy.`)
+      }
+      const isRight = skipped === undefined && !holes.isInDoubt && !holes.areNew && !log.isOvertaken
+      return isRight ? log.saved(cut.late, timeMs) : log.savedAsStale(cut.late)
+    })
+    return { ...topic, partitions }
+  })
+}
+
+/** What a backup keeps of an unavailable partition: its `old` state, unless a first copy has come further. */
+function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedPartition; extent: string } {
+  const { after } = log
+  if (log.isFirstCopy && after !== null && after.endOffset > (old?.endOffset ?? 0)) {
+    return { saved: after, extent: `saved only before offset ${after.endOffset}` }
+  }
+  const copy = new LogCopy(log, old ?? null)
+  copy.holes.limitTombstones(log.holes.progress.tombstoneMs)
+  return { saved: copy.savedAsStale(new Set()), extent: old === undefined ? 'empty' : 'as in the previous backup' }
+}
+
+/** Leaves out what was copied of a partition before it became unavailable. */
+export function addedTo(topics: readonly SavedTopic[], objects: readonly DataObject[]): DataObject[] {
+  const ends = new Map(topics.flatMap(({ partitions }) => partitions.map(({ log, endOffset }) => [log, endOffset])))
+  const isSaved = ({ log, endOffset }: Chunk) => endOffset <= (ends.get(log) ?? 0)
+  return objects.map(object => ({ ...object, chunks: object.chunks.filter(isSaved) }))
+}
+
+/** The groups with their offsets in the saved partitions. `readClusterOptions` adds their options. */
+export function savedGroups(
+  snapshot: Snapshot,
+  topics: readonly SavedTopic[],
+  previous: Manifest | null,
+  report: Report,
+): SavedGroup[] {
+  const found = new Set(snapshot.groups.map(({ id }) => id))
+  const continued = new Set(snapshot.topics.flatMap(topic => topic.previous?.name ?? []))
+  const carried = (snapshot.isComplete ? [] : (previous?.groups ?? []))
+    .filter(({ id }) => !found.has(id))
+    .map(group => ({ ...group, offsets: group.offsets.filter(({ topic }) => continued.has(topic)) }))
+  const partitionsOf = new Map(topics.map(({ name, partitions }) => [name, partitions]))
+  const withinSaved = (one: SavedOffset): SavedOffset[] => {
+    const end = partitionsOf.get(one.topic)?.[one.partition]?.endOffset
+    if (end === undefined || one.offset < 0) return []
+    return [limitOffset(one, end)]
+  }
+  const groups = [...snapshot.groups, ...carried].map(group => ({
+    ...group,
+    offsets: inOrder(group.offsets.flatMap(withinSaved)),
+  }))
+  for (const { id } of groups.filter(mayRedeliver)) {
+    report.note(
+      `After a restore, share group '${id}' may get acknowledged records again, because its state cannot be read ` +
+        'from __share_group_state.',
+    )
+  }
+  return groups
+}

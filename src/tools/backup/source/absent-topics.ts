@@ -1,0 +1,49 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { unique } from '../../../base/lists.js'
+import { hiddenTopics } from '../../../kafka-client/admin/hidden-topics.js'
+import { Survey } from '../../../kafka-client/admin/survey.js'
+import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import type { SavedTopic } from '../format/manifest.js'
+import type { Partitions } from './partitions.js'
+import type { Report } from './report.js'
+import { isSelected, matches, type Selection } from './selection.js'
+
+/** Reports the topics that a user would expect, but that are not among `saved`. Returns those that are refused. */
+export async function reportAbsentTopics(
+  { client, visibleNames, forbidden }: Partitions,
+  selection: Selection,
+  saved: readonly SavedTopic[],
+  previous: readonly string[],
+  report: Report,
+): Promise<string[]> {
+  const names = new Set(saved.map(({ name }) => name))
+  const isAbsent = (name: string) => !names.has(name) && isSelected(selection, name)
+  const lost = previous.filter(isAbsent)
+  const named = selection.topics.filter(name => !name.includes('*') && isAbsent(name))
+  const hidden = await hiddenOf(client, visibleNames, unique([...lost, ...named]))
+  const refused = unique([...forbidden, ...hidden]).filter(isAbsent)
+  for (const name of refused) {
+    const hint = name === SCHEMAS_TOPIC ? ' To read the schemas from their registry, add --registry URL.' : ''
+    report.problem(`Topic '${name}' is left out: TOPIC_AUTHORIZATION_FAILED.${hint}`)
+  }
+  for (const name of lost.filter(one => !refused.includes(one))) report.note(`Topic '${name}' was deleted.`)
+  for (const pattern of selection.topics) {
+    if ([...names, ...refused].some(name => matches(pattern, name))) continue
+    report.problem(`No topic that can be saved matches '${pattern}'.`)
+  }
+  return refused
+}
+
+/** A list of all topics silently leaves out those that the user may not describe, so this looks for them. */
+async function hiddenOf(client: Client, visible: ReadonlySet<string>, expected: readonly string[]): Promise<string[]> {
+  const { brokers, topics } = await client.metadata(expected)
+  const ids = brokers.map(({ nodeId }) => nodeId)
+  const onDisks = await hiddenTopics(new Survey(client), ids, visible).catch(error => {
+    if (error instanceof Failure) return []
+    throw error
+  })
+  const refused = topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+  return [...onDisks, ...refused.map(({ name }) => name!)]
+}

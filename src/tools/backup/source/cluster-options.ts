@@ -1,0 +1,129 @@
+/**
+ * The options of brokers, groups and client metrics subscriptions. Many users of hosted clusters lack DescribeConfigs
+ * on the cluster, so a refusal of that permission is a note. The saved topics have their inherited values anyway.
+ */
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { ListConfigResources } from '#protocol/messages/list-config-resources.js'
+import { sortedBy, unique } from '../../../base/lists.js'
+import { type ConfigEntry, configResource, SECRET_NAME } from '../../../kafka-client/admin/configs.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { checked, Failure, hasCode, isTemporary } from '../../../kafka-client/failure.js'
+import { ResourceType } from '../../../metadata/image.js'
+import { brokerDefaultNames } from '../format/broker-defaults.js'
+import type { Manifest, SavedBrokerOptions, SavedGroup } from '../format/manifest.js'
+import { readOptions } from './options.js'
+import type { Report } from './report.js'
+
+/** The progress of the balancer is stored as an option, but nobody has chosen it. */
+const BALANCER_STATE = 'auto.balance.state'
+
+interface Listing {
+  /** The groups that have options, whether they exist or not. Null if the cluster does not tell. */
+  readonly groups: readonly string[] | null
+  readonly subscriptions: readonly string[]
+  /** The cluster does not know ListConfigResources, so it is older than the options of groups. */
+  readonly isOld: boolean
+}
+
+/**
+ * Reads the options that belong to no topic. `groups` is null if the backup saves none. The result has the groups that
+ * have offsets or options.
+ */
+export async function readClusterOptions(
+  client: Client,
+  groups: readonly SavedGroup[] | null,
+  previous: Manifest | null,
+  report: Report,
+): Promise<Pick<Manifest, 'groups' | 'brokerOptions' | 'clientMetrics'>> {
+  const listing = await listResources(client, report)
+  const brokerOptions = await readBrokerOptions(client, report)
+  const { found, refusals } = await readOptions(client, 'subscription', listing.subscriptions)
+  for (const sentence of refusals.values()) report.problem(sentence)
+  return {
+    groups: groups === null ? [] : await addGroupOptions(client, groups, listing, previous?.groups ?? [], report),
+    ...(brokerOptions && { brokerOptions }),
+    clientMetrics: Object.fromEntries([...found].map(([name, { options }]) => [name, options])),
+  }
+}
+
+async function listResources(client: Client, report: Report): Promise<Listing> {
+  const { BROKER, CLIENT_METRICS, GROUP } = ResourceType
+  try {
+    const request = { resourceTypes: [BROKER, CLIENT_METRICS, GROUP] }
+    const { configResources } = await client.retrying(async () =>
+      checked(await client.toAny(ListConfigResources, request), 'the cluster'),
+    )
+    const named = (type: number) =>
+      configResources.filter(one => one.resourceType === type).map(one => one.resourceName)
+    // Version 0 lists only subscriptions. The brokers show that the response has a later version.
+    return {
+      groups: named(BROKER).length > 0 ? named(GROUP) : null,
+      subscriptions: named(CLIENT_METRICS),
+      isOld: false,
+    }
+  } catch (error) {
+    const isOld = hasCode(error, ErrorCode.UNSUPPORTED_VERSION)
+    if (!isOld) reportUnread('client metrics, and of groups that do not exist,', error, report)
+    return { groups: null, subscriptions: [], isOld }
+  }
+}
+
+async function readBrokerOptions(client: Client, report: Report): Promise<SavedBrokerOptions | null> {
+  const toValues = (entries: readonly ConfigEntry[]) =>
+    Object.fromEntries(
+      entries.flatMap(({ name, value }) => (value === null || SECRET_NAME.test(name) ? [] : [[name, value]])),
+    )
+  const names = brokerDefaultNames()
+  let attempts = 0
+  try {
+    return await client.retrying(async () => {
+      const brokers = sortedBy((await client.metadata([])).brokers, ({ nodeId }) => nodeId)
+      const { nodeId = -1 } = brokers[attempts++ % brokers.length] ?? {}
+      const node = await configResource(client, 'broker', String(nodeId)).read()
+      const cluster = await configResource(client, 'cluster', '').read()
+      return {
+        cluster: toValues(cluster.filter(({ name, source }) => source === 'cluster' && name !== BALANCER_STATE)),
+        node: toValues(node.filter(({ name, source }) => names.has(name) && ['file', 'broker'].includes(source))),
+      }
+    })
+  } catch (error) {
+    reportUnread('the brokers', error, report)
+    return null
+  }
+}
+
+function reportUnread(subject: string, error: unknown, report: Report): void {
+  if (!(error instanceof Failure) || error.code === ErrorCode.NONE) throw error
+  const sentence = `The options of ${subject} cannot be read: ${errorName(error.code)}.`
+  if (isTemporary(error)) report.problem(sentence)
+  else report.note(sentence)
+}
+
+/**
+ * Options belong to the name of a group. They may be set before it exists, and a restored group counts as classic until
+ * a member joins. So neither the type nor the offsets show whether a group has options.
+ */
+async function addGroupOptions(
+  client: Client,
+  groups: readonly SavedGroup[],
+  listing: Listing,
+  previous: readonly SavedGroup[],
+  report: Report,
+): Promise<SavedGroup[]> {
+  const hasOptions = ({ options }: SavedGroup): boolean => Object.keys(options).length > 0
+  const before = new Map(previous.filter(hasOptions).map(({ id, options }) => [id, options]))
+  const byId = new Map(groups.map(group => [group.id, group]))
+  const modern = groups.filter(({ type, offsets }) => type !== 'classic' && offsets.length > 0).map(({ id }) => id)
+  const expected = new Set(listing.groups ?? [...modern, ...before.keys()])
+  const asked = unique([...expected, ...(listing.groups === null && !listing.isOld ? byId.keys() : [])])
+  const { found, refusals } = await readOptions(client, 'group', asked)
+  for (const [id, sentence] of refusals) {
+    if (expected.has(id)) report.problem(sentence)
+    else report.note('Some classic or unused groups may have options that this user may not read.')
+  }
+  const all = unique([...byId.keys(), ...asked]).map(id => ({
+    ...(byId.get(id) ?? { id, type: 'classic', offsets: [] }),
+    options: (refusals.has(id) ? before.get(id) : found.get(id)?.options) ?? {},
+  }))
+  return sortedBy(all, ({ id }) => id).filter(group => group.offsets.length > 0 || hasOptions(group))
+}

@@ -1,0 +1,56 @@
+import { ListTransactions } from '#protocol/messages/list-transactions.js'
+import { allFinished } from '../../../base/concurrency.js'
+import { unique } from '../../../base/lists.js'
+import { OPEN_STATES } from '../../../kafka-client/admin/transaction-states.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { Failure, isTemporary, refusal } from '../../../kafka-client/failure.js'
+import type { Calm } from '../cut.js'
+
+/** What the transaction coordinators tell during one series of samples. */
+export class Coordinators {
+  readonly calms: Calm[] = []
+  readonly #client: Client
+  /** The coordinators are asked only if there is doubt about some producers. */
+  #doubtful: readonly number[]
+  readonly #committing = new Set<number>()
+  /** Whether each round of requests has met a coordinator that was unreachable or loading. */
+  #isSomeAway = true
+
+  constructor(client: Client, doubtful: readonly number[]) {
+    this.#client = client
+    this.#doubtful = unique(doubtful)
+  }
+
+  /** Whether there is a sign that the open transaction of a producer has COMMIT markers in other partitions. */
+  mayBeCommitting(producerId: number): boolean {
+    return this.#isSomeAway || this.#committing.has(producerId)
+  }
+
+  async askBefore(slot: number): Promise<void> {
+    if (this.#doubtful.length === 0) return
+    const client = this.#client
+    const { brokers } = await client.metadata([])
+    // The first finds the producers of hanging transactions, and the second those that have started since.
+    const requests = [
+      { stateFilters: [], producerIdFilters: this.#doubtful },
+      { stateFilters: OPEN_STATES, producerIdFilters: [] },
+    ]
+    try {
+      const responses = await allFinished(
+        brokers.flatMap(({ nodeId }) => requests.map(request => client.toBroker(nodeId, ListTransactions, request))),
+      )
+      this.#isSomeAway &&= responses.some(response => isTemporary(refusal(response, 'transactions')))
+      const states = responses.flatMap(({ transactionStates }) => transactionStates)
+      const busy = new Set(states.filter(one => one.transactionState.startsWith('Prepare')).map(one => one.producerId))
+      for (const { producerId, transactionState } of states) {
+        if (transactionState === 'PrepareCommit') this.#committing.add(producerId)
+        if (!busy.has(producerId)) this.calms.push({ producerId, slot })
+      }
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error
+      if (isTemporary(error)) return
+      this.#isSomeAway = false
+      this.#doubtful = []
+    }
+  }
+}

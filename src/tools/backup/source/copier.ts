@@ -1,0 +1,281 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import { Failure, refusal } from '../../../kafka-client/failure.js'
+import { EARLIEST, type Fetched, fetchFromLeader, LATEST } from '../../../kafka-client/leader-requests.js'
+import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
+import { recycleFrame } from '../../../peers/spare-frames.js'
+import { LogCopy, type Taken } from '../log-copy.js'
+import type { ObjectWriter } from '../object-writer.js'
+import type { OtherHistory } from '../same-history.js'
+import { HeldChunks } from './held-chunks.js'
+import type { Partitions } from './partitions.js'
+import type { Report } from './report.js'
+import { OFFSETS_TOPIC } from './selection.js'
+import { skipUnreadable } from './unreadable.js'
+
+const MIB = 1024 * 1024
+/** The total size of fetch responses, divided among the leaders: 1 to 4 MiB each. Each has two responses in memory. */
+const RESPONSES_BYTES = 32 * MIB
+const PARTITIONS_PER_FETCH = 500
+const WAIT_MS = 500
+const EMPTY_FETCHES_MAX = 3
+const CATCH_UPS_MAX = 4
+/** How often a partition is copied anew because a second reading has differed from the first. */
+const MISMATCHES_MAX = 3
+/** Each unreadable range of a partition costs a timeout. */
+const SKIPS_MAX = 4
+/** Kafka Streams deletes the records of these topics as soon as it has processed them. */
+const REPARTITION_TOPIC = /-(repartition|subscription-(registration|response)(-\d+)?-topic)$/i
+
+type Fail = (log: LogCopy, error: unknown) => void
+type Store = (log: LogCopy, taken: Taken) => Promise<void>
+
+export interface CopierParts {
+  readonly partitions: Partitions
+  readonly writer: ObjectWriter
+  readonly report: Report
+  wallTime(): number
+  onProgress(): void
+}
+
+/** Fetches partitions up to their targets. It reads uncommitted records, so an open transaction holds nothing back. */
+export class Copier {
+  readonly #parts: CopierParts
+  readonly #chunks: HeldChunks
+  /** The number of fetches in a row that brought nothing, although the partition was the first in the request. */
+  readonly #emptyFetches = new WeakMap<LogCopy, number>()
+  readonly #mismatches = new Map<LogCopy, number>()
+  readonly #volatileTopics = new Set<string>()
+  #responseBytes = MIB
+
+  constructor(parts: CopierParts) {
+    this.#parts = parts
+    this.#chunks = new HeldChunks(parts.writer)
+  }
+
+  /** The partitions whose records may be gone soon after they were written. */
+  get volatileLogs(): LogCopy[] {
+    return this.#parts.partitions.logs.filter(
+      ({ topic }) => this.#volatileTopics.has(topic) || REPARTITION_TOPIC.test(topic),
+    )
+  }
+
+  markVolatile({ topic }: LogCopy): void {
+    this.#volatileTopics.add(topic)
+  }
+
+  /** Also hands the chunks of earlier urgent copies to the writer. */
+  async copy(logs: readonly LogCopy[]): Promise<void> {
+    const { partitions } = this.#parts
+    for (let pending = logs, skips = 0; pending.length > 0; skips++) {
+      await this.#copy(pending, (log, taken) => this.#chunks.write(log, taken))
+      const stuck = skips < SKIPS_MAX ? pending.filter(log => partitions.unavailable.has(log)) : []
+      for (const log of stuck) await skipUnreadable(partitions, log)
+      pending = stuck.filter(log => partitions.isUsable(log))
+    }
+    await this.#chunks.flush()
+  }
+
+  /** Copies without waiting for the store, as far as the memory allows. */
+  copyUrgently(logs: readonly LogCopy[]): Promise<void> {
+    return this.#copy(logs, (log, taken) => this.#chunks.hold(log, taken))
+  }
+
+  /** Copies the volatile partitions up to their ends, so that a cut right after it needs only their newest records. */
+  async catchUp(): Promise<void> {
+    const logs = this.volatileLogs
+    for (let count = 0; count < CATCH_UPS_MAX; count++) {
+      await this.beginCut(logs)
+      await this.sample(logs, 0)
+      await this.copyUrgently(logs)
+      if (!this.#chunks.hasOverflowed && logs.every(log => log.sampleCount > 0)) return
+      await this.#chunks.flush()
+    }
+  }
+
+  /** Follows the log start offsets, and resolves with the time of the new cut. */
+  async beginCut(logs: readonly LogCopy[]): Promise<number> {
+    for (const [log, start] of await this.#parts.partitions.offsets(logs, EARLIEST)) this.#startAt(log, start)
+    const timeMs = this.#parts.wallTime()
+    for (const log of logs) log.beginCut(timeMs)
+    return timeMs
+  }
+
+  /** Reads the high watermarks. A copy that lacks an earlier sample gets no more, and so misses this cut. */
+  async sample(logs: readonly LogCopy[], slot: number): Promise<void> {
+    for (const [log, end] of await this.#parts.partitions.offsets(logs, LATEST)) {
+      if (end < Math.max(log.offset, log.target)) this.#copyAnew(log, 'diverged')
+      else if (log.sampleCount >= slot) log.setSample(slot, end)
+    }
+  }
+
+  async #copy(logs: readonly LogCopy[], store: Store): Promise<void> {
+    const { partitions } = this.#parts
+    const hasArrived = (log: LogCopy) => partitions.isUsable(log) && log.sampleCount > 0 && log.isDone
+    await this.#read(logs, store)
+    await this.#settleDoubts(logs.filter(log => log.holes.isInDoubt && hasArrived(log)))
+    for (const log of logs) if (!log.holes.isInDoubt && hasArrived(log)) log.complete()
+  }
+
+  async #read(logs: readonly LogCopy[], store: Store): Promise<void> {
+    const pending = logs.filter(log => !log.isDone)
+    const leaders = new Set(pending.map(({ leader }) => leader)).size
+    this.#responseBytes = Math.max(MIB, Math.min(4 * MIB, Math.floor(RESPONSES_BYTES / leaders)))
+    await this.#parts.partitions.atLeaders(pending, (led, fail) => this.#drain(led, fail, store))
+  }
+
+  /** Compares the copies with a second reading, which is not stored. Those that differ start anew. See `holes.ts`. */
+  async #settleDoubts(logs: readonly LogCopy[]): Promise<void> {
+    const readings = new Map<LogCopy, LogCopy>()
+    for (const log of logs) {
+      if (log.holes.digest === null) this.#restartInDoubt(log)
+      else if ((this.#mismatches.get(log) ?? 0) <= MISMATCHES_MAX) readings.set(log, newReading(log))
+    }
+    await this.#read([...readings.values()], async () => {})
+    for (const [log, reading] of readings) {
+      this.#parts.partitions.unavailable.delete(reading)
+      if (reading.offset === log.offset && reading.holes.digest === log.holes.digest) {
+        log.holes.dropDoubt()
+        continue
+      }
+      const count = (this.#mismatches.get(log) ?? 0) + 1
+      this.#mismatches.set(log, count)
+      if (count <= MISMATCHES_MAX) this.#restartInDoubt(log)
+    }
+  }
+
+  #restartInDoubt(log: LogCopy): void {
+    if (log.isFirstCopy) this.markVolatile(log)
+    log.restart()
+  }
+
+  /** Reports the records that no backup has. The cut does not need them, unless the copy `isOvertaken`. */
+  #startAt(log: LogCopy, offset: number): void {
+    if (offset > log.offset && log.offset > 0) this.markVolatile(log)
+    if (!log.isFirstCopy) reportUnsaved(this.#parts.report, log, log.offset, offset)
+    log.startAt(offset)
+  }
+
+  /** The source has lost records, as after an unclean election, or may have. Older backups keep them. */
+  #copyAnew(log: LogCopy, reason: OtherHistory): void {
+    const verb = reason === 'diverged' ? 'no longer has' : 'is copied again, because nothing proves that it still has'
+    const hasSaved = log.offset > 0 && log.topic !== OFFSETS_TOPIC
+    if (hasSaved)
+      this.#parts.report.note(`${log.name} ${verb} the records before offset ${log.offset} that were saved.`)
+    log.restart()
+  }
+
+  /** Resolves with whether it has made progress. The next fetch is on its way while a response is being stored. */
+  async #drain(led: readonly LogCopy[], fail: Fail, store: Store): Promise<boolean> {
+    const { partitions, onProgress } = this.#parts
+    const queue = new Set(led)
+    let hasProgress = false
+    for (let next = this.#fetch(queue); next !== null; ) {
+      const { asked, sentMs, results, error } = await next
+      partitions.signal.throwIfAborted()
+      const taken: [LogCopy, Taken][] = []
+      for (const [at, log] of asked.entries()) {
+        try {
+          if (results === undefined) throw error
+          const result = results[at]!
+          if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#findStart(log)
+          else for (const one of this.#take(log, result, sentMs, at === 0)) taken.push([log, one])
+          if (log.isDone || !partitions.isUsable(log)) queue.delete(log)
+        } catch (reason) {
+          queue.delete(log)
+          // Without leader epochs, an error is the only sign of another leader.
+          log.needsCheck ||= log.leaderEpoch < 0
+          fail(log, reason instanceof InvalidRecordError ? new Failure(`${log.name}: ${reason.message}`) : reason)
+        }
+      }
+      next = this.#fetch(queue)
+      for (const [log, one] of taken) if (log.topic !== OFFSETS_TOPIC) await store(log, one)
+      if (taken.length > 0) recycleFrame(taken[0]![1].bytes)
+      hasProgress ||= taken.length > 0
+      onProgress()
+    }
+    return hasProgress
+  }
+
+  /**
+   * Brokers fill a response in the order of the request, and only the first partition may exceed the limits or, with
+   * Kafka, be read from tiered storage. A partition stays the first until it is done, which also suits read-ahead.
+   */
+  #fetch(queue: ReadonlySet<LogCopy>) {
+    const asked: LogCopy[] = []
+    for (const log of queue) if (asked.push(log) === PARTITIONS_PER_FETCH) break
+    if (asked.length === 0) return null
+    const { client } = this.#parts.partitions
+    const positions = asked.map(({ topic, partition, leader, leaderEpoch, fetchOffset }) => {
+      return { topic, partition, leader, leaderEpoch, topicId: ZERO_UUID, offset: fetchOffset }
+    })
+    const sentMs = this.#parts.wallTime()
+    const waitMs = Math.min(WAIT_MS, Math.floor(client.timeoutMs / 3))
+    return fetchFromLeader(client, positions, { isCommitted: false, waitMs, partitionBytes: this.#responseBytes }).then(
+      results => ({ asked, sentMs, results, error: undefined }),
+      (error: unknown) => ({ asked, sentMs, results: undefined, error }),
+    )
+  }
+
+  #take(log: LogCopy, fetched: Fetched, sentMs: number, isFirst: boolean): Taken[] {
+    if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return []
+    if (fetched.errorCode !== ErrorCode.NONE) throw refusal(fetched, log.name)
+    const { fetchOffset } = log
+    let taken = log.take(fetched.records, sentMs, this.#parts.wallTime())
+    if (taken !== null || log.fetchOffset !== fetchOffset || log.isDone) this.#emptyFetches.delete(log)
+    else if (isFirst) taken = this.#gotNothing(log, fetched)
+    if (typeof taken === 'string') this.#copyAnew(log, taken)
+    else if (log.holes.isInDoubt && log.holes.digest === null) this.#restartInDoubt(log)
+    else if (taken !== null) return [taken]
+    return []
+  }
+
+  #gotNothing(log: LogCopy, { highWatermark, records }: Fetched): OtherHistory | null {
+    const count = (this.#emptyFetches.get(log) ?? 0) + 1
+    this.#emptyFetches.set(log, count)
+    if (count < EMPTY_FETCHES_MAX) return null
+    // An empty response may also mean that tiered storage is slow, but a compacted topic cannot be tiered.
+    const policy = this.#parts.partitions.topicOf(log)
+    const isCompacted = { ...policy?.inherited, ...policy?.options }['cleanup.policy']?.includes('compact')
+    const isAtEnd = isCompacted && records.length === 0 && highWatermark >= log.target
+    // The target itself is lost, as after an unclean election.
+    const isLost = highWatermark >= 0 && highWatermark < log.target
+    if (!isAtEnd && !isLost) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
+    this.#emptyFetches.delete(log)
+    return isLost ? 'diverged' : log.takeNothing()
+  }
+
+  async #findStart(log: LogCopy): Promise<void> {
+    const { partitions } = this.#parts
+    const { fetchOffset, leaderEpoch } = log
+    const start = (await partitions.offsets([log], EARLIEST)).get(log)
+    if (start === undefined) return
+    if (start > fetchOffset) {
+      this.#startAt(log, start)
+      this.markVolatile(log)
+      log.isOvertaken = true
+      return
+    }
+    const end = (await partitions.offsets([log], LATEST)).get(log)
+    if (end === undefined) return
+    if (end < log.target || log.leaderEpoch !== leaderEpoch) return this.#copyAnew(log, 'diverged')
+    // The log has this offset, so tiered storage does not find its segment.
+    throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
+  }
+}
+
+/** Reports the records between the end of a saved log and the start offset that the source has now. */
+export function reportUnsaved(report: Report, id: TopicPartition, savedEnd: number, startOffset: number): void {
+  if (startOffset <= savedEnd || REPARTITION_TOPIC.test(id.topic)) return
+  report.problem(`${nameOf(id)}: offsets ${savedEnd} to ${startOffset - 1} were deleted before they were saved.`)
+}
+
+/** An empty copy that aims at the offsets which `log` has. */
+function newReading(log: LogCopy): LogCopy {
+  const { leader, leaderEpoch, isCompacted } = log
+  const reading = Object.assign(new LogCopy(log, null), { leader, leaderEpoch, isCompacted })
+  reading.startAt(log.startOffset)
+  reading.setSample(0, log.offset)
+  return reading
+}

@@ -1,0 +1,107 @@
+/** The groups of a cluster with their offsets, as their coordinators tell them. */
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { ListGroups } from '#protocol/messages/list-groups.js'
+import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { allFinished, mapConcurrently } from '../../../base/concurrency.js'
+import { batches, groupBy } from '../../../base/lists.js'
+import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
+import { groupOffsets, offsetFetchOf, outcomesOf } from '../../../kafka-client/admin/group-offsets.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { checked, Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
+import { leaderless } from '../../../kafka-client/partitions.js'
+import type { SavedGroup, SavedOffset } from '../format/manifest.js'
+import type { Partitions } from './partitions.js'
+import type { Report } from './report.js'
+import { OFFSETS_TOPIC } from './selection.js'
+import { addShareProgress } from './share-progress.js'
+
+const GROUPS_PER_REQUEST = 200
+
+export interface FoundGroups {
+  /** Without their options. */
+  readonly groups: readonly SavedGroup[]
+  /** False if coordinators were not available. */
+  readonly isComplete: boolean
+}
+
+export async function readGroups(partitions: Partitions, report: Report): Promise<FoundGroups> {
+  const { groups, isComplete } = await askCoordinators(partitions.client, report)
+  return { groups: await addShareProgress(partitions, groups, report), isComplete }
+}
+
+async function askCoordinators(client: Client, report: Report): Promise<FoundGroups> {
+  const groups = new Map<string, SavedGroup>()
+  try {
+    await client.retrying(async () => {
+      const before = await coordinatorsOf(client)
+      await allFinished(before.brokers.map(broker => readFrom(client, broker, groups, report)))
+      // No broker may have listed the groups of a coordinator that has moved meanwhile.
+      const { leaders } = await coordinatorsOf(client)
+      if (leaders.includes(-1)) throw leaderless({ topic: OFFSETS_TOPIC, partition: leaders.indexOf(-1) })
+      if (String(leaders) !== String(before.leaders)) throw refusal({ errorCode: ErrorCode.NOT_COORDINATOR }, 'groups')
+    })
+    return { groups: [...groups.values()], isComplete: true }
+  } catch (error) {
+    if (!(error instanceof Failure) || error.code === ErrorCode.NONE) throw error
+    report.problem(`Some groups cannot be read, and have the offsets of the previous backup: ${error.message}`)
+    return { groups: [...groups.values()], isComplete: false }
+  }
+}
+
+async function coordinatorsOf(client: Client) {
+  const { brokers, topics } = await client.metadata([OFFSETS_TOPIC])
+  const partitions = (topics[0]?.partitions ?? []).toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+  return { brokers: brokers.map(({ nodeId }) => nodeId), leaders: partitions.map(({ leaderId }) => leaderId) }
+}
+
+async function readFrom(client: Client, broker: number, groups: Map<string, SavedGroup>, report: Report) {
+  const response = await client.toBroker(broker, ListGroups, { statesFilter: [], typesFilter: [] })
+  const listed = checked(response, `the groups of broker ${broker}`)
+    .groups.filter(({ groupId }) => backupNameOf(groupId) === null)
+    .map(({ groupId, groupType }) => ({ id: groupId, type: groupType.toLowerCase() || 'classic' }))
+  const keep = async (group: (typeof listed)[number], read: () => SavedOffset[] | Promise<SavedOffset[]>) => {
+    try {
+      groups.set(group.id, { ...group, options: {}, offsets: await read() })
+    } catch (error) {
+      if (!(error instanceof Failure) || error.code === ErrorCode.NONE || isTemporary(error)) throw error
+      if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return
+      report.problem(`Group '${group.id}' is left out: ${errorName(error.code)}.`)
+    }
+  }
+  const readCommitted = async (some: typeof listed): Promise<void> => {
+    const response = await client.toBroker(broker, OffsetFetch, offsetFetchOf(some.map(({ id }) => id)))
+    // Before version 8, a request has only one group.
+    if (response.groups.length === 0 && some.length > 1) {
+      return void (await mapConcurrently(some, group => readCommitted([group])))
+    }
+    for (const group of some) {
+      const found = response.groups.find(({ groupId }) => groupId === group.id) ?? response
+      await keep(group, () => {
+        for (const outcome of outcomesOf(found)) checked(outcome, `group '${group.id}'`)
+        return found.topics.flatMap(({ name, partitions }) =>
+          partitions.map(one => ({
+            topic: name,
+            partition: one.partitionIndex,
+            offset: one.committedOffset,
+            leaderEpoch: one.committedLeaderEpoch,
+            metadata: one.metadata ?? '',
+          })),
+        )
+      })
+    }
+  }
+  const byKind = groupBy(listed, ({ type }) => type === 'share')
+  await mapConcurrently(byKind.get(true) ?? [], group =>
+    keep(group, async () => {
+      const offsets = await groupOffsets(client, group.id, 'share').read()
+      return offsets.map(({ topic, partition, offset }) => ({
+        topic,
+        partition,
+        offset,
+        leaderEpoch: -1,
+        metadata: '',
+      }))
+    }),
+  )
+  for (const some of batches(byKind.get(false) ?? [], GROUPS_PER_REQUEST)) await readCommitted(some)
+}

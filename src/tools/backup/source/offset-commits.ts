@@ -1,0 +1,74 @@
+import { messageCodec } from '#protocol/codec.js'
+import { OffsetCommitKey, OffsetCommitValue } from '#protocol/internal/group-records.js'
+import { readRecords } from '#protocol/records/reader.js'
+import { entryOf } from '../../../base/lists.js'
+import { readerOf } from '../../../coordinator/record-codec.js'
+import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
+import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
+import type { Part } from '../cut.js'
+import type { SavedGroup, SavedOffset } from '../format/manifest.js'
+import type { LogCopy } from '../log-copy.js'
+
+interface Commit extends TopicPartition {
+  readonly group: string
+  /** Null for a deletion. */
+  readonly value: SavedOffset | null
+  readonly part: Part | null
+}
+
+/**
+ * The end of `__consumer_offsets`. OffsetFetch does not tell which transaction has committed an offset, so its result
+ * cannot match a cut. The backup therefore notes the last stable offsets of that topic, asks the coordinators, and then
+ * applies the commits from those offsets on, as far as the cut keeps them. The topic itself is not saved.
+ */
+export class OffsetCommits {
+  /** False after a record that this version cannot read. */
+  isReadable = true
+  readonly #commits: Commit[] = []
+
+  listenTo(log: LogCopy): void {
+    log.onBatch = (bytes, position, part) => {
+      try {
+        for (const { key, value, offset } of readRecords(bytes, position)) {
+          if (key !== null && (part !== null || log.slotOf(offset) === 0)) this.#add(key, value, part)
+        }
+      } catch {
+        this.isReadable = false
+      }
+    }
+  }
+
+  appliedTo(groups: readonly SavedGroup[], late: ReadonlySet<Part>): SavedGroup[] {
+    const byId = new Map(groups.map(group => [group.id, group]))
+    const offsets = new Map(groups.map(group => [group.id, new Map(group.offsets.map(one => [nameOf(one), one]))]))
+    for (const commit of this.#commits) {
+      const { group, value, part } = commit
+      if (part !== null && (!part.marker?.isCommit || late.has(part))) continue
+      if (value === null) offsets.get(group)?.delete(nameOf(commit))
+      else entryOf(offsets, group, () => new Map()).set(nameOf(commit), value)
+    }
+    return [...offsets].map(([id, own]) => ({
+      ...(byId.get(id) ?? { id, type: 'classic', options: {} }),
+      offsets: [...own.values()],
+    }))
+  }
+
+  #add(key: Uint8Array, bytes: Uint8Array | null, part: Part | null): void {
+    const keyReader = readerOf(key)
+    // Types 0 and 1 are offsets, and have the same fields.
+    if (keyReader.int16() > OffsetCommitKey.key) return
+    const { group, topic, partition } = messageCodec(OffsetCommitKey, 0).read(keyReader)
+    if (backupNameOf(group) !== null) return
+    const reader = bytes && readerOf(bytes)
+    const found = reader && messageCodec(OffsetCommitValue, reader.int16()).read(reader)
+    const value = found && {
+      topic,
+      partition,
+      offset: found.offset,
+      leaderEpoch: found.leaderEpoch,
+      metadata: found.metadata,
+    }
+    this.#commits.push({ group, topic, partition, value, part })
+    if (value !== null) part?.consumed.push({ partition: nameOf(value), offset: value.offset })
+  }
+}

@@ -1,0 +1,79 @@
+/** The options of topics, groups and client metrics subscriptions. */
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { batches } from '../../../base/lists.js'
+import { findOption } from '../../../config/options.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { checked, isTemporary, refusal } from '../../../kafka-client/failure.js'
+import type { SavedTopic } from '../format/manifest.js'
+
+const RESOURCES_PER_REQUEST = 500
+const DAY_MS = 86_400_000
+const KINDS = {
+  topic: { resourceType: 2, ownSource: 1 },
+  group: { resourceType: 32, ownSource: 8 },
+  subscription: { resourceType: 16, ownSource: 7 },
+} as const
+const GONE: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.GROUP_ID_NOT_FOUND]
+
+export type Options = Pick<SavedTopic, 'options' | 'inherited'>
+
+/** `refusals` has a sentence for each name whose options cannot be read. */
+export async function readOptions(client: Client, kind: keyof typeof KINDS, names: readonly string[]) {
+  const { resourceType, ownSource } = KINDS[kind]
+  const found = new Map<string, Options>()
+  const refusals = new Map<string, string>()
+  for (const some of batches(names, RESOURCES_PER_REQUEST)) {
+    const resources = some.map(resourceName => ({ resourceType, resourceName, configurationKeys: null }))
+    const results = await client.retrying(async () => {
+      const { results } = await client.toAny(DescribeConfigs, { resources })
+      const failed = results.find(one => !GONE.includes(one.errorCode) && isTemporary(refusal(one, kind)))
+      if (failed !== undefined) checked(failed, `${kind} '${failed.resourceName}'`)
+      return results
+    })
+    for (const { errorCode, resourceName, configs } of results) {
+      // Brokers before Kafka 4.0 do not know the options of groups.
+      if (GONE.includes(errorCode) || errorCode === ErrorCode.INVALID_REQUEST) continue
+      if (errorCode !== ErrorCode.NONE) {
+        refusals.set(resourceName, `The options of ${kind} '${resourceName}' cannot be read: ${errorName(errorCode)}.`)
+        continue
+      }
+      const valuesOf = (isWanted: (config: (typeof configs)[number]) => boolean) =>
+        Object.fromEntries(
+          configs.filter(one => one.value !== null && isWanted(one)).map(one => [one.name, one.value!]),
+        )
+      found.set(resourceName, {
+        options: valuesOf(({ configSource }) => configSource === ownSource),
+        inherited: valuesOf(({ configSource, name }) => configSource !== ownSource && hasBrokerDefault(name)),
+      })
+    }
+  }
+  return { found, refusals }
+}
+
+function hasBrokerDefault(name: string): boolean {
+  return (findOption('topic', name)?.synonyms.length ?? 0) > 0
+}
+
+function optionOf({ options, inherited }: Options, name: string): string | undefined {
+  return options[name] ?? inherited[name]
+}
+
+/** A topic whose options are not known may be compacted. */
+export function mayBeCompacted(options: Options): boolean {
+  return optionOf(options, 'cleanup.policy')?.includes('compact') ?? true
+}
+
+/** For how long a tombstone is certain to stay. */
+export function tombstoneMsOf(options: Options): number {
+  return Number(optionOf(options, 'delete.retention.ms') ?? 0)
+}
+
+/** Tells apart topics whose records become garbage at very different times. */
+export function lifetimeOf(options: Options): string {
+  if (mayBeCompacted(options)) return 'compacted'
+  const ms = Number(optionOf(options, 'retention.ms'))
+  if (ms >= 0 && ms <= 2 * DAY_MS) return 'days'
+  const isLimited = (ms >= 0 && ms <= 35 * DAY_MS) || Number(optionOf(options, 'retention.bytes')) >= 0
+  return isLimited ? 'weeks' : 'years'
+}

@@ -1,0 +1,279 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { ZERO_UUID } from '#protocol/schema.js'
+import { allFinished } from '../../../base/concurrency.js'
+import { batches, entryOf, unique } from '../../../base/lists.js'
+import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
+import { checked, Failure, isTemporary } from '../../../kafka-client/failure.js'
+import { listFromLeader } from '../../../kafka-client/leader-requests.js'
+import { byLeader } from '../../../kafka-client/partitions.js'
+import type { SavedTopic } from '../format/manifest.js'
+import { LogCopy } from '../log-copy.js'
+import type { MarkState } from '../mark.js'
+import { lifetimeOf, mayBeCompacted, type Options, readOptions, tombstoneMsOf } from './options.js'
+import type { Report } from './report.js'
+import { isSelected, OFFSETS_TOPIC, type Selection } from './selection.js'
+
+const PARTITIONS_PER_REQUEST = 2000
+/** A compacted partition is copied anew when it has doubled, and has grown by this much. */
+const GROWTH_BYTES_MIN = 256 * 1024
+
+export interface SourceTopic extends Options {
+  readonly name: string
+  readonly id: string | null
+  readonly replicationFactor: number
+  /** The same topic in the previous backup. */
+  readonly previous: SavedTopic | undefined
+  readonly logs: readonly LogCopy[]
+}
+
+type TopicMetadata = ClusterMetadata['topics'][number]
+
+/** The selected partitions of a cluster and their leaders, during one backup. */
+export class Partitions {
+  /** Partitions that could not be read until the timeout, with the reason. */
+  readonly unavailable = new Map<LogCopy, string>()
+  /** Topics that the user may describe, but not read. */
+  readonly forbidden = new Set<string>()
+  /** A sentence for each topic whose options the user may not read. */
+  readonly refusedOptions = new Map<string, string>()
+  readonly client: Client
+  readonly signal: AbortSignal
+  readonly #selection: Selection
+  readonly #report: Report
+  readonly #mark: MarkState
+  readonly #previous: ReadonlyMap<string, SavedTopic>
+  /** All copies of this backup. Stale metadata may hide a partition for a while, and it must not get a second one. */
+  readonly #copies = new Map<string, LogCopy>()
+  /** The unavailable partitions that another leader may be able to serve, with their last error codes. */
+  readonly #timedOut = new Map<LogCopy, number>()
+  #topics = new Map<string, SourceTopic>()
+  #metadata = new Map<string, TopicMetadata>()
+
+  constructor(
+    client: Client,
+    selection: Selection,
+    previous: readonly SavedTopic[],
+    mark: MarkState,
+    report: Report,
+    signal: AbortSignal,
+  ) {
+    this.client = client
+    this.signal = signal
+    this.#selection = selection
+    this.#report = report
+    this.#mark = mark
+    this.#previous = new Map(previous.map(topic => [topic.name, topic]))
+  }
+
+  /** As of the last `discover`, without those that were deleted or forbidden since. */
+  get topics(): SourceTopic[] {
+    return [...this.#topics.values()].filter(({ name }) => this.#exists(name))
+  }
+
+  get logs(): LogCopy[] {
+    return this.topics.flatMap(({ logs }) => logs).filter(log => !this.unavailable.has(log))
+  }
+
+  get visibleNames(): Set<string> {
+    return new Set(this.#metadata.keys())
+  }
+
+  /** The selected topics that the backup lacks in whole or in part, although they are `listed` or have an error. */
+  findMissing(listed: readonly TopicMetadata[]): string[] {
+    const failed = [...this.#metadata.values()].filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    const missing = [...listed, ...failed].filter(one => {
+      const topic = this.#topics.get(one.name!)
+      return this.#isSelected(one) && (topic?.id !== idOf(one) || topic.logs.length < one.partitions.length)
+    })
+    return unique(missing.map(({ name }) => name!))
+  }
+
+  topicOf(log: LogCopy): SourceTopic | undefined {
+    return this.#topics.get(log.topic)
+  }
+
+  isUsable(log: LogCopy): boolean {
+    return this.isListed(log) && !this.forbidden.has(log.topic) && !this.unavailable.has(log)
+  }
+
+  /** Whether a partition is unavailable because its leader has not responded. */
+  isUnreachable(log: LogCopy): boolean {
+    const code = this.#timedOut.get(log)
+    return code === ErrorCode.NETWORK_EXCEPTION || code === ErrorCode.REQUEST_TIMED_OUT
+  }
+
+  /** Whether the last `refresh` has found this partition. */
+  isListed({ topic, knownTopicId, partition }: LogCopy): boolean {
+    const found = this.#metadata.get(topic)
+    return found !== undefined && idOf(found) === knownTopicId && partition < found.partitions.length
+  }
+
+  /** New copies of the partitions of `__consumer_offsets`, or null if the user may not read it. */
+  async offsetLogs(): Promise<LogCopy[] | null> {
+    const [topic] = (await this.client.metadata([OFFSETS_TOPIC])).topics
+    if (topic?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return []
+    if (topic?.errorCode !== ErrorCode.NONE || this.forbidden.has(OFFSETS_TOPIC)) return null
+    this.#metadata.set(OFFSETS_TOPIC, topic)
+    const logs = topic.partitions.map(
+      (_, partition) => new LogCopy({ topic: OFFSETS_TOPIC, knownTopicId: idOf(topic), partition }, null),
+    )
+    for (const log of logs) log.isCompacted = true
+    this.#setLeaders(logs)
+    return logs
+  }
+
+  /** Finds the topics, their partitions and their leaders. Those that are known keep their copies and options. */
+  async discover(): Promise<void> {
+    await this.#readTopics(name => !this.#exists(name))
+    for (const log of this.#timedOut.keys()) {
+      const { leader, leaderEpoch } = log
+      this.#setLeaders([log])
+      if (log.leader === null || (log.leader === leader && log.leaderEpoch === leaderEpoch)) continue
+      this.#timedOut.delete(log)
+      this.unavailable.delete(log)
+    }
+    this.#setLeaders(this.logs)
+  }
+
+  /** Reads all topics and their options again, and resolves with the partitions that are not among `known`. */
+  async rediscover(known: readonly LogCopy[]): Promise<LogCopy[]> {
+    await this.#readTopics(() => true)
+    const old = new Set(known)
+    const added = this.logs.filter(log => !old.has(log))
+    this.#setLeaders(added)
+    return added
+  }
+
+  /** Finds out which topics still exist, and the leaders of `logs`. */
+  async refresh(logs: readonly LogCopy[]): Promise<void> {
+    const { topics } = await this.client.metadata(null)
+    this.#metadata = new Map(topics.map(topic => [topic.name ?? '', topic]))
+    this.#setLeaders(logs)
+  }
+
+  /**
+   * Calls `visit` with the partitions of each leader, until it has failed for none. A partition that fails for good, or
+   * until the timeout, becomes unavailable. The timeout starts again whenever `visit` resolves with true.
+   */
+  async atLeaders(
+    logs: readonly LogCopy[],
+    visit: (led: readonly LogCopy[], fail: (log: LogCopy, error: unknown) => void) => Promise<boolean>,
+  ): Promise<void> {
+    let retry = this.client.retry(this.signal)
+    for (let pending = logs; ; ) {
+      this.signal.throwIfAborted()
+      const failures = new Map<LogCopy, Failure>()
+      const fail = (log: LogCopy, error: unknown) => {
+        if (!(error instanceof Failure) || this.signal.aborted) throw error
+        if (error.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.forbidden.add(log.topic)
+        else if (isTemporary(error)) failures.set(log, error)
+        else this.unavailable.set(log, error.message)
+      }
+      const usable = pending.filter(log => this.isUsable(log))
+      const results = await allFinished(byLeader(usable).map(led => visit(led, fail)))
+      if (failures.size === 0) return
+      if (results.includes(true)) retry = this.client.retry(this.signal)
+      if (retry.deadline.leftMs <= 0) {
+        for (const [log, { message }] of failures) this.unavailable.set(log, message)
+        for (const [log, { code }] of failures) this.#timedOut.set(log, code)
+        return
+      }
+      await retry.pause()
+      pending = [...failures.keys()]
+      await this.refresh(pending)
+    }
+  }
+
+  /** ListOffsets. It leaves out the partitions that are no longer usable. */
+  async offsets(logs: readonly LogCopy[], timestamp: number, isCommitted = false): Promise<Map<LogCopy, number>> {
+    const offsets = new Map<LogCopy, number>()
+    await this.atLeaders(logs, async (led, fail) => {
+      const list = async (some: readonly LogCopy[]) => {
+        const listing = listFromLeader(this.client, some, timestamp, isCommitted)
+        const results = await listing.catch(error => void some.map(log => fail(log, error)))
+        for (const [at, result] of results?.entries() ?? []) {
+          try {
+            const errorCode = result.errorCode || (result.offset < 0 ? ErrorCode.OFFSET_NOT_AVAILABLE : 0)
+            offsets.set(some[at]!, checked({ ...result, errorCode }, some[at]!.name).offset)
+          } catch (error) {
+            fail(some[at]!, error)
+          }
+        }
+      }
+      await allFinished([...batches(led, PARTITIONS_PER_REQUEST)].map(list))
+      return false
+    })
+    return offsets
+  }
+
+  async #readTopics(needsOptions: (name: string) => boolean): Promise<void> {
+    await this.refresh([])
+    const selected = [...this.#metadata.values()].filter(one => one.partitions.length > 0 && this.#isSelected(one))
+    const names = selected.map(({ name }) => name!).filter(needsOptions)
+    const { found, refusals } = await readOptions(this.client, 'topic', names)
+    for (const name of names) {
+      if (found.has(name)) this.refusedOptions.delete(name)
+      else this.refusedOptions.set(name, refusals.get(name) ?? `The options of topic '${name}' cannot be read.`)
+    }
+    this.#topics = new Map(selected.map(one => [one.name!, this.#topicOf(one, found.get(one.name!))]))
+  }
+
+  #isSelected({ name, isInternal }: TopicMetadata): boolean {
+    return !isInternal && isSelected(this.#selection, name!) && !this.forbidden.has(name!)
+  }
+
+  #exists(name: string): boolean {
+    const found = this.#metadata.get(name)
+    return found !== undefined && !this.forbidden.has(name) && idOf(found) === this.#topics.get(name)?.id
+  }
+
+  #setLeaders(logs: readonly LogCopy[]): void {
+    const byNumber = new Map<string, Map<number, TopicMetadata['partitions'][number]>>()
+    for (const log of logs) {
+      if (!byNumber.has(log.topic)) {
+        const partitions = this.#metadata.get(log.topic)?.partitions ?? []
+        byNumber.set(log.topic, new Map(partitions.map(one => [one.partitionIndex, one])))
+      }
+      const { leaderId = -1, leaderEpoch = -1 } = byNumber.get(log.topic)!.get(log.partition) ?? {}
+      log.needsCheck ||= leaderEpoch !== log.leaderEpoch || leaderEpoch < 0 || log.knownTopicId === null
+      log.leader = leaderId < 0 ? null : leaderId
+      log.leaderEpoch = leaderEpoch
+    }
+  }
+
+  #topicOf(metadata: TopicMetadata, found: Options | undefined): SourceTopic {
+    const name = metadata.name!
+    const id = idOf(metadata)
+    const known = this.#exists(name) ? this.#topics.get(name) : undefined
+    const before = this.#previous.get(name)
+    const previous = before?.id === id && before.partitions.length <= metadata.partitions.length ? before : undefined
+    if (before !== undefined && previous === undefined) this.#report.note(`Topic '${name}' was created again.`)
+    const current = found ?? known ?? previous ?? { options: {}, inherited: {} }
+    const { options, inherited } = current
+    const isCompacted = mayBeCompacted(current)
+    const logs = metadata.partitions.map((_, partition) => {
+      const log = entryOf(this.#copies, `${name} ${id} ${partition}`, () => {
+        const saved = previous?.partitions[partition] ?? null
+        const hasDoubled = saved !== null && !saved.isStale && saved.bytes > 2 * saved.firstBytes + GROWTH_BYTES_MIN
+        const copy = new LogCopy({ topic: name, knownTopicId: id, partition }, isCompacted && hasDoubled ? null : saved)
+        copy.lifetime = lifetimeOf(current)
+        copy.holes.limitTombstones(tombstoneMsOf(previous ?? current))
+        copy.needsCheck = this.#mark === 'missing'
+        // An interrupted run writes no mark, and its first copies must be continued.
+        copy.mayBeRolledBack = this.#mark === 'missing' || (this.#mark === 'unknown' && !copy.isFirstCopy)
+        return copy
+      })
+      log.isCompacted = isCompacted
+      log.topicOptions = { options, inherited }
+      log.holes.limitTombstones(tombstoneMsOf(current))
+      return log
+    })
+    // A partition has more replicas while it is moved.
+    const replicationFactor = metadata.partitions.reduce((least, one) => Math.min(least, one.replicaNodes.length), 1e4)
+    return { name, id, replicationFactor, options, inherited, previous, logs }
+  }
+}
+
+function idOf({ topicId }: TopicMetadata): string | null {
+  return topicId === ZERO_UUID ? null : topicId
+}

@@ -1,0 +1,96 @@
+/**
+ * For a schema registry whose topic cannot be read, as with hosted ones. Its schemas are read through its API, and are
+ * saved as the topic `_schemas` that a registry would have written. So a restore needs to know only topics.
+ */
+import { buildBatch } from '#protocol/records/build.js'
+import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
+import type { RegistryAccess } from '../../../serde/registry/access.js'
+import {
+  callRegistry,
+  getList,
+  getSchema,
+  nullFor,
+  segment,
+  unexpected,
+} from '../../../serde/registry/registry-calls.js'
+import { configPath, mapInGroups, versionsOf } from '../../../serde/registry/subjects.js'
+import { decodeRecord } from '../../../services/registry/store/decode.js'
+import { encodeRecord } from '../../../services/registry/store/encode.js'
+import type { RegistryRecord } from '../../../services/registry/store/records.js'
+import { checksumOf } from '../format/index-pages.js'
+import type { SavedTopic } from '../format/manifest.js'
+import { newLogId } from '../log-copy.js'
+import type { ObjectWriter } from '../object-writer.js'
+
+/** Rejects with HttpError. `previous` is returned if the registry has not changed. */
+export async function saveRegistry(
+  registry: RegistryAccess,
+  previous: SavedTopic | undefined,
+  writer: ObjectWriter,
+  timeMs: number,
+): Promise<SavedTopic> {
+  const records = await recordsOf(registry)
+  const bytes = Buffer.concat(
+    records.map((record, baseOffset) => {
+      return buildBatch({ baseOffset, partitionLeaderEpoch: 0, records: [{ timestamp: 0, ...encodeRecord(record) }] })
+    }),
+  )
+  const endOffset = records.length
+  // This is the checksum of all batches, so that it changes with any of them.
+  const lastBatch = endOffset === 0 ? null : { endOffset, leaderEpoch: 0, crc: checksumOf(bytes) }
+  if (previous !== undefined && previous.partitions[0]?.lastBatch?.crc === lastBatch?.crc) return previous
+  const log = newLogId()
+  const sizes = { bytes: bytes.length, firstBytes: bytes.length }
+  const transactions = { openTransactions: [], lateCommits: [] }
+  const after = { log, startOffset: 0, endOffset, leaderEpoch: 0, lastBatch, timeMs, ...sizes, ...transactions }
+  if (endOffset > 0) await writer.add('compacted', { log, baseOffset: 0, endOffset, maxTimestamp: 0, bytes, after })
+  return {
+    name: SCHEMAS_TOPIC,
+    id: null,
+    replicationFactor: 3,
+    options: { 'cleanup.policy': 'compact' },
+    inherited: {},
+    partitions: [after],
+  }
+}
+
+async function recordsOf(registry: RegistryAccess): Promise<RegistryRecord[]> {
+  // The prefix names all contexts. A registry without contexts takes it literally, or ignores it.
+  const lists = ['', '&subjectPrefix=%3A*%3A'].map(query => getList<string>(registry, `/subjects?deleted=true${query}`))
+  const [plain, all] = await Promise.all([lists[0]!, lists[1]!.catch(nullFor(400, 404, 422))])
+  const subjects = [...new Set([...plain, ...(all ?? [])].map(String))].sort()
+  const contexts = new Set(subjects.flatMap(subject => /^:(\.[^:]+):/.exec(subject)?.[1] ?? []))
+  const versions = (await mapInGroups(subjects, subject => schemasOf(registry, subject))).flat()
+  const settings = await mapInGroups([null, ...subjects], subject => settingsOf(registry, subject))
+  return [
+    ...[...contexts].map(context => ({ type: 'CONTEXT', context, exists: true }) as const),
+    // A schema has a higher id than those it refers to.
+    ...versions.sort((a, b) => a.id - b.id).map(({ record }) => record),
+    ...settings.flat(),
+  ]
+}
+
+async function schemasOf(registry: RegistryAccess, subject: string) {
+  const live = new Set(await versionsOf(registry, subject, false).catch(nullFor(404)))
+  const found: { readonly id: number; readonly record: RegistryRecord }[] = []
+  for (const version of (await versionsOf(registry, subject, true).catch(nullFor(404))) ?? []) {
+    const path = `/subjects/${segment(subject)}/versions/${version}?deleted=true`
+    const schema = await getSchema(registry, path).catch(nullFor(404))
+    if (schema === null) continue
+    const value = { ...schema, subject, version, deleted: !live.has(version) }
+    found.push({ id: Number(schema.id), record: recordOf({ keytype: 'SCHEMA', subject, version, magic: 1 }, value) })
+  }
+  return found
+}
+
+async function settingsOf(registry: RegistryAccess, subject: string | null): Promise<RegistryRecord[]> {
+  const config = await callRegistry<object | null>(registry, 'GET', configPath(subject)).catch(nullFor(404))
+  return config === null ? [] : [recordOf({ keytype: 'CONFIG', subject, magic: 0 }, { ...config, subject })]
+}
+
+/** The API and the topic use the same fields, so the reader of the topic checks them. */
+function recordOf(key: object, value: object): RegistryRecord {
+  const record = decodeRecord(JSON.stringify(key), JSON.stringify(value), 0)
+  if (record === null || record.type === 'UNREADABLE') throw unexpected()
+  return record
+}

@@ -1,0 +1,37 @@
+/** ACLs, quotas, and the names of SCRAM users. */
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { findAcls } from '../../../kafka-client/admin/acls.js'
+import { allQuotas } from '../../../kafka-client/admin/quotas.js'
+import { credentials } from '../../../kafka-client/admin/users.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { Failure, hasCode, isTemporary } from '../../../kafka-client/failure.js'
+import type { Manifest } from '../format/manifest.js'
+import type { Report } from './report.js'
+
+export async function readSecurity(
+  client: Client,
+  without: readonly string[],
+  report: Report,
+): Promise<Pick<Manifest, 'acls' | 'quotas' | 'scramUsers'>> {
+  const read = async <T>(part: string, subject: string, list: () => Promise<T[]>): Promise<T[]> => {
+    try {
+      return without.includes(part) ? [] : await client.retrying(list)
+    } catch (error) {
+      if (!(error instanceof Failure) || error.code === ErrorCode.NONE || isTemporary(error)) throw error
+      if (hasCode(error, ErrorCode.SECURITY_DISABLED)) return []
+      const sentence = `The ${subject} cannot be read: ${errorName(error.code)}.`
+      if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) report.note(sentence)
+      else report.problem(`${sentence} To do without them, add --without ${part}.`)
+      return []
+    }
+  }
+  const acls = await read('acls', 'ACLs', () => findAcls(client, {}))
+  const quotas = await read('quotas', 'quotas', () => allQuotas(client))
+  const users = await read('users', 'names of SCRAM users', () => credentials(client))
+  if (users.length > 0) report.note('The protocol cannot read SCRAM passwords. Set them again after a restore.')
+  // JSON has no infinity, and a quota without a limit is the same as none.
+  const finite = quotas.map(({ entity, values }) => {
+    return { entity, values: Object.fromEntries(Object.entries(values).filter(([, value]) => Number.isFinite(value))) }
+  })
+  return { acls, quotas: finite, scramUsers: users.map(({ user, mechanism }) => ({ user, mechanism })) }
+}

@@ -1,0 +1,41 @@
+import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
+
+export const OFFSETS_TOPIC = '__consumer_offsets'
+
+/** Their records are the state of one cluster, and would damage another. Not all of them are marked as internal. */
+const STATE_TOPICS = [
+  OFFSETS_TOPIC,
+  '__transaction_state',
+  '__share_group_state',
+  '__remote_log_metadata',
+  '__cluster_metadata',
+]
+
+/** Names of topics, in which `*` stands for any text. */
+export interface Selection {
+  /** Empty for all. */
+  readonly topics: readonly string[]
+  readonly exclude: readonly string[]
+}
+
+/** The records of any topic may need the schemas, so those are left out only if they are excluded by their name. */
+export function isSelected({ topics, exclude }: Selection, name: string): boolean {
+  if (STATE_TOPICS.includes(name)) return false
+  if (name === SCHEMAS_TOPIC) return !exclude.includes(name)
+  const isMatch = (pattern: string) => matches(pattern, name)
+  return (topics.length === 0 || topics.some(isMatch)) && !exclude.some(isMatch)
+}
+
+export function matches(pattern: string, name: string): boolean {
+  const [first, ...rest] = pattern.split('*')
+  const last = rest.pop()
+  if (last === undefined) return name === pattern
+  if (!name.startsWith(first!)) return false
+  let from = first!.length
+  for (const part of rest) {
+    const at = name.indexOf(part, from)
+    if (at < 0) return false
+    from = at + part.length
+  }
+  return name.length - last.length >= from && name.endsWith(last)
+}

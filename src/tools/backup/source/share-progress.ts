@@ -1,0 +1,165 @@
+/**
+ * Finds the records that share groups have finished.
+ *
+ * DescribeShareGroupOffsets returns the stored start offset. A leader, in Kafka as in Ottla, stores an acknowledgement
+ * before it moves its start offset, so the stored one is always behind, even if the group has finished everything:
+ *
+ *   stored start offset                  saved offset                                 end
+ *   | acknowledged by the last request   | in delivery | acknowledged | not delivered |
+ *
+ * `__share_group_state` has the ranges. If it cannot be read, the lag tells how many records are finished, but not
+ * which, so it settles only the cases of all and none. Otherwise the stored start offset stays, and skips no record.
+ */
+import { ErrorCode } from '#protocol/errors.js'
+import { ProtocolError } from '#protocol/protocol-error.js'
+import { mapConcurrently } from '../../../base/concurrency.js'
+import { partitionOf } from '../../../base/java-order.js'
+import { sum, unique } from '../../../base/lists.js'
+import { SHARE_TOPIC } from '../../../controller/internal-topics.js'
+import { coordinatorKeyOf } from '../../../coordinator/share/coordinator-key.js'
+import { decodeShareRecord, type ShareSnapshot } from '../../../coordinator/share/records.js'
+import { mergeBatches } from '../../../coordinator/share/state-batches.js'
+import { updated } from '../../../coordinator/share/stored-states.js'
+import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { Consumer } from '../../../kafka-client/consumer.js'
+import { Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
+import { LATEST, rangesOf } from '../../../kafka-client/offsets.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
+import { InFlight } from '../../../share-delivery/partition/in-flight.js'
+import type { SavedGroup, SavedOffset } from '../format/manifest.js'
+import { mayRedeliver } from '../format/saved-offsets.js'
+import type { Partitions } from './partitions.js'
+import type { Report } from './report.js'
+
+/** Coordinators prune their topic every few minutes. Reading more records than this would delay the cut too much. */
+const STATE_RECORDS_MAX = 500_000
+/** A lag is unknown while its partition has no leader, and always before Kafka 4.2. */
+const LAG_READINGS_MAX = 3
+
+/** Gives the offsets of share groups their `deliveries`, where the cluster tells them. */
+export async function addShareProgress(
+  partitions: Partitions,
+  groups: readonly SavedGroup[],
+  report: Report,
+): Promise<readonly SavedGroup[]> {
+  const { client, signal } = partitions
+  let shared: readonly SavedGroup[] = groups.filter(({ type, offsets }) => type === 'share' && offsets.length > 0)
+  if (shared.length === 0) return groups
+  let outage: string | null = null
+  for (const apply of [
+    () => client.retrying(() => applyStoredStates(client, shared, signal)),
+    () => applyLags(partitions, shared),
+  ]) {
+    try {
+      shared = await apply()
+    } catch (error) {
+      if (signal.aborted || !(error instanceof Failure || error instanceof ProtocolError)) throw error
+      if (isTemporary(error)) outage = error.message
+    }
+  }
+  for (const { id } of outage === null ? [] : shared.filter(mayRedeliver)) {
+    report.problem(`The acknowledgements of share group '${id}' cannot be read: ${outage}`)
+  }
+  const byId = new Map(shared.map(group => [group.id, group]))
+  return groups.map(group => byId.get(group.id) ?? group)
+}
+
+async function applyStoredStates(client: Client, groups: readonly SavedGroup[], signal: AbortSignal) {
+  const names = unique(groups.flatMap(({ offsets }) => offsets.map(({ topic }) => topic)))
+  const topics = new Map((await client.metadata([SHARE_TOPIC, ...names])).topics.map(topic => [topic.name, topic]))
+  const stateTopic = topics.get(SHARE_TOPIC)
+  if (stateTopic?.errorCode !== ErrorCode.NONE) return groups
+  const stateKey = (groupId: string, { topic, partition }: SavedOffset): string =>
+    coordinatorKeyOf({ groupId, topicId: topics.get(topic)?.topicId ?? '', partition })
+  const keys = new Set(groups.flatMap(({ id, offsets }) => offsets.map(one => stateKey(id, one))))
+  const states = await readStates(client, keys, stateTopic.partitions.length, signal)
+  return groups.map(group => ({
+    ...group,
+    offsets: group.offsets.map(one => {
+      const state = states.get(stateKey(group.id, one))
+      if (state === undefined || state.startOffset < 0) return one
+      const offset = new InFlight(state.startOffset, state.stateBatches).startOffset
+      return { ...one, offset, deliveries: mergeBatches(state.stateBatches, [], offset) }
+    }),
+  }))
+}
+
+/** Replays the partitions of `__share_group_state` that have these keys. A state that is not certain is left out. */
+async function readStates(client: Client, keys: ReadonlySet<string>, partitionCount: number, signal: AbortSignal) {
+  const states = new Map<string, ShareSnapshot>()
+  const numbers = unique([...keys].map(key => partitionOf(key, partitionCount)))
+  const ranges = await rangesOf(
+    client,
+    numbers.map(partition => ({ topic: SHARE_TOPIC, partition })),
+  )
+  if (sum(ranges.map(({ start, end }) => end - start)) > STATE_RECORDS_MAX) return states
+  const cursors = ranges.map(({ start, ...range }) => ({ ...range, offset: start }))
+  // The consumer warns if records were pruned before it read them. Those may have reset a group to an earlier offset.
+  let wasPruned = false
+  const options = {
+    isCommitted: false,
+    takesNewPartitions: false,
+    signal,
+    warn: () => {
+      wasPruned = true
+    },
+  }
+  for await (const portions of new Consumer(client, cursors, options).responses()) {
+    for await (const { records } of portions) {
+      for (const { key, value } of records) {
+        const record = decodeShareRecord(key, value)
+        if (record === null) throw new ProtocolError(`${SHARE_TOPIC} has a record of an unknown type or version`)
+        const id = coordinatorKeyOf(record.shareKey)
+        const before = states.get(id)
+        const state = record.type === 'snapshot' ? record.snapshot : before && updated(before, record.update)
+        if (state && keys.has(id)) states.set(id, state)
+        else states.delete(id)
+      }
+    }
+  }
+  signal.throwIfAborted()
+  if (wasPruned) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, SHARE_TOPIC)
+  return states
+}
+
+/** The broker computes a lag from an end offset that it does not tell, so this reads the ends before and after. */
+async function applyLags(partitions: Partitions, all: readonly SavedGroup[]): Promise<readonly SavedGroup[]> {
+  let groups = all
+  for (let count = 0, lacksLag = true; lacksLag && count < LAG_READINGS_MAX; count++) {
+    const unknown = new Set(groups.flatMap(({ offsets }) => offsets.filter(one => !one.deliveries).map(nameOf)))
+    const logs = partitions.logs.filter(({ name }) => unknown.has(name))
+    if (logs.length === 0) break
+    const readEnds = async () =>
+      new Map([...(await partitions.offsets(logs, LATEST))].map(([log, end]) => [log.name, end]))
+    const endsBefore = await readEnds()
+    const positions = await mapConcurrently(groups, group => readPositions(partitions.client, group))
+    const endsAfter = await readEnds()
+    lacksLag = false
+    groups = groups.map((group, at) => {
+      const offsets = group.offsets.map(one => {
+        const [before, after] = [endsBefore.get(nameOf(one)), endsAfter.get(nameOf(one))]
+        const position = positions[at]!.get(nameOf(one))
+        if (one.deliveries || position === undefined || before === undefined || after === undefined) return one
+        const { offset, lag = 0 } = position
+        if (after >= before && position.lag === 0) return { ...one, offset: Math.max(offset, before), deliveries: [] }
+        const hasFinishedNone = after >= before && offset + lag >= after
+        if (hasFinishedNone) return { ...one, offset, deliveries: [] }
+        lacksLag ||= position.lag === undefined || after < before
+        return one
+      })
+      return { ...group, offsets }
+    })
+  }
+  return groups
+}
+
+/** The start offsets and lags of a group that needs them, by partition. */
+async function readPositions(client: Client, group: SavedGroup) {
+  const reading = mayRedeliver(group) ? groupOffsets(client, group.id, 'share').read() : Promise.resolve([])
+  const positions = await reading.catch(error => {
+    if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return []
+    throw error
+  })
+  return new Map(positions.map(one => [nameOf(one), one]))
+}

@@ -1,0 +1,232 @@
+/*
+ * Saves the records and groups of a cluster as of one moment. An attempt reads the log start offsets and the groups,
+ * samples the high watermarks, reads the topics and their options, copies up to the last sample, and looks for a cut.
+ *
+ * The source goes on meanwhile, and may remove what it had at that moment: by DeleteRecords, retention, compaction,
+ * truncation, or the deletion of a topic. Then another attempt follows, as it does if the cut is not proven. Each
+ * attempt copies only what is new, so later ones are short.
+ *
+ * That is not enough for volatile partitions, whose records live for less time than even a short attempt spends on a
+ * slow store. They are copied just before the moment, between the samples, and right after them, into memory. Their
+ * records need to live only for a few round trips.
+ */
+import { loadCompression } from '#protocol/records/compression/compression.js'
+import { unique } from '../../../base/lists.js'
+import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
+import { Failure } from '../../../kafka-client/failure.js'
+import { LATEST } from '../../../kafka-client/leader-requests.js'
+import { pause } from '../../../runtime/node/pause.js'
+import { type Cut, cutOf } from '../cut.js'
+import type { SavedGroup } from '../format/manifest.js'
+import type { LogCopy } from '../log-copy.js'
+import { Coordinators } from './coordinators.js'
+import { Copier, type CopierParts } from './copier.js'
+import { type FoundGroups, readGroups } from './groups.js'
+import { OffsetCommits } from './offset-commits.js'
+import type { SourceTopic } from './partitions.js'
+import { Report } from './report.js'
+import { TopicWitnesses } from './topic-witnesses.js'
+import { restartRepaired } from './unreadable.js'
+
+/**
+ * The samples of each attempt at a cut. Fast producers need many samples in quick succession. A marker that is delayed
+ * needs time, so the last attempts pause after each second sample.
+ */
+const SERIES = [
+  { samples: 2, pauseMs: 0 },
+  { samples: 12, pauseMs: 0 },
+  { samples: 48, pauseMs: 0 },
+  { samples: 96, pauseMs: 10 },
+  { samples: 192, pauseMs: 10 },
+] as const
+/** A series ends early after so long, because samples of large or distant clusters are slow. */
+const SERIES_MS_MAX = 10_000
+const ATTEMPTS_MAX = 12
+/** A hanging transaction holds back the last stable offset of `__consumer_offsets` without limit. */
+const COMMITS_MAX = 500_000
+const SAMPLES_PER_CALM = 4
+
+type Series = (typeof SERIES)[number]
+
+export interface Snapshot extends FoundGroups {
+  readonly timeMs: number
+  readonly topics: readonly SourceTopic[]
+  readonly cut: Cut
+  readonly hasExactOffsets: boolean
+}
+
+interface Attempt {
+  readonly snapshot: Snapshot
+  /** What the backup reports if this attempt is its last. */
+  readonly report: Report
+  /** False if the copies do not match the samples, so that transactions may be split. */
+  readonly isValid: boolean
+  /** Whether the copies lack something that the source had at the moment of the attempt. */
+  readonly isOvertaken: boolean
+}
+
+export class Snapshotter {
+  readonly #parts: CopierParts
+  readonly #copier: Copier
+  readonly #witnesses: TopicWitnesses
+  readonly #savesGroups: boolean
+
+  constructor(parts: CopierParts, savesGroups: boolean) {
+    this.#parts = parts
+    this.#copier = new Copier(parts)
+    this.#witnesses = new TopicWitnesses(parts.partitions.client)
+    this.#savesGroups = savesGroups
+  }
+
+  async take(): Promise<Snapshot> {
+    const { partitions } = this.#parts
+    let level = 0
+    let doubtful: readonly number[] = []
+    for (let count = 1; ; count++) {
+      const listed = await this.#witnesses.listTopics()
+      await partitions.discover()
+      const missing = partitions.findMissing(listed)
+      if (count === 1) await restartRepaired(partitions)
+      const { snapshot, report, isValid, isOvertaken } = await this.#attempt(SERIES[level]!, doubtful, missing)
+      const { guessed, assumed, isCausal } = snapshot.cut
+      const isLast = count === ATTEMPTS_MAX
+      doubtful = [...guessed, ...assumed]
+      const wantsMore = (doubtful.length > 0 || !isCausal) && level < SERIES.length - 1
+      if (isValid && (isLast || (!wantsMore && !isOvertaken && isCausal))) {
+        for (const sentence of report.problems) this.#parts.report.problem(sentence)
+        for (const sentence of report.notes) this.#parts.report.note(sentence)
+        return snapshot
+      }
+      if (isLast) throw new Failure(`topics were created, deleted or truncated during each of ${count} attempts`)
+      if (wantsMore) level++
+      // The holes that the first attempt meets may be of any age.
+      if (count > 1) for (const log of partitions.logs) if (log.holes.areNew) this.#copier.markVolatile(log)
+    }
+  }
+
+  async #attempt(series: Series, doubtful: readonly number[], missing: readonly string[]): Promise<Attempt> {
+    const { partitions } = this.#parts
+    const report = new Report()
+    const known = partitions.logs
+    await this.#copier.catchUp()
+    const timeMs = await this.#copier.beginCut(known)
+    const commits = new OffsetCommits()
+    const offsetLogs = this.#savesGroups ? await this.#offsetLogs(commits) : null
+    const found = this.#savesGroups ? await readGroups(partitions, report) : { groups: [], isComplete: true }
+    const sampled = [...(offsetLogs ?? []), ...known]
+    const open = known.flatMap(log => log.parts).flatMap(part => (part.marker === null ? part.producerId : []))
+    const coordinators = new Coordinators(partitions.client, [...doubtful, ...open])
+    const lastSlot = await this.#sample(sampled, series, coordinators)
+    await this.#copier.copyUrgently([...this.#copier.volatileLogs, ...(offsetLogs ?? [])])
+    const added = await this.#sampleLatecomers(known, lastSlot)
+    await this.#copier.copy([...added, ...known])
+    // Fetch requests name topics, so they may have read a new topic of the same name. This drops the deleted one.
+    await partitions.refresh([])
+
+    const isUsable = (log: LogCopy) => partitions.isUsable(log)
+    const hasCommits = offsetLogs?.every(isUsable) === true && commits.isReadable
+    const logs = (hasCommits ? sampled : known).filter(isUsable)
+    const cut = cutOf(
+      logs.flatMap(log => log.parts),
+      coordinators.calms,
+      lastSlot,
+    )
+    const groups = hasCommits ? commits.appliedTo(found.groups, cut.late) : found.groups
+    const hasAllCommits = hasCommits && found.isComplete && (offsetLogs.length > 0 || found.groups.length === 0)
+    const kept = new Set(partitions.topics.flatMap(topic => topic.logs).filter(log => partitions.isListed(log)))
+    const deleted = [...known, ...added].filter(log => !kept.has(log) && !partitions.forbidden.has(log.topic))
+    const losses = describeLosses([...logs, ...added.filter(isUsable)], deleted, missing, groups)
+    for (const sentence of losses) report.problem(sentence)
+    reportCut(cut, coordinators, report)
+    const hasExactOffsets = hasAllCommits && cut.isCausal
+    // The one sample of a new partition tells nothing about the order of its transactions.
+    const fitsIn = (log: LogCopy) => log.sampleCount > 0 && log.isDone && !log.hasCommits && log.parts.length === 0
+    return {
+      snapshot: { ...found, timeMs, topics: partitions.topics, cut, groups, hasExactOffsets },
+      report,
+      isValid: logs.every(log => log.sampleCount > lastSlot && log.isDone) && added.filter(isUsable).every(fitsIn),
+      isOvertaken: losses.length > 0 || deleted.length > 0,
+    }
+  }
+
+  async #offsetLogs(commits: OffsetCommits): Promise<LogCopy[] | null> {
+    const { partitions } = this.#parts
+    const logs = await partitions.offsetLogs()
+    if (logs === null || logs.some(({ leader }) => leader === null)) return null
+    // `offsets.topic.compression.codec` may name it. Without it, the offsets are not exact.
+    await loadCompression('zstd').catch(() => {})
+    const stable = await partitions.offsets(logs, LATEST, true)
+    let count = 0
+    for (const [log, end] of await partitions.offsets(logs, LATEST)) {
+      count += end - (stable.get(log) ?? end)
+      log.startAt(stable.get(log) ?? end)
+      commits.listenTo(log)
+    }
+    return count > COMMITS_MAX ? null : logs
+  }
+
+  /** Aims the logs at a series of samples, and resolves with the slot of the last one. */
+  async #sample(logs: readonly LogCopy[], { samples, pauseMs }: Series, coordinators: Coordinators): Promise<number> {
+    const { partitions, wallTime } = this.#parts
+    const { volatileLogs } = this.#copier
+    const startedMs = wallTime()
+    let slot = 0
+    for (; slot < samples && (slot < 4 || wallTime() - startedMs < SERIES_MS_MAX); slot++) {
+      if (slot % SAMPLES_PER_CALM === 1) {
+        await this.#copier.copyUrgently(volatileLogs)
+        await coordinators.askBefore(slot)
+      }
+      if (pauseMs > 0 && slot % 2 === 1) await pause(pauseMs, partitions.signal)
+      await this.#copier.sample(logs, slot)
+    }
+    return slot - 1
+  }
+
+  /**
+   * Samples the partitions that were created during the attempt, and resolves with them: the groups may have consumed
+   * records whose results are there. A schema is registered before the records that use it, so its topic comes last.
+   */
+  async #sampleLatecomers(known: readonly LogCopy[], lastSlot: number): Promise<LogCopy[]> {
+    const added = await this.#parts.partitions.rediscover(known)
+    const isSchemas = ({ topic }: LogCopy) => topic === SCHEMAS_TOPIC
+    await this.#copier.beginCut(added)
+    for (const log of added) log.isOvertaken = log.startOffset > 0
+    await this.#copier.sample(added, 0)
+    await this.#copier.sample(added.filter(isSchemas), 0)
+    await this.#copier.sample(known.filter(isSchemas), lastSlot)
+    return added
+  }
+}
+
+/** A sentence for each thing that the source had at the moment of an attempt, and that the copies may lack. */
+function describeLosses(
+  logs: readonly LogCopy[],
+  deleted: readonly LogCopy[],
+  missingTopics: readonly string[],
+  groups: readonly SavedGroup[],
+): string[] {
+  const consumed = new Set(groups.flatMap(({ offsets }) => offsets.map(({ topic }) => topic)))
+  const needed = unique(deleted.map(({ topic }) => topic)).filter(topic => consumed.has(topic))
+  const overtaken = logs.filter(log => log.isOvertaken)
+  const compacted = logs.filter(log => log.holes.areNew)
+  return [
+    ...overtaken.map(log => `${log.name}: records before offset ${log.startOffset} were deleted during the backup.`),
+    ...compacted.map(log => `Compaction kept overtaking the backup, so keys of ${log.name} may lack their last value.`),
+    ...needed.map(topic => `Topic '${topic}' was deleted during the backup, and its groups may lack its records.`),
+    ...missingTopics.map(topic => `Topic '${topic}' may be left out or incomplete: the brokers disagree about it.`),
+  ]
+}
+
+function reportCut({ guessed, assumed, isCausal }: Cut, coordinators: Coordinators, report: Report): void {
+  if (!isCausal) report.problem('A saved transaction has consumed one that is not saved, so a pipeline may repeat it.')
+  for (const id of guessed) {
+    report.problem(`The last transaction of producer ${id} is not proven to be whole; it was found by timestamps.`)
+  }
+  for (const id of assumed) {
+    if (coordinators.mayBeCommitting(id)) {
+      report.problem(`The last transaction of producer ${id} is not proven to be whole; its coordinator may be stuck.`)
+    } else {
+      report.note(`Producer ${id} has a silent open transaction that no coordinator tells about. It counts as aborted.`)
+    }
+  }
+}

@@ -1,0 +1,111 @@
+/** The JSON file of kafka-reassign-partitions.sh. */
+
+import { DocumentError, positionIn } from '../../base/document.js'
+import { parseJsonDocument } from '../../base/json-document.js'
+import { Place, shown, suggestion } from '../../base/place.js'
+import { decodeText } from '../../config/text-file.js'
+import { nameOf } from '../../kafka-client/partitions.js'
+import type { Assignment } from './assignments.js'
+
+export interface AssignmentFile {
+  readonly assignments: readonly Assignment[]
+  /** The place of their list in the file. */
+  readonly place: Place
+}
+
+/** In `log_dirs`, this word leaves the choice to the node. */
+const ANY = 'any'
+const INT32_MAX = 2 ** 31 - 1
+const EXAMPLE = '{"topic": "orders", "partition": 0, "replicas": [1, 2]}'
+const FIELDS = ['topic', 'partition', 'replicas', 'log_dirs']
+
+/** Throws a TypeError that begins with 'file:line:column'. */
+export function parseAssignmentFile(file: string, bytes: Uint8Array): AssignmentFile {
+  const text = decodeText(bytes).replace(/\r\n?/g, '\n')
+  try {
+    expectNoHeadings(text)
+    const { value, offsetOf } = parseJsonDocument(text, () => false)
+    const root = new Place([], path => positionIn(file, text, offsetOf(path)))
+    return { assignments: assignmentsOf(value, root), place: root.at('partitions') }
+  } catch (error) {
+    if (!(error instanceof DocumentError)) throw error
+    throw new Place([], () => positionIn(file, text, error.offset)).error(error.message)
+  }
+}
+
+/** Kafka's script prints the old and the new assignment below headings, and only the user knows which one is meant. */
+function expectNoHeadings(text: string): void {
+  const proposed = text.search(/^Proposed partition reassignment/m)
+  const heading = proposed >= 0 ? proposed : text.search(/^Current partition replica assignment/m)
+  if (heading < 0) return
+  const kept = proposed >= 0 ? 'the proposed assignment' : 'the assignment to which you want to return'
+  const message = `this is the whole output of kafka-reassign-partitions.sh; keep only the JSON below this line, ${kept}`
+  throw new DocumentError(heading, message)
+}
+
+function assignmentsOf(value: unknown, root: Place): Assignment[] {
+  const fields = Object.fromEntries(root.entries(value, `{"partitions": [${EXAMPLE}]}`))
+  if (fields.partitions === undefined && fields.topics !== undefined) {
+    throw root.error('this file names topics, but not their replicas; to spread topics, use `ottla cluster balance`')
+  }
+  if ((fields.version ?? 1) !== 1) throw root.at('version').error('expected the number 1')
+  const list = root.at('partitions')
+  const names = new Set<string>()
+  return list.list(fields.partitions).map((entry, at) => {
+    const assignment = assignmentOf(entry, list.at(at))
+    const name = nameOf(assignment)
+    if (names.has(name)) throw list.at(at).error(`${shown(name)} appears twice`)
+    names.add(name)
+    return assignment
+  })
+}
+
+function assignmentOf(value: unknown, place: Place): Assignment {
+  const fields = Object.fromEntries(place.entries(value, EXAMPLE))
+  expectNothingLost(fields, place)
+  const topic = place.at('topic').text(fields.topic)
+  const partition = indexOf(fields.partition, place.at('partition'))
+  const replicas = replicasOf(fields.replicas, place.at('replicas'))
+  const logDirs = place.at('log_dirs')
+  const paths = logDirs.list(fields.log_dirs ?? replicas.map(() => ANY)).map((path, at) => logDirs.at(at).text(path))
+  if (paths.length !== replicas.length) {
+    throw logDirs.error(`expected a path or "${ANY}" for each replica: ${replicas.length}, not ${paths.length}`)
+  }
+  return { topic, partition, replicas, directories: paths.map(path => (path === ANY ? null : path)) }
+}
+
+/** Kafka ignores unknown names, so files may have comments in them. Names that should have an effect are refused. */
+function expectNothingLost(fields: Readonly<Record<string, unknown>>, place: Place): void {
+  const absent = FIELDS.filter(name => fields[name] === undefined)
+  for (const name of Object.keys(fields).filter(one => !FIELDS.includes(one))) {
+    const hint = suggestion(name, absent)
+    if (hint !== '') throw place.at(name).error(`unknown name${hint}`)
+  }
+  const observers = place.at('observers')
+  if (observers.list(fields.observers ?? []).length > 0) throw observers.error("only Confluent's tools place observers")
+}
+
+function replicasOf(value: unknown, place: Place): number[] {
+  const replicas = new Set<number>()
+  for (const [at, given] of place.list(value).entries()) {
+    const id = indexOf(given, place.at(at))
+    if (replicas.has(id)) throw place.at(at).error(`node ${id} appears twice`)
+    replicas.add(id)
+  }
+  if (replicas.size === 0) throw place.error('expected at least one node')
+  return [...replicas]
+}
+
+function indexOf(value: unknown, place: Place): number {
+  if (typeof value === 'string' && /^\d+$/.test(value)) throw place.error('write the number without quotes')
+  return place.integer(value ?? null, 0, INT32_MAX)!
+}
+
+/** The text of a file. Each partition has its own line, so that people can edit and compare files. */
+export function assignmentText(assignments: readonly Assignment[]): string {
+  const entries = assignments.map(({ topic, partition, replicas, directories }, at) => {
+    const entry = JSON.stringify({ topic, partition, replicas, log_dirs: directories.map(path => path ?? ANY) })
+    return `  ${entry}${at < assignments.length - 1 ? ',' : ''}`
+  })
+  return ['{"version":1,"partitions":[', ...entries, ']}', ''].join('\n')
+}

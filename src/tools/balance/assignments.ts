@@ -1,0 +1,210 @@
+/** Makes a plan of replicas that a user has placed, and checks it by the rules that the planner follows. */
+
+import { unique } from '../../base/lists.js'
+import { listed, type Path, shown, suggestion } from '../../base/place.js'
+import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import type { Move, Obstacle, Plan } from '../../planner/goal.js'
+import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
+import { endsBelowMinIsr } from '../../planner/safety.js'
+import { counted } from '../../runtime/counted.js'
+import { UNKNOWN_MIN_ISR } from './read-layout.js'
+
+export interface Assignment extends TopicPartition {
+  readonly replicas: readonly number[]
+  /** The directory of each replica; null for any. */
+  readonly directories: readonly (string | null)[]
+}
+
+/** Why an assignment cannot be carried out. */
+export interface Refusal {
+  /** The index of the assignment, and below it the names and indexes of Kafka's JSON. */
+  readonly path: Path
+  readonly message: string
+}
+
+export interface AssignmentPlan extends Plan {
+  /** One for each partition that does not exist, and for each obstacle other than a move in progress. */
+  readonly refusals: readonly Refusal[]
+}
+
+interface Problem extends Refusal {
+  readonly reason: Obstacle['reason']
+}
+
+type Nodes = ReadonlyMap<number, NodeLayout>
+
+/** The plan leaves out the partitions that are where they should be, or are on their way there. */
+export function planAssignments(layout: Layout, assignments: readonly Assignment[]): AssignmentPlan {
+  const nodes: Nodes = new Map(layout.nodes.map(node => [node.id, node]))
+  const partitions = new Map(layout.partitions.map(one => [nameOf(one), one]))
+  const changes = assignments.map(wanted => {
+    const current = partitions.get(nameOf(wanted))
+    return current && { current, move: moveOf(current, wanted, nodes) }
+  })
+  const room = new Room(nodes)
+  for (const change of changes) if (change?.move) room.release(change.current, change.move)
+  const topics = new Set(layout.partitions.map(({ topic }) => topic))
+  const plan = { moves: [] as Move[], obstacles: [] as Obstacle[], refusals: [] as Refusal[] }
+  for (const [at, change] of changes.entries()) {
+    const { topic, partition } = assignments[at]!
+    // Looking for a similar name is slow, and one refusal is enough to stop a command.
+    if (change === undefined) plan.refusals.push(absence(assignments[at]!, at, topics, plan.refusals.length === 0))
+    if (!change?.move) continue
+    const { current, move } = change
+    const problem = problemOf(current, move, nodes) ?? room.take(move)
+    if (problem !== null) {
+      plan.obstacles.push({ topic, partition, reason: problem.reason })
+      plan.refusals.push({ path: [at, ...problem.path], message: problem.message })
+    } else if (current.isMoving) plan.obstacles.push({ topic, partition, reason: 'moving' })
+    else plan.moves.push(move)
+  }
+  return plan
+}
+
+function absence(
+  { topic, partition }: Assignment,
+  at: number,
+  topics: ReadonlySet<string>,
+  suggests: boolean,
+): Refusal {
+  if (topics.has(topic)) return { path: [at, 'partition'], message: `topic '${topic}' has no partition ${partition}` }
+  const hint = suggests ? suggestion(topic, topics) : ''
+  return { path: [at, 'topic'], message: `topic '${shown(topic)}' does not exist${hint}` }
+}
+
+/** Null if nothing changes. */
+function moveOf(current: PartitionLayout, wanted: Assignment, nodes: Nodes): Move | null {
+  const { topic, partition, bytes, replicas: from } = current
+  const to = wanted.replicas
+  const directories = to.map((id, at) => {
+    const given = wanted.directories[at] ?? null
+    const path = given && (directoryNamed(nodes.get(id), given)?.path ?? given)
+    return path === current.directories[from.indexOf(id)] ? null : path
+  })
+  const isSame = to.join() === from.join() && directories.every(path => path === null)
+  return isSame ? null : { topic, partition, bytes, from, to, directories }
+}
+
+/** Nodes report their directories without a separator at the end, but shells add one when they complete a path. */
+function directoryNamed(node: NodeLayout | undefined, path: string): DirectoryLayout | undefined {
+  let length = path.length
+  while (length > 1 && '/\\'.includes(path[length - 1]!)) length--
+  return node?.directories.find(one => one.path === path || one.path === path.slice(0, length))
+}
+
+function problemOf(current: PartitionLayout, move: Move, nodes: Nodes): Problem | null {
+  const name = nameOf(move)
+  for (const [at, id] of move.to.entries()) {
+    const directory = move.directories[at] ?? null
+    const held = move.from.indexOf(id)
+    if (held >= 0 && directory === null) continue
+    const node = nodes.get(id)
+    const message = whyClosed(id, directory, nodes)
+    const field = directory === null || (held < 0 && !node?.isUp) ? 'replicas' : 'log_dirs'
+    if (message !== null) return { path: [field, at], reason: 'nodes', message }
+    if (held >= 0 && !current.isMoving && !directoryNamed(node, current.directories[held] ?? '')?.isOnline) {
+      const offline = `the replica of ${name} on node ${id} is in no directory that is online, so it cannot be copied`
+      return { path: [field, at], reason: 'offline', message: offline }
+    }
+  }
+  if (move.to.length === move.from.length && move.to.every(id => move.from.includes(id))) return null
+  if (current.leader === null) return { path: [], reason: 'offline', message: `${name} has no leader` }
+  if (!endsBelowMinIsr(current, move.to)) return null
+  return { path: ['replicas'], reason: 'min-isr', message: belowMinIsrText(current, move.to) }
+}
+
+/** Says why a node, or one of its directories, takes no replica. Null if it does. */
+function whyClosed(id: number, path: string | null, nodes: Nodes): string | null {
+  const node = nodes.get(id)
+  if (node === undefined)
+    return `node ${id} is not a broker of this cluster; there are ${listed([...nodes.keys()].map(String))}`
+  if (!node.isUp) return `node ${id} is down`
+  const { directories } = node
+  const uncordon = `; \`ottla cluster uncordon ${id}\` allows new replicas`
+  if (path === null) {
+    if (directories.length === 0 || directories.some(isOpen)) return null
+    return directories.some(one => one.isOnline)
+      ? `node ${id} is cordoned${uncordon}`
+      : `node ${id} has no directory that is online`
+  }
+  const directory = directoryNamed(node, path)
+  if (directory === undefined) return unknownDirectoryText(node, path)
+  if (!directory.isOnline) return `${directory.path} of node ${id} is offline`
+  return directory.isCordoned ? `${directory.path} of node ${id} is cordoned${uncordon}` : null
+}
+
+function unknownDirectoryText({ id, directories }: NodeLayout, path: string): string {
+  if (directories.length === 0) return `node ${id} does not report its directories`
+  return `node ${id} has no directory ${shown(path)}; it has ${listed(directories.map(one => one.path))}`
+}
+
+/** For replicas for which `endsBelowMinIsr` is true. */
+export function belowMinIsrText(current: PartitionLayout, replicas: readonly number[]): string {
+  const { topic, isr, minIsr } = current
+  if (minIsr === UNKNOWN_MIN_ISR)
+    return `to check min.insync.replicas, this user needs DescribeConfigs on topic '${topic}'`
+  const lagging = replicas.filter(id => current.replicas.includes(id) && !isr.includes(id))
+  const inSync = counted(replicas.length - lagging.length, 'replica')
+  const outcome = `${nameOf(current)} would have ${inSync} in sync, and min.insync.replicas is ${minIsr}`
+  if (replicas.length >= minIsr) return `${outcome}; not in sync: node ${lagging.join(', ')}`
+  const remedy = `ottla configs set --topic ${topic} min.insync.replicas=${replicas.length}`
+  return `${outcome}; keep more replicas, or first run \`${remedy}\``
+}
+
+function isOpen({ isOnline, isCordoned }: DirectoryLayout): boolean {
+  return isOnline && !isCordoned
+}
+
+/** The free bytes of the directories, as they will be when all moves are done. */
+class Room {
+  readonly #nodes: Nodes
+  readonly #gained = new Map<DirectoryLayout, number>()
+
+  constructor(nodes: Nodes) {
+    this.#nodes = nodes
+  }
+
+  release({ replicas, directories }: PartitionLayout, move: Move): void {
+    for (const [at, id] of replicas.entries()) {
+      const stays = move.directories[move.to.indexOf(id)] === null
+      const directory = directoryNamed(this.#nodes.get(id), directories[at] ?? '')
+      if (!stays && directory !== undefined) this.#add(directory, move.bytes)
+    }
+  }
+
+  /** A replica that may go into any directory counts for the one with the most room. */
+  take(move: Move): Problem | null {
+    for (const [at, id] of move.to.entries()) {
+      const path = move.directories[at] ?? null
+      if (path === null && move.from.includes(id)) continue
+      const choices = this.#nodes.get(id)!.directories.filter(one => (path === null ? isOpen(one) : one.path === path))
+      if (choices.length === 0) continue
+      const best = choices.reduce((one, other) => (this.#free(other) > this.#free(one) ? other : one))
+      if (this.#free(best) < move.bytes) {
+        const place = path === null ? `node ${id}` : `${path} of node ${id}`
+        const message = `${place} has no room for ${nameOf(move)}: it needs ${move.bytes} bytes, and ${this.#free(best)} would be free`
+        return { path: [path === null ? 'replicas' : 'log_dirs', at], reason: 'space', message }
+      }
+      this.#add(best, -move.bytes)
+    }
+    return null
+  }
+
+  #free(directory: DirectoryLayout): number {
+    return (directory.space?.freeBytes ?? Infinity) + (this.#gained.get(directory) ?? 0)
+  }
+
+  #add(directory: DirectoryLayout, bytes: number): void {
+    this.#gained.set(directory, (this.#gained.get(directory) ?? 0) + bytes)
+  }
+}
+
+/** The moves to other nodes after which a partition is in fewer racks than it could be. */
+export function sharingRacks({ nodes }: Layout, moves: readonly Move[]): Move[] {
+  const racks = new Map(nodes.map(({ id, rack }) => [id, rack]))
+  const count = unique(nodes.filter(({ isUp }) => isUp).map(({ rack }) => rack)).length
+  return moves.filter(({ from, to }) => {
+    const changesNodes = to.length !== from.length || to.some(id => !from.includes(id))
+    return changesNodes && unique(to.map(id => racks.get(id) ?? null)).length < Math.min(to.length, count)
+  })
+}

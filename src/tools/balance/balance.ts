@@ -1,0 +1,44 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { ascending, unique } from '../../base/lists.js'
+import { nodesText } from '../../base/nodes-text.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure, Status } from '../../kafka-client/failure.js'
+import type { Partition } from '../../kafka-client/partitions.js'
+import type { Goal, Plan } from '../../planner/goal.js'
+import type { AnyPlanOf, CarryOptions } from './carry-out.js'
+import { isAnyHidden } from './drain.js'
+import { countingFreedSpace } from './freed-space.js'
+import type { ClusterLayout } from './read-layout.js'
+import { shortfalls } from './shortfalls.js'
+import { planInSlices, sliced } from './sliced-planning.js'
+
+const HIDDEN = 'Topics that this user may not describe are left out, so the cluster may stay uneven.'
+
+export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
+  /** Whether to even out only the leaders. */
+  readonly leaders?: boolean | undefined
+}
+
+/** The arguments of `carryOut` that balance a cluster, and the reasons why a plan leaves it uneven. */
+export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?: AbortSignal) {
+  const goal: Goal = { topics, fullPercent, evens: leaders ? 'leaders' : 'all', relieves: !leaders }
+  const withFreedSpace = countingFreedSpace()
+  const planOf: AnyPlanOf = layout => {
+    const up = new Set(layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id))
+    // A node that is down and empty, such as a drained one, does not matter.
+    const holders = layout.partitions.flatMap(({ replicas }) => replicas.filter(id => !up.has(id)))
+    const down = ascending(unique(holders))
+    if (down.length === 0) return planInSlices(withFreedSpace(layout), goal, signal)
+    const [is, it] = down.length === 1 ? ['is', 'it'] : ['are', 'them']
+    const remedy = `Start ${it}, or move the replicas away for good with \`ottla cluster drain ${down.join(' ')}\`.`
+    const message = `${nodesText(down)} ${is} down, and the cluster would not stay balanced. ${remedy}`
+    throw new Failure(message, Status.FAILED, ErrorCode.BROKER_NOT_AVAILABLE)
+  }
+  const elects = ({ topic }: Partition) => topics?.includes(topic) ?? true
+  const shortfallsOf = async (client: Client, layout: ClusterLayout, plan: Plan) => {
+    const unseen = topics === undefined ? unique(layout.strangers.map(({ topic }) => topic)) : []
+    const hidden = (await isAnyHidden(client, unseen)) ? [HIDDEN] : []
+    return [...hidden, ...(await sliced(shortfalls(layout, plan, goal), signal))]
+  }
+  return { planOf, shortfallsOf, options: { isOptional: true, elects } satisfies CarryOptions }
+}

@@ -1,0 +1,71 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { batches } from '../../base/lists.js'
+import { reassign } from '../../kafka-client/admin/reassignments.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure, refusal, Status } from '../../kafka-client/failure.js'
+import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import { expectSafeCancellation } from '../../planner/invariants.js'
+import { endsBelowMinIsr } from '../../planner/safety.js'
+import { INSTANT_MOVES_MAX } from '../../planner/schedule.js'
+import { removeThrottles, settleClaim, unlessDenied } from './claim.js'
+import { sendToDirectories } from './directories.js'
+import { isReassigning, moveOf } from './flight.js'
+import { type ClusterPartition, readLayout } from './read-layout.js'
+
+export interface Cancellation extends TopicPartition {
+  /** Why the move continues; null if it was cancelled. */
+  readonly error: string | null
+}
+
+const ENDED: readonly number[] = [ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
+
+/** Stops a running command, and cancels all moves. Unless one continues, removes the throttles of commands. */
+export async function cancelAll(client: Client): Promise<Cancellation[]> {
+  // A command that starts a move after this notices it, and cancels that move itself.
+  await settleClaim(client, null).catch(unlessDenied)
+  const { partitions } = await readLayout(client)
+  const cancellations = await cancelMoves(client, partitions)
+  if (cancellations.every(({ error }) => error === null)) await removeThrottles(client).catch(unlessDenied)
+  return cancellations
+}
+
+/** Whether cancelling would drop new replicas that the partition needs to have enough in sync. */
+export function needsItsMove(state: ClusterPartition): boolean {
+  const { isr, adding } = state
+  if (!adding.some(id => isr.includes(id))) return false
+  return endsBelowMinIsr({ ...state, replicas: [...state.replicas, ...state.removing] }, moveOf(state).from)
+}
+
+/** Cancels the moves of those of the partitions that are moving, unless that is not safe. */
+export async function cancelMoves(client: Client, partitions: readonly ClusterPartition[]): Promise<Cancellation[]> {
+  const moving = partitions.filter(({ isMoving }) => isMoving)
+  const unsafe = 'too few of the old replicas are in sync, so the new ones must stay'
+  const errors = new Map(moving.filter(needsItsMove).map(one => [nameOf(one), unsafe]))
+  const reassigning = moving.filter(one => isReassigning(one) && !errors.has(nameOf(one)))
+  for (const batch of batches(reassigning, INSTANT_MOVES_MAX)) {
+    for (const state of batch) expectSafeCancellation(nameOf(state), state)
+    const changes = batch.map(({ topic, partition }) => ({ topic, partition, replicas: null }))
+    for (const [name, outcome] of await client.retrying(() => reassign(client, changes).catch(asRepeatable))) {
+      if (!ENDED.includes(outcome.errorCode)) errors.set(name, refusal(outcome, 'the controller').message)
+    }
+  }
+  const homes = moving.flatMap(({ topic, partition, stored }) =>
+    stored
+      .filter(({ node, isFuture }) => !isFuture && stored.some(other => other.node === node && other.isFuture))
+      .map(({ node, directory }) => ({ topic, partition, node, directory })),
+  )
+  const { refusals, silent } = await sendToDirectories(client, homes)
+  for (const [name, { message }] of refusals) errors.set(name, message)
+  for (const home of homes) if (silent.includes(home.node)) errors.set(nameOf(home), `node ${home.node} is down`)
+  return moving.map(({ topic, partition }) => ({
+    topic,
+    partition,
+    error: errors.get(nameOf({ topic, partition })) ?? null,
+  }))
+}
+
+/** For a change that may be sent again if its response was lost. */
+export function asRepeatable(error: unknown): never {
+  if (!(error instanceof Failure) || error.status !== Status.UNREACHABLE) throw error
+  throw new Failure(error.message, error.status, ErrorCode.NETWORK_EXCEPTION)
+}

@@ -1,0 +1,235 @@
+/**
+ * Carries a plan out on any Kafka cluster. All state is in the cluster, so a second run continues a first one:
+ *
+ *   claim -> wait for what is moving -> plan -> move -> ... -> plan is empty -> elect leaders -> remove throttles
+ */
+import { ErrorCode } from '#protocol/errors.js'
+import { sum } from '../../base/lists.js'
+import { poll } from '../../base/retry.js'
+import { electPreferred } from '../../kafka-client/admin/elections.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure, hasCode } from '../../kafka-client/failure.js'
+import { findTopics, nameOf, type Partition } from '../../kafka-client/partitions.js'
+import type { Move, Place, Plan } from '../../planner/goal.js'
+import { copiedBytes } from '../../planner/outcome.js'
+import { pause } from '../../runtime/node/pause.js'
+import { now } from '../../runtime/node/real-time.js'
+import type { Millis } from '../../runtime/ports.js'
+import { asRepeatable, cancelMoves, needsItsMove } from './cancel.js'
+import { Claim } from './claim.js'
+import { awaitedNodes } from './flight.js'
+import { Mover } from './mover.js'
+import type { Progress } from './progress.js'
+import { type ClusterLayout, type ClusterPartition, readLayout } from './read-layout.js'
+import { DEFAULT_PARALLEL, DEFAULT_THROTTLE } from './settings.js'
+import { type Hindrance, hindranceTexts, partitionsText } from './texts.js'
+
+/**
+ * Is called again whenever moves have ended, until the plan is empty. It may throw a Failure. If that has the code
+ * BROKER_NOT_AVAILABLE and work has begun, the node is waited for.
+ */
+export type PlanOf = (layout: ClusterLayout) => Plan
+/** It may also plan in slices. */
+export type AnyPlanOf = (layout: ClusterLayout) => Plan | Promise<Plan>
+
+export interface CarryOptions {
+  /** Bytes per second for each node; null for no limit. */
+  readonly throttle?: number | null | undefined
+  readonly parallel?: number | undefined
+  /** After the abort, no move starts. Those in progress continue with their throttles. */
+  readonly signal?: AbortSignal | undefined
+  readonly onProgress?: ((progress: Progress) => void) | undefined
+  /** Gets sentences about what the user should know. */
+  readonly onNote?: ((sentence: string) => void) | undefined
+  /** The plan that the user has seen. By default it is the first one. */
+  readonly agreed?: Plan | undefined
+  /** Moves in progress that lead to one of these places, or wait for it, are cancelled. */
+  readonly leaving?: readonly Place[] | undefined
+  /** For a goal that shifts with the load: what is left after a few plans is no failure. */
+  readonly isOptional?: boolean | undefined
+  /** The partitions that get their preferred leaders at the end, besides those that have moved. */
+  readonly elects?: ((partition: Partition) => boolean) | undefined
+  /** How long to wait for a node that is down, or for another hindrance to pass. */
+  readonly patienceMs?: Millis | undefined
+  /** How far the metadata of a broker may be behind the controller's. */
+  readonly graceMs?: Millis | undefined
+}
+
+export interface Carried {
+  readonly moves: number
+  readonly copiedBytes: number
+  readonly elections: number
+  /** The moves of the last plan, which only an optional goal leaves undone. */
+  readonly leftMoves: number
+}
+
+const PATIENCE_MS = 300_000
+const GRACE_MS = 10_000
+const REPLAN_PAUSE_MS = 1000
+const NOTE_AGAIN_MS = 600_000
+/** A plan is partial if some of its moves had to wait, as for space that others set free. */
+const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
+/** All plans together may copy this much more than the user has agreed to. */
+const GROWTH = { factor: 1.25, bytes: 256 * 2 ** 20 }
+
+export async function carryOut(client: Client, planOf: AnyPlanOf, options: CarryOptions = {}): Promise<Carried> {
+  const { throttle = DEFAULT_THROTTLE, parallel = DEFAULT_PARALLEL, signal, onProgress = () => {} } = options
+  const { patienceMs = PATIENCE_MS, graceMs = GRACE_MS } = options
+  const noted = new Map<string, Millis>()
+  const note = (sentence: string) => {
+    for (const [old, at] of noted) if (now() - at > NOTE_AGAIN_MS) noted.delete(old)
+    if (noted.has(sentence)) return
+    noted.set(sentence, now())
+    options.onNote?.(sentence)
+  }
+  const agreed = options.agreed ?? expectNoObstacles(await planOf(await readLayout(client)))
+  const claim = new Claim(client, throttle, note)
+  const mover = new Mover(client, claim, { parallel, patienceMs, graceMs, signal, onProgress, note })
+  let carried: Carried
+  try {
+    await claim.take()
+    const leftMoves = await converge(client, planOf, mover, { ...options, agreed, patienceMs, graceMs, onNote: note })
+    const elections = await elect(client, mover.done, options.elects, graceMs)
+    await mover.expectClaim()
+    carried = { moves: mover.done.length, copiedBytes: mover.doneBytes, elections, leftMoves }
+  } catch (error) {
+    if (!mover.isReplaced) await leave(client, claim, mover, note).catch(() => {})
+    throw error
+  }
+  await claim.release()
+  return carried
+}
+
+/** Throws unless the plan can be carried out. A partition that is moving is no obstacle, because it is waited for. */
+export function expectNoObstacles(plan: Plan): Plan {
+  const obstacles = plan.obstacles.filter(({ reason }) => reason !== 'moving')
+  if (obstacles.length > 0) throw new Failure(`nothing was changed. ${hindranceTexts(obstacles).join(' ')}`)
+  return plan
+}
+
+/** After a failure, the throttles stay only while something is moving. */
+async function leave(client: Client, claim: Claim, mover: Mover, note: (sentence: string) => void): Promise<void> {
+  const count = mover.runningCount || (await readLayout(client)).partitions.filter(one => one.isMoving).length
+  if (count === 0) return claim.release()
+  const moves = count === 1 ? '1 move continues' : `${count} moves continue`
+  note(`${moves} in the cluster. Run this again to finish and remove the throttles, or run \`ottla cluster cancel\`.`)
+}
+
+type Settled = CarryOptions & Required<{ [K in 'agreed' | 'patienceMs' | 'graceMs' | 'onNote']: CarryOptions[K] & {} }>
+
+/** Plans and moves until the plan is empty. Resolves with the number of moves that are left. */
+async function converge(client: Client, planOf: AnyPlanOf, mover: Mover, options: Settled): Promise<number> {
+  const { signal, isOptional, onNote: note } = options
+  let advancedAt = now()
+  let budget: Budget | undefined
+  for (let plans = 0, partialPlans = 0; ; ) {
+    signal?.throwIfAborted()
+    const layout = await readLayout(client)
+    await mover.expectClaim()
+    budget ??= new Budget(options.agreed, layout)
+    const moving = layout.partitions.filter(({ isMoving }) => isMoving)
+    if (moving.length > 0) {
+      await mover.follow(await withoutFutile(client, moving, options))
+      advancedAt = now()
+      continue
+    }
+    const plan = await planOrAbsence(planOf, layout)
+    let reasons = plan instanceof Failure ? [plan.message] : []
+    let patienceMs = options.patienceMs
+    if (!(plan instanceof Failure)) {
+      if (plan.moves.length + plan.obstacles.length === 0) return 0
+      const isLast = plans === PLANS_MAX[isOptional ? 'optional' : 'required'] || partialPlans === PLANS_MAX.partial
+      if (isLast || !budget.allows(plan.moves)) {
+        if (isOptional) return plan.moves.length
+        throw new Failure('the cluster has changed a lot since the plan was made. Run this again to see the rest.')
+      }
+      const doneBefore = mover.done.length
+      const hindrances: Hindrance[] = [...(await mover.run(plan.moves)), ...plan.obstacles]
+      budget.spend(mover.done.slice(doneBefore))
+      if (mover.done.length > doneBefore) {
+        if (hindrances.length === 0) plans++
+        else partialPlans++
+        advancedAt = now()
+        continue
+      }
+      reasons = hindranceTexts(hindrances)
+      if (hindrances.some(({ reason }) => reason === 'closed')) patienceMs = Math.min(patienceMs, options.graceMs)
+      // The moves were lost, cancelled or overtaken, so the next plan differs.
+      if (hindrances.length === 0) plans++
+    }
+    if (reasons.length > 0 && now() - advancedAt >= patienceMs) throw new Failure(reasons.join(' '))
+    for (const reason of reasons) note(`Waiting for up to ${Math.round(patienceMs / 1000)} s: ${reason}`)
+    await pause(Math.min(REPLAN_PAUSE_MS, patienceMs), signal)
+  }
+}
+
+async function planOrAbsence(planOf: AnyPlanOf, layout: ClusterLayout): Promise<Plan | Failure> {
+  try {
+    return await planOf(layout)
+  } catch (error) {
+    if (hasCode(error, ErrorCode.BROKER_NOT_AVAILABLE)) return error as Failure
+    throw error
+  }
+}
+
+export function allowedBytes(agreedBytes: number): number {
+  return agreedBytes * GROWTH.factor + GROWTH.bytes
+}
+
+/** What the plans may copy. A partition of the agreed plan counts with its size of then, however it has grown. */
+class Budget {
+  readonly #sizes: ReadonlyMap<string, number>
+  #bytes: number
+
+  constructor({ moves, obstacles }: Plan, layout: ClusterLayout) {
+    this.#sizes = new Map(moves.map(move => [nameOf(move), move.bytes]))
+    // The agreed plan had to leave out the partitions that were moving.
+    const postponed = new Set(obstacles.map(nameOf))
+    const open = layout.partitions.filter(one => one.isMoving || postponed.has(nameOf(one)))
+    const bytes = sum(moves.map(copiedBytes)) + sum(open.map(one => one.bytes * one.replicas.length))
+    this.#bytes = allowedBytes(bytes)
+  }
+
+  allows(moves: readonly Move[]): boolean {
+    return this.#costOf(moves) <= this.#bytes
+  }
+
+  spend(moves: readonly Move[]): void {
+    this.#bytes -= this.#costOf(moves)
+  }
+
+  #costOf(moves: readonly Move[]): number {
+    return sum(moves.map(move => copiedBytes({ ...move, bytes: this.#sizes.get(nameOf(move)) ?? move.bytes })))
+  }
+}
+
+/** Cancels the moves onto places that are leaving, which may never end. Resolves with the other partitions. */
+async function withoutFutile(client: Client, moving: readonly ClusterPartition[], { leaving = [], onNote }: Settled) {
+  const leadsThere = (state: ClusterPartition, { node, directory }: Place) => {
+    const isCopied = state.stored.some(one => one.node === node && one.isFuture)
+    if (!isCopied && !awaitedNodes(state).includes(node)) return false
+    return directory === undefined || directory === state.directories[state.replicas.indexOf(node)]
+  }
+  const futile = moving.filter(state => !needsItsMove(state) && leaving.some(place => leadsThere(state, place)))
+  const cancelled = (await cancelMoves(client, futile)).filter(({ error }) => error === null)
+  if (cancelled.length > 0) onNote(`Cancelled the moves of ${partitionsText(cancelled)} to what is being drained.`)
+  const names = new Set(cancelled.map(nameOf))
+  return moving.filter(state => !names.has(nameOf(state)))
+}
+
+export function isElectable({ leader, replicas, isr }: Partition): boolean {
+  return leader !== replicas[0] && isr.includes(replicas[0]!)
+}
+
+/** An election fails if the replica has just fallen behind. The controller elects it later by itself. */
+async function elect(client: Client, done: readonly Move[], elects: CarryOptions['elects'], graceMs: Millis) {
+  const moved = new Set(done.map(nameOf))
+  const find = async (isWanted: (partition: Partition) => boolean) =>
+    (await findTopics(client, null)).flatMap(({ partitions }) => partitions.filter(isElectable).filter(isWanted))
+  const wanted = await find(one => moved.has(nameOf(one)) || elects?.(one) === true)
+  if (wanted.length === 0) return 0
+  const failures = await client.retrying(() => electPreferred(client, wanted).catch(asRepeatable))
+  const elected = new Set(wanted.map(nameOf).filter(name => !failures.has(name)))
+  await poll(graceMs, 100, async () => (await find(one => elected.has(nameOf(one)))).length === 0)
+  return elected.size
+}

@@ -1,0 +1,186 @@
+/** The throttles of a command, and its claim to be the one that moves replicas. See planner/throttles.ts. */
+
+import { ErrorCode } from '#protocol/errors.js'
+import { allFinished } from '../../base/concurrency.js'
+import { groupBy, unique } from '../../base/lists.js'
+import { nodesText } from '../../base/nodes-text.js'
+import { type ConfigMap, EMPTY_CONFIG } from '../../config/layers.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure, hasCode } from '../../kafka-client/failure.js'
+import { nameOf, topicNames } from '../../kafka-client/partitions.js'
+import {
+  claimChanges,
+  claimOf,
+  claimValue,
+  isUsersRate,
+  LIST_OPTIONS,
+  listChanges,
+  RATE_OPTIONS,
+  rateChanges,
+  type ThrottledMove,
+  throttledPartitions,
+} from '../../planner/throttles.js'
+import { createNodeRandom } from '../../runtime/node/random.js'
+import { readOptions, settleOptions } from './options.js'
+import { surveyOf } from './read-layout.js'
+
+const DENIALS = [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
+
+export class Claim {
+  readonly #client: Client
+  readonly #bytesPerSecond: number | null
+  readonly #note: (sentence: string) => void
+  readonly #value = claimValue(createNodeRandom().below(1e9))
+  /** The option that has the claim. It is undefined if the user may not set one, or has set all of them. */
+  #option: string | undefined
+  #cluster: ConfigMap = EMPTY_CONFIG
+  readonly #limited = new Set<number>()
+  /** The throttled partitions of each topic, as text. */
+  #listed = new Map<string, string>()
+  #inherited: ReadonlySet<string> = new Set()
+
+  constructor(client: Client, bytesPerSecond: number | null, note: (sentence: string) => void) {
+    this.#client = client
+    this.#bytesPerSecond = bytesPerSecond
+    this.#note = note
+  }
+
+  /** Takes over from an earlier command, which stops if it still runs. */
+  async take(): Promise<void> {
+    await this.#ifAllowed(async () => {
+      await settleClaim(this.#client, this.#value)
+      this.#cluster = await clusterRates(this.#client)
+      this.#option = RATE_OPTIONS.find(name => !isUsersRate(this.#cluster.get(name)))
+      const left = [...(await throttledByTopic(this.#client))]
+      this.#listed = new Map(left.map(([topic]) => [topic, 'unknown']))
+      this.#inherited = new Set(left.flatMap(([topic, all]) => all.map(partition => nameOf({ topic, partition }))))
+    })
+  }
+
+  /** Whether an earlier command has throttled the move of this partition. */
+  hasInherited(move: ThrottledMove): boolean {
+    return this.#inherited.has(nameOf(move))
+  }
+
+  async check(): Promise<'held' | 'cancelled' | 'replaced'> {
+    if (this.#option === undefined) return 'held'
+    const cluster = await clusterRates(this.#client)
+    const claim = claimOf(cluster)
+    if (claim !== null) return claim === this.#value ? 'held' : 'replaced'
+    if (!isUsersRate(cluster.get(this.#option))) return 'cancelled'
+    await this.take()
+    return 'held'
+  }
+
+  /** Throttles these moves and no others. `nodes` are those that are up. */
+  async throttle(nodes: readonly number[], moves: readonly ThrottledMove[]): Promise<void> {
+    if (moves.length > 0) await this.limit(nodes)
+    const wanted = groupBy(moves, ({ topic }) => topic)
+    const listed = new Map([...wanted].map(([topic, some]) => [topic, some.map(nameOf).join()]))
+    const all = unique([...listed.keys(), ...this.#listed.keys()])
+    const changed = all.filter(topic => listed.get(topic) !== this.#listed.get(topic))
+    // After a failure, the next call must look at all of these topics again.
+    for (const topic of changed) this.#listed.set(topic, 'unknown')
+    await this.#ifAllowed(() => settleLists(this.#client, changed, wanted))
+    this.#listed = listed
+  }
+
+  /** Sets the rate on those of the nodes that do not have it yet. */
+  async limit(nodes: readonly number[]): Promise<void> {
+    const missing = nodes.filter(id => !this.#limited.has(id))
+    if (missing.length === 0) return
+    await this.#ifAllowed(async () => {
+      const { settled, overridden } = await settleRates(this.#client, missing, this.#cluster, this.#bytesPerSecond)
+      for (const id of settled) this.#limited.add(id)
+      if (overridden.length === 0) return
+      const rates = 'A throttle that was set by hand stays in force'
+      this.#note(`${rates} on ${nodesText(overridden)}. To see it: ottla configs list --broker ${overridden[0]}`)
+    })
+  }
+
+  async release(): Promise<void> {
+    await this.#ifAllowed(async () => {
+      const missed = await removeThrottles(this.#client)
+      const kept = [...this.#limited].filter(id => missed(id) && this.#bytesPerSecond !== null)
+      if (kept.length === 0) return
+      this.#note(`The throttle stays on ${nodesText(kept)}, which cannot be reached. Later, run: ottla cluster cancel`)
+    })
+  }
+
+  /** Without a throttle, moves need no permission to change options. */
+  async #ifAllowed(work: () => Promise<void>): Promise<void> {
+    try {
+      await work()
+    } catch (error) {
+      if (!hasCode(error, ...DENIALS)) throw error
+      if (this.#bytesPerSecond === null) return
+      throw new Failure(`${(error as Error).message} A throttle needs AlterConfigs; --throttle none does without.`)
+    }
+  }
+}
+
+/** Whether a command is moving replicas, or was interrupted while it did. */
+export async function isClaimed(client: Client): Promise<boolean> {
+  return claimOf((await clusterRates(client).catch(unlessDenied)) ?? EMPTY_CONFIG) !== null
+}
+
+/** Rethrows all errors but the lack of a permission. A user who may not change options has set no throttles. */
+export function unlessDenied(error: unknown): undefined {
+  if (!hasCode(error, ...DENIALS)) throw error
+}
+
+/** Null makes a running command stop. */
+export function settleClaim(client: Client, claim: string | null): Promise<void> {
+  return settleOptions(client, 'cluster', [''], RATE_OPTIONS, own => claimChanges(own, claim))
+}
+
+/** Removes all that commands have set, the claim last. Resolves with a test for the nodes that were not reached. */
+export async function removeThrottles(client: Client): Promise<(node: number) => boolean> {
+  await settleLists(client, [...(await throttledByTopic(client)).keys()], new Map())
+  const settled = await removeRates(client)
+  await settleClaim(client, null)
+  return id => !settled.includes(id)
+}
+
+/** A node keeps its rates if it is down when a command ends. Resolves with the nodes that have none now. */
+export async function removeRates(client: Client): Promise<number[]> {
+  const nodes = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
+  return (await settleRates(client, nodes, EMPTY_CONFIG, null)).settled
+}
+
+async function clusterRates(client: Client): Promise<ConfigMap> {
+  return (await readOptions(client, 'cluster', [''], RATE_OPTIONS)).get('')!.own
+}
+
+async function throttledByTopic(client: Client): Promise<Map<string, number[]>> {
+  const options = await readOptions(client, 'topic', await topicNames(client), LIST_OPTIONS)
+  const all = [...options].map(([topic, { own }]): [string, number[]] => [
+    topic,
+    [...throttledPartitions('command', own)],
+  ])
+  return new Map(all.filter(([, partitions]) => partitions.length > 0))
+}
+
+function settleLists(client: Client, topics: readonly string[], moves: ReadonlyMap<string, readonly ThrottledMove[]>) {
+  const changesOf = (own: ConfigMap, topic: string) => listChanges('command', own, moves.get(topic) ?? [])
+  return settleOptions(client, 'topic', topics, LIST_OPTIONS, changesOf)
+}
+
+/** `overridden` are the nodes on which a user's rate applies instead. */
+async function settleRates(client: Client, nodes: readonly number[], cluster: ConfigMap, rate: number | null) {
+  const survey = surveyOf(client)
+  const settled: number[] = []
+  const overridden = new Set<number>()
+  await allFinished(
+    nodes.map(async id => {
+      const work = settleOptions(client, 'node', [String(id)], RATE_OPTIONS, node => {
+        const changes = rateChanges('command', { node, cluster }, rate)
+        const isUsers = (name: string) => isUsersRate(node.get(name) ?? cluster.get(name))
+        if (changes.length === 0 && RATE_OPTIONS.some(isUsers)) overridden.add(id)
+        return changes
+      })
+      if ((await survey.wait(work, `Node ${id} does not respond.`)) !== null) settled.push(id)
+    }),
+  )
+  return { settled, overridden: nodes.filter(id => overridden.has(id)) }
+}

@@ -1,0 +1,104 @@
+/** Sets `cordoned.log.dirs`, which keeps new replicas away from a node or from one of its directories. */
+import { ErrorCode } from '#protocol/errors.js'
+import { unique } from '../../base/lists.js'
+import { poll } from '../../base/retry.js'
+import { OPERATIONS } from '../../config/alter.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure, hasCode, suggestion } from '../../kafka-client/failure.js'
+import type { Place } from '../../planner/goal.js'
+import type { Layout, NodeLayout } from '../../planner/layout.js'
+import { readOptions, settleOptions } from './options.js'
+import { readLayout } from './read-layout.js'
+
+const CORDONED = 'cordoned.log.dirs'
+const APPLY_WAIT_MS = 5000
+
+export function placeText({ node, directory }: Place): string {
+  return directory === undefined ? `node ${node}` : `${directory} on node ${node}`
+}
+
+/** Checks that the places exist, and spells their directories as the nodes do. */
+export function knownPlaces({ nodes, partitions }: Layout, places: readonly Place[]): Place[] {
+  return places.map(({ node: id, directory }) => {
+    const node = nodes.find(one => one.id === id)
+    if (node === undefined && !partitions.some(({ replicas }) => replicas.includes(id))) {
+      throw new Failure(`node ${id} is not a broker of this cluster, which has ${nodes.map(one => one.id).join(', ')}`)
+    }
+    if (directory === undefined) return { node: id }
+    if (!node?.isUp) {
+      const message = `node ${id} is down, so its directories are not known. Start it, or leave out --dir.`
+      throw new Failure(message, undefined, ErrorCode.BROKER_NOT_AVAILABLE)
+    }
+    const paths = node.directories.map(({ path }) => path)
+    const path = paths.find(one => one === directory || one === directory.replace(/[/\\]+$/, ''))
+    if (path !== undefined) return { node: id, directory: path }
+    throw new Failure(`node ${id} has no directory ${directory}${suggestion(directory, paths) || `, but ${paths}`}`)
+  })
+}
+
+/** The online directories of a place that are not as wanted. An offline one does not tell, and gets no replicas. */
+export function directoriesToChange({ nodes }: Layout, { node, directory }: Place, isCordoned: boolean): string[] {
+  const all = nodes.find(({ id }) => id === node)?.directories ?? []
+  const chosen = all.filter(({ path, isOnline }) => isOnline && (directory ?? path) === path)
+  return chosen.filter(one => one.isCordoned !== isCordoned).map(({ path }) => path)
+}
+
+/** Resolves with false, and changes nothing, if the node cannot cordon, as before Kafka 4.3. */
+export async function cordon(client: Client, node: NodeLayout, place: Place): Promise<boolean> {
+  const before = await cordonsOf(client, node)
+  if (before === null) return false
+  const { entries, own, entryOf } = before
+  const isWhole = place.directory === undefined || entries.includes('*')
+  try {
+    await write(client, node, isWhole ? '*' : unique([...entries, entryOf(place.directory!)]).join())
+  } catch (error) {
+    // Kafka needs a recent metadata.version.
+    if (hasCode(error, ErrorCode.INVALID_CONFIG)) return false
+    throw error
+  }
+  if (await takesEffect(client, place, true)) return true
+  await write(client, node, own)
+  return false
+}
+
+/** Resolves with whether the place was cordoned. */
+export async function uncordon(client: Client, node: NodeLayout, place: Place, isDryRun: boolean): Promise<boolean> {
+  const before = await cordonsOf(client, node)
+  if (before === null) return false
+  const { entries, own, all, entryOf } = before
+  const cordoned = entries.includes('*') ? all : entries
+  const rest = place.directory === undefined ? [] : cordoned.filter(entry => entry !== entryOf(place.directory!))
+  // A node ignores a value that names a directory which it no longer has.
+  const isCordoned = rest.length < cordoned.length || (place.directory === undefined && Boolean(own))
+  if (!isCordoned || isDryRun) return isCordoned
+  await write(client, node, rest.length > 0 ? rest.join() : null)
+  // Only an empty value overrides one in the node's file.
+  if (rest.length === 0 && (await cordonsOf(client, node))!.entries.length > 0) await write(client, node, '')
+  await takesEffect(client, place, false)
+  return true
+}
+
+/** The option names directories as `log.dirs` does, whereas the layout has their absolute paths in the same order. */
+async function cordonsOf(client: Client, { id, directories }: NodeLayout) {
+  const options = await client.retrying(() => readOptions(client, 'node', [`${id}`], [CORDONED, 'log.dirs', 'log.dir']))
+  const { effective, own } = options.get(`${id}`)!
+  if (!effective.has(CORDONED)) return null
+  const listOf = (text = '') => unique(text.split(',').map(entry => entry.trim())).filter(entry => entry !== '')
+  const all = listOf(effective.get('log.dirs') || effective.get('log.dir'))
+  const entryOf = (path: string) => (all.includes(path) ? path : all[directories.findIndex(one => one.path === path)]!)
+  return { entries: listOf(effective.get(CORDONED)), own: own.get(CORDONED) ?? null, all, entryOf }
+}
+
+function write(client: Client, { id }: NodeLayout, value: string | null): Promise<void> {
+  const change = { name: CORDONED, configOperation: value === null ? OPERATIONS.delete : OPERATIONS.set, value }
+  return client.retrying(() =>
+    settleOptions(client, 'node', [`${id}`], [CORDONED], own =>
+      (own.get(CORDONED) ?? null) === value ? [] : [change],
+    ),
+  )
+}
+
+function takesEffect(client: Client, place: Place, isCordoned: boolean): Promise<boolean> {
+  const isDone = async () => directoriesToChange(await readLayout(client, []), place, isCordoned).length === 0
+  return poll(APPLY_WAIT_MS, 100, isDone)
+}

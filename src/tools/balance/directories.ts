@@ -1,0 +1,49 @@
+import { ErrorCode } from '#protocol/errors.js'
+import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.js'
+import { allFinished } from '../../base/concurrency.js'
+import { groupBy } from '../../base/lists.js'
+import type { Client } from '../../kafka-client/client.js'
+import { type Failure, refusal } from '../../kafka-client/failure.js'
+import { byTopic, nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import { surveyOf } from './read-layout.js'
+
+export interface Destination extends TopicPartition {
+  readonly node: number
+  readonly directory: string
+}
+
+/** A broker that does not have the replica yet responds with one of these, and creates it in that directory later. */
+const ACCEPTED: readonly number[] = [
+  ErrorCode.NONE,
+  ErrorCode.REPLICA_NOT_AVAILABLE,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+]
+
+/**
+ * Tells nodes in which directories replicas belong. Naming the present directory cancels a move. Resolves with the
+ * refusals by `nameOf` their partitions, and with the nodes that did not respond.
+ */
+export async function sendToDirectories(client: Client, destinations: readonly Destination[]) {
+  const survey = surveyOf(client)
+  const refusals = new Map<string, Failure>()
+  const silent: number[] = []
+  await allFinished(
+    [...groupBy(destinations, ({ node }) => node)].map(async ([node, ofNode]) => {
+      const dirs = [...groupBy(ofNode, ({ directory }) => directory)].map(([path, some]) => ({
+        path,
+        topics: byTopic(some, ({ partition }) => partition),
+      }))
+      const response = await survey.ask(node, AlterReplicaLogDirs, { dirs })
+      if (response === null) silent.push(node)
+      for (const { topicName: topic, partitions } of response?.results ?? []) {
+        for (const result of partitions.filter(({ errorCode }) => !ACCEPTED.includes(errorCode))) {
+          const name = nameOf({ topic, partition: result.partitionIndex })
+          const isCordoned = result.errorCode === ErrorCode.INVALID_REPLICA_ASSIGNMENT
+          const errorMessage = isCordoned ? 'It is cordoned; see `ottla cluster uncordon`' : null
+          refusals.set(name, refusal({ ...result, errorMessage }, `the directory of ${name} on node ${node}`))
+        }
+      }
+    }),
+  )
+  return { refusals, silent }
+}

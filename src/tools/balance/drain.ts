@@ -1,0 +1,116 @@
+/** Empties nodes or directories: cordons them, moves their replicas away, and checks that nothing is left. */
+import { ErrorCode } from '#protocol/errors.js'
+import { unique } from '../../base/lists.js'
+import { poll } from '../../base/retry.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure } from '../../kafka-client/failure.js'
+import type { Goal, Place } from '../../planner/goal.js'
+import type { Layout } from '../../planner/layout.js'
+import { plan } from '../../planner/plan.js'
+import {
+  type AnyPlanOf,
+  type Carried,
+  type CarryOptions,
+  carryOut,
+  expectNoObstacles,
+  type PlanOf,
+} from './carry-out.js'
+import { cordon, directoriesToChange, knownPlaces, placeText } from './cordon.js'
+import { type ClusterLayout, readLayout } from './read-layout.js'
+import { planInSlices } from './sliced-planning.js'
+import { partitionsText } from './texts.js'
+
+/** No topic has this name. A user who may describe all topics learns that, and any other is refused. */
+const PROBE_TOPIC = '0-ottla-probe-of-permissions'
+const CHECKS_MAX = 5
+
+export function drainPlan(places: readonly Place[]): PlanOf {
+  return layout => plan(layout, drainGoal(layout, places))
+}
+
+export function drainGoal(layout: Layout, places: readonly Place[]): Goal {
+  return { leaving: withFailedSiblings(layout, knownPlaces(layout, places)) }
+}
+
+/** The places that `drain` would cordon. */
+export function placesToCordon(layout: Layout, places: readonly Place[]): Place[] {
+  return knownPlaces(layout, places).filter(place => directoriesToChange(layout, place, true).length > 0)
+}
+
+/** Resolves only when the places have no replica of any topic. They stay cordoned. */
+export async function drain(client: Client, given: readonly Place[], options: CarryOptions = {}): Promise<Carried> {
+  const layout = await readLayout(client)
+  const leaving = knownPlaces(layout, given)
+  const planOf: AnyPlanOf = current => planInSlices(current, drainGoal(current, leaving), options.signal)
+  await expectAllVisible(client, layout, leaving)
+  const agreed = options.agreed ?? expectNoObstacles(await planOf(layout))
+  for (const place of leaving) {
+    const node = layout.nodes.find(({ id }) => id === place.node)
+    if (node?.isUp && directoriesToChange(layout, place, true).length === 0) continue
+    if (node?.isUp && (await cordon(client, node, place))) continue
+    const why = node?.isUp ? 'its version or its metadata.version is too old' : 'it is down'
+    options.onNote?.(`Cannot cordon ${placeText(place)}, because ${why}. New topics may get replicas there.`)
+  }
+  const total = { moves: 0, copiedBytes: 0, elections: 0, leftMoves: 0 }
+  // A topic may have been created before the controller learned of the cordon.
+  for (let checks = 0; checks < CHECKS_MAX; checks++) {
+    const carried = await carryOut(client, planOf, { ...options, agreed, leaving })
+    for (const key of ['moves', 'copiedBytes', 'elections'] as const) total[key] += carried[key]
+    if (await isEmpty(client, leaving, planOf, options.signal)) return total
+  }
+  throw new Failure(`new replicas keep arriving on ${leaving.map(placeText).join(', ')}. Run this again.`)
+}
+
+/** A node does not tell which of its offline directories has a replica, so they are drained together. */
+function withFailedSiblings({ nodes }: Layout, places: readonly Place[]): Place[] {
+  return places.flatMap(place => {
+    const failed = nodes.find(({ id }) => id === place.node)?.directories.filter(({ isOnline }) => !isOnline) ?? []
+    const isFailed = failed.some(({ path }) => path === place.directory)
+    return isFailed ? failed.map(({ path }) => ({ node: place.node, directory: path })) : [place]
+  })
+}
+
+function isIn(places: readonly Place[], log: { readonly node: number; readonly directory: string }): boolean {
+  return places.some(({ node, directory = log.directory }) => node === log.node && directory === log.directory)
+}
+
+/** Rejects if the places may have replicas of topics that the user may not see, and so cannot move. */
+export async function expectAllVisible(client: Client, layout: ClusterLayout, places: readonly Place[]): Promise<void> {
+  const isUnreadable = ({ node, directory }: Place) => {
+    const { isUp = false, directories = [] } = layout.nodes.find(({ id }) => id === node) ?? {}
+    return !isUp || directories.some(({ path, isOnline }) => !isOnline && (directory ?? path) === path)
+  }
+  const isBlind = places.some(isUnreadable)
+  const suspects = unique(layout.strangers.filter(log => isBlind || isIn(places, log)).map(({ topic }) => topic))
+  if (!(await isAnyHidden(client, isBlind ? [...suspects, PROBE_TOPIC] : suspects))) return
+  const there = `${places.map(placeText).join(', ')} ${isBlind ? 'may have' : 'has'} replicas`
+  throw new Failure(`${there} of topics that this user may not see. Draining needs Describe on all topics.`)
+}
+
+/** Whether the user may not describe one of the topics. */
+export async function isAnyHidden(client: Client, names: readonly string[]): Promise<boolean> {
+  if (names.length === 0) return false
+  const { topics } = await client.metadata(names)
+  return topics.some(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+}
+
+/** Waits until the nodes have dropped their logs. Resolves with false if there is more to move. */
+async function isEmpty(client: Client, places: readonly Place[], planOf: AnyPlanOf, signal: AbortSignal | undefined) {
+  let left: ClusterLayout['strangers'] = []
+  let hasWork = false
+  await poll(client.timeoutMs, 200, async () => {
+    signal?.throwIfAborted()
+    const layout = await readLayout(client)
+    await expectAllVisible(client, layout, places)
+    const { moves, obstacles } = await planOf(layout)
+    const isRemoving = layout.partitions.some(one => places.some(({ node }) => one.removing.includes(node)))
+    hasWork = moves.length + obstacles.length > 0 || isRemoving
+    const logs = layout.partitions.flatMap(({ topic, partition, stored }) =>
+      stored.filter(log => isIn(places, log)).map(log => ({ topic, partition, ...log })),
+    )
+    left = [...logs, ...layout.strangers.filter(log => isIn(places, log))]
+    return hasWork || left.length === 0
+  })
+  if (hasWork || left.length === 0) return !hasWork
+  throw new Failure(`${placeText(left[0]!)} still has the logs of ${partitionsText(left)}. Run this again.`)
+}

@@ -1,0 +1,70 @@
+import { groupBy } from '../../base/lists.js'
+import type { Move } from '../../planner/goal.js'
+import { copiedBytes } from '../../planner/outcome.js'
+import { copiesOf, EMPTY_MOVES_MAX, type Hold, INSTANT_MOVES_MAX, kindOfMove } from '../../planner/schedule.js'
+import type { Hindrance } from './texts.js'
+
+/** For each move that may run, the schedule chooses among this many. */
+const CHOICES = 4
+
+/** The moves of a plan that have not started. Only the first few are looked at, so a step reads little of a cluster. */
+export class MoveQueue {
+  /** What the moves will copy, by the sizes in the plan. */
+  bytes = 0
+  readonly #waiting = { instant: new Set<Move>(), empty: new Set<Move>(), copying: new Set<Move>() }
+  readonly #held = new Map<Move, Hold>()
+
+  /** Takes turns between the routes of the moves, so that the first ones are spread over the nodes. */
+  constructor(moves: readonly Move[]) {
+    let routes = [...groupBy(moves, move => `${move.from[0]} ${copiesOf(move).map(({ node }) => node)}`).values()]
+    for (let at = 0; routes.length > 0; routes = routes.filter(({ length }) => length > at)) {
+      for (const route of routes) this.#waiting[kindOfMove(route[at]!)].add(route[at]!)
+      at++
+    }
+    for (const move of moves) this.bytes += copiedBytes(move)
+  }
+
+  get length(): number {
+    const { instant, empty, copying } = this.#waiting
+    return instant.size + empty.size + copying.size + this.#held.size
+  }
+
+  /** Whether all moves that are left are held. */
+  get isStuck(): boolean {
+    return this.length === this.#held.size
+  }
+
+  get hindrances(): Hindrance[] {
+    return [...this.#held].map(([{ topic, partition }, reason]) => ({ topic, partition, reason }))
+  }
+
+  /** The moves that should start next. */
+  next(parallel: number): Move[] {
+    const { instant, empty, copying } = this.#waiting
+    return [
+      ...firstOf(instant, INSTANT_MOVES_MAX),
+      ...firstOf(empty, EMPTY_MOVES_MAX),
+      ...firstOf(copying, parallel * CHOICES),
+    ]
+  }
+
+  /** Removes the moves that have started, and puts those that are held aside. */
+  settle(started: readonly Move[], held: ReadonlyMap<Move, Hold>): void {
+    for (const move of [...started, ...held.keys()]) this.#waiting[kindOfMove(move)].delete(move)
+    for (const move of started) this.bytes -= copiedBytes(move)
+    for (const [move, hold] of held) this.#held.set(move, hold)
+  }
+
+  /** Puts the held moves at the end of the queue. */
+  retryHeld(): void {
+    for (const move of this.#held.keys()) this.#waiting[kindOfMove(move)].add(move)
+    this.#held.clear()
+  }
+}
+
+function* firstOf(moves: Iterable<Move>, count: number): Generator<Move> {
+  for (const move of moves) {
+    if (count-- === 0) return
+    yield move
+  }
+}

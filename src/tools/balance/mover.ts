@@ -1,0 +1,268 @@
+/** Starts the moves of one plan after the other, and follows them until they have ended. */
+import { ErrorCode } from '#protocol/errors.js'
+import { groupBy, sum } from '../../base/lists.js'
+import { reassign } from '../../kafka-client/admin/reassignments.js'
+import type { Client } from '../../kafka-client/client.js'
+import { Failure, isTemporary, refusal, Status } from '../../kafka-client/failure.js'
+import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import type { Move } from '../../planner/goal.js'
+import { expectSafeMove } from '../../planner/invariants.js'
+import { copiedBytes } from '../../planner/outcome.js'
+import { schedule } from '../../planner/schedule.js'
+import { pause } from '../../runtime/node/pause.js'
+import { now } from '../../runtime/node/real-time.js'
+import type { Millis } from '../../runtime/ports.js'
+import { cancelMoves } from './cancel.js'
+import type { Claim } from './claim.js'
+import { type Destination, sendToDirectories } from './directories.js'
+import { blockOf, bytesOf, destinationsOf, isReassigning, moveOf } from './flight.js'
+import { MoveQueue } from './move-queue.js'
+import { Meter, type Progress } from './progress.js'
+import { type ClusterLayout, type ClusterPartition, readLayout } from './read-layout.js'
+import { type Hindrance, partitionsText } from './texts.js'
+
+export interface MoverOptions {
+  readonly parallel: number
+  readonly patienceMs: Millis
+  readonly graceMs: Millis
+  readonly signal: AbortSignal | undefined
+  onProgress(progress: Progress): void
+  note(sentence: string): void
+}
+
+interface Flight {
+  readonly move: Move
+  /** `unsure`: the response to our request was lost. `found`: the move was in progress before. */
+  origin: 'own' | 'unsure' | 'found'
+  state: ClusterPartition
+  /** Whether a copy between directories was seen. If it then vanishes, somebody has cancelled it. */
+  hadFuture: boolean
+  /** Since when the cluster shows neither the move nor its result. */
+  missingSince: Millis | null
+  blockedSince: Millis | null
+}
+
+const PAUSE_MS_MIN = 20
+const PAUSE_MS_MAX = 1000
+const TRENDS = {
+  outrun: 'Producers write faster than the moves copy, so they will not end. Run this again with a higher --throttle.',
+  stalled: 'Nothing was copied for half a minute. The throttle may be too low, or see `ottla doctor`.',
+}
+
+export class Mover {
+  /** The moves that have ended as planned, including those that were found in progress. */
+  readonly done: Move[] = []
+  doneBytes = 0
+  /** Whether another command is responsible for the throttles now. */
+  isReplaced = false
+  readonly #client: Client
+  readonly #claim: Claim
+  readonly #options: MoverOptions
+  readonly #meter = new Meter()
+  readonly #flights = new Map<string, Flight>()
+  #queue = new MoveQueue([])
+  /** Ends the work when the moves in progress have ended. */
+  #failure: Failure | null = null
+
+  constructor(client: Client, claim: Claim, options: MoverOptions) {
+    this.#client = client
+    this.#claim = claim
+    this.#options = options
+  }
+
+  get runningCount(): number {
+    return this.#flights.size
+  }
+
+  /** Waits for the partitions, which are moving already. */
+  async follow(partitions: readonly ClusterPartition[]): Promise<void> {
+    for (const state of partitions) this.#track(moveOf(state), state, 'found')
+    await this.run([])
+  }
+
+  /** Resolves with the moves that could not start while no other was in progress. */
+  async run(moves: readonly Move[]): Promise<Hindrance[]> {
+    this.#queue = new MoveQueue(moves)
+    this.#meter.restart()
+    let respondedAt = now()
+    for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * 1.5, PAUSE_MS_MAX)) {
+      this.#options.signal?.throwIfAborted()
+      try {
+        if (await this.#step()) pauseMs = PAUSE_MS_MIN
+        respondedAt = now()
+      } catch (error) {
+        if (!mayPass(error) || now() - respondedAt > 2 * this.#client.timeoutMs) throw error
+      }
+      if (this.#flights.size === 0 && this.#failure !== null) throw this.#failure
+      if (this.#flights.size === 0 && this.#queue.isStuck) return this.#queue.hindrances
+      await pause(pauseMs, this.#options.signal)
+    }
+  }
+
+  /** Rejects if `ottla cluster cancel` or another command has ended this one. */
+  async expectClaim(): Promise<void> {
+    const standing = await this.#claim.check()
+    if (standing === 'held') return
+    this.isReplaced = standing === 'replaced'
+    if (this.isReplaced) throw new Failure('another command has taken over, and finishes the moves in progress')
+    const own = [...this.#flights.values()].filter(({ origin }) => origin !== 'found').map(({ move }) => move)
+    await cancelMoves(this.#client, (await readLayout(this.#client, own)).partitions)
+    this.#flights.clear()
+    throw new Failure('cancelled by `ottla cluster cancel`')
+  }
+
+  /** Resolves with whether a move has started, has ended or was put aside. */
+  async #step(): Promise<boolean> {
+    const { parallel, signal } = this.#options
+    const running = () => [...this.#flights.values()].map(({ move }) => move)
+    const [before, next] = [running(), this.#failure === null ? this.#queue.next(parallel) : []]
+    const layout = await readLayout(this.#client, [...before, ...next])
+    await this.expectClaim()
+    const states = new Map(layout.partitions.map(state => [nameOf(state), state]))
+    for (const [name, flight] of this.#flights) this.#observe(flight, states.get(name), layout)
+    await this.#watchBlocked(layout)
+    const hasEnded = this.#flights.size < before.length
+    if (hasEnded) this.#queue.retryHeld()
+    // While a move is missing, somebody may be cancelling all of them.
+    const isInDoubt = [...this.#flights.values()].some(one => one.missingSince !== null && one.origin === 'own')
+    const mayStart = this.#failure === null && !isInDoubt
+    const { start, held } = schedule(layout, mayStart ? next : [], running(), parallel)
+    const stateOf = (move: Move) => states.get(nameOf(move))!
+    const throttled = [...this.#flights.values()]
+      .filter(({ move, origin }) => origin !== 'found' || this.#claim.hasInherited(move))
+      .map(({ move }) => move)
+    const nodes = layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id)
+    const copying = [...throttled, ...start].filter(move => copiedBytes({ ...move, bytes: stateOf(move).bytes }) > 0)
+    await this.#claim.throttle(nodes, copying)
+    // A move between directories is in no list, and the rate applies to all of them.
+    if (layout.partitions.some(({ stored }) => stored.some(({ isFuture }) => isFuture))) await this.#claim.limit(nodes)
+    signal?.throwIfAborted()
+    this.#queue.settle(start, held)
+    await this.#launch(start.map(move => this.#track(move, stateOf(move), 'unsure')))
+    this.#report()
+    return hasEnded || start.length + held.size > 0
+  }
+
+  #track(move: Move, state: ClusterPartition, origin: Flight['origin']): Flight {
+    const flight = { move, origin, state, hadFuture: false, missingSince: null, blockedSince: null }
+    this.#flights.set(nameOf(move), flight)
+    return flight
+  }
+
+  #observe(flight: Flight, state: ClusterPartition | undefined, { nodes }: ClusterLayout): void {
+    const { move, origin } = flight
+    const end = () => void this.#flights.delete(nameOf(move))
+    if (state === undefined || state.topicId !== flight.state.topicId) return end()
+    flight.state = state
+    const isOnCourse = state.replicas.join() === move.to.join()
+    const destinations = destinationsOf(move, state)
+    if (isOnCourse && !isReassigning(state) && destinations.length === 0) {
+      this.done.push(move)
+      this.doneBytes += bytesOf(move, state).totalBytes
+      return end()
+    }
+    const hasFuture = destinations.some(one => isCopiedTo(one, state))
+    const isBlocked = blockOf(move, state, new Map(nodes.map(node => [node.id, node]))) !== null
+    const hasLostFuture = destinations.length > 0 && !hasFuture && (flight.hadFuture || origin === 'found')
+    flight.hadFuture ||= hasFuture
+    if (isOnCourse && (isReassigning(state) || isBlocked || !hasLostFuture)) {
+      flight.missingSince = null
+      if (origin === 'unsure') flight.origin = 'own'
+      return
+    }
+    // The metadata of a broker may be behind the controller's, but the list of reassignments is not.
+    flight.missingSince ??= now()
+    if (!isReassigning(state) && now() - flight.missingSince < this.#options.graceMs) return
+    end()
+    if (origin !== 'own') return
+    this.#fail(new Failure(`somebody else has cancelled or changed the move of ${nameOf(move)}`))
+  }
+
+  /** Tells why moves do not advance, and gives up on them after `patienceMs`. */
+  async #watchBlocked({ nodes }: ClusterLayout): Promise<void> {
+    const byId = new Map(nodes.map(node => [node.id, node]))
+    for (const [block, flights] of groupBy(this.#flights.values(), one => blockOf(one.move, one.state, byId))) {
+      const isNew = flights.every(({ blockedSince }) => blockedSince === null)
+      for (const flight of flights) flight.blockedSince = block === null ? null : (flight.blockedSince ?? now())
+      if (block === null) continue
+      const { patienceMs, note } = this.#options
+      const stuck = `${partitionsText(flights.map(({ move }) => move))} cannot move on, because ${block}`
+      if (isNew) note(`${stuck}. Waiting for up to ${Math.round(patienceMs / 1000)} s.`)
+      const expired = flights.filter(({ blockedSince }) => now() - blockedSince! >= patienceMs)
+      if (expired.length === 0) continue
+      const own = expired.filter(({ origin }) => origin !== 'found').map(({ state }) => state)
+      const cancellations = await cancelMoves(this.#client, own)
+      if (own.length < expired.length || cancellations.some(({ error }) => error !== null)) {
+        throw new Failure(`${stuck}. Repair that, or run \`ottla cluster cancel\`.`)
+      }
+      note(`Cancelled the moves of ${partitionsText(own)}, because ${block}.`)
+      for (const state of own) this.#flights.delete(nameOf(state))
+    }
+  }
+
+  /** Directories come first, so that new replicas are created in them. They are repeated until the nodes comply. */
+  async #launch(starting: readonly Flight[]): Promise<void> {
+    for (const { move, state } of starting) expectSafeMove(move, state)
+    const steered = [...this.#flights.values()].filter(one => one.origin !== 'found' && !one.hadFuture)
+    const destinations = steered.flatMap(({ move, state, blockedSince, missingSince }) =>
+      blockedSince === null && missingSince === null ? destinationsOf(move, state) : [],
+    )
+    const { refusals } = await sendToDirectories(this.#client, destinations)
+    for (const [name, failure] of refusals) this.#drop(name, failure)
+    const changes = starting
+      .filter(({ move }) => move.from.join() !== move.to.join() && !refusals.has(nameOf(move)))
+      .map(({ move: { topic, partition, to } }) => ({ topic, partition, replicas: to }))
+    for (const [name, outcome] of changes.length > 0 ? await this.#reassign(changes) : []) {
+      const isGone = outcome.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+      const { message } = refusal(outcome, `the move of ${name}`)
+      const hint = /cordoned/.test(message) ? ' Kafka also refuses to keep a replica there: drain or uncordon it.' : ''
+      this.#drop(name, isGone ? null : new Failure(message + hint))
+    }
+    for (const flight of starting) flight.origin = 'own'
+  }
+
+  async #reassign(changes: readonly (TopicPartition & { readonly replicas: readonly number[] })[]) {
+    try {
+      return await reassign(this.#client, changes)
+    } catch (error) {
+      if (!mayPass(error)) for (const change of changes) this.#drop(nameOf(change), null)
+      throw error
+    }
+  }
+
+  #drop(name: string, failure: Failure | null): void {
+    this.#flights.delete(name)
+    if (failure !== null) this.#fail(failure)
+  }
+
+  #fail(failure: Failure): void {
+    if (this.#failure === null && this.#flights.size > 0) {
+      this.#options.note(`Starting no more moves: ${failure.message}`)
+    }
+    this.#failure ??= failure
+  }
+
+  #report(): void {
+    const flights = [...this.#flights.values()]
+    const bytes = flights.map(({ move, state }) => bytesOf(move, state))
+    const counts = {
+      doneMoves: this.done.length,
+      runningMoves: flights.length,
+      totalMoves: this.done.length + flights.length + this.#queue.length,
+      copiedBytes: this.doneBytes + sum(bytes.map(one => one.copiedBytes)),
+      totalBytes: this.doneBytes + sum(bytes.map(one => one.totalBytes)) + this.#queue.bytes,
+    }
+    const { progress, trend } = this.#meter.measure(counts, now())
+    if (trend !== null && flights.every(({ blockedSince }) => blockedSince === null)) this.#options.note(TRENDS[trend])
+    this.#options.onProgress(progress)
+  }
+}
+
+function isCopiedTo({ node, directory }: Destination, { stored }: ClusterPartition): boolean {
+  return stored.some(one => one.node === node && one.directory === directory && one.isFuture)
+}
+
+/** Whether the cluster may only be electing a controller or restarting a node. */
+function mayPass(error: unknown): boolean {
+  return isTemporary(error) || (error instanceof Failure && error.status === Status.UNREACHABLE)
+}

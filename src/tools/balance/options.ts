@@ -1,0 +1,86 @@
+/** Reads and changes a few options of many topics, or of one node, or of the cluster. */
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import { batches } from '../../base/lists.js'
+import type { ConfigOperation } from '../../config/alter.js'
+import type { ConfigMap } from '../../config/layers.js'
+import type { Client } from '../../kafka-client/client.js'
+import { checked, refusal } from '../../kafka-client/failure.js'
+
+/** `source` marks the values that are set for the resource itself. */
+const SCOPES = {
+  topic: { resourceType: 2, source: 1 },
+  node: { resourceType: 4, source: 2 },
+  cluster: { resourceType: 4, source: 3 },
+} as const
+type Scope = keyof typeof SCOPES
+
+const RESOURCES_PER_REQUEST = 500
+const HIDDEN: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
+
+export interface Options {
+  /** The values in force, wherever they come from. */
+  readonly effective: ConfigMap
+  /** The dynamic options of the resource itself. */
+  readonly own: ConfigMap
+}
+
+/**
+ * `names` are those of topics, or the id of one node, or '' for the cluster. Topics that are gone, or whose options
+ * the user may not read, are left out. A node gets one attempt.
+ */
+export async function readOptions(client: Client, scope: Scope, names: readonly string[], keys: readonly string[]) {
+  const { resourceType, source } = SCOPES[scope]
+  const found = new Map<string, Options>()
+  for (const batch of batches(names, RESOURCES_PER_REQUEST)) {
+    const resources = batch.map(resourceName => ({ resourceType, resourceName, configurationKeys: keys }))
+    for (const result of (await senderFor(client, scope, batch)(DescribeConfigs, { resources })).results) {
+      if (HIDDEN.includes(result.errorCode)) continue
+      const { configs } = checked(result, subjectOf(scope, result.resourceName))
+      const mapOf = (some: typeof configs) => new Map(some.map(({ name, value }) => [name, value ?? '']))
+      const own = mapOf(configs.filter(({ configSource }) => configSource === source))
+      found.set(result.resourceName, { effective: mapOf(configs), own })
+    }
+  }
+  return found
+}
+
+/**
+ * Changes options until `changesOf` their values is empty. So a lost response does no harm, and when this resolves,
+ * the broker that is asked has applied the changes: Kafka's brokers do that only after the controller has responded.
+ */
+export async function settleOptions(
+  client: Client,
+  scope: Scope,
+  names: readonly string[],
+  keys: readonly string[],
+  changesOf: (own: ConfigMap, name: string) => readonly ConfigOperation[],
+): Promise<void> {
+  const { resourceType } = SCOPES[scope]
+  for (let open of batches(names, RESOURCES_PER_REQUEST)) {
+    const retry = client.retry()
+    for (let attempts = 0; open.length > 0; attempts++) {
+      const resources = [...(await readOptions(client, scope, open, keys))]
+        .map(([resourceName, { own }]) => ({ resourceType, resourceName, configs: changesOf(own, resourceName) }))
+        .filter(({ configs }) => configs.length > 0)
+      open = resources.map(({ resourceName }) => resourceName)
+      if (open.length === 0) break
+      const send = senderFor(client, scope, open)
+      const { responses } = await send(IncrementalAlterConfigs, { resources, validateOnly: false })
+      const failed = responses.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
+      if (failed === undefined && attempts < 2) continue
+      const late = { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: 'The change has not taken effect' }
+      await retry.backOff(refusal(failed ?? late, subjectOf(scope, failed?.resourceName ?? open[0]!)))
+    }
+  }
+}
+
+/** Only a node itself knows its options, and can check new ones. */
+function senderFor(client: Client, scope: Scope, [name]: readonly string[]): Client['toAny'] {
+  return (api, request) => (scope === 'node' ? client.toBroker(Number(name), api, request) : client.toAny(api, request))
+}
+
+function subjectOf(scope: Scope, name: string): string {
+  return `the options of ${{ topic: `topic '${name}'`, node: `node ${name}`, cluster: 'the cluster' }[scope]}`
+}

@@ -1,0 +1,172 @@
+/** Reads the layout of any Kafka cluster, with one request per broker and one per 500 topics. */
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import type { ResponseOutputOf } from '#protocol/schema.js'
+import { allFinished } from '../../base/concurrency.js'
+import { entryOf, sortedBy, unique } from '../../base/lists.js'
+import { moving } from '../../kafka-client/admin/reassignments.js'
+import { registeredBrokers } from '../../kafka-client/admin/registrations.js'
+import { Survey } from '../../kafka-client/admin/survey.js'
+import type { Client, ClusterMetadata } from '../../kafka-client/client.js'
+import { checked } from '../../kafka-client/failure.js'
+import { byTopic, inOrder, nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
+import { readOptions } from './options.js'
+
+export interface ClusterLayout extends Layout {
+  readonly partitions: readonly ClusterPartition[]
+  /** Logs of topics that are not in the layout: they were just created or deleted, or the user may not see them. */
+  readonly strangers: readonly (TopicPartition & StoredReplica)[]
+}
+
+export interface ClusterPartition extends PartitionLayout {
+  readonly topicId: string
+  /** Of the reassignment in progress. `replicas` has the added nodes, and lacks the removed ones. */
+  readonly adding: readonly number[]
+  readonly removing: readonly number[]
+  /** What the nodes that respond have on their disks. */
+  readonly stored: readonly StoredReplica[]
+}
+
+export interface StoredReplica {
+  readonly node: number
+  readonly directory: string
+  readonly bytes: number
+  /** A copy that will replace the replica in another directory of the node. */
+  readonly isFuture: boolean
+}
+
+type LogDirs = ResponseOutputOf<typeof DescribeLogDirs>['results']
+type Reassignment = Awaited<ReturnType<typeof moving>>[number]
+type Described = ClusterMetadata['topics'][number]
+
+const MIN_ISR = 'min.insync.replicas'
+/** Stands for a min.insync.replicas that the user may not read. No move may then lose a replica that is in sync. */
+export const UNKNOWN_MIN_ISR = 32_767
+const NODE_WAIT_MS = 10_000
+
+/** Waits for a node that hangs only once, and not for the whole timeout. */
+export function surveyOf(client: Client): Survey {
+  return new Survey(client, Math.min(client.timeoutMs, NODE_WAIT_MS))
+}
+
+/** A node that does not respond counts as down. With `only`, the layout has just these partitions. */
+export async function readLayout(client: Client, only?: readonly TopicPartition[]): Promise<ClusterLayout> {
+  // The metadata of a moving partition lists its old and new replicas. Asking before and after finds each such one.
+  const before = await moving(client)
+  const { brokers, topics } = await metadataOf(client, only ? unique(only.map(({ topic }) => topic)) : null)
+  const reassignments = new Map([...before, ...(await moving(client))].map(one => [nameOf(one), one]))
+  const names = topics.map(({ name }) => name!)
+  const [registered, logDirs, options] = await Promise.all([
+    registeredBrokers(client),
+    logDirsOf(client, brokers, only),
+    readOptions(client, 'topic', names, [MIN_ISR]),
+  ])
+  const racks = new Map([...registered.map(one => ({ ...one, nodeId: one.brokerId })), ...brokers].map(rackOf))
+  const nodes = sortedBy(racks, ([id]) => id).map(([id, rack]): NodeLayout => {
+    return { id, rack, isUp: logDirs.has(id), directories: logDirs.get(id)?.map(directoryOf) ?? [] }
+  })
+  const stored = storedIn(logDirs)
+  const wanted = only && new Set(only.map(nameOf))
+  const failed = new Map(nodes.map(({ id, directories }) => [id, directories.find(one => !one.isOnline)?.path]))
+  const partitions = topics.flatMap(topic => {
+    const minIsr = Number(options.get(topic.name!)?.effective.get(MIN_ISR) ?? UNKNOWN_MIN_ISR)
+    return topic.partitions.flatMap(one => {
+      const name = nameOf({ topic: topic.name!, partition: one.partitionIndex })
+      if (wanted?.has(name) === false) return []
+      const logs = stored.get(topic.name!)?.get(one.partitionIndex) ?? []
+      return partitionOf(topic, one, { minIsr, stored: logs, reassignment: reassignments.get(name), failed })
+    })
+  })
+  for (const name of names) stored.delete(name)
+  const strangers = [...stored].flatMap(([topic, logs]) =>
+    [...logs].flatMap(([partition, replicas]) => replicas.map(replica => ({ topic, partition, ...replica }))),
+  )
+  return { nodes, partitions: inOrder(partitions), strangers }
+}
+
+function rackOf({ nodeId, rack }: { readonly nodeId: number; readonly rack: string | null }) {
+  return [nodeId, rack] as const
+}
+
+function metadataOf(client: Client, names: readonly string[] | null) {
+  return client.retrying(async () => {
+    const { brokers, topics } = await client.metadata(names)
+    const existing = topics.filter(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    return { brokers, topics: existing.map(topic => checked(topic, `topic '${topic.name}'`)) }
+  })
+}
+
+/** By the ids of the brokers that respond. */
+async function logDirsOf(client: Client, brokers: ClusterMetadata['brokers'], only?: readonly TopicPartition[]) {
+  const survey = surveyOf(client)
+  const topics = only ? byTopic(only, one => one.partition).map(one => ({ ...one, topic: one.name })) : null
+  const found = new Map<number, LogDirs>()
+  await allFinished(
+    brokers.map(async ({ nodeId }) => {
+      const response = await survey.ask(nodeId, DescribeLogDirs, { topics })
+      if (response !== null) found.set(nodeId, checked(response, `the directories of node ${nodeId}`).results)
+      else if (!survey.isSilent(nodeId)) found.set(nodeId, [])
+    }),
+  )
+  return found
+}
+
+function directoryOf({ errorCode, logDir, isCordoned, totalBytes, usableBytes }: LogDirs[number]): DirectoryLayout {
+  const space = totalBytes > 0 && usableBytes >= 0 ? { totalBytes, freeBytes: usableBytes } : null
+  return { path: logDir, isOnline: errorCode === ErrorCode.NONE, isCordoned, space }
+}
+
+/** By topic and partition. */
+function storedIn(logDirs: ReadonlyMap<number, LogDirs>) {
+  const stored = new Map<string, Map<number, StoredReplica[]>>()
+  for (const [node, results] of logDirs) {
+    for (const { logDir: directory, topics } of results) {
+      for (const { name, partitions } of topics) {
+        const ofTopic = entryOf(stored, name, () => new Map())
+        for (const { partitionIndex, partitionSize: bytes, isFutureKey: isFuture } of partitions) {
+          entryOf(ofTopic, partitionIndex, (): StoredReplica[] => []).push({ node, directory, bytes, isFuture })
+        }
+      }
+    }
+  }
+  return stored
+}
+
+interface Findings {
+  readonly minIsr: number
+  readonly stored: readonly StoredReplica[]
+  readonly reassignment: Reassignment | undefined
+  /** The first offline directory of each node. A broker does not tell what such a directory has. */
+  readonly failed: ReadonlyMap<number, string | undefined>
+}
+
+function partitionOf(topic: Described, described: Described['partitions'][number], found: Findings): ClusterPartition {
+  const { minIsr, stored, reassignment, failed } = found
+  const { adding = [], removing = [], replicas: all = described.replicaNodes } = reassignment ?? {}
+  const replicas = all.filter(id => !removing.includes(id))
+  const leader = described.leaderId < 0 ? null : described.leaderId
+  const logOf = (id: number | null, isFuture: boolean) =>
+    stored.find(one => one.node === id && one.isFuture === isFuture)
+  // A copy whose source has failed never ends.
+  const futureOf = (id: number) => logOf(id, false) && logOf(id, true)
+  const directories = replicas.map(id => {
+    const mayHaveFailed = described.offlineReplicas.includes(id) || !described.isrNodes.includes(id)
+    return (futureOf(id) ?? logOf(id, false))?.directory ?? (mayHaveFailed ? failed.get(id) : null) ?? null
+  })
+  return {
+    topic: topic.name!,
+    topicId: topic.topicId,
+    partition: described.partitionIndex,
+    replicas,
+    directories,
+    leader,
+    isr: described.isrNodes,
+    minIsr,
+    bytes: logOf(leader, false)?.bytes ?? Math.max(0, ...stored.map(({ bytes }) => bytes)),
+    isMoving: reassignment !== undefined || replicas.some(futureOf),
+    adding,
+    removing,
+    stored,
+  }
+}

@@ -1,0 +1,72 @@
+/** Tells why a cluster is not even although its plan is done. An empty plan alone does not mean that all is well. */
+
+import { unique } from '../../base/lists.js'
+import { nodesText } from '../../base/nodes-text.js'
+import { FULL_PERCENT, type Goal, HEADROOM_PERCENT, type Plan } from '../../planner/goal.js'
+import type { DirectoryLayout, Layout, NodeLayout } from '../../planner/layout.js'
+import { applying } from '../../planner/outcome.js'
+import { planning } from '../../planner/plan.js'
+import { copiesOf } from '../../planner/schedule.js'
+import type { Steps } from '../../planner/steps.js'
+
+const NAMED_MAX = 3
+const REMEDY = 'Add a node or a disk, free some space, or shorten the (local) retention.'
+
+/** Returns sentences about the state after the plan. Plans again without a rule to learn whether that is in the way. */
+export function* shortfalls(before: Layout, { moves }: Plan, goal: Goal): Steps<string[]> {
+  if (goal.evens !== 'all') return []
+  const { fullPercent = FULL_PERCENT } = goal
+  const after = yield* applying(before, moves)
+  const texts: string[] = []
+  const full = after.nodes.flatMap(({ id, directories }) =>
+    directories
+      .filter(one => one.isOnline && usedPercent(one) > fullPercent)
+      .map(one => `${one.path} on node ${id} (${Math.ceil(usedPercent(one))} %)`),
+  )
+  if (full.length > 0) {
+    const rest = full.length > NAMED_MAX ? ` and ${full.length - NAMED_MAX} more` : ''
+    const named = full.slice(0, NAMED_MAX).join(', ') + rest
+    texts.push(`No move can bring these disks below ${fullPercent} %: ${named}.`)
+  }
+  const roomy = { ...after, nodes: after.nodes.map(withRoom) }
+  const unlimited = yield* planning(roomy, goal)
+  const overfilled = (yield* applying(after, unlimited.moves)).nodes
+    .filter(node => node.directories.some(one => usedPercent(one) > fullPercent - HEADROOM_PERCENT))
+    .map(({ id }) => id)
+  // Other nodes may gain too, as a side effect.
+  const cramped = targetsOf(unlimited).filter(id => overfilled.includes(id))
+  if (cramped.length > 0) {
+    const limit = `disks are filled only to ${fullPercent - HEADROOM_PERCENT} %`
+    texts.push(`There is no room for an even share on ${nodesText(cramped)}, because ${limit}.`)
+  }
+  if (texts.length > 0) return [...texts, REMEDY]
+  if (unique(after.nodes.map(({ rack }) => rack)).length < 2) return []
+  const rackless = yield* planning({ ...roomy, nodes: roomy.nodes.map(node => ({ ...node, rack: null })) }, goal)
+  const light = targetsOf(rackless)
+  if (light.length === 0) return []
+  return [`Replicas stay on different racks, which leaves less than an even share on ${nodesText(light)}.`]
+}
+
+function usedPercent({ space }: DirectoryLayout): number {
+  return space === null || space.totalBytes === 0 ? 0 : 100 * (1 - space.freeBytes / space.totalBytes)
+}
+
+/** The size stays, because it decides the share of each directory. */
+function withRoom(node: NodeLayout): NodeLayout {
+  const directories = node.directories.map(({ space, ...rest }) => ({
+    ...rest,
+    space: space && { ...space, freeBytes: 2 ** 52 },
+  }))
+  return { ...node, directories }
+}
+
+/** The nodes that gain from a plan. A trade of replicas counts only for the node that gets more bytes. */
+function targetsOf({ moves }: Plan): number[] {
+  const gains = new Map<number, number>()
+  const add = (node: number, amount: number) => gains.set(node, (gains.get(node) ?? 0) + amount)
+  for (const move of moves) {
+    for (const { node } of copiesOf(move)) add(node, move.bytes + 1)
+    for (const node of move.from.filter(id => !move.to.includes(id))) add(node, -move.bytes - 1)
+  }
+  return [...gains].flatMap(([node, gain]) => (gain > 0 ? [node] : [])).sort((a, b) => a - b)
+}

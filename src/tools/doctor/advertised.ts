@@ -1,0 +1,130 @@
+/** After its first request, a client uses only the addresses that the brokers advertise. This check follows them. */
+import type { MetadataResponse } from '#protocol/messages/metadata.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { addressText } from '../../kafka-client/address-text.js'
+import { isLocal } from '../../kafka-client/exposure.js'
+import { datesFinding } from './certificate.js'
+import type { Visit } from './client.js'
+import { brokerOptions } from './configs.js'
+import { connect, type Link } from './connect.js'
+import type { Finding } from './finding.js'
+import { certificateOf } from './probe.js'
+
+type Advertised = MetadataResponse['brokers'][number]
+
+export interface VisitedBroker {
+  readonly nodeId: number
+  /** Null if no address leads to the broker. */
+  readonly link: Link | null
+  /** Null if they could not be read. */
+  readonly options: ConfigMap | null
+  readonly findings: readonly Finding[]
+}
+
+/** Failures that the advertised address causes. Others, such as a wrong certificate, keep their own fix. */
+const ADDRESS_FAILURES: Partial<Record<Finding['id'], Finding['id']>> = {
+  'unknown-host': 'advertised-unknown-host',
+  'connection-refused': 'advertised-unreachable',
+  unreachable: 'advertised-unreachable',
+  'no-response': 'advertised-unreachable',
+  'not-kafka': 'advertised-elsewhere',
+  'controller-listener': 'advertised-elsewhere',
+  'wrong-protocol': 'advertised-elsewhere',
+}
+
+export async function visitBroker(broker: Advertised, bootstrap: Link, visit: Visit): Promise<VisitedBroker> {
+  const { nodeId } = broker
+  const isBootstrap = addressText(broker) === addressText(bootstrap)
+  const link = isBootstrap ? bootstrap : await connect(broker, visit)
+  if ('problem' in link) {
+    const id = ADDRESS_FAILURES[link.id]
+    if (id !== undefined) return misdirected(broker, bootstrap, id, link.problem)
+    return { nodeId, link: null, options: null, findings: [{ ...link, problem: `${says(broker)} ${link.problem}` }] }
+  }
+  const { clusterId, brokers } = bootstrap.metadata
+  if (link.metadata.clusterId !== clusterId) {
+    const why = `That address leads to another cluster, ${link.metadata.clusterId}.`
+    return misdirected(broker, bootstrap, 'advertised-elsewhere', why)
+  }
+  const read = await brokerOptions(link, nodeId)
+  const twin = brokers.find(other => other.nodeId !== nodeId && addressText(other) === addressText(broker))
+  if (read === 'other broker' || (read === 'hidden' && twin !== undefined)) {
+    const why = twin === undefined ? 'That address leads to another broker.' : `So does broker ${twin.nodeId}.`
+    return misdirected(broker, bootstrap, 'advertised-elsewhere', why)
+  }
+  const options = read === 'hidden' ? null : read
+  const certificate = visit.security.tls === null ? null : await certificateOf(link, visit)
+  const dates = certificate && datesFinding(broker, certificate, visit.wallTime())
+  const findings = dates === null ? [] : [dates]
+  if (isLoopbackOnly(broker, bootstrap)) {
+    findings.push({
+      id: 'advertised-loopback',
+      severity: 'warning',
+      problem: `${says(broker)} That works here, but clients on other machines and in containers reach themselves.`,
+      ...remedy(broker, options, addressText({ host: bootstrap.host, port: broker.port })),
+    })
+  }
+  return { nodeId, link, options, findings }
+}
+
+function says(broker: Advertised): string {
+  return `Broker ${broker.nodeId} sends clients to ${addressText(broker)}.`
+}
+
+function isLoopbackOnly(broker: Advertised, bootstrap: Link): boolean {
+  return isLocal(broker) && !isLocal({ host: withoutWildcard(bootstrap.ip) })
+}
+
+/** A client that connects to 0.0.0.0 reaches its own machine, but a broker must not advertise that address. */
+function withoutWildcard(host: string): string {
+  return host === '0.0.0.0' || host === '::' ? 'localhost' : host
+}
+
+/** If the bootstrap address leads to this broker, it is the address to advertise, and later checks can use it. */
+async function misdirected(
+  broker: Advertised,
+  bootstrap: Link,
+  id: Finding['id'],
+  why: string,
+): Promise<VisitedBroker> {
+  const { nodeId } = broker
+  const read = await brokerOptions(bootstrap, nodeId)
+  const options = typeof read === 'string' ? null : read
+  const isBootstrap = options !== null || (read === 'hidden' && bootstrap.metadata.brokers.length === 1)
+  const working = addressText({ host: withoutWildcard(bootstrap.host), port: bootstrap.port })
+  const address = isBootstrap ? working : `<host and port at which clients reach broker ${nodeId}>`
+  const { fix, settings } = remedy(broker, options, address)
+  const isLoopback = isLoopbackOnly(broker, bootstrap)
+  const mayBeDown = id === 'advertised-unreachable' && !isBootstrap && !isLoopback
+  const finding: Finding = {
+    id: isLoopback ? 'advertised-loopback' : id,
+    severity: 'error',
+    problem: `${says(broker)} ${isLoopback ? "That is the client's own machine or container. " : ''}${why}`,
+    fix: mayBeDown ? `Check that the broker runs and that its port is open. If so, the address is wrong. ${fix}` : fix,
+    settings,
+  }
+  return { nodeId, link: isBootstrap ? bootstrap : null, options, findings: [finding] }
+}
+
+/** The broker's advertised.listeners with another address for the listener that the client uses. */
+function remedy(broker: Advertised, options: ConfigMap | null, address: string) {
+  const entriesOf = (name: string): string[] | null => options?.get(name)?.match(/[^\s,]+/g) ?? null
+  const nameOf = (entry: string) => entry.split('://')[0]!
+  const controllers = entriesOf('controller.listener.names') ?? []
+  const isForClients = (entry: string) => !controllers.includes(nameOf(entry))
+  const entries = entriesOf('advertised.listeners') ?? entriesOf('listeners')?.filter(isForClients) ?? []
+  const candidates = entries.filter(isForClients)
+  const own =
+    candidates.find(entry => entry.endsWith(`://${addressText(broker)}`)) ??
+    candidates.find(entry => candidates.length === 1 || entry.endsWith(`:${broker.port}`))
+  const changed = entries.map(entry => (entry === own ? `${nameOf(own)}://${address}` : entry)).join(',')
+  const between = options?.get('inter.broker.listener.name') ?? options?.get('security.inter.broker.protocol')
+  const caution =
+    own !== undefined && nameOf(own) === between
+      ? ' Brokers use this listener too: if they cannot reach the new address, add a second listener for it instead.'
+      : ''
+  return {
+    fix: `Set this on broker ${broker.nodeId} (in a container: KAFKA_ADVERTISED_LISTENERS), and restart it.${caution}`,
+    settings: { 'advertised.listeners': own === undefined ? `<listener>://${address},<other listeners>` : changed },
+  }
+}

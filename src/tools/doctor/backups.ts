@@ -1,0 +1,39 @@
+import { backupGroupOf } from '../../kafka-client/admin/backup-groups.js'
+import { listGroups } from '../../kafka-client/admin/group-list.js'
+import { type RecordedBackup, recordedBackups } from '../../kafka-client/admin/recorded-backups.js'
+import { Survey } from '../../kafka-client/admin/survey.js'
+import type { Client } from '../../kafka-client/client.js'
+import { shellWord } from '../../kafka-client/shell-word.js'
+import { counted } from '../../runtime/counted.js'
+import type { Millis } from '../../runtime/ports.js'
+import { type Examined, type Finding, firstFew, listed, Skipped } from './finding.js'
+
+/** A cluster without a backup gets a note, but no finding: many need none, or are saved in another way. */
+export async function examineBackups(client: Client, nowMs: Millis): Promise<Examined> {
+  const survey = new Survey(client, client.timeoutMs)
+  const backups = await recordedBackups(survey, await listGroups(survey), nowMs)
+  if (backups.length === 0 && survey.gaps.length > 0) throw new Skipped(survey.gaps.join(' '))
+  const texts = backups.map(({ name, ageMs, problems }) => {
+    return `${name} ${ageText(ageMs)} ago${problems > 0 ? ` with ${counted(problems, 'problem')}` : ''}`
+  })
+  return {
+    detail: listed(texts) || 'none is recorded; ottla backup DESTINATION makes one',
+    findings: firstFew(backups.filter(({ isOld }) => isOld)).map(oldBackup),
+  }
+}
+
+function oldBackup({ name, destination, ageMs }: RecordedBackup): Finding {
+  return {
+    id: 'backup-old',
+    severity: 'warning',
+    problem: `The backup ${name} to ${destination} was last completed ${ageText(ageMs)} ago.`,
+    fix:
+      'Find out why the job that runs ottla backup has stopped or fails. This warning ends by itself after ' +
+      `offsets.retention.minutes. If the backup is no longer needed, run: ottla groups delete ${shellWord(backupGroupOf(name))}`,
+  }
+}
+
+function ageText(ageMs: Millis): string {
+  const minutes = Math.floor(ageMs / 60_000)
+  return minutes < 120 ? counted(minutes, 'minute') : counted(Math.floor(minutes / 60), 'hour')
+}

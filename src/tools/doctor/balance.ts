@@ -1,0 +1,111 @@
+/** What `ottla cluster balance` would change much, and the cordons and throttles that outlive their moves. */
+
+import { unique } from '../../base/lists.js'
+import { inSlices } from '../../base/slices.js'
+import { type ConfigMap, EMPTY_CONFIG } from '../../config/layers.js'
+import type { Client } from '../../kafka-client/client.js'
+import type { Layout } from '../../planner/layout.js'
+import { applied, loadsOf, type NodeLoad } from '../../planner/outcome.js'
+import { planning } from '../../planner/plan.js'
+import { isUsersRate, LIST_OPTIONS, ownerOfRate, RATE_OPTIONS, throttledPartitions } from '../../planner/throttles.js'
+import { counted } from '../../runtime/counted.js'
+import { createNodeClock } from '../../runtime/node/clock.js'
+import { readOptions } from '../balance/options.js'
+import { readLayout } from '../balance/read-layout.js'
+import { type Finding, firstFew, listed, Skipped } from './finding.js'
+
+/** A node is lopsided if balancing would change its load by this share, and by at least one of the amounts. */
+const SHARE_MIN = 0.25
+const REPLICAS_MIN = 3
+const BYTES_MIN = 2 ** 30
+/** The console runs this check inside a node, which must keep serving. */
+const SLICE_MS = 10
+
+export async function balanceFindings(client: Client, signal: AbortSignal): Promise<Finding[]> {
+  const layout = await readLayout(client)
+  if (layout.partitions.some(({ isMoving }) => isMoving)) throw new Skipped('partitions are moving')
+  const slicing = { clock: createNodeClock(), sliceMs: SLICE_MS, isOver: () => signal.aborted }
+  const plan = await inSlices(planning(layout, { evens: 'all' }), slicing)
+  signal.throwIfAborted()
+  const throttles = await leftoverThrottles(client, layout)
+  return [...lopsided(layout, applied(layout, plan!.moves)), ...unfinishedDrains(layout), ...throttles]
+}
+
+/** Comparing with a plan keeps nodes out that are cordoned, smaller, or alone in their rack. */
+function* lopsided(now: Layout, balanced: Layout): Generator<Finding> {
+  const goals = new Map(loadsOf(balanced).map(load => [load.node, load]))
+  const differs = (load: NodeLoad, key: 'replicas' | 'bytes', least: number) => {
+    const [has, goal] = [load[key], goals.get(load.node)![key]]
+    return Math.abs(has - goal) >= Math.max(least, SHARE_MIN * Math.max(has, goal))
+  }
+  const texts = loadsOf(now).flatMap(load => {
+    const { node, replicas, bytes } = load
+    const goal = goals.get(node)!
+    const gibibytes = (count: number) => (count / 2 ** 30).toFixed(1)
+    if (differs(load, 'replicas', REPLICAS_MIN))
+      return `${node} has ${counted(replicas, 'replica')} instead of ${goal.replicas}`
+    return differs(load, 'bytes', BYTES_MIN)
+      ? `${node} has ${gibibytes(bytes)} GiB instead of ${gibibytes(goal.bytes)}`
+      : []
+  })
+  if (texts.length === 0) return
+  yield {
+    id: 'unbalanced',
+    severity: 'warning',
+    problem: `The load is uneven: ${listed(texts.map(text => `broker ${text}`))}.`,
+    fix: 'Move replicas. The command shows its plan first:',
+    commands: ['ottla cluster balance'],
+  }
+}
+
+/** A drain that was cancelled or killed leaves its cordon. With too many of them, no topic can be created. */
+function* unfinishedDrains({ nodes, partitions }: Layout): Generator<Finding> {
+  const ids = nodes
+    .filter(({ directories }) => directories.length > 0 && directories.every(({ isCordoned }) => isCordoned))
+    .map(({ id }) => id)
+    .filter(id => partitions.some(({ replicas }) => replicas.includes(id)))
+  if (ids.length === 0) return
+  yield {
+    id: 'unfinished-drain',
+    severity: 'warning',
+    problem: `Cordoned, but not empty: ${listed(ids.map(id => `broker ${id}`))}. New topics get no replicas there.`,
+    fix: 'Finish the work with `ottla cluster drain`, or take the cordon back:',
+    commands: [`ottla cluster uncordon ${ids.join(' ')}`],
+  }
+}
+
+/** Nothing is moving, so a throttle only slows replicas down that have to catch up. */
+async function leftoverThrottles(client: Client, { nodes, partitions }: Layout): Promise<Finding[]> {
+  const names = unique(partitions.map(({ topic }) => topic))
+  const topics = [...(await readOptions(client, 'topic', names, LIST_OPTIONS))]
+  const ownOf = async (scope: 'node' | 'cluster', name: string) =>
+    (await readOptions(client, scope, [name], RATE_OPTIONS)).get(name)?.own ?? EMPTY_CONFIG
+  const running = nodes.filter(({ isUp }) => isUp)
+  const holders = await Promise.all([ownOf('cluster', ''), ...running.map(({ id }) => ownOf('node', String(id)))])
+  const rates = holders.flatMap(own => RATE_OPTIONS.map(name => own.get(name)))
+  const isOf = (owner: 'command' | 'auto', own: ConfigMap) => throttledPartitions(owner, own).size > 0
+  const findings: Finding[] = []
+  if (rates.some(rate => ownerOfRate(rate) === 'command') || topics.some(([, { own }]) => isOf('command', own))) {
+    findings.push({
+      id: 'leftover-throttle',
+      severity: 'warning',
+      problem: 'A command that moves replicas has left its throttles, but nothing is moving.',
+      fix: 'Run that command again, so that it finishes its work. To only remove the throttles:',
+      commands: ['ottla cluster cancel'],
+    })
+  }
+  // A star throttles a topic on purpose. Single replicas are what Kafka's tool for reassignments lists.
+  const namesReplicas = (own: ConfigMap) => LIST_OPTIONS.some(name => own.get(name)?.includes(':'))
+  const byHand = topics.filter(([, { own }]) => namesReplicas(own) && !isOf('command', own) && !isOf('auto', own))
+  if (byHand.length > 0 && rates.some(isUsersRate)) {
+    const throttled = byHand.map(([topic]) => topic)
+    findings.push({
+      id: 'leftover-throttle',
+      severity: 'warning',
+      problem: `Replicas of ${listed(throttled)} are throttled, but nothing is moving. They catch up slowly after a restart.`,
+      fix: 'Unless that is intended, remove the throttles:',
+      commands: firstFew(throttled).map(topic => `ottla configs unset --topic ${topic} ${LIST_OPTIONS.join(' ')}`),
+    })
+  }
+  return findings
+}

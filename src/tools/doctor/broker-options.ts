@@ -1,0 +1,99 @@
+/** Options that brokers accept at start, but that conflict with each other or with the size of the cluster. */
+import type { ConfigMap } from '../../config/layers.js'
+import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
+import { counted } from '../../runtime/counted.js'
+import { type Finding, firstFew, listed } from './finding.js'
+import type { Placement } from './partitions.js'
+
+/** The replication factor of an internal topic matters only until the topic exists. */
+const FACTORS = [
+  { name: 'offsets.topic.replication.factor', topic: GROUP_TOPIC, severity: 'error', what: 'Consumer groups' },
+  {
+    name: 'transaction.state.log.replication.factor',
+    topic: TRANSACTION_TOPIC,
+    severity: 'warning',
+    what: 'Transactions',
+  },
+  { name: 'default.replication.factor', topic: null, severity: 'error', what: 'Topics with the default factor' },
+] as const
+
+/** If these differ, the result of a request depends on the broker that gets it. */
+const SAME_EVERYWHERE = [
+  'auto.create.topics.enable',
+  'default.replication.factor',
+  'log.cleanup.policy',
+  'log.message.timestamp.type',
+  'log.retention.bytes',
+  'log.retention.hours',
+  'log.retention.minutes',
+  'log.retention.ms',
+  'message.max.bytes',
+  'min.insync.replicas',
+  'num.partitions',
+]
+
+/** `brokers`: the options by node id. */
+export function* brokerOptionFindings(
+  brokers: ReadonlyMap<number, ConfigMap>,
+  placement: Placement,
+): Generator<Finding> {
+  yield* factorFindings([...brokers.values()], placement)
+  yield* minIsrFindings(placement)
+  for (const name of SAME_EVERYWHERE) {
+    const holders = new Map([...brokers].map(([id, options]) => [options.get(name) ?? 'not set', id]))
+    if (holders.size < 2) continue
+    yield {
+      id: 'broker-options',
+      severity: 'warning',
+      problem: `${name} differs: ${listed([...holders].map(([value, id]) => `${value} on broker ${id}`))}.`,
+      fix: 'Set on all brokers:',
+      settings: { [name]: '<the same value>' },
+    }
+  }
+  for (const [id, options] of brokers) {
+    const batch = Number(options.get('message.max.bytes'))
+    const request = Number(options.get('socket.request.max.bytes'))
+    if (!(batch > request)) continue
+    yield {
+      id: 'broker-options',
+      severity: 'warning',
+      problem: `Broker ${id} has message.max.bytes=${batch}, but closes connections at requests above ${request} bytes.`,
+      fix: `Lower message.max.bytes, or set on broker ${id}:`,
+      settings: { 'socket.request.max.bytes': String(Math.min(2 * batch, 2 ** 31 - 1)) },
+    }
+  }
+}
+
+function* factorFindings(all: readonly ConfigMap[], { brokers, down, partitions }: Placement): Generator<Finding> {
+  const size = brokers.length + down.length
+  for (const { name, topic, severity, what } of FACTORS) {
+    const factor = all.map(options => Number(options.get(name))).find(value => value > size)
+    if (factor === undefined || partitions.some(one => one.topic === topic)) continue
+    const minIsr = topic === TRANSACTION_TOPIC && { 'transaction.state.log.min.isr': String(Math.max(1, size - 1)) }
+    yield {
+      id: 'replication-factor',
+      severity,
+      problem: `${what} cannot be created: ${name} is ${factor}, but the cluster has ${counted(size, 'broker')}.`,
+      fix: 'Add brokers, or set on all nodes and restart them:',
+      settings: { [name]: String(size), ...minIsr },
+    }
+  }
+}
+
+function* minIsrFindings({ partitions }: Placement): Generator<Finding> {
+  const tight = partitions.filter(({ minIsr, replicas }) => minIsr > 1 && minIsr >= replicas.length)
+  if (tight.length === 0) return
+  const factors = new Map(tight.map(({ topic, minIsr }) => [topic, minIsr + 1]))
+  const topics = listed([...factors.keys()])
+  const fewest = tight.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity)
+  yield {
+    id: 'min-isr',
+    severity: 'warning',
+    problem: `min.insync.replicas is not below the replication factor of ${topics}. One stopped broker blocks writes with acks=all.`,
+    fix: 'Add replicas with the commands below, or set on these topics:',
+    commands: firstFew([...factors]).map(
+      ([topic, factor]) => `ottla topics alter ${topic} --replication-factor ${factor}`,
+    ),
+    settings: { 'min.insync.replicas': String(Math.max(1, fewest - 1)) },
+  }
+}

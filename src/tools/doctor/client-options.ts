@@ -1,0 +1,64 @@
+/** Options in the file of a client that conflict with each other or with a broker. */
+import type { ConfigMap } from '../../config/layers.js'
+import type { Finding } from './finding.js'
+
+const PROTOCOL_FEATURES = new Map([
+  ['consumer', 'group.version'],
+  ['streams', 'streams.version'],
+])
+
+/** The client's option, the side on which it is wrong, the broker's limit, and the effect. */
+const LIMITS = [
+  ['session.timeout.ms', 'below', 'group.min.session.timeout.ms', 'error', 'Consumers cannot join groups'],
+  ['session.timeout.ms', 'above', 'group.max.session.timeout.ms', 'error', 'Consumers cannot join groups'],
+  ['transaction.timeout.ms', 'above', 'transaction.max.timeout.ms', 'error', 'Transactions cannot start'],
+  ['max.request.size', 'above', 'message.max.bytes', 'warning', 'Topics without their own limit reject large records'],
+] as const
+
+/** `features`: those with a level above 0. Options that are missing on either side are not compared. */
+export function* clientOptionFindings(
+  client: ConfigMap,
+  broker: ConfigMap,
+  features: readonly string[],
+): Generator<Finding> {
+  const clientValue = (name: string) => client.get(name)?.trim().toLowerCase()
+  for (const [name, side, limitName, severity, effect] of LIMITS) {
+    const [value, limit] = [Number(client.get(name)), Number(broker.get(limitName))]
+    if (!(side === 'below' ? value < limit : value > limit)) continue
+    const problem = `${effect}: ${name}=${value} is ${side} the broker's ${limitName}=${limit}.`
+    yield {
+      ...conflict(problem, name, limit),
+      severity,
+      fix: `Change ${limitName} on the brokers, or set in the client:`,
+    }
+  }
+  const session = Number(client.get('session.timeout.ms'))
+  if (Number(client.get('heartbeat.interval.ms')) >= session) {
+    const problem = 'Sessions of consumers expire: heartbeat.interval.ms is not below session.timeout.ms.'
+    yield conflict(problem, 'heartbeat.interval.ms', Math.floor(session / 3))
+  }
+  const isIdempotent = clientValue('enable.idempotence') === 'true' || client.has('transactional.id')
+  if (isIdempotent && ['0', '1'].includes(clientValue('acks') ?? '')) {
+    yield conflict(
+      `Idempotent and transactional producers do not start with acks=${clientValue('acks')}.`,
+      'acks',
+      'all',
+    )
+  }
+  const protocol = clientValue('group.protocol') ?? ''
+  const feature = PROTOCOL_FEATURES.get(protocol)
+  if (feature !== undefined && !features.includes(feature)) {
+    const problem = `group.protocol=${protocol} needs ${feature} 1, which the cluster lacks (see 'ottla features').`
+    yield conflict(problem, 'group.protocol', 'classic')
+  }
+}
+
+function conflict(problem: string, name: string, value: string | number): Finding {
+  return {
+    id: 'client-options',
+    severity: 'error',
+    problem,
+    fix: 'Set in the client:',
+    settings: { [name]: String(value) },
+  }
+}

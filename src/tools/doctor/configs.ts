@@ -1,0 +1,50 @@
+import { ErrorCode } from '#protocol/errors.js'
+import {
+  DescribeConfigs,
+  type DescribeConfigsRequest,
+  type DescribeConfigsResponse,
+} from '#protocol/messages/describe-configs.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
+import type { Link } from './connect.js'
+
+const TOPIC = 2
+const BROKER = 4
+const TOPICS_OF_A_REQUEST = 1000
+
+/** The options of a broker. A broker describes only itself, so the response also shows who is at an address. */
+export async function brokerOptions(link: Link, nodeId: number): Promise<ConfigMap | 'other broker' | 'hidden'> {
+  const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys: null }]
+  const [result] = await describe(link, resources)
+  if (result?.errorCode === ErrorCode.NONE) return valuesOf(result)
+  return result?.errorMessage?.includes('Unexpected broker id') ? 'other broker' : 'hidden'
+}
+
+/** min.insync.replicas of the topics whose options the user may read. */
+export async function minIsrOfTopics(link: Link, topics: readonly string[]): Promise<Map<string, number>> {
+  const found = new Map<string, number>()
+  for (let from = 0; from < topics.length; from += TOPICS_OF_A_REQUEST) {
+    const resources = topics
+      .slice(from, from + TOPICS_OF_A_REQUEST)
+      .map(resourceName => ({ resourceType: TOPIC, resourceName, configurationKeys: ['min.insync.replicas'] }))
+    for (const result of await describe(link, resources)) {
+      const value = valuesOf(result).get('min.insync.replicas')
+      if (value !== undefined) found.set(result.resourceName, Number(value))
+    }
+  }
+  return found
+}
+
+/** Some proxies and hosted services do not offer this API. */
+async function describe({ peer }: Link, resources: DescribeConfigsRequest['resources']) {
+  try {
+    return (await peer.send(DescribeConfigs, 1, { resources })).results
+  } catch (error) {
+    if (error instanceof UnsupportedVersionError) return []
+    throw error
+  }
+}
+
+function valuesOf({ configs }: DescribeConfigsResponse['results'][number]): ConfigMap {
+  return new Map(configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])))
+}

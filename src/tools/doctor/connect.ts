@@ -1,0 +1,121 @@
+/** Connects as a client does, step by step, and explains the step that fails. */
+import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
+import { addressText } from '../../kafka-client/address-text.js'
+import { SaslConnection } from '../../peers/sasl-connection.js'
+import { UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
+import { createNodeClock } from '../../runtime/node/clock.js'
+import { createNodeNetwork } from '../../runtime/node/network.js'
+import type { Connection, Network } from '../../runtime/ports.js'
+import type { Address } from './address.js'
+import { CLIENT_ID, type Visit, within } from './client.js'
+import { type Finding, listed } from './finding.js'
+import { codeOf, explainFailure, type Failure } from './handshake.js'
+import type { Resolved } from './probe.js'
+
+/** A working connection to a broker. */
+export interface Link extends Resolved {
+  readonly peer: VersionedPeer
+  /** The broker's Metadata response, without topics. */
+  readonly metadata: MetadataResponse
+}
+
+/** From this version on, a Metadata request can forbid the creation of topics. */
+export const METADATA_VERSION_MIN = 4
+const IPS_MAX = 8
+
+export async function connect(address: Address, visit: Visit): Promise<Link | Finding> {
+  const { host, port } = address
+  let ips: readonly string[]
+  try {
+    ips = (await within(visit.stepMs, visit.resolve(host))).slice(0, IPS_MAX)
+  } catch (error) {
+    return unknownHost(address, error as Error)
+  }
+  visit.signal.throwIfAborted()
+  const network = visit.network ?? createNodeNetwork()
+  // A name often has an IPv6 address at which nothing listens. Clients try the others too.
+  const attempts = ips.map(async ip => ({
+    ip,
+    connection: closedAtEnd(await network.connect({ host: ip, port, timeoutMs: visit.stepMs }), visit),
+  }))
+  return Promise.any(attempts).then(
+    ({ ip, connection }) => logIn({ host, port, ip }, connection, network, visit),
+    ({ errors }: AggregateError) => notConnected(address, ips, errors.map(codeOf)),
+  )
+}
+
+function closedAtEnd(connection: Connection, { signal }: Visit): Connection {
+  if (signal.aborted) connection.destroy()
+  else signal.addEventListener('abort', () => connection.destroy())
+  return connection
+}
+
+async function logIn(target: Resolved, plain: Connection, network: Network, visit: Visit): Promise<Link | Finding> {
+  const { tls, mechanism } = visit.security
+  const timeoutMs = visit.stepMs
+  const clock = createNodeClock()
+  let connection = plain
+  let stage: Failure['stage'] = 'tls'
+  try {
+    if (tls !== null) connection = closedAtEnd(await tls.connect(plain, target.host, timeoutMs), visit)
+    stage = 'login'
+    if (mechanism !== null)
+      connection = await SaslConnection.open(connection, { mechanism, host: target.host, clock, timeoutMs })
+    stage = 'versions'
+    const { clientId = CLIENT_ID } = visit
+    const options = { ...target, clientId, connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs }
+    const peer = await VersionedPeer.connect({ ...network, connect: async () => connection }, clock, options)
+    stage = 'metadata'
+    const metadata = await peer.send(Metadata, METADATA_VERSION_MIN, { topics: [], allowAutoTopicCreation: false })
+    return { ...target, peer, metadata }
+  } catch (error) {
+    connection.destroy()
+    visit.signal.throwIfAborted()
+    if (error instanceof UnsupportedVersionError) return controllerListener(target)
+    return explainFailure(target, visit, { stage, error: error as Error })
+  }
+}
+
+function unknownHost({ host, port }: Address, error: Error): Finding {
+  return {
+    id: 'unknown-host',
+    severity: 'error',
+    problem: `The name ${host} does not resolve on this machine (${codeOf(error) || error.message}).`,
+    fix: 'Check its spelling and DNS. The name of a container works only inside its network. Set in the client:',
+    settings: { 'bootstrap.servers': `<name or IP address of the broker's machine>:${port}` },
+  }
+}
+
+function notConnected(address: Address, ips: readonly string[], codes: readonly string[]): Finding {
+  const { host, port } = address
+  const at = `${addressText(address)}${ips.includes(host) ? '' : ` (${listed(ips)})`}`
+  if (codes.includes('ECONNREFUSED')) {
+    return {
+      id: 'connection-refused',
+      severity: 'error',
+      problem: `Nothing listens at ${at}.`,
+      fix:
+        `Start the broker. A container must publish the port (-p ${port}:${port}), and inside a container, localhost ` +
+        'is that container. If the broker listens on another port or interface, use that, or set on the broker:',
+      settings: { listeners: `<listener>://${addressText(address)},<other listeners>` },
+    }
+  }
+  return {
+    id: 'unreachable',
+    severity: 'error',
+    problem: `${at} cannot be reached (${codes.find(code => code !== '') ?? 'timeout'}).`,
+    fix: `Allow TCP port ${port} in the firewalls. If the address belongs to another network, set in the client:`,
+    settings: { 'bootstrap.servers': `<address that this machine reaches>:${port}` },
+  }
+}
+
+function controllerListener(address: Address): Finding {
+  const at = addressText(address)
+  return {
+    id: 'controller-listener',
+    severity: 'error',
+    problem: `${at} is the listener of a controller, which does not serve clients.`,
+    fix: 'Take the port of a listener that is not in controller.listener.names, and set in the client:',
+    settings: { 'bootstrap.servers': at.replace(/\d+$/, '<port>') },
+  }
+}

@@ -1,0 +1,67 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
+import { shellWord } from '../../kafka-client/shell-word.js'
+import { healthOf, type ToldHealth } from '../../replication/health/health-tag.js'
+import { counted } from '../../runtime/counted.js'
+import { type Finding, Skipped } from './finding.js'
+import { setAsideFindings } from './set-aside.js'
+
+const MIB = 1048576
+/** A disk is nearly full if its free space is below both of these limits. */
+const FREE_SHARE_MIN = 0.05
+const FREE_BYTES_MIN = 5120 * MIB
+
+export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse): Generator<Finding> {
+  const { results } = response
+  if (results.length === 0) throw new Skipped('needs the permission Describe on the cluster')
+  for (const result of results) {
+    const { errorCode, logDir, totalBytes = -1, usableBytes = -1 } = result
+    const subject = `The log directory ${logDir} of broker ${nodeId}`
+    const drain = `ottla cluster drain ${nodeId} --dir ${shellWord(logDir)}`
+    if (errorCode !== ErrorCode.NONE) {
+      yield {
+        id: 'disk-offline',
+        severity: 'error',
+        problem: `${subject} is offline.`,
+        fix:
+          "The broker's log has the cause. Free, repair or replace that disk of log.dirs, and restart the broker. If " +
+          'that takes long, re-create its replicas elsewhere:',
+        commands: [drain],
+      }
+    } else if (usableBytes >= 0 && usableBytes < Math.min(FREE_BYTES_MIN, totalBytes * FREE_SHARE_MIN)) {
+      yield {
+        id: 'disk-full',
+        severity: 'warning',
+        problem: `${subject} has ${Math.floor(usableBytes / MIB)} MiB left. It goes offline when it is full.`,
+        fix:
+          'Enlarge the disk, or move replicas to disks with room by the command below. To delete old records instead, ' +
+          'set on the largest topics (on tiered ones, local.retention.bytes frees space and loses no records):',
+        commands: ['ottla cluster balance'],
+        settings: { 'retention.bytes': '<bytes to keep in each partition>' },
+      }
+    }
+    const health = healthOf(result)
+    if (health !== null) yield* healthFindings(subject, health, drain)
+  }
+  yield* setAsideFindings(nodeId, response)
+}
+
+function* healthFindings(subject: string, { state, handedOver }: ToldHealth, drain: string): Generator<Finding> {
+  const away = handedOver === 0 ? '' : ` It has handed over ${counted(handedOver, 'replica')}.`
+  if (state === 'stalled') {
+    yield {
+      id: 'disk-stalled',
+      severity: 'error',
+      problem: `${subject} is stalled: its disk does not respond.${away}`,
+      fix: 'Check the volume and the kernel log of that machine. The replicas return by themselves when the disk does.',
+    }
+  } else if (state === 'slow' || handedOver > 0) {
+    yield {
+      id: 'disk-slow',
+      severity: 'warning',
+      problem: `${subject} ${state === 'slow' ? 'is slow' : 'has recovered from a stall'}.${away}`,
+      fix: 'If this lasts, give the volume more throughput and IOPS, or move its replicas to other disks:',
+      commands: [drain],
+    }
+  }
+}

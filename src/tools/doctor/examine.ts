@@ -1,0 +1,305 @@
+import { setMaxListeners } from 'node:events'
+import { ApiVersions } from '#protocol/messages/api-versions.js'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { addressText } from '../../kafka-client/address-text.js'
+import { Client as KafkaClient } from '../../kafka-client/client.js'
+import { Failure } from '../../kafka-client/failure.js'
+import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
+import { ASK_FOR_HEALTH } from '../../replication/health/health-tag.js'
+import { counted } from '../../runtime/counted.js'
+import { createNodeNetwork } from '../../runtime/node/network.js'
+import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
+import type { Millis, Network } from '../../runtime/ports.js'
+import type { Address } from './address.js'
+import { type VisitedBroker, visitBroker } from './advertised.js'
+import { examineBackups } from './backups.js'
+import { balanceFindings } from './balance.js'
+import { brokerOptionFindings } from './broker-options.js'
+import { CLIENT_ID, type Client, type Visit } from './client.js'
+import { clientOptionFindings } from './client-options.js'
+import { connect, type Link } from './connect.js'
+import { diskFindings } from './disks.js'
+import { type Check, type Examined, type Finding, listed, type Report, Skipped } from './finding.js'
+import { protocolOf } from './handshake.js'
+import { historyFindings } from './histories.js'
+import { type Placement, partitionFindings, readPlacement } from './partitions.js'
+import { clockFindings, examineLinks, type Quorum, readQuorum, voterFindings } from './quorum.js'
+import { examineTiering } from './tiering.js'
+import { transactionFindings } from './transactions.js'
+
+/** One step may take this share of the time, so that time remains to find out why it failed. */
+const STEP_SHARE = 1 / 6
+const BROKERS_AT_ONCE = 64
+/** The checks that ask about each partition are left to their own commands in a larger cluster. */
+const PARTITIONS_MAX = 10_000
+
+/** Examines a cluster with requests that only read. Resolves within the timeout, and closes its connections. */
+export async function examine(addresses: readonly Address[], client: Client, timeoutMs: Millis): Promise<Report> {
+  client.signal?.throwIfAborted()
+  const end = new AbortController()
+  setMaxListeners(0, end.signal)
+  const abort = () => end.abort()
+  client.signal?.addEventListener('abort', abort)
+  const visit = { ...client, stepMs: Math.ceil(timeoutMs * STEP_SHARE), signal: end.signal }
+  const examination = new Examination(visit)
+  const cancel = startTimer(timeoutMs, abort)
+  const release = keepProcessAlive()
+  const expired = new Promise<never>((_, reject) => {
+    end.signal.addEventListener('abort', () => reject(new Error(`the time of ${timeoutMs} ms is over`)))
+  })
+  const steps: Readonly<Record<string, () => Promise<string>>> = {
+    connection: () => examination.connection(addresses),
+    brokers: () => examination.brokers(),
+    disks: () => examination.disks(),
+    partitions: () => examination.partitions(),
+    options: () => examination.options(),
+    quorum: () => examination.quorum(),
+    clock: async () => examination.clock(),
+    balance: () => examination.balance(),
+    transactions: () => examination.transactions(),
+    tiering: () => examination.tiering(),
+    backups: () => examination.backups(),
+  }
+  const checks: Check[] = []
+  const findings: Finding[] = []
+  for (const [name, step] of Object.entries(steps)) {
+    let detail = ''
+    let isSkipped = false
+    try {
+      detail = await Promise.race([expired, step()])
+    } catch (error) {
+      detail = (error as Error).message
+      isSkipped = error instanceof Skipped || error instanceof UnsupportedVersionError
+      if (!isSkipped) examination.findings.push(incomplete(name, detail))
+    }
+    const found = examination.findings.splice(0)
+    const worst = (found.find(isError) ?? found[0])?.severity
+    checks.push({ name, status: worst ?? (isSkipped ? 'skipped' : 'ok'), detail })
+    findings.push(...found)
+    if (!examination.isConnected || end.signal.aborted) break
+  }
+  cancel()
+  release()
+  client.signal?.removeEventListener('abort', abort)
+  end.abort()
+  const errors = findings.filter(isError)
+  return { ok: errors.length === 0, checks, findings: [...errors, ...findings.filter(one => !isError(one))] }
+}
+
+function isError({ severity }: Finding): boolean {
+  return severity === 'error'
+}
+
+function incomplete(name: string, reason: string): Finding {
+  return {
+    id: 'incomplete',
+    severity: 'error',
+    problem: `The check of the ${name} did not finish: ${reason}.`,
+    fix: "Read the broker's log. For a large or slow cluster, raise --timeout.",
+  }
+}
+
+/** Each check adds its findings, keeps its facts for later checks, and returns a summary of what it saw. */
+class Examination {
+  readonly findings: Finding[] = []
+  readonly #visit: Visit
+  readonly #brokers: VisitedBroker[] = []
+  readonly #options = new Map<number, ConfigMap>()
+  #bootstrap: Link | null = null
+  #placement: Placement | null = null
+  #quorum: Quorum | null = null
+  #hasDisks = false
+
+  constructor(visit: Visit) {
+    this.#visit = visit
+  }
+
+  get isConnected(): boolean {
+    return this.#bootstrap !== null
+  }
+
+  async connection(addresses: readonly Address[]): Promise<string> {
+    const results = await Promise.all(addresses.map(address => connect(address, this.#visit)))
+    const links = results.filter(result => 'peer' in result)
+    const [first] = links
+    // One working address is enough for a client.
+    const severity = first === undefined ? 'error' : 'warning'
+    for (const result of results) if ('problem' in result) this.findings.push({ ...result, severity })
+    if (first === undefined) return listed(addresses.map(addressText))
+    this.#bootstrap = first
+    const { clusterId } = first.metadata
+    const same = links.filter(({ metadata }) => metadata.clusterId === clusterId)
+    if (same.length < links.length) {
+      const targets = links.map(link => `${addressText(link)} to ${link.metadata.clusterId}`)
+      this.findings.push({
+        id: 'client-options',
+        severity: 'error',
+        problem: `The addresses lead to different clusters: ${listed(targets)}.`,
+        fix: 'Name only one cluster in the client, for example:',
+        settings: { 'bootstrap.servers': same.map(addressText).join(',') },
+      })
+    }
+    const { tls, mechanism } = this.#visit.security
+    return `${addressText(first)}, ${protocolOf(tls !== null, mechanism !== null)}, cluster ${clusterId}`
+  }
+
+  async brokers(): Promise<string> {
+    const bootstrap = await this.#link()
+    const brokers = [...bootstrap.metadata.brokers].sort((left, right) => left.nodeId - right.nodeId)
+    if (brokers.length === 0) {
+      this.findings.push({
+        id: 'no-brokers',
+        severity: 'error',
+        problem: `${addressText(bootstrap)} names no broker for its listener.`,
+        fix: 'If the brokers are not starting or fenced, they do not advertise this listener. Set on each:',
+        settings: { 'advertised.listeners': '<listener>://<host>:<port>,<other listeners>' },
+      })
+    }
+    for (let from = 0; from < brokers.length; from += BROKERS_AT_ONCE) {
+      const visits = brokers.slice(from, from + BROKERS_AT_ONCE).map(one => visitBroker(one, bootstrap, this.#visit))
+      for (const result of await Promise.allSettled(visits)) {
+        if (result.status === 'fulfilled') this.#keep(result.value)
+        else this.findings.push(incomplete('brokers', (result.reason as Error).message))
+      }
+      this.#visit.signal.throwIfAborted()
+    }
+    return listed(brokers.map(broker => `${broker.nodeId} at ${addressText(broker)}`)) || 'none'
+  }
+
+  #keep(broker: VisitedBroker): void {
+    this.#brokers.push(broker)
+    this.findings.push(...broker.findings)
+    if (broker.options !== null) this.#options.set(broker.nodeId, broker.options)
+  }
+
+  async disks(): Promise<string> {
+    const reached = this.#brokers.filter(({ link }) => link !== null)
+    if (reached.length === 0) throw new Skipped('no broker was reached')
+    const request = { topics: [], ...ASK_FOR_HEALTH }
+    const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, request)))
+    for (const [index, { nodeId }] of reached.entries()) this.findings.push(...diskFindings(nodeId, responses[index]!))
+    this.#hasDisks = true
+    return `log directories of ${counted(reached.length, 'broker')}`
+  }
+
+  async partitions(): Promise<string> {
+    this.#placement = await readPlacement(await this.#link())
+    this.findings.push(...partitionFindings(this.#placement))
+    const { partitions } = this.#placement
+    const topics = new Set(partitions.map(({ topic }) => topic))
+    return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}`
+  }
+
+  async options(): Promise<string> {
+    const { peer } = await this.#link()
+    const software = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
+    const { apiKeys } = await peer.send(ApiVersions, 0, software)
+    // Features are in version 3.
+    const version = Math.min(apiKeys.find(({ apiKey }) => apiKey === ApiVersions.key)?.maxVersion ?? 0, 3)
+    const { finalizedFeatures } = await peer.send(ApiVersions, version, software)
+    const features = finalizedFeatures.filter(each => each.maxVersionLevel > 0).map(({ name }) => name)
+    this.findings.push(...clientOptionFindings(this.#visit.options, this.#anyOptions(), features))
+    if (this.#placement === null) throw new Skipped('needs the check of the partitions')
+    this.findings.push(...brokerOptionFindings(this.#options, this.#placement))
+    if (this.#options.size === 0) throw new Skipped('needs a broker, and the permission DescribeConfigs on the cluster')
+    return `of the client and ${counted(this.#options.size, 'broker')}`
+  }
+
+  async quorum(): Promise<string> {
+    const quorum = await readQuorum(await this.#link(), this.#visit)
+    if ('problem' in quorum) {
+      this.findings.push(quorum)
+      return 'no active controller'
+    }
+    this.#quorum = quorum
+    this.findings.push(...historyFindings(quorum.foreignNodes ?? []))
+    this.findings.push(...voterFindings(quorum))
+    if (quorum.voters.length > 1) this.findings.push(...(await examineLinks(await this.#link())))
+    return `${counted(quorum.voters.length, 'voter')}, node ${quorum.leaderId} is the active controller`
+  }
+
+  clock(): string {
+    if (this.#quorum === null) throw new Skipped('needs the check of the quorum')
+    this.findings.push(...clockFindings(this.#quorum, this.#anyOptions()))
+    return `${Math.round(Math.abs(this.#quorum.aheadMs) / 1000)} s from that of node ${this.#quorum.leaderId}`
+  }
+
+  async balance(): Promise<string> {
+    if (!this.#hasDisks || this.#quorum === null) throw new Skipped('needs the checks of the disks and the quorum')
+    const { down, partitions } = this.#placementFor('ottla cluster balance --dry-run')
+    if (partitions.some(({ replicas }) => replicas.some(id => down.includes(id)))) throw new Skipped('a broker is down')
+    await this.#withClient(client => balanceFindings(client, this.#visit.signal))
+    return `load and throttles of ${counted(this.#brokers.length, 'broker')}`
+  }
+
+  async transactions(): Promise<string> {
+    const { partitions } = this.#placementFor('ottla transactions hanging')
+    if (partitions.length > 0) await this.#withClient(transactionFindings)
+    return `open ones in ${counted(partitions.filter(({ hasLeader }) => hasLeader).length, 'partition')}`
+  }
+
+  tiering(): Promise<string> {
+    return this.#examineWith(client => examineTiering(client, this.#options))
+  }
+
+  backups(): Promise<string> {
+    return this.#examineWith(client => examineBackups(client, this.#visit.wallTime()))
+  }
+
+  async #examineWith(check: (client: KafkaClient) => Promise<Examined>): Promise<string> {
+    this.#expectAllBrokers()
+    let detail = ''
+    await this.#withClient(async client => {
+      const examined = await check(client)
+      detail = examined.detail
+      return examined.findings
+    })
+    return detail
+  }
+
+  #expectAllBrokers(): void {
+    const isUnreachable = ({ link, findings }: VisitedBroker) => link === null || findings.some(isError)
+    if (this.#brokers.some(isUnreachable)) throw new Skipped('needs all brokers')
+  }
+
+  #placementFor(command: string): Placement {
+    if (this.#placement === null) throw new Skipped('needs the check of the partitions')
+    this.#expectAllBrokers()
+    if (this.#placement.partitions.length <= PARTITIONS_MAX) return this.#placement
+    throw new Skipped(`more than ${PARTITIONS_MAX} partitions; run ${command}`)
+  }
+
+  /** Runs a check with the client of the commands. It connects to the IP addresses that have worked so far. */
+  async #withClient(check: (client: KafkaClient) => Promise<readonly Finding[]>): Promise<void> {
+    const { security, clientId = CLIENT_ID, network = createNodeNetwork(), stepMs, signal } = this.#visit
+    const links = [this.#bootstrap!, ...this.#brokers.flatMap(({ link }) => link ?? [])]
+    const ips = new Map(links.map(link => [addressText(link), link.ip]))
+    const connect: Network['connect'] = to => network.connect({ ...to, host: ips.get(addressText(to)) ?? to.host })
+    const settings = { bootstrap: [this.#bootstrap!], security, clientId, timeoutMs: stepMs }
+    const client = new KafkaClient({ ...settings, network: { ...network, connect } }, () => {})
+    const close = () => client.close()
+    signal.addEventListener('abort', close)
+    try {
+      this.findings.push(...(await check(client)))
+    } catch (error) {
+      // A missing permission or API is no fault, and the other checks report brokers that fail.
+      throw error instanceof Failure ? new Skipped(error.message) : error
+    } finally {
+      signal.removeEventListener('abort', close)
+      close()
+    }
+  }
+
+  #anyOptions(): ConfigMap {
+    return this.#options.values().next().value ?? new Map()
+  }
+
+  /** A request without a response closes its connection, so a later check may need a new one. */
+  async #link(): Promise<Link> {
+    const link = this.#bootstrap!.peer.isClosed ? await connect(this.#bootstrap!, this.#visit) : this.#bootstrap!
+    if ('problem' in link) throw new Error(link.problem.replace(/\.$/, ''))
+    this.#bootstrap = link
+    return link
+  }
+}

@@ -1,0 +1,165 @@
+/** The state of the controllers, and the only clock that a cluster shows without a write: the active controller's. */
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import { DescribeQuorum, type DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { LINKS_REQUEST, QUORUM_REQUEST, votersOf, watchQuorum } from '../../kafka-client/admin/quorum.js'
+import { isTemporary } from '../../kafka-client/failure.js'
+import { brokenLinks, describeLink, type LinkReport, readLinkReport } from '../../metadata/voter-links.js'
+import { PeerError } from '../../peers/peer.js'
+import { foreignNodesFields, readForeignNodes } from '../../raft/history/history-tag.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { Client } from './client.js'
+import type { Link } from './connect.js'
+import { type Finding, firstFew, listed, Skipped } from './finding.js'
+
+type Replicas = DescribeQuorumResponse['topics'][number]['partitions'][number]['currentVoters']
+
+export interface Quorum {
+  readonly leaderId: number
+  readonly voters: Replicas
+  readonly observers: Replicas
+  /** The leader reports its current time as that of its last fetch. */
+  readonly leaderTime: Millis
+  /** How far this machine's clock is ahead at least; negative if it is behind. */
+  readonly aheadMs: Millis
+  /** The nodes that have another history of the metadata. */
+  readonly foreignNodes?: readonly number[]
+}
+
+const VOTER_LAG_MS_MAX = 10_000
+const CLOCK_DIFFERENCE_MS_MAX = 5000
+
+export async function readQuorum({ peer }: Link, client: Client): Promise<Quorum | Finding> {
+  const sentAt = client.wallTime()
+  let response: DescribeQuorumResponse
+  try {
+    response = await peer.send(DescribeQuorum, 1, { ...QUORUM_REQUEST, ...foreignNodesFields([]) })
+  } catch (error) {
+    if (error instanceof PeerError) return noController(error.message)
+    throw error
+  }
+  const receivedAt = client.wallTime()
+  const partition = response.topics[0]?.partitions[0]
+  const errorCode = response.errorCode || (partition?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR)
+  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
+    throw new Skipped('needs the permission Describe on the cluster')
+  }
+  if (errorCode !== ErrorCode.NONE) return noController(errorName(errorCode))
+  const { leaderId, currentVoters: voters, observers } = partition!
+  const leaderTime = voters.find(({ replicaId }) => replicaId === leaderId)?.lastFetchTimestamp ?? -1
+  if (leaderTime < 0) throw new Skipped('the active controller does not report times')
+  // The leader read its clock between the request and the response, so a slow response does not count as clock skew.
+  const aheadMs = Math.min(Math.max(leaderTime, sentAt), receivedAt) - leaderTime
+  return { leaderId, voters, observers, leaderTime, aheadMs, foreignNodes: readForeignNodes(response) }
+}
+
+/** Lets the voters try to reach each other. That can take seconds, so it is not part of `readQuorum`. */
+export async function examineLinks({ peer }: Link): Promise<Finding[]> {
+  try {
+    const report = readLinkReport(await peer.send(DescribeQuorum, 1, LINKS_REQUEST))
+    if (report.refused.length === 0 && report.links.every(({ problem }) => problem === null)) return []
+    // Nobody reaches a voter that is down, which `voterFindings` reports.
+    const quorum = await watchQuorum(() => peer.send(DescribeQuorum, 1, QUORUM_REQUEST))
+    const running = votersOf(quorum).flatMap(({ node, isRunning }) => (isRunning ? node : []))
+    return [...linkFindings(report, quorum.leader, running)]
+  } catch (error) {
+    if (!(error instanceof PeerError) && !isTemporary(error)) throw error
+    throw new Skipped(`cannot check the links between the voters: ${(error as Error).message}`)
+  }
+}
+
+function noController(reason: string): Finding {
+  return {
+    id: 'no-controller',
+    severity: 'error',
+    problem: `No active controller responds (${reason}). Topics cannot be created, and failed leaders are not replaced.`,
+    fix:
+      'Start more than half of the voters. All nodes must reach them at the addresses in controller.quorum.voters ' +
+      'or controller.quorum.bootstrap.servers. If their disks are gone, see "A lost quorum" in docs/operations.md.',
+  }
+}
+
+export function* voterFindings({ voters, observers, leaderTime }: Quorum): Generator<Finding> {
+  // The leader takes a node with a voter's id and another directory for an observer.
+  const replaced = voters.filter(voter =>
+    observers.some(
+      ({ replicaId, replicaDirectoryId, lastFetchTimestamp: fetched = -1 }) =>
+        replicaId === voter.replicaId &&
+        replicaDirectoryId !== voter.replicaDirectoryId &&
+        fetched > Math.max(voter.lastFetchTimestamp ?? -1, leaderTime - VOTER_LAG_MS_MAX),
+    ),
+  )
+  if (replaced.length > 0) {
+    const ids = replaced.map(({ replicaId }) => replicaId)
+    yield {
+      id: 'voter-replaced',
+      severity: 'warning',
+      problem: `Of ${voters.length} voters, these run with a new disk, which has no vote: ${listed(ids)}.`,
+      fix: 'Give the vote of the old disk to the new one:',
+      commands: firstFew(ids).map(id => `ottla cluster add-voter ${id}`),
+    }
+  }
+  // Under a new leader, a voter has no caught-up timestamp yet, so the time of its last fetch counts.
+  const behind = voters
+    .filter(voter => !replaced.includes(voter))
+    .filter(
+      ({ lastCaughtUpTimestamp: caughtUp = -1, lastFetchTimestamp: fetched = -1 }) =>
+        leaderTime - (caughtUp < 0 ? fetched : caughtUp) > VOTER_LAG_MS_MAX,
+    )
+  if (behind.length === 0) return
+  yield {
+    id: 'voter-behind',
+    severity: 'warning',
+    problem: `Of ${voters.length} voters, these do not follow the active controller: ${listed(behind.map(one => one.replicaId))}.`,
+    fix:
+      'Start them. If they run, check their controller.quorum.voters or controller.quorum.bootstrap.servers. If one ' +
+      'is gone for good:',
+    commands: firstFew(behind).map(({ replicaId }) => `ottla cluster remove ${replicaId}`),
+  }
+}
+
+export function* linkFindings(report: LinkReport, leaderId: number, running: readonly number[]): Generator<Finding> {
+  const broken = brokenLinks(report, leaderId, running)
+  if (broken.length > 0) {
+    yield {
+      id: 'voter-unreachable',
+      severity: 'warning',
+      problem: `The next election may fail. ${firstFew(broken).map(describeLink).join(' ')}`,
+      fix:
+        'Check the firewall, the controller listeners, and controller.quorum.voters or ' +
+        `controller.quorum.bootstrap.servers. Restart the nodes whose files you correct, node ${leaderId} last.`,
+    }
+  }
+  const bypassed = report.links.filter(({ detour }) => detour !== null).map(link => ({ ...link, voter: link.to }))
+  const wrong = new Map(
+    [...bypassed, ...report.refused]
+      .filter(({ voter }) => running.includes(voter))
+      .map(({ voter, address, problem }) => [voter, `Voter ${voter} does not answer at ${address}: ${problem}.`]),
+  )
+  if (wrong.size === 0) return
+  yield {
+    id: 'voter-address',
+    severity: 'warning',
+    problem: firstFew([...wrong.values()]).join(' '),
+    fix: 'Correct the controller listener in listeners and advertised.listeners of each such node, and restart it.',
+  }
+}
+
+export function* clockFindings({ leaderId, aheadMs }: Quorum, broker: ConfigMap): Generator<Finding> {
+  const differenceMs = Math.abs(aheadMs)
+  if (differenceMs <= CLOCK_DIFFERENCE_MS_MAX) return
+  const limit = `log.message.timestamp.${aheadMs > 0 ? 'after' : 'before'}.max.ms`
+  const isRejected =
+    differenceMs > Number(broker.get(limit)) && broker.get('log.message.timestamp.type') !== 'LogAppendTime'
+  const effect = isRejected
+    ? `That exceeds ${limit}, so records are rejected with INVALID_TIMESTAMP.`
+    : 'That shifts retention, searches by time and the expiry of tokens.'
+  const difference = `${Math.round(differenceMs / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`
+  yield {
+    id: 'clock',
+    severity: isRejected ? 'error' : 'warning',
+    problem: `The clock of this machine is ${difference} that of node ${leaderId}. ${effect}`,
+    fix: "Synchronize both clocks (timedatectl set-ntp true). To use the broker's time instead, set on topics:",
+    settings: { 'message.timestamp.type': 'LogAppendTime' },
+  }
+}

@@ -1,0 +1,187 @@
+import * as batch from '#protocol/records/batch.js'
+import { buildBatch, copyRecords } from '#protocol/records/build.js'
+import { type CompressionType, compressionTypeOf } from '#protocol/records/compression/compression.js'
+import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js'
+import type { ProducerState } from '../producers/producer-state.js'
+import type { CompactionTransactions } from './compaction-transactions.js'
+import type { CompactionWork } from './compaction-work.js'
+import type { OffsetMap } from './offset-map.js'
+
+export interface CompactionFilterOptions {
+  readonly map: OffsetMap
+  readonly transactions: CompactionTransactions
+  readonly producers: ProducerState
+  readonly work: CompactionWork
+  readonly nowMs: number
+  /** `delete.retention.ms`: how long tombstones and markers stay after the first round that finds them. */
+  readonly deleteRetentionMs: number
+  /** The end of the round. Its last batch is kept, at least without records, so that its offset is not lost. */
+  readonly upperBoundOffset: number
+}
+
+/** What compaction does with a batch: it keeps it, removes it, or writes another one instead. */
+export type Filtered = 'keep' | 'remove' | Buffer
+
+/**
+ * Decides for each batch what compaction keeps: the last record of each key, tombstones and markers until their delete
+ * horizon (KIP-534), and empty batches that still hold a sequence or an offset.
+ */
+export class CompactionFilter {
+  readonly #options: CompactionFilterOptions
+  readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
+  /** Whether tombstones of old message formats stay. They have no delete horizon, so this is set for each segment. */
+  retainsLegacyTombstones = true
+
+  constructor(options: CompactionFilterOptions) {
+    this.#options = options
+  }
+
+  /** Filters the complete, valid batch at `position`. */
+  filter(buffer: Buffer, position: number): Filtered | Promise<Filtered> {
+    if (batch.magic(buffer, position) !== batch.currentMagic) return this.#filterLegacy(buffer, position)
+    const { transactions, nowMs } = this.#options
+    const isDiscardable = transactions.isDiscardable(buffer, position)
+    const isControl = batch.isControl(buffer, position)
+    const horizon = batch.deleteHorizonMs(buffer, position)
+    const discards = isControl ? isDiscardable && horizon !== null && horizon <= nowMs : isDiscardable
+    const staysEmpty = this.#staysEmpty(buffer, position)
+    if (discards && !staysEmpty) return 'remove'
+    if (discards || batch.recordsCount(buffer, position) === 0) return staysEmpty ? emptied(buffer, position) : 'remove'
+    // A marker whose transaction has no batches left gets a delete horizon.
+    if (isControl) return isDiscardable && horizon === null ? this.#addHorizon(buffer, position) : 'keep'
+    return this.#filterRecords(buffer, position, horizon, staysEmpty)
+  }
+
+  async #addHorizon(buffer: Buffer, position: number): Promise<Filtered> {
+    await this.#options.work.open(this.#cursor, buffer, position)
+    return this.#rewrite(buffer, position, () => true, true)
+  }
+
+  async #filterRecords(
+    buffer: Buffer,
+    position: number,
+    horizon: number | null,
+    staysEmpty: boolean,
+  ): Promise<Filtered> {
+    const { work } = this.#options
+    const cursor = this.#cursor
+    const firstOffset = batch.baseOffset(buffer, position)
+    const count = batch.recordsCount(buffer, position)
+    const retained = new Uint8Array(count)
+    let retainedCount = 0
+    let hasTombstones = false
+    await work.open(cursor, buffer, position)
+    const first = cursor.position
+    for (let index = 0; index < count; index++) {
+      readRecord(cursor)
+      if (work.count(cursor.keyLength)) await work.pause()
+      const isTombstone = cursor.valueLength < 0
+      const mayHoldTombstone = horizon === null || this.#options.nowMs < horizon
+      if (!this.#isRetained(recordKey(cursor), firstOffset + cursor.offsetDelta, isTombstone, mayHoldTombstone))
+        continue
+      retained[index] = 1
+      retainedCount++
+      hasTombstones ||= isTombstone
+    }
+    if (retainedCount === 0) return staysEmpty ? emptied(buffer, position) : 'remove'
+    const needsHorizon = hasTombstones && horizon === null
+    if (retainedCount === count && !needsHorizon) return 'keep'
+    cursor.position = first
+    return this.#rewrite(buffer, position, index => retained[index] === 1, needsHorizon)
+  }
+
+  #isRetained(key: Uint8Array | null, offset: number, isTombstone: boolean, mayHoldTombstone: boolean): boolean {
+    const { map } = this.#options
+    if (offset > map.latestOffset) return true
+    if (key === null) return false
+    return offset >= map.get(key) && (!isTombstone || mayHoldTombstone)
+  }
+
+  /**
+   * Whether the batch stays even without records: it holds the last sequence or epoch of a producer, or the last offset
+   * of the round.
+   */
+  #staysEmpty(buffer: Buffer, position: number): boolean {
+    const lastOffset = batch.lastOffset(buffer, position)
+    if (lastOffset + 1 === this.#options.upperBoundOffset) return true
+    if (!batch.hasProducerId(buffer, position)) return false
+    const entry = this.#options.producers.get(batch.producerId(buffer, position))
+    if (entry === undefined) return false
+    if (entry.lastOffset >= 0) return entry.lastOffset === lastOffset
+    return batch.isControl(buffer, position) && batch.producerEpoch(buffer, position) === entry.epoch
+  }
+
+  /**
+   * Writes a new batch with the records for which `isRetained` returns true. Offsets, sequences, producer and epochs
+   * stay. The cursor must be before the first record.
+   */
+  async #rewrite(
+    buffer: Buffer,
+    position: number,
+    isRetained: (index: number) => boolean,
+    setsHorizon: boolean,
+  ): Promise<Buffer> {
+    const { nowMs, deleteRetentionMs, work } = this.#options
+    const cursor = this.#cursor
+    const copier = copyRecords(batch.sizeInBytes(buffer, position))
+    const count = batch.recordsCount(buffer, position)
+    const appendTime = batch.isLogAppendTime(buffer, position) ? batch.maxTimestamp(buffer, position) : null
+    const oldBase = batch.baseTimestamp(buffer, position)
+    const horizon = setsHorizon ? nowMs + deleteRetentionMs : batch.deleteHorizonMs(buffer, position)
+    let baseTimestamp = horizon
+    let maxTimestamp: number = batch.noTimestamp
+    for (let index = 0; index < count; index++) {
+      readRecord(cursor)
+      if (work.count(cursor.position - cursor.start)) await work.pause()
+      if (!isRetained(index)) continue
+      const timestamp = appendTime ?? oldBase + cursor.timestampDelta
+      baseTimestamp ??= timestamp
+      maxTimestamp = Math.max(maxTimestamp, timestamp)
+      copier.append(cursor, timestamp - baseTimestamp, cursor.offsetDelta)
+    }
+    const compression = compressionOf(buffer, position)
+    const header = {
+      ...headerOf(buffer, position),
+      compression,
+      deleteHorizonMs: horizon,
+      baseTimestamp: baseTimestamp ?? batch.noTimestamp,
+      maxTimestamp: appendTime ?? maxTimestamp,
+      lastOffset: batch.lastOffset(buffer, position),
+    }
+    return copier.finish(header, compression === 'none' ? undefined : await work.deflate(compression, copier.records))
+  }
+
+  /** Old messages are kept or removed as a whole. A compressed one stays while one of its inner messages does. */
+  async #filterLegacy(buffer: Buffer, position: number): Promise<Filtered> {
+    const { work } = this.#options
+    for (const { key, value, offset } of await work.legacyRecords(buffer, position)) {
+      if (work.count(key?.length ?? 0)) await work.pause()
+      if (this.#isRetained(key, offset, value === null, this.retainsLegacyTombstones)) return 'keep'
+    }
+    return 'remove'
+  }
+}
+
+function compressionOf(buffer: Buffer, position: number): CompressionType {
+  return compressionTypeOf(batch.compressionCode(buffer, position))
+}
+
+function headerOf(buffer: Buffer, position: number) {
+  return {
+    baseOffset: batch.baseOffset(buffer, position),
+    partitionLeaderEpoch: batch.partitionLeaderEpoch(buffer, position),
+    producerId: batch.producerId(buffer, position),
+    producerEpoch: batch.producerEpoch(buffer, position),
+    baseSequence: batch.baseSequence(buffer, position),
+    isTransactional: batch.isTransactional(buffer, position),
+    isControl: batch.isControl(buffer, position),
+    logAppendTimeMs: batch.isLogAppendTime(buffer, position) ? batch.maxTimestamp(buffer, position) : null,
+  }
+}
+
+/** Writes the header without records: 61 bytes that keep offsets and sequences. */
+function emptied(buffer: Buffer, position: number): Buffer {
+  const lastOffset = batch.lastOffset(buffer, position)
+  const maxTimestamp = batch.maxTimestamp(buffer, position)
+  return buildBatch({ ...headerOf(buffer, position), records: [], lastOffset, maxTimestamp })
+}

@@ -1,0 +1,64 @@
+import * as batch from '#protocol/records/batch.js'
+import { readControlMarker } from '#protocol/records/control.js'
+import type { AbortedTransaction } from '../log/log-types.js'
+
+interface OngoingAborted {
+  readonly transaction: AbortedTransaction
+  /** Whether compaction has seen a batch of this transaction. If so, its marker is still needed. */
+  hasBatches: boolean
+}
+
+/**
+ * Tracks transactions while compaction reads a log. It removes aborted records, and markers whose transactions have no
+ * batches left.
+ */
+export class CompactionTransactions {
+  /** Called for an aborted transaction whose marker stays, because the new segment must index it. */
+  onMarkerKept: (transaction: AbortedTransaction) => void = () => {}
+  /** Aborted transactions that start later, by their first offset. */
+  #ahead: AbortedTransaction[] = []
+  readonly #aborted = new Map<number, OngoingAborted>()
+  readonly #committed = new Set<number>()
+
+  /** Adds the aborted transactions of the segments that are read next. */
+  add(transactions: readonly AbortedTransaction[]): void {
+    this.#ahead = this.#ahead.concat(transactions)
+    this.#ahead.sort((left, right) => left.firstOffset - right.firstOffset)
+  }
+
+  /** Whether the batch belongs to an aborted transaction, or is a marker that nothing needs. */
+  isDiscardable(buffer: Uint8Array, position: number): boolean {
+    this.#enter(batch.lastOffset(buffer, position))
+    const producerId = batch.producerId(buffer, position)
+    if (batch.isControl(buffer, position)) return this.#isMarkerDiscardable(buffer, position, producerId)
+    if (!batch.isTransactional(buffer, position)) return false
+    const aborted = this.#aborted.get(producerId)
+    if (aborted !== undefined) {
+      aborted.hasBatches = true
+      return true
+    }
+    this.#committed.add(producerId)
+    return false
+  }
+
+  #enter(offset: number): void {
+    while (this.#ahead.length > 0 && this.#ahead[0]!.firstOffset <= offset) {
+      const transaction = this.#ahead.shift()!
+      if (this.#aborted.has(transaction.producerId)) continue
+      this.#aborted.set(transaction.producerId, { transaction, hasBatches: false })
+    }
+  }
+
+  #isMarkerDiscardable(buffer: Uint8Array, position: number, producerId: number): boolean {
+    // A control batch without a record was emptied by an earlier round.
+    const marker = readControlMarker(buffer, position)
+    if (marker === null) return true
+    if (marker.type === 'COMMIT') return !this.#committed.delete(producerId)
+    if (marker.type !== 'ABORT') return false
+    const aborted = this.#aborted.get(producerId)
+    this.#aborted.delete(producerId)
+    if (aborted?.hasBatches !== true) return true
+    this.onMarkerKept(aborted.transaction)
+    return false
+  }
+}

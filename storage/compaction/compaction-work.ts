@@ -1,0 +1,95 @@
+import * as batch from '#protocol/records/batch.js'
+import {
+  type CompressionType,
+  compress,
+  compressionTypeOf,
+  decompress,
+  inflatedBytesMaxDefault,
+  isCompressionLoaded,
+  loadCompression,
+} from '#protocol/records/compression/compression.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import type { RunBatchJob } from '#protocol/records/jobs.js'
+import { type LegacyRecord, legacyCompressionType, legacyWrapped, readLegacyRecords } from '#protocol/records/legacy.js'
+import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax } from '#protocol/records/loop-limits.js'
+import { type RecordCursor, resetCursor } from '#protocol/records/record.js'
+
+/*
+ * The storage layer has no clock, so it estimates its work, in microseconds. A record costs mostly the hash of its key.
+ */
+const sliceCost = 5000
+const recordCost = 3
+const inflatedByteCost = 1 / 256
+const deflatedByteCost = 1 / 32
+
+/** Divides the CPU work of a compaction into slices, and hands large decompression and compression to jobs. */
+export class CompactionWork {
+  readonly #pause: () => Promise<void>
+  readonly #runJob: RunBatchJob | undefined
+  #cost = 0
+
+  /** `pause` lets other work run, and rejects if the round must end. Without `runJob`, nothing is handed over. */
+  constructor(pause: () => Promise<void>, runJob: RunBatchJob | undefined) {
+    this.#pause = pause
+    this.#runJob = runJob
+  }
+
+  /** Counts a record, or similar work, with `bytes` to hash or copy. Returns true if the caller must `pause`. */
+  count(bytes: number): boolean {
+    this.#cost += recordCost + bytes * inflatedByteCost
+    return this.#cost >= sliceCost
+  }
+
+  pause(): Promise<void> {
+    this.#cost = 0
+    return this.#pause()
+  }
+
+  /** Like `openRecords`. The records stay valid during pauses. */
+  async open(cursor: RecordCursor, buffer: Buffer, position: number): Promise<void> {
+    const type = compressionTypeOf(batch.compressionCode(buffer, position))
+    const start = position + batch.batchHeaderBytes
+    const end = position + batch.sizeInBytes(buffer, position)
+    if (type === 'none') return resetCursor(cursor, buffer, start, end)
+    const plain = await this.#inflate(type, buffer.subarray(start, end), false)
+    resetCursor(cursor, plain, 0, plain.length)
+  }
+
+  /** Like `readLegacyRecords`. */
+  async legacyRecords(buffer: Buffer, position: number): Promise<Iterable<LegacyRecord>> {
+    const wrapped = legacyWrapped(buffer, position)
+    const type = legacyCompressionType(buffer, position)
+    const plain = wrapped === null ? undefined : await this.#inflate(type, wrapped, batch.magic(buffer, position) === 0)
+    return readLegacyRecords(buffer, position, inflatedBytesMaxDefault, plain)
+  }
+
+  async #inflate(type: CompressionType, bytes: Uint8Array, ignoreLz4HeaderChecksum: boolean): Promise<Uint8Array> {
+    if (!isCompressionLoaded(type)) await loadCompression(type)
+    const runJob = this.#runJob
+    const bytesMax =
+      runJob === undefined ? inflatedBytesMaxDefault : inflatedOnLoopBytesMax(type, bytes, 0, bytes.length)
+    try {
+      if (bytesMax > 0) {
+        const plain = decompress(type, bytes, bytesMax, ignoreLz4HeaderChecksum)
+        this.#cost += plain.length * inflatedByteCost
+        return plain
+      }
+    } catch (error) {
+      const isTooLarge = error instanceof InvalidRecordError && error.kind === 'MESSAGE_TOO_LARGE'
+      if (!isTooLarge || runJob === undefined) throw error
+    }
+    const plain = await runJob!({ kind: 'inflate', type, bytes, ignoreLz4HeaderChecksum })
+    await this.pause()
+    return Buffer.from(plain.buffer, plain.byteOffset, plain.length)
+  }
+
+  async deflate(type: CompressionType, bytes: Uint8Array): Promise<Uint8Array> {
+    if (this.#runJob === undefined || bytes.length <= deflatedOnLoopBytesMax(type, undefined)) {
+      this.#cost += bytes.length * deflatedByteCost
+      return compress(type, bytes)
+    }
+    const deflated = await this.#runJob({ kind: 'deflate', type, bytes })
+    await this.pause()
+    return deflated
+  }
+}

@@ -1,0 +1,425 @@
+import * as batch from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import type { RunBatchJob } from '#protocol/records/jobs.js'
+import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js'
+import { recordTooLarge } from '#protocol/records/scanner.js'
+import { isDiskError } from '../disk-error.js'
+import type { LogState } from '../log/log-state.js'
+import type { AbortedTransaction } from '../log/log-types.js'
+import { completeSizeAt, headerBytesMax, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
+import type { Segment } from '../segment/segment.js'
+import { CompactionFilter } from './compaction-filter.js'
+import { CompactionTransactions } from './compaction-transactions.js'
+import { CompactionWork } from './compaction-work.js'
+import { CompactionWriter } from './compaction-writer.js'
+import type { OffsetMap } from './offset-map.js'
+
+/** How much is read at a time. Larger batches need more. */
+const chunkBytes = 1_048_576
+const batchBytesMax = 0x1000_0000
+/** Opening the indexes of a segment takes about as long as reading this many bytes. */
+const openingBytes = 16_384
+
+/** The work of one round of compaction. */
+export interface CompactionPlan {
+  /** The first offset that was not compacted yet. */
+  readonly firstDirtyOffset: number
+  /** The round ends here, at a segment boundary. */
+  readonly firstUncleanableOffset: number
+  readonly cleanBytes: number
+  readonly cleanableBytes: number
+  /** The dirty part of the log, from 0 to 1. */
+  readonly dirtyRatio: number
+  /** An uncompacted record is older than `max.compaction.lag.ms`. */
+  readonly isOverdue: boolean
+  /** `LogState.cuts` at the time of the plan. A later truncation aborts the round. */
+  readonly cuts: number
+}
+
+export interface CompactionOptions {
+  readonly nowMs: number
+  readonly map: OffsetMap
+  /**
+   * Called with the bytes of each chunk, and with 0 after each slice of work. It limits the speed to
+   * `log.cleaner.io.max.bytes.per.second` and lets other work run.
+   */
+  readonly pace?: ((bytes: number) => Promise<void>) | undefined
+  /** Decompresses and compresses large batches. Without it, that happens in one step. */
+  readonly runJob?: RunBatchJob | undefined
+}
+
+export interface CompactionResult {
+  /** Where the next round starts. */
+  readonly endOffset: number
+  readonly bytesRead: number
+  readonly bytesWritten: number
+}
+
+/** A batch of the log is damaged, so it cannot be compacted. The log is unchanged and can be read. */
+export class UncleanableError extends Error {
+  override readonly name = 'UncleanableError'
+}
+
+/** The log was truncated, deleted or closed during compaction. The round has changed nothing. */
+export class CompactionAbortedError extends Error {
+  override readonly name = 'CompactionAbortedError'
+}
+
+/**
+ * Plans a round. `checkpoint` is the end of the last one. The round ends before the last stable offset, the active
+ * segment, and segments younger than `min.compaction.lag.ms`. It reads timestamps of segments, and is safe to repeat.
+ */
+export function planCompaction(
+  state: LogState,
+  checkpoint: number | undefined,
+  lastStableOffset: number,
+  nowMs: number,
+): CompactionPlan {
+  const { config, segments, logStartOffset, logEndOffset } = state
+  const isValid = checkpoint !== undefined && checkpoint >= logStartOffset && checkpoint <= logEndOffset
+  const firstDirtyOffset = isValid ? checkpoint : logStartOffset
+  const dirty = segments.slice(Math.max(0, state.segmentIndexOf(firstDirtyOffset)), -1)
+  const minLagMs = Math.max(0, config.minCompactionLagMs)
+  const young = minLagMs > 0 ? dirty.find(segment => segment.largestTimestamp > nowMs - minLagMs) : undefined
+  const bound = Math.min(lastStableOffset, state.active.baseOffset, young?.baseOffset ?? Infinity)
+  // Do not compact a part of a segment.
+  const firstUncleanable = segments[Math.max(0, state.segmentIndexOf(Math.max(bound, firstDirtyOffset)))]!
+  const firstUncleanableOffset = firstUncleanable.baseOffset
+  let cleanBytes = 0
+  let cleanableBytes = 0
+  for (const segment of segments) if (segment.baseOffset < firstDirtyOffset) cleanBytes += segment.size
+  for (const segment of dirty) if (segment.baseOffset < firstUncleanableOffset) cleanableBytes += segment.size
+  const oldest = Math.min(...dirty.map(segment => segment.firstTimestamp).filter(timestamp => timestamp > 0))
+  return {
+    firstDirtyOffset,
+    firstUncleanableOffset,
+    cleanBytes,
+    cleanableBytes,
+    dirtyRatio: cleanableBytes === 0 ? 0 : cleanableBytes / (cleanBytes + cleanableBytes),
+    isOverdue: oldest < nowMs - config.maxCompactionLagMs,
+    cuts: state.cuts,
+  }
+}
+
+/**
+ * Runs one round of compaction: finds the last offset of each key in the dirty part, then rewrites the log up to there
+ * without older records of the same keys, one group of segments at a time. It never waits for the device on the event
+ * loop, has at most one chunk in the queue of the directory, and ends when its changes are written. Throws
+ * UncleanableError, CompactionAbortedError, or LogError KAFKA_STORAGE_ERROR.
+ */
+export async function compact(
+  state: LogState,
+  plan: CompactionPlan,
+  options: CompactionOptions,
+): Promise<CompactionResult> {
+  return new Compaction(state, plan, options).run()
+}
+
+class Compaction {
+  readonly #state: LogState
+  readonly #plan: CompactionPlan
+  readonly #options: CompactionOptions
+  readonly #work: CompactionWork
+  readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
+  #buffer = Buffer.allocUnsafeSlow(chunkBytes)
+  #bytesRead = 0
+  #bytesWritten = 0
+
+  constructor(state: LogState, plan: CompactionPlan, options: CompactionOptions) {
+    this.#state = state
+    this.#plan = plan
+    this.#options = options
+    this.#work = new CompactionWork(() => this.#pause(0, []), options.runJob)
+  }
+
+  async run(): Promise<CompactionResult> {
+    try {
+      await this.#buildMap()
+      const endOffset = this.#options.map.latestOffset + 1
+      await this.#rewrite(endOffset)
+      return { endOffset, bytesRead: this.#bytesRead, bytesWritten: this.#bytesWritten }
+    } catch (error) {
+      if (error instanceof CompactionAbortedError || this.#state.isClosed) throw aborted(this.#state)
+      if (error instanceof InvalidRecordError) throw new UncleanableError(error.message)
+      throw this.#state.environment.fail(`compacting ${this.#state.place.path}`, error)
+    }
+  }
+
+  /** Adds the keys of the dirty part to the map, as far as it has room. */
+  async #buildMap(): Promise<void> {
+    const { firstDirtyOffset, firstUncleanableOffset } = this.#plan
+    const { map } = this.#options
+    const transactions = new CompactionTransactions()
+    const dirty = this.#segmentsFrom(firstDirtyOffset).filter(segment => segment.baseOffset < firstUncleanableOffset)
+    transactions.add(await this.#abortedIn(firstDirtyOffset, firstUncleanableOffset))
+    for (const [index, segment] of dirty.entries()) {
+      const start = await this.#read([segment], () => segment.offsetIndex.lookup(firstDirtyOffset))
+      const isMapped = await this.#walk(segment, start, at => this.#mapBatch(at, transactions))
+      if (!isMapped) return
+      map.latestOffset = Math.max(map.latestOffset, (dirty[index + 1]?.baseOffset ?? firstUncleanableOffset) - 1)
+    }
+    map.latestOffset = Math.max(map.latestOffset, firstDirtyOffset - 1)
+  }
+
+  /** Returns false when the map is full. */
+  async #mapBatch(at: number, transactions: CompactionTransactions): Promise<boolean> {
+    const buffer = this.#buffer
+    const work = this.#work
+    const { map } = this.#options
+    const { firstDirtyOffset } = this.#plan
+    const lastOffset = lastOffsetAt(buffer, at)
+    if (batch.magic(buffer, at) !== batch.currentMagic) {
+      for (const { key, offset } of await work.legacyRecords(buffer, at)) {
+        if (work.count(key?.length ?? 0) || map.mustGrow) await this.#pauseAndGrow()
+        if (!this.#mapKey(key, offset)) return false
+      }
+    } else if (!transactions.isDiscardable(buffer, at) && !batch.isControl(buffer, at)) {
+      const cursor = this.#cursor
+      const firstOffset = batch.baseOffset(buffer, at)
+      const count = batch.recordsCount(buffer, at)
+      const isCompressed = batch.compressionCode(buffer, at) !== 0
+      const recordBytesMax = isCompressed ? this.#state.config.maxDecompressedMessageBytes : Infinity
+      if (count > 0) await work.open(cursor, buffer, at)
+      for (let index = 0; index < count; index++) {
+        readRecord(cursor)
+        const bytes = cursor.position - cursor.bodyStart
+        if (bytes > recordBytesMax) throw recordTooLarge(bytes, recordBytesMax)
+        if (work.count(cursor.keyLength) || map.mustGrow) await this.#pauseAndGrow()
+        if (!this.#mapKey(recordKey(cursor), firstOffset + cursor.offsetDelta)) return false
+      }
+    }
+    if (lastOffset >= firstDirtyOffset) map.latestOffset = lastOffset
+    return true
+  }
+
+  async #pauseAndGrow(): Promise<void> {
+    const { map } = this.#options
+    await this.#work.pause()
+    if (map.mustGrow) for (const _ of map.grow()) await this.#work.pause()
+  }
+
+  #mapKey(key: Uint8Array | null, offset: number): boolean {
+    const { map } = this.#options
+    if (key === null || offset < this.#plan.firstDirtyOffset) return true
+    if (map.isFull) return false
+    map.put(key, offset)
+    // Advance after each record, not each batch: a batch may have more keys than the map can store.
+    map.latestOffset = offset
+    return true
+  }
+
+  async #rewrite(endOffset: number): Promise<void> {
+    const state = this.#state
+    const { nowMs, map } = this.#options
+    const { deleteRetentionMs } = state.config
+    const transactions = new CompactionTransactions()
+    const producers = await this.#read([], () => state.producers)
+    const upperBoundOffset = this.#plan.firstUncleanableOffset
+    const work = this.#work
+    const options = { map, transactions, producers, work, nowMs, deleteRetentionMs, upperBoundOffset }
+    const filter = new CompactionFilter(options)
+    const lastClean = state.segments.findLast(segment => segment.baseOffset < this.#plan.firstDirtyOffset)
+    const legacyHorizonMs = lastClean === undefined ? 0 : (await this.#modifiedMs(lastClean)) - deleteRetentionMs
+    const sources: Source[] = []
+    for (const segment of state.segments.filter(each => each.baseOffset < endOffset && each !== state.active)) {
+      sources.push(await this.#read([segment], () => sourceOf(segment)))
+      if (work.count(openingBytes)) await work.pause()
+    }
+    for (const group of groupSegments(state, sources, upperBoundOffset)) {
+      await this.#whenRoom()
+      this.#expect(group)
+      const writer = new CompactionWriter(state, group[0]!.baseOffset, nowMs)
+      transactions.onMarkerKept = transaction => writer.addAborted(transaction)
+      try {
+        let modifiedMs = 0
+        for (const segment of group) {
+          transactions.add(await this.#abortedIn(segment.baseOffset, this.#endOf(segment)))
+          modifiedMs = await this.#modifiedMs(segment)
+          filter.retainsLegacyTombstones = modifiedMs > legacyHorizonMs
+          await this.#copy(segment, filter, writer)
+        }
+        await writer.finish(modifiedMs)
+        // The swap renames the files through their handles, and opening one may have to wait.
+        for (const segment of group) await this.#read([segment], () => [segment.file, sourceOf(segment)])
+        this.#expect(group)
+      } catch (error) {
+        // After a disk failure, the next start removes the new segment.
+        if (!isDiskError(error)) writer.discard()
+        throw error
+      }
+      writer.swapIn(group)
+      this.#bytesWritten += writer.size
+      await this.#whenWritten()
+    }
+  }
+
+  /** Writes what the filter keeps of a segment. */
+  async #copy(segment: Segment, filter: CompactionFilter, writer: CompactionWriter): Promise<void> {
+    const visit = async (at: number, size: number): Promise<boolean> => {
+      const result = await filter.filter(this.#buffer, at)
+      if (result === 'keep') writer.copy(this.#buffer, at, size)
+      else if (result !== 'remove') writer.add(result)
+      return true
+    }
+    await this.#walk(segment, 0, visit, async () => {
+      writer.write()
+      await this.#whenWritten()
+      await this.#whenRoom()
+    })
+  }
+
+  async #whenWritten(): Promise<void> {
+    await this.#state.environment.io.whenWritten(this.#state.place.path)
+    this.#expect([])
+  }
+
+  async #whenRoom(): Promise<void> {
+    const { io } = this.#state.environment
+    if (io.isFull) await io.whenRoom()
+  }
+
+  /** Runs a small read that is safe to repeat, without waiting for the device on the event loop. */
+  #read<T>(segments: readonly Segment[], read: () => T): Promise<T> {
+    return this.#state.environment.io.read(() => {
+      this.#expect(segments)
+      return read()
+    })
+  }
+
+  #modifiedMs(segment: Segment): Promise<number> {
+    return this.#read([segment], () => segment.disk.modifiedTime(segment.pathOf('.log')))
+  }
+
+  async #pause(bytes: number, segments: readonly Segment[]): Promise<void> {
+    await this.#options.pace?.(bytes)
+    this.#expect(segments)
+  }
+
+  #segmentsFrom(offset: number): Segment[] {
+    return this.#state.segments.slice(Math.max(0, this.#state.segmentIndexOf(offset)))
+  }
+
+  #endOf(segment: Segment): number {
+    const { segments } = this.#state
+    return segments[segments.indexOf(segment) + 1]?.baseOffset ?? this.#state.logEndOffset
+  }
+
+  async #abortedIn(from: number, to: number): Promise<AbortedTransaction[]> {
+    const parts: AbortedTransaction[][] = []
+    for (const segment of this.#segmentsFrom(from).filter(each => each.hasAbortedIndex)) {
+      const { found, isComplete } = await this.#read([], () => {
+        if (segment.isRemoved) throw aborted(this.#state)
+        const found: AbortedTransaction[] = []
+        return { found, isComplete: segment.collectAborted(from, to, found) }
+      })
+      parts.push(found)
+      if (isComplete) break
+    }
+    return parts.flat()
+  }
+
+  /**
+   * Reads the batches of a segment from `position` on, until `visit` returns false. `visit` gets the position of the
+   * batch in `#buffer` and its size. `afterChunk` is called before `#buffer` is overwritten.
+   */
+  async #walk(
+    segment: Segment,
+    position: number,
+    visit: (at: number, size: number) => Promise<boolean>,
+    afterChunk?: () => Promise<void>,
+  ): Promise<boolean> {
+    const { size: end } = segment
+    while (position < end) {
+      const wanted = Math.min(this.#buffer.length, end - position)
+      // The read begins in the same step as `segment.file`, because the file of an idle segment may be closed.
+      const length = await this.#read([segment], () => segment.file.readIntoAsync(this.#buffer, 0, wanted, position))
+      await this.#pause(length, [segment])
+      if (length < wanted) throw uncleanable(segment, position + length)
+      let at = 0
+      while (position + at < end) {
+        const left = end - position - at
+        if (length - at < Math.min(left, headerBytesMax) && at > 0) break
+        const size = completeSizeAt(this.#buffer, at, left)
+        if (size === 0 || size > batchBytesMax) throw uncleanable(segment, position + at)
+        if (at + size > length) {
+          // Read the batch again with the next chunk, in a larger buffer if necessary.
+          if (at === 0) this.#buffer = Buffer.allocUnsafeSlow(size)
+          break
+        }
+        if (!isIntactAt(this.#buffer, at)) throw uncleanable(segment, position + at)
+        if (this.#work.count(0)) await this.#work.pause()
+        if (!(await visit(at, size))) return false
+        at += size
+      }
+      await afterChunk?.()
+      this.#bytesRead += at
+      position += at
+    }
+    return true
+  }
+
+  /**
+   * Aborts the round if the log was truncated, closed or shortened by retention. After a truncation the map may contain
+   * offsets that were assigned again.
+   */
+  #expect(segments: readonly Segment[]): void {
+    const state = this.#state
+    if (state.environment.failure !== null) throw state.environment.offlineError()
+    const isThere = segments.every(segment => !segment.isRemoved && segment !== state.active)
+    if (state.isClosed || !isThere || state.cuts !== this.#plan.cuts) throw aborted(state)
+  }
+}
+
+function aborted(state: LogState): CompactionAbortedError {
+  return new CompactionAbortedError(`The compaction of ${state.name} was aborted: the log changed`)
+}
+
+function uncleanable(segment: Segment, position: number): UncleanableError {
+  return new UncleanableError(`${segment.damaged(position).message}, or its checksum is wrong`)
+}
+
+/** A segment to be rewritten, and the sizes of its indexes. */
+interface Source {
+  readonly segment: Segment
+  readonly indexBytes: number
+  readonly timeIndexBytes: number
+}
+
+function sourceOf(segment: Segment): Source {
+  return { segment, indexBytes: segment.offsetIndex.count * 8, timeIndexBytes: segment.timeIndex.count * 12 }
+}
+
+/**
+ * Groups consecutive segments that fit in one segment, by size, index entries and offsets. Each group becomes one
+ * segment.
+ */
+function groupSegments(state: LogState, sources: readonly Source[], firstUncleanableOffset: number): Segment[][] {
+  const { segmentBytes, segmentIndexBytes } = state.config
+  const groups: Segment[][] = []
+  let bytes = Infinity
+  let indexBytes = 0
+  let timeIndexBytes = 0
+  sources.forEach((source, index) => {
+    const { segment } = source
+    const group = groups[groups.length - 1]
+    bytes += segment.size
+    indexBytes += source.indexBytes
+    timeIndexBytes += source.timeIndexBytes
+    const lastOffset = (sources[index + 1]?.segment.baseOffset ?? firstUncleanableOffset) - 1
+    const fits =
+      group !== undefined &&
+      bytes <= segmentBytes &&
+      indexBytes <= segmentIndexBytes &&
+      timeIndexBytes <= segmentIndexBytes &&
+      (segment.size === 0 || lastOffset - group[0]!.baseOffset <= 0x7fff_ffff)
+    if (fits) {
+      group.push(segment)
+      return
+    }
+    groups.push([segment])
+    bytes = segment.size
+    indexBytes = source.indexBytes
+    timeIndexBytes = source.timeIndexBytes
+  })
+  return groups
+}

@@ -1,0 +1,109 @@
+import type { Disk } from '../disk.js'
+import { isDiskError } from '../disk-error.js'
+import { folderName } from '../file-names.js'
+import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } from './checkpoint.js'
+
+/** A checkpoint file of offsets. Its content is kept in memory, so that the file is written only when that changes. */
+export class CheckpointFile {
+  readonly #disk: Disk
+  readonly #path: string
+  #lines = new Map<string, CheckpointLine>()
+  #offsets = new Map<string, number>()
+  /**
+   * Increases with every write. It keeps an asynchronous write from replacing the content of a later write. It also
+   * shows when a write has failed, so that the same content is written again.
+   */
+  #revision = 0
+  #writtenRevision = 0
+  /** The asynchronous write in progress. Only its caller gets its error. */
+  #writing: Promise<void> | null = null
+
+  constructor(disk: Disk, path: string) {
+    this.#disk = disk
+    this.#path = path
+  }
+
+  /** By `topic-partition`. */
+  get offsets(): ReadonlyMap<string, number> {
+    return this.#offsets
+  }
+
+  /** Reads the file. An invalid file counts as empty, which is safe but slower; `notes` explains it. */
+  load(notes: string[]): void {
+    try {
+      this.#offsets = readOffsetCheckpoint(this.#disk, this.#path)
+    } catch (error) {
+      if (isDiskError(error)) throw error
+      notes.push(`${(error as Error).message}; ignoring the file`)
+    }
+    for (const [name, offset] of this.#offsets) {
+      const dash = name.lastIndexOf('-')
+      this.#lines.set(name, { topic: name.slice(0, dash), partition: Number(name.slice(dash + 1)), offset })
+    }
+  }
+
+  /** Replaces the content of the file. The content is durable when this returns. */
+  write(lines: readonly CheckpointLine[]): void {
+    if (this.#isWritten(lines)) return
+    const revision = ++this.#revision
+    this.#disk.replaceFile(this.#path, formatOffsetCheckpoint(lines))
+    this.#writtenRevision = revision
+    this.#keep(lines)
+  }
+
+  /**
+   * Like `write`, but waits for the device off the event loop. `linesNow` is called after any earlier write has
+   * finished.
+   */
+  async writeAsync(linesNow: () => readonly CheckpointLine[]): Promise<void> {
+    while (this.#writing !== null) await this.#writing
+    const lines = linesNow()
+    if (this.#isWritten(lines)) return
+    const revision = ++this.#revision
+    this.#keep(lines)
+    const isStale = (): boolean => this.#revision !== revision
+    const written = this.#disk.replaceFileAsync(this.#path, formatOffsetCheckpoint(lines), isStale)
+    this.#writing = written.then(
+      () => {
+        this.#writing = null
+        if (!isStale()) this.#writtenRevision = revision
+      },
+      () => {
+        this.#writing = null
+      },
+    )
+    await written
+  }
+
+  #isWritten(lines: readonly CheckpointLine[]): boolean {
+    const isSame =
+      lines.length === this.#lines.size &&
+      lines.every(({ topic, partition, offset }) => this.#offsets.get(folderName(topic, partition)) === offset)
+    const isKept = this.#writtenRevision === this.#revision
+    return isSame && isKept && (lines.length === 0 || this.#disk.exists(this.#path))
+  }
+
+  #keep(lines: readonly CheckpointLine[]): void {
+    this.#lines = new Map(lines.map(line => [folderName(line.topic, line.partition), line]))
+    this.#offsets = new Map(lines.map(line => [folderName(line.topic, line.partition), line.offset]))
+  }
+
+  /** Lowers the offset of a line, if the line exists and has a higher one. The change is durable when this returns. */
+  lower(name: string, offset: number): void {
+    const line = this.#lines.get(name)
+    if (line === undefined || line.offset <= offset) return
+    this.write([...this.#lines.values()].map(each => (each === line ? { ...line, offset } : each)))
+  }
+
+  /** The lines whose names `isKept` accepts. */
+  linesWhere(isKept: (name: string) => boolean): CheckpointLine[] {
+    return [...this.#lines].filter(([name]) => isKept(name)).map(([, line]) => line)
+  }
+
+  /** Removes the lines with these names. Writes nothing if the file is known to have none of them. */
+  removeAll(names: Pick<ReadonlySet<string>, 'has'>): void {
+    const kept = this.linesWhere(name => !names.has(name))
+    // Until an asynchronous write has ended, the file may still have lines that are gone in memory.
+    if (kept.length < this.#lines.size || this.#writtenRevision !== this.#revision) this.write(kept)
+  }
+}

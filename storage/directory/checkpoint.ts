@@ -1,0 +1,107 @@
+import type { Disk } from '../disk.js'
+import { isMissing } from '../disk-error.js'
+
+/*
+ * The small text files beside the logs. Numbers are decimal, lines end with \n:
+ *
+ *   0                       version
+ *   2                       lines that follow
+ *   topic 0 42              of a checkpoint of offsets: topic, partition, offset
+ *   other 3 0               (of leader-epoch-checkpoint: epoch, start offset)
+ */
+
+export const recoveryPointCheckpointName = 'recovery-point-offset-checkpoint'
+export const logStartCheckpointName = 'log-start-offset-checkpoint'
+export const highWatermarkCheckpointName = 'replication-offset-checkpoint'
+export const cleanerCheckpointName = 'cleaner-offset-checkpoint'
+
+const version = 0
+
+/** Parses the lines after the version and the count. Throws an error that names the path and the invalid line. */
+function parseLines(path: string, text: string, columns: number): string[][] {
+  const lines = text.split('\n')
+  if (lines[0]?.trim() !== String(version)) {
+    throw new Error(`${path}, line 1: expected version ${version}, found '${lines[0]?.slice(0, 40)}'`)
+  }
+  const count = Number(lines[1])
+  if (!/^\s*\d+\s*$/.test(lines[1] ?? ''))
+    throw new Error(`${path}, line 2: '${lines[1]?.slice(0, 40)}' is not a count`)
+  // Without the last line break a number may have been cut short.
+  if (lines.pop() !== '') throw new Error(`${path}: the last line is incomplete`)
+  const rows: string[][] = []
+  for (let index = 2; index < lines.length; index++) {
+    const line = lines[index]!.trim()
+    const row = line.split(/\s+/)
+    const numbers = columns === 3 ? row.slice(1) : row
+    if (row.length !== columns || !numbers.every(number => /^-?\d{1,19}$/.test(number))) {
+      throw new Error(`${path}, line ${index + 1}: '${line.slice(0, 80)}' is malformed`)
+    }
+    rows.push(row)
+  }
+  if (rows.length !== count) throw new Error(`${path}: expected ${count} lines, found ${rows.length}`)
+  return rows
+}
+
+function formatLines(lines: readonly string[]): Buffer {
+  return Buffer.from(`${version}\n${lines.length}\n${lines.map(line => `${line}\n`).join('')}`)
+}
+
+/** Reads offsets by `topic-partition`. A missing file has none. If it is malformed, the Error names file and line. */
+export function readOffsetCheckpoint(disk: Disk, path: string): Map<string, number> {
+  const offsets = new Map<string, number>()
+  if (!disk.exists(path)) return offsets
+  for (const [topic, partition, offset] of parseLines(path, disk.readFile(path).toString('utf8'), 3)) {
+    offsets.set(`${topic}-${Number(partition)}`, Number(offset))
+  }
+  return offsets
+}
+
+/** A line of a checkpoint of offsets. */
+export interface CheckpointLine {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+}
+
+/** The content of a checkpoint of offsets. */
+export function formatOffsetCheckpoint(lines: readonly CheckpointLine[]): Buffer {
+  return formatLines(lines.map(line => `${line.topic} ${line.partition} ${line.offset}`))
+}
+
+/** Reads epochs and their start offsets, in ascending order. A missing file has none. Throws if it is malformed. */
+export function readEpochCheckpoint(disk: Disk, path: string): [epoch: number, startOffset: number][] {
+  return disk.exists(path) ? parseEpochCheckpoint(path, disk.readFile(path)) : []
+}
+
+/** Throws an Error that begins with `name` if the content is malformed. */
+export function parseEpochCheckpoint(name: string, content: Buffer): [epoch: number, startOffset: number][] {
+  const rows = parseLines(name, content.toString('utf8'), 2)
+  return rows.map(([epoch, startOffset]): [number, number] => [Number(epoch), Number(startOffset)])
+}
+
+export function formatEpochCheckpoint(epochs: readonly number[], startOffsets: readonly number[]): Buffer {
+  return formatLines(epochs.map((epoch, index) => `${epoch} ${startOffsets[index]}`))
+}
+
+/** The topic id in a `partition.metadata`; null if the file is missing, is empty or contains no topic id. */
+export function readPartitionMetadata(disk: Disk, path: string): string | null {
+  let text: string
+  try {
+    text = disk.readFile(path).toString('utf8')
+  } catch (error) {
+    if (isMissing(error)) return null
+    throw error
+  }
+  return /^topic_id: *([A-Za-z0-9_-]{22})\s*$/m.exec(text)?.[1] ?? null
+}
+
+/**
+ * The content of `partition.metadata`, the topic id of a log. It is synced in the background after the first append,
+ * and records count as flushed only after that. Kafka syncs it before the first append, which would block all clients
+ * here, and treats a log without it as a stray. If the machine fails within these milliseconds, a log may have
+ * unflushed records and no topic id. Its records are kept if the cluster needs them (`setStraysAside`). Otherwise it
+ * becomes a stray, and the replica copies its records from the leader.
+ */
+export function formatPartitionMetadata(topicId: string): Buffer {
+  return Buffer.from(`version: 0\ntopic_id: ${topicId}`)
+}

@@ -1,0 +1,136 @@
+import type { Disk } from '../disk.js'
+import { folderName } from '../file-names.js'
+import type { PartitionLog } from '../log/log.js'
+import {
+  cleanerCheckpointName,
+  highWatermarkCheckpointName,
+  logStartCheckpointName,
+  recoveryPointCheckpointName,
+} from './checkpoint.js'
+import { CheckpointFile } from './checkpoint-file.js'
+
+/** The logs of a directory by the names of their folders, without future replicas and the metadata log. */
+type Logs = ReadonlyMap<string, PartitionLog>
+
+/**
+ * The checkpoint files of a log directory. Each has one line per log:
+ *
+ *   recovery-point-offset-checkpoint     records before this offset are on the device
+ *   log-start-offset-checkpoint          the first offset, of tiered logs and where DeleteRecords has moved it
+ *   replication-offset-checkpoint        the high watermark
+ *   cleaner-offset-checkpoint            the first offset that was not compacted yet
+ */
+export class DirectoryCheckpoints {
+  readonly recoveryPoints: CheckpointFile
+  readonly logStarts: CheckpointFile
+  readonly highWatermarks: CheckpointFile
+  readonly cleanerOffsets: CheckpointFile
+  /**
+   * Deleted logs that the files may still name, with the number of each deletion. A new log of the same name must not
+   * inherit their offsets.
+   */
+  readonly #staleNames = new Map<string, number>()
+  #deletions = 0
+
+  constructor(disk: Disk, path: string) {
+    const file = (name: string) => new CheckpointFile(disk, `${path}/${name}`)
+    this.recoveryPoints = file(recoveryPointCheckpointName)
+    this.logStarts = file(logStartCheckpointName)
+    this.highWatermarks = file(highWatermarkCheckpointName)
+    this.cleanerOffsets = file(cleanerCheckpointName)
+  }
+
+  /** Reads all files. Adds a sentence to `notes` for each that cannot be read. */
+  load(notes: string[]): void {
+    for (const file of this.#files) file.load(notes)
+  }
+
+  /** Finds the names of logs that the previous process deleted shortly before it was killed. */
+  findStaleNames(logs: Logs): void {
+    for (const file of this.#files) {
+      for (const name of file.offsets.keys()) if (!logs.has(name)) this.addStaleName(name)
+    }
+  }
+
+  /** The log of this name was deleted. */
+  addStaleName(name: string): void {
+    this.#staleNames.set(name, ++this.#deletions)
+  }
+
+  /** Call this before a name is used for a new log. */
+  freeName(name: string, logs: Logs): void {
+    if (this.#staleNames.has(name)) this.#removeStaleNames(logs)
+  }
+
+  writeRecoveryPoints(logs: Logs): void {
+    const all = [...logs.values()]
+    this.recoveryPoints.write(all.map(log => lineOf(log, log.recoveryPoint)))
+    for (const log of all) log.state.checkpointedRecoveryPoint = log.recoveryPoint
+  }
+
+  writeLogStarts(logs: Logs): void {
+    this.logStarts.write(logStartLines(logs))
+    if (this.#staleNames.size > 0) this.#removeStaleNames(logs)
+  }
+
+  /** Like `writeRecoveryPoints`, but neither the event loop nor the writes of the logs wait for it. */
+  writeRecoveryPointsAsync(logs: Logs): Promise<void> {
+    return this.recoveryPoints.writeAsync(() =>
+      [...logs.values()].map(log => {
+        // The file may have either point from now on, and a truncation must lower the higher one.
+        log.state.checkpointedRecoveryPoint = Math.max(log.state.checkpointedRecoveryPoint, log.recoveryPoint)
+        return lineOf(log, log.recoveryPoint)
+      }),
+    )
+  }
+
+  /** The same for `writeLogStarts`. */
+  async writeLogStartsAsync(logs: Logs): Promise<void> {
+    const deletions = this.#deletions
+    const writes = [this.logStarts.writeAsync(() => logStartLines(logs))]
+    if (this.#staleNames.size > 0) {
+      writes.push(this.writeRecoveryPointsAsync(logs))
+      for (const file of [this.highWatermarks, this.cleanerOffsets]) {
+        writes.push(file.writeAsync(() => file.linesWhere(name => !this.#staleNames.has(name))))
+      }
+    }
+    await Promise.all(writes)
+    for (const [name, deletion] of this.#staleNames) if (deletion <= deletions) this.#staleNames.delete(name)
+  }
+
+  /** Where `highWatermarkOf` returns null, the high watermark is not known yet and the old line stays. */
+  writeHighWatermarks(logs: Logs, highWatermarkOf: (log: PartitionLog) => number | null): Promise<void> {
+    return this.highWatermarks.writeAsync(() =>
+      [...logs].flatMap(([name, log]) => {
+        const offset = highWatermarkOf(log) ?? this.highWatermarks.offsets.get(name)
+        return offset === undefined ? [] : [lineOf(log, offset)]
+      }),
+    )
+  }
+
+  writeCleanerOffset(logs: Logs, log: PartitionLog, offset: number): void {
+    const lines = [...logs.values()].flatMap(other => {
+      const known = other === log ? offset : this.cleanerOffsets.offsets.get(folderName(other.topic, other.partition))
+      return known === undefined ? [] : [lineOf(other, known)]
+    })
+    this.cleanerOffsets.write(lines)
+  }
+
+  get #files(): readonly CheckpointFile[] {
+    return [this.recoveryPoints, this.logStarts, this.highWatermarks, this.cleanerOffsets]
+  }
+
+  #removeStaleNames(logs: Logs): void {
+    this.writeRecoveryPoints(logs)
+    for (const file of [this.logStarts, this.highWatermarks, this.cleanerOffsets]) file.removeAll(this.#staleNames)
+    this.#staleNames.clear()
+  }
+}
+
+function logStartLines(logs: Logs) {
+  return [...logs.values()].filter(log => log.state.hasOwnStart).map(log => lineOf(log, log.logStartOffset))
+}
+
+function lineOf(log: PartitionLog, offset: number) {
+  return { topic: log.topic, partition: log.partition, offset }
+}

@@ -1,0 +1,40 @@
+import * as systemPaths from 'node:path'
+import type { Disk } from '../disk.js'
+
+type PathRules = Pick<systemPaths.PlatformPath, 'dirname' | 'resolve' | 'sep'>
+
+/** The parent folder of a path. That of a name alone is '.', and a root ('/', a drive or a share) is its own parent. */
+export function parentOf(path: string, paths: PathRules = systemPaths): string {
+  return paths.dirname(path)
+}
+
+/** The absolute path without repeated separators. As in Kafka, it keeps '.' and '..', except on Windows. */
+export function absolutePath(path: string, workingDirectory: string, paths: PathRules = systemPaths): string {
+  if (paths.sep === '\\') return paths.resolve(workingDirectory, path)
+  const whole = path.startsWith('/') ? path : `${workingDirectory}/${path}`
+  return whole.replace(/\/{2,}/g, '/').replace(/(?<=.)\/$/, '')
+}
+
+/**
+ * Creates a folder and its missing parents, and syncs them. An existing folder is synced too: the process that created
+ * it may have crashed before.
+ *
+ *   a/b/c, if a exists: creates b and c; syncs a/b, which has the name of c, and a, which has the name of b
+ */
+export function makeDurableDirectory(disk: Disk, path: string): void {
+  const parents: string[] = []
+  for (let at = path; at !== parentOf(at) && (at === path || !disk.exists(at)); ) {
+    at = parentOf(at)
+    parents.push(at)
+  }
+  disk.makeDirectory(path)
+  for (const parent of parents) {
+    try {
+      disk.syncDirectory(parent)
+    } catch (error) {
+      // We may use a folder without the right to open its parent.
+      const { code } = error as NodeJS.ErrnoException
+      if (code !== 'EACCES' && code !== 'EPERM') throw error
+    }
+  }
+}

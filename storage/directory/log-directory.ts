@@ -1,0 +1,567 @@
+import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from '../directory-io.js'
+import type { Disk, Lock } from '../disk.js'
+import {
+  type FolderState,
+  folderName,
+  markedFolderName,
+  metadataTopic,
+  parseFolderName,
+  partitionMetadataName,
+} from '../file-names.js'
+import { PartitionLog } from '../log/log.js'
+import type { LogConfig } from '../log/log-config.js'
+import { LogEnvironment } from '../log/log-environment.js'
+import { LogError } from '../log/log-error.js'
+import { loadLog, newSegment, runToEnd } from '../log/log-loader.js'
+import { LogState } from '../log/log-state.js'
+import type { CreateLogOptions, RecoveryReport } from '../log/log-types.js'
+import type { Removals } from '../log/removals.js'
+import { QueuedIo } from '../queue/queued-io.js'
+import { setAllAside } from '../set-aside/dropped-records.js'
+import { type SetAsideCause, setAsideName } from '../set-aside/entry.js'
+import type { SetAsideStore } from '../set-aside/store.js'
+import { formatPartitionMetadata, readPartitionMetadata } from './checkpoint.js'
+import { type CleanShutdown, readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './clean-shutdown.js'
+import { DirectoryCheckpoints } from './directory-checkpoints.js'
+import { makeDurableDirectory } from './durable-directory.js'
+import { type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.js'
+
+export interface LogDirectoryOptions {
+  readonly disk: Disk
+  /** One of `log.dirs`. It is created if it does not exist. */
+  readonly path: string
+  /** Called once, when an I/O error takes the directory offline. */
+  readonly onFailure?: (directory: LogDirectory, error: Error) => void
+  /** Called with the path of a malformed file and the reason, after its content was rebuilt from the records. */
+  readonly onRestored?: (path: string, why: string) => void
+  /** Records are assumed to be in the page cache until this many bytes were appended after them. Default: 1 GiB. */
+  readonly recentBytesMax?: number
+  /** The default mode is inline, and so is the mode on a disk without `threads`. The times are in ms. */
+  readonly io?: {
+    readonly mode: IoMode
+    readonly now: () => number
+    readonly wallTime: () => number
+    readonly buffers?: BufferSource
+  }
+}
+
+export interface LoadReport {
+  readonly logs: number
+  /** Reports of logs that needed recovery. */
+  readonly recoveries: readonly RecoveryReport[]
+  /** Folders that are not logs, such as `-stray`. They are left alone. */
+  readonly ignored: readonly string[]
+  /** Other repairs, as sentences. */
+  readonly notes: readonly string[]
+}
+
+export const lockName = '.lock'
+/** Kafka keeps the indexes of tiered storage in this folder. */
+const remoteIndexCacheName = 'remote-log-index-cache'
+const recentBytesDefault = 1024 * 1024 * 1024
+/** How many logs are closed at the same time. */
+const closingMax = 16
+
+/** Locks the directory and reads its metadata. Throws LogError with the file and the remedy in the message. */
+export function openLogDirectory(options: LogDirectoryOptions): LogDirectory {
+  const { disk, path } = options
+  let lock: Lock | null
+  try {
+    if (!disk.exists(path)) makeDurableDirectory(disk, path)
+    lock = disk.lock(`${path}/${lockName}`)
+  } catch (error) {
+    const text = `${path} is not writable (${(error as Error).message}). Check its permissions, or change log.dirs.`
+    throw new LogError('KAFKA_STORAGE_ERROR', text, { cause: error })
+  }
+  if (lock === null) {
+    const text = `${path}/${lockName} is locked: another broker, Ottla or Kafka, is using the directory.`
+    throw new LogError('KAFKA_STORAGE_ERROR', `${text} Stop it, or change log.dirs.`)
+  }
+  try {
+    return new LogDirectory(options, lock)
+  } catch (error) {
+    lock.release()
+    throw error
+  }
+}
+
+/** A directory that could not be opened. It is offline from the start, has no id, and never touches its files. */
+export function offlineLogDirectory(options: Pick<LogDirectoryOptions, 'disk' | 'path'>, failure: Error): LogDirectory {
+  return new LogDirectory({ disk: options.disk, path: options.path }, { release: () => {} }, failure)
+}
+
+/** Whether the file system of an open log directory ignores the case of names, as is usual on Windows and macOS. */
+export function ignoresCase(disk: Disk, path: string): boolean {
+  return disk.exists(`${path}/${lockName.toUpperCase()}`)
+}
+
+/**
+ * One of `log.dirs` with its logs and checkpoint files. Created by `openLogDirectory`; `load` then opens the logs. An
+ * I/O error takes the whole directory offline.
+ */
+export class LogDirectory {
+  /** As in `log.dirs`. */
+  readonly path: string
+  /** The path that admin tools show. */
+  readonly absolutePath: string
+  readonly io: DirectoryIo
+  readonly #environment: LogEnvironment
+  readonly #disk: Disk
+  /** The disk without the queue. */
+  readonly #system: Disk
+  readonly #lock: Lock
+  readonly #ignoresCase: boolean
+  readonly #logs = new Map<string, PartitionLog>()
+  readonly #futures = new Map<string, PartitionLog>()
+  readonly #checkpoints: DirectoryCheckpoints
+  #metadataLog: PartitionLog | null = null
+  #metaProperties: MetaProperties | null
+  #uniqueNames = 0
+  /** All logs are open, so `close` may write the clean-shutdown marker. */
+  #isLoaded = false
+  #isClosed = false
+  readonly #cleanShutdown: CleanShutdown | null
+
+  constructor(options: LogDirectoryOptions, lock: Lock, failure: Error | null = null) {
+    this.path = options.path
+    this.absolutePath = options.disk.absolute(options.path)
+    this.#metaProperties = failure === null ? readMetaProperties(options.disk, options.path) : null
+    this.#cleanShutdown = failure === null ? readCleanShutdown(options.disk, options.path) : null
+    this.#lock = lock
+    this.#ignoresCase = failure === null && ignoresCase(options.disk, options.path)
+    this.io = this.#openIo(options)
+    this.#disk = this.io.disk
+    this.#system = options.disk
+    this.#checkpoints = new DirectoryCheckpoints(this.#disk, options.path)
+    this.#environment = new LogEnvironment({
+      io: this.io,
+      failure,
+      path: options.path,
+      recentBytesMax: options.recentBytesMax ?? recentBytesDefault,
+      onFailure: error => options.onFailure?.(this, error),
+      onRestored: (path, why) => options.onRestored?.(path, why),
+      checkpointRecoveryPoints: () => this.#checkpoints.writeRecoveryPoints(this.#logs),
+      checkpointLogStarts: () => this.#checkpoints.writeLogStarts(this.#logs),
+      cleanerOffsets: this.#checkpoints.cleanerOffsets,
+    })
+  }
+
+  #openIo({ disk, path, io }: LogDirectoryOptions): DirectoryIo {
+    if (io === undefined || io.mode === 'inline') return inlineIo(disk)
+    const threads = disk.threads?.() ?? null
+    if (threads === null) return inlineIo(disk)
+    return new QueuedIo({
+      ...io,
+      mode: io.mode,
+      system: disk,
+      threads,
+      path,
+      metadataFolder: folderName(metadataTopic, 0),
+      ignoresCase: this.#ignoresCase,
+      onFailure: error => {
+        // Errors that are not those of a disk are bugs, and end the process.
+        const failure = this.#environment.fail('a write', error)
+        if (!(failure instanceof LogError)) throw failure
+      },
+    })
+  }
+
+  get metaProperties(): MetaProperties | null {
+    return this.#metaProperties
+  }
+
+  /** Why the directory is offline; null while it works. */
+  get offline(): Error | null {
+    return this.#environment.failure
+  }
+
+  /** The directory was released, and nothing in it may be used. */
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Whether the previous process shut down cleanly. */
+  get wasCleanShutdown(): boolean {
+    return this.#cleanShutdown !== null
+  }
+
+  /** The broker epoch of the previous process if it shut down cleanly; -1: unknown. */
+  get lastBrokerEpoch(): number {
+    return this.#cleanShutdown?.brokerEpoch ?? -1
+  }
+
+  /** Waits for the device, so call it before the node runs. */
+  writeMetaProperties(properties: MetaProperties): void {
+    this.#guarded('writing meta.properties', () => writeMetaProperties(this.#system, this.path, properties))
+    this.#metaProperties = { ...properties, version: 1 }
+  }
+
+  /**
+   * Opens all logs except `__cluster_metadata`. Yields between pieces of work (a log, some MiB of recovery) so that
+   * other work can run, and returns the report. A disk error takes the directory offline.
+   */
+  *load(configOf: (topic: string) => LogConfig, nowMs: number): Generator<void, LoadReport, void> {
+    const recoveries: RecoveryReport[] = []
+    const ignored: string[] = []
+    const notes: string[] = []
+    try {
+      removeCleanShutdown(this.#disk, this.path)
+      this.#checkpoints.load(notes)
+      for (const { name, isDirectory } of this.#disk.list(this.path)) {
+        if (!isDirectory || name === remoteIndexCacheName || name === setAsideName) continue
+        const folder = parseFolderName(name)
+        if (folder?.state === 'delete') this.removals.add(`${this.path}/${name}`, nowMs, true)
+        else if (folder === null || folder.state === 'stray') ignored.push(name)
+        else if (folder.topic !== metadataTopic || folder.state !== null) {
+          const options = { ...folder, name, config: configOf(folder.topic), nowMs, isClean: this.wasCleanShutdown }
+          const recovery = yield* this.#loadOne(options)
+          if (recovery !== null) recoveries.push(recovery)
+        }
+      }
+      this.#checkpoints.findStaleNames(this.#logs)
+      this.#isLoaded = true
+    } catch (error) {
+      throw this.#environment.fail(`loading ${this.path}`, error)
+    }
+    return { logs: this.#logs.size + this.#futures.size, recoveries, ignored, notes }
+  }
+
+  get(topic: string, partition: number): PartitionLog | undefined {
+    return this.#logs.get(folderName(topic, partition))
+  }
+
+  /** The future replica, which will replace the log of another directory. */
+  getFuture(topic: string, partition: number): PartitionLog | undefined {
+    return this.#futures.get(folderName(topic, partition))
+  }
+
+  /** All logs except future replicas and `__cluster_metadata`. */
+  logs(): IterableIterator<PartitionLog> {
+    return this.#logs.values()
+  }
+
+  futureLogs(): IterableIterator<PartitionLog> {
+    return this.#futures.values()
+  }
+
+  /**
+   * Creates the log of a partition, or returns the existing one. Throws INCONSISTENT_TOPIC_ID if that belongs to an
+   * older topic of the same name, and KAFKA_STORAGE_ERROR if a topic whose name differs only in case has the folder.
+   */
+  create(options: CreateLogOptions): PartitionLog {
+    const { topic, partition, topicId, isFuture = false } = options
+    const logs = isFuture ? this.#futures : this.#logs
+    const plain = folderName(topic, partition)
+    const known = logs.get(plain)
+    if (known !== undefined) return this.#named(known, topicId)
+    this.#expectOwnFolder(plain)
+    const name = isFuture ? this.#freeName(topic, partition, 'future', options.nowMs) : plain
+    const log = this.#guarded(`creating ${name}`, () => {
+      this.#checkpoints.freeName(name, this.#logs)
+      if (this.#disk.exists(`${this.path}/${name}`)) return this.#reopen(name, options)
+      return this.#make(`${this.path}/${name}`, options)
+    })
+    logs.set(plain, this.#named(log, topicId))
+    return log
+  }
+
+  /**
+   * Opens or creates the log of `__cluster_metadata` and checks every batch, as Kafka does. Throws LogError if the
+   * damage is not the result of a crash: partitions whose metadata is lost would be treated as strays.
+   */
+  openMetadataLog(options: CreateLogOptions): { readonly log: PartitionLog; readonly recovery: RecoveryReport | null } {
+    const name = folderName(options.topic, options.partition)
+    const path = `${this.path}/${name}`
+    const opened = this.#guarded(`opening ${path}`, () => {
+      if (!this.#disk.exists(path)) return { log: this.#make(path, options), recovery: null }
+      const steps = loadLog({
+        ...options,
+        environment: this.#environment,
+        path,
+        topicId: readPartitionMetadata(this.#disk, `${path}/${partitionMetadataName}`) ?? options.topicId,
+        isClean: false,
+        logStartOffset: 0,
+        recoveryPoint: 0,
+        isWhole: this.wasCleanShutdown,
+      })
+      const { state, recovery } = runToEnd(steps)
+      return { log: new PartitionLog(state), recovery }
+    })
+    this.#metadataLog = opened.log
+    return opened
+  }
+
+  /**
+   * Renames the folder to `-delete` and removes it after `file.delete.delay.ms`. A new log can use the name at once.
+   * With a `cause`, the records are set aside first.
+   */
+  deleteLog(log: PartitionLog, nowMs: number, cause: SetAsideCause | null = null): void {
+    if (cause !== null) this.#guarded(`setting ${log.directoryPath} aside`, () => setAllAside(log.state, cause))
+    const to = this.#retire(log, 'delete', nowMs)
+    const appendedBytes = log.state.segments.reduce((sum, segment) => sum + segment.appendedBytes, 0)
+    this.removals.add(to, nowMs + log.config.fileDeleteDelayMs, true, appendedBytes)
+  }
+
+  /** Renames the folder to `-stray` and forgets the log, because no topic of the cluster has it. */
+  markStray(log: PartitionLog, nowMs: number): void {
+    this.#retire(log, 'stray', nowMs)
+    this.setAside.onAdded?.(null)
+  }
+
+  /** Gives the future replica the plain name, and deletes the log that had it in this directory. */
+  promoteFuture(log: PartitionLog, nowMs: number): void {
+    const name = folderName(log.topic, log.partition)
+    this.#expectOwnFolder(name)
+    const old = this.#logs.get(name)
+    if (old !== undefined) this.deleteLog(old, nowMs)
+    this.#guarded(`renaming ${log.directoryPath}`, () => {
+      this.#checkpoints.freeName(name, this.#logs)
+      this.#rename(log, name)
+    })
+    this.#futures.delete(name)
+    this.#logs.set(name, log)
+  }
+
+  /** Syncs the names of the log folders at once, on the event loop. Throws LogError. */
+  syncNames(): void {
+    this.#guarded(`syncing ${this.path}`, () => this.#disk.syncDirectory(this.path))
+  }
+
+  /** Bytes appended to all logs since the directory was opened. */
+  get bytesAppended(): number {
+    return this.#environment.bytesAppended
+  }
+
+  /** Files and folders that wait for their removal. */
+  get removals(): Removals {
+    return this.#environment.removals
+  }
+
+  get setAside(): SetAsideStore {
+    return this.#environment.setAside
+  }
+
+  /** The high watermarks in the checkpoint file, by `topic-partition`. */
+  get checkpointedHighWatermarks(): ReadonlyMap<string, number> {
+    return this.#checkpoints.highWatermarks.offsets
+  }
+
+  /** The first uncompacted offsets, by `topic-partition`. */
+  get cleanerOffsets(): ReadonlyMap<string, number> {
+    return this.#checkpoints.cleanerOffsets.offsets
+  }
+
+  /** Writes recovery points and log start offsets. All later writes of the directory wait for that. */
+  checkpoint(): void {
+    this.#guarded('writing recovery points', () => this.#checkpoints.writeRecoveryPoints(this.#logs))
+    this.#guarded('writing log start offsets', () => this.#checkpoints.writeLogStarts(this.#logs))
+  }
+
+  /** Resolves when they are durable. */
+  checkpointRecoveryPoints(): Promise<void> {
+    const write = () => this.#checkpoints.writeRecoveryPointsAsync(this.#logs)
+    return this.#environment.guardedAsync('writing recovery points', write)
+  }
+
+  /** Resolves when they are durable. */
+  checkpointLogStartOffsets(): Promise<void> {
+    const write = () => this.#checkpoints.writeLogStartsAsync(this.#logs)
+    return this.#environment.guardedAsync('writing log start offsets', write)
+  }
+
+  /** Resolves when they are durable. `highWatermarkOf` returns null for a log whose high watermark is not known yet. */
+  checkpointHighWatermarks(highWatermarkOf: (log: PartitionLog) => number | null): Promise<void> {
+    const write = () => this.#checkpoints.writeHighWatermarks(this.#logs, highWatermarkOf)
+    return this.#environment.guardedAsync('writing high watermarks', write)
+  }
+
+  /** Notes up to which offset a log is compacted. */
+  checkpointCleanerOffset(log: PartitionLog, offset: number): void {
+    const write = () => this.#checkpoints.writeCleanerOffset(this.#logs, log, offset)
+    this.#guarded('writing cleaner offsets', write)
+  }
+
+  space(): { totalBytes: number; usableBytes: number } {
+    return this.#guarded('reading the free space', () => this.#disk.space(this.path))
+  }
+
+  /**
+   * Syncs and closes all logs, writes the checkpoint files and finally the clean-shutdown marker with the broker epoch
+   * (-1: unknown), and releases the lock. If not all logs were opened, because the node stopped early, there is no
+   * marker: the next process must check them.
+   */
+  async close(brokerEpoch: number, highWatermarkOf: (log: PartitionLog) => number | null): Promise<void> {
+    if (this.#isClosed) return
+    try {
+      if (this.offline !== null) return
+      await this.#closeLogs()
+      if (!this.#isLoaded) return
+      this.checkpoint()
+      await this.checkpointHighWatermarks(highWatermarkOf)
+      this.#guarded('writing the clean-shutdown marker', () => writeCleanShutdown(this.#disk, this.path, brokerEpoch))
+      await this.#whenWritten()
+    } finally {
+      this.abandon()
+    }
+  }
+
+  /** Releases everything without writing, as a crash would. */
+  abandon(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    for (const log of this.#all()) log.release()
+    this.io.abandon()
+    this.#lock.release()
+  }
+
+  *#all(): Generator<PartitionLog, void, void> {
+    yield* this.#logs.values()
+    yield* this.#futures.values()
+    if (this.#metadataLog !== null) yield this.#metadataLog
+  }
+
+  async #closeLogs(): Promise<void> {
+    const all = this.#all()
+    const worker = async () => {
+      for (const log of all) await log.close()
+    }
+    await Promise.all(Array.from({ length: closingMax }, worker))
+    await this.#environment.syncNames()
+    await this.#whenWritten()
+  }
+
+  #whenWritten(): Promise<void> {
+    return this.#environment.guardedAsync(`closing ${this.path}`, () => this.io.whenAllWritten())
+  }
+
+  #guarded<T>(action: string, run: () => T): T {
+    return this.#environment.guarded(action, run)
+  }
+
+  *#loadOne(options: LoadOneOptions): Generator<void, RecoveryReport | null, void> {
+    const { topic, partition, config, nowMs, isClean, name } = options
+    const plain = folderName(topic, partition)
+    const path = `${this.path}/${name}`
+    const { state, recovery } = yield* loadLog({
+      environment: this.#environment,
+      path,
+      topic,
+      partition,
+      topicId: readPartitionMetadata(this.#disk, `${path}/${partitionMetadataName}`),
+      config,
+      nowMs,
+      isClean,
+      // The checkpoint files refer to the log with the plain name.
+      logStartOffset: name === plain ? (this.#checkpoints.logStarts.offsets.get(plain) ?? 0) : 0,
+      recoveryPoint: name === plain ? (this.#checkpoints.recoveryPoints.offsets.get(plain) ?? 0) : 0,
+    })
+    const logs = name === plain ? this.#logs : this.#futures
+    logs.set(plain, new PartitionLog(state))
+    yield
+    return recovery
+  }
+
+  /**
+   * Throws if the folder of this name belongs to another topic, or will when a future replica is complete. This happens
+   * to topics whose names differ only in case, which a controller accepts if its own file system is case-sensitive. The
+   * directory stays online.
+   */
+  #expectOwnFolder(name: string): void {
+    if (!this.#ignoresCase) return
+    const isTwin = (other: string): boolean => other !== name && other.toLowerCase() === name.toLowerCase()
+    const folders = this.#guarded(`listing ${this.path}`, () =>
+      this.#disk.exists(`${this.path}/${name}`) ? this.#disk.list(this.path).map(entry => entry.name) : [],
+    )
+    const twin = [...folders, ...this.#futures.keys()].find(isTwin)
+    if (twin === undefined) return
+    const text = `${this.path} cannot store ${name} beside ${twin}, because its file system ignores case`
+    throw new LogError('KAFKA_STORAGE_ERROR', `${text}. Delete one of the topics, or move it to another broker.`)
+  }
+
+  /** Opens the log of a folder that exists already. */
+  #reopen(name: string, options: CreateLogOptions): PartitionLog {
+    runToEnd(this.#loadOne({ ...options, name, isClean: false }))
+    return this.#logs.get(name)!
+  }
+
+  /** Checks the topic id. A log without one gets it now: its records cannot belong to another topic. */
+  #named(log: PartitionLog, topicId: string): PartitionLog {
+    if (log.topicId === null) this.#guarded('writing a topic id', () => this.#writeTopicId(log.state, topicId))
+    if (log.topicId === topicId) return log
+    const text = `${log.directoryPath} belongs to topic id ${log.topicId}, not to ${topicId}`
+    throw new LogError('INCONSISTENT_TOPIC_ID', text)
+  }
+
+  #make(path: string, options: CreateLogOptions): PartitionLog {
+    this.#disk.makeDirectory(path)
+    const place = { path }
+    const { startOffset = 0 } = options
+    const state = new LogState({
+      environment: this.#environment,
+      place,
+      topic: options.topic,
+      partition: options.partition,
+      topicId: options.topicId,
+      config: options.config,
+      segments: [newSegment(this.#environment, place, startOffset, options.nowMs)],
+      logStartOffset: startOffset,
+      logEndOffset: startOffset,
+      recoveryPoint: startOffset,
+      snapshots: [],
+      isClean: false,
+    })
+    this.#writeTopicId(state, options.topicId)
+    state.folderChanged()
+    return new PartitionLog(state)
+  }
+
+  /** Writes the topic id. It is synced later, before any record counts as flushed: see `formatPartitionMetadata`. */
+  #writeTopicId(state: LogState, topicId: string): void {
+    this.#disk.writeFile(state.pathOf(partitionMetadataName), formatPartitionMetadata(topicId))
+    state.topicId = topicId
+    state.isMetadataDurable = false
+    state.namesChanged()
+  }
+
+  #retire(log: PartitionLog, folderState: FolderState, nowMs: number): string {
+    const name = folderName(log.topic, log.partition)
+    const to = this.#freeName(log.topic, log.partition, folderState, nowMs)
+    log.release()
+    this.#guarded(`renaming ${log.directoryPath}`, () => this.#rename(log, to))
+    if (this.#logs.get(name) === log) {
+      this.#logs.delete(name)
+      this.#checkpoints.addStaleName(name)
+    } else this.#futures.delete(name)
+    return `${this.path}/${to}`
+  }
+
+  #rename(log: PartitionLog, name: string): void {
+    const { place, segments } = log.state
+    const from = place.path
+    const to = `${this.path}/${name}`
+    // Close the files, because they use the old path. They are opened again when needed.
+    for (const segment of segments) segment.close()
+    this.#disk.rename(from, to)
+    place.path = to
+    this.removals.follow(from, to)
+    log.state.folderChanged()
+  }
+
+  #freeName(topic: string, partition: number, folderState: FolderState, nowMs: number): string {
+    for (;;) {
+      const time = Math.floor(nowMs).toString(16).padStart(16, '0')
+      const unique = time + (this.#uniqueNames++).toString(16).padStart(16, '0')
+      const name = markedFolderName(topic, partition, unique, folderState)
+      if (!this.#disk.exists(`${this.path}/${name}`)) return name
+    }
+  }
+}
+
+interface LoadOneOptions {
+  readonly topic: string
+  readonly partition: number
+  readonly name: string
+  readonly config: LogConfig
+  readonly nowMs: number
+  readonly isClean: boolean
+}

@@ -1,0 +1,395 @@
+import * as batch from '#protocol/records/batch.js'
+import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import type { EndedTransaction } from '../producers/producer-state.js'
+import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
+import type { Segment } from '../segment/segment.js'
+import type { EpochEntry } from './epoch-history.js'
+import { expectOrderedBounds } from './invariants.js'
+import type { LogConfig } from './log-config.js'
+import { LogError } from './log-error.js'
+import { newSegment } from './log-loader.js'
+import type { LogState } from './log-state.js'
+import type { AppendInfo, AppendOptions } from './log-types.js'
+import { RecentBatches } from './recent-batches.js'
+import type { Syncer } from './syncer.js'
+
+/** Limits of the gathered appends. When one is reached, they are written at once. */
+const gatheredPiecesMax = 1024
+const gatheredBytesMax = 64 * 1024 * 1024
+
+/** No batch was appended yet. */
+const noEpoch = -2
+
+/**
+ * Appends batches in two steps. Staging assigns offsets and updates leader epochs, indexes and producer state. Writing
+ * appends all staged batches to the file with one system call and advances the log end offset. If the write fails,
+ * staging is undone.
+ */
+export class Appender {
+  readonly recent = new RecentBatches()
+  readonly #state: LogState
+  readonly #syncer: Syncer
+  readonly #info: AppendInfo = {
+    baseOffset: 0,
+    lastOffset: -1,
+    logAppendTimeMs: -1,
+    logStartOffset: 0,
+    maxTimestamp: -1,
+    byteCount: 0,
+    batchCount: 0,
+    isDuplicate: false,
+    needsSync: false,
+    isQueued: false,
+  }
+  readonly #buffers: Buffer[] = []
+  readonly #starts: number[] = []
+  readonly #ends: number[] = []
+  #bytes = 0
+  /** The log end offset after the next write. */
+  #stagedEnd = 0
+  #aborted: EndedTransaction[] = []
+  /** The epochs before staging, if a staged batch added one. */
+  #epochsBefore: EpochEntry[] | null = null
+  #epoch = noEpoch
+  #isReady = false
+  /** The next write only adds the staged batches to the queue of the directory. */
+  #isQueued = false
+
+  constructor(state: LogState, syncer: Syncer) {
+    this.#state = state
+    this.#syncer = syncer
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Stages complete, validated batches; see PartitionLog.appendGathered. */
+  stage(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
+    const { environment, isClosed, name } = this.#state
+    if (environment.failure !== null) throw environment.offlineError()
+    if (isClosed) throw new LogError('UNKNOWN_TOPIC_OR_PARTITION', `The log of ${name} was closed`)
+    if (end <= start) throw new Error(`Empty append to ${name}`)
+    if (this.#buffers.length >= gatheredPiecesMax || this.#bytes >= gatheredBytesMax) this.write()
+    if (!this.#isReady) this.#prepare()
+    if (this.#bytes === 0) this.#stagedEnd = this.#state.logEndOffset
+    try {
+      return options.origin === 'replication'
+        ? this.#stageReplicated(buffer, start, end, options)
+        : this.#stageLed(buffer, start, end, options)
+    } catch (error) {
+      // A rejected append has changed nothing. Any other error may have left it half done, so undo all that is staged.
+      if (error instanceof LogError && error.code !== 'KAFKA_STORAGE_ERROR') throw error
+      this.#undo(this.#state.active)
+      throw environment.fail(`appending to ${this.#state.place.path}`, error)
+    }
+  }
+
+  /** Writes the staged batches. After an error none of them is in the log, and the directory is offline. */
+  write(): void {
+    const pieces = this.#buffers.length
+    if (pieces === 0) return
+    const state = this.#state
+    const { environment, active: segment } = state
+    expectOrderedBounds(state, state.logStartOffset, this.#stagedEnd)
+    try {
+      if (environment.failure !== null) throw environment.offlineError()
+      if (segment.file.size !== segment.size) throw new Error(`${segment.file.path} does not have the expected size`)
+      if (pieces === 1) segment.file.appendFrom(this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
+      else
+        segment.file.append(this.#buffers.map((piece, index) => piece.subarray(this.#starts[index], this.#ends[index])))
+      for (const transaction of this.#aborted) segment.aborted.append(transaction)
+    } catch (error) {
+      this.#undo(segment)
+      throw environment.fail(`appending to ${segment.file.path}`, error)
+    }
+    segment.size += this.#bytes
+    environment.bytesAppended += this.#bytes
+    segment.appendMark = environment.bytesAppended
+    segment.appendedBytes += this.#bytes
+    state.size += this.#bytes
+    state.logEndOffset = this.#stagedEnd
+    state.producers.endOffset = this.#stagedEnd
+    this.#clear()
+  }
+
+  /** Starts a new segment at the log end offset, or at `baseOffset` if that is greater. */
+  roll(nowMs: number, baseOffset = -1): void {
+    this.write()
+    const state = this.#state
+    const at = Math.max(state.logEndOffset, baseOffset)
+    const old = state.active
+    if (old.size === 0 && old.baseOffset === at) return
+    state.environment.guarded(`rolling ${state.place.path}`, () => {
+      // Sync a truncated segment first. After a power failure its old end could return, and look like part of the log.
+      old.syncTruncation()
+      old.seal()
+      state.takeSnapshot(at)
+      state.segments.push(newSegment(state.environment, state.place, at, nowMs))
+    })
+    state.isTouched = true
+    state.namesChanged()
+    this.recent.clear()
+    this.#syncer.syncRolled()
+  }
+
+  /** Call this after a truncation: the locations of recent batches and the producer state may be outdated. */
+  forget(): void {
+    this.recent.clear()
+    this.#epoch = noEpoch
+    this.#isReady = false
+  }
+
+  /** Loads epochs and producer state, so that later appends read no files. */
+  #prepare(): void {
+    const state = this.#state
+    state.environment.guarded(`opening ${state.place.path}`, () => {
+      state.producers.endOffset = state.logEndOffset
+      // Reading the count loads the epochs.
+      if (state.epochs.count > 0) this.#epoch = noEpoch
+    })
+    state.isTouched = true
+    this.#isReady = true
+    if (!state.isMetadataDurable) this.#syncer.syncRolled()
+  }
+
+  #stageLed(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
+    const state = this.#state
+    const { config } = state
+    const { origin } = options
+    const bytes = end - start
+    if (bytes > config.segmentBytes) throw listTooLarge(bytes, config.segmentBytes)
+    let offset = this.#stagedEnd
+    let maxTimestamp = -1
+    let count = 0
+    // Check all batches before changing anything.
+    for (let at = start; at < end; at += batch.sizeInBytes(buffer, at)) {
+      const size = batch.sizeInBytes(buffer, at)
+      if (at + size > end) throw new Error(`An append to ${state.name} ends within a batch`)
+      if (size > config.maxMessageBytes && origin !== 'raft' && options.isUnlimited !== true)
+        throw tooLarge(size, config.maxMessageBytes)
+      if (batch.hasProducerId(buffer, at)) {
+        if (origin === 'client' && state.producers.findDuplicate(buffer, at)) return this.#duplicate()
+        if (batch.isControl(buffer, at)) checkControl(buffer, at)
+        state.producers.check(buffer, at, options)
+      }
+      maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp(buffer, at))
+      offset += batch.lastOffsetDelta(buffer, at) + 1
+      count++
+    }
+    this.#rollIfDue(bytes, maxTimestamp, offset - 1, -1, options.nowMs)
+    offset = this.#stagedEnd
+    const baseOffset = offset
+    for (let at = start; at < end; at += batch.sizeInBytes(buffer, at)) {
+      batch.stamp(buffer, at, offset, options.leaderEpoch)
+      offset += batch.lastOffsetDelta(buffer, at) + 1
+      this.#note(buffer, at, start)
+    }
+    this.#add(buffer, start, end, offset, options.nowMs)
+    return this.#inform(baseOffset, bytes, count, maxTimestamp, options.nowMs)
+  }
+
+  #stageReplicated(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
+    let next = this.#stagedEnd
+    let maxTimestamp = -1
+    let count = 0
+    let at = start
+    // Log matching: accept only batches of known epochs whose offsets follow the log end offset.
+    for (let size = wholeSize(buffer, at, end); size > 0; size = wholeSize(buffer, at, end)) {
+      if (leaderEpochAt(buffer, at) > options.leaderEpoch) break
+      const first = baseOffsetAt(buffer, at)
+      if (first < next) throw unexpectedOffset(buffer, start, end, first, next)
+      next = lastOffsetAt(buffer, at) + 1
+      if (next <= first) throw unexpectedOffset(buffer, start, end, first, next)
+      if (leaderEpochAt(buffer, at) >= 0 && batch.isControl(buffer, at)) checkControl(buffer, at)
+      maxTimestamp = Math.max(maxTimestamp, maxTimestampAt(buffer, at))
+      count++
+      at += size
+    }
+    if (count === 0) return this.#inform(this.#stagedEnd, 0, 0, -1, options.nowMs)
+    const firstOffset = baseOffsetAt(buffer, start)
+    this.#rollIfDue(at - start, maxTimestamp, next - 1, firstOffset, options.nowMs)
+    for (let position = start; position < at; position += batch.sizeInBytes(buffer, position)) {
+      this.#note(buffer, position, start)
+    }
+    this.#add(buffer, start, at, next, options.nowMs)
+    return this.#inform(firstOffset, at - start, count, maxTimestamp, options.nowMs)
+  }
+
+  /** Adds a batch with assigned offsets to epochs, indexes and producer state. `start` is where its append begins. */
+  #note(buffer: Buffer, at: number, start: number): void {
+    const state = this.#state
+    const segment = state.active
+    const first = baseOffsetAt(buffer, at)
+    const last = lastOffsetAt(buffer, at)
+    const position = segment.size + this.#bytes + at - start
+    const epoch = leaderEpochAt(buffer, at)
+    if (epoch !== this.#epoch) this.#noteEpoch(epoch, first)
+    const interval = state.config.indexIntervalBytes
+    segment.noteBatch(position, batch.sizeInBytes(buffer, at), last, maxTimestampAt(buffer, at), interval)
+    this.recent.add(first, last, position)
+    if (batch.magic(buffer, at) !== batch.currentMagic || !batch.hasProducerId(buffer, at)) return
+    const ended = state.producers.apply(buffer, at)
+    if (ended?.isAborted === true) this.#aborted.push(ended)
+  }
+
+  #noteEpoch(epoch: number, firstOffset: number): void {
+    const { epochs } = this.#state
+    this.#epochsBefore ??= epochs.entries()
+    this.#epoch = epoch
+    // Old message formats have no epochs. After such a batch, the earlier epoch history is useless.
+    if (epoch < 0) epochs.clear()
+    else epochs.assign(epoch, firstOffset)
+  }
+
+  #add(buffer: Buffer, start: number, end: number, stagedEnd: number, nowMs: number): void {
+    // Responses are composed before the write, so it has to be decided now whether they can be sent right after it.
+    if (this.#bytes === 0) this.#isQueued = this.#state.active.file.reserveInline?.() === false
+    this.#buffers.push(buffer)
+    this.#starts.push(start)
+    this.#ends.push(end)
+    this.#bytes += end - start
+    this.#stagedEnd = stagedEnd
+    if (this.#state.unflushedSinceMs === Infinity) this.#state.unflushedSinceMs = nowMs
+  }
+
+  /**
+   * Rolls the segment if it would exceed `segment.bytes`, is older than `segment.ms` (by record timestamps if it has
+   * any, else by the clock), has a full index, or if offsets are too far from its base offset.
+   */
+  #rollIfDue(bytes: number, timestamp: number, lastOffset: number, firstOffset: number, nowMs: number): void {
+    const state = this.#state
+    const { config, active: segment } = state
+    const size = segment.size + this.#bytes
+    const canHold = segment.canHold(lastOffset)
+    if (
+      size <= config.segmentBytes - bytes &&
+      canHold &&
+      !segment.offsetIndex.isFull(config.segmentIndexBytes) &&
+      !segment.timeIndex.isFull(config.segmentIndexBytes) &&
+      (size === 0 || this.#waited(segment, timestamp, nowMs) <= segmentMsMax(config) - jitterOf(state, segment))
+    ) {
+      return
+    }
+    this.roll(nowMs, canHold ? -1 : firstOffset)
+  }
+
+  #waited(segment: Segment, timestamp: number, nowMs: number): number {
+    if (segmentMsMax(this.#state.config) === Infinity) return 0
+    const first = segment.firstTimestamp
+    return first >= 0 ? timestamp - first : nowMs - segment.createdMs
+  }
+
+  #duplicate(): AppendInfo {
+    const { producers } = this.#state
+    const info = this.#inform(producers.duplicateBaseOffset, 0, 0, producers.duplicateTimestamp, 0)
+    info.lastOffset = producers.duplicateLastOffset
+    info.logAppendTimeMs = producers.duplicateTimestamp
+    info.isDuplicate = true
+    return info
+  }
+
+  #inform(baseOffset: number, bytes: number, batches: number, maxTimestamp: number, nowMs: number): AppendInfo {
+    const state = this.#state
+    const info = this.#info
+    info.baseOffset = baseOffset
+    info.lastOffset = this.#stagedEnd - 1
+    info.logAppendTimeMs = state.config.messageTimestampType === 'LogAppendTime' ? nowMs : -1
+    info.logStartOffset = state.logStartOffset
+    info.maxTimestamp = maxTimestamp
+    info.byteCount = bytes
+    info.batchCount = batches
+    info.isDuplicate = false
+    info.needsSync = this.#stagedEnd - state.recoveryPoint >= state.config.flushMessages
+    info.isQueued = this.#isQueued && bytes > 0
+    return info
+  }
+
+  #clear(): void {
+    this.#buffers.length = 0
+    this.#starts.length = 0
+    this.#ends.length = 0
+    this.#bytes = 0
+    this.#epochsBefore = null
+    if (this.#aborted.length > 0) this.#aborted = []
+  }
+
+  /** Removes staged batches from indexes, epochs and producer state after a failed write. */
+  #undo(segment: Segment): void {
+    const state = this.#state
+    if (this.#epochsBefore !== null) state.epochs.restore(this.#epochsBefore)
+    state.forgetProducers()
+    this.#clear()
+    this.forget()
+    try {
+      if (segment.file.size > segment.size) segment.file.truncate(segment.size)
+      segment.forgetFrom(state.logEndOffset)
+    } catch {
+      // The disk has failed. The next start finds the end of the log by recovery.
+    }
+  }
+}
+
+/**
+ * The maximum age of the active segment. Only inactive segments are compacted, so `max.compaction.lag.ms` limits it
+ * too.
+ */
+function segmentMsMax({ cleanupPolicy, maxCompactionLagMs, segmentMs }: LogConfig): number {
+  return cleanupPolicy.compact && maxCompactionLagMs > 0 ? Math.min(maxCompactionLagMs, segmentMs) : segmentMs
+}
+
+/** A part of `segment.jitter.ms` that depends on the segment, so that the logs of a topic do not all roll at once. */
+function jitterOf(state: LogState, segment: Segment): number {
+  const bound = Math.min(state.config.segmentJitterMs, segmentMsMax(state.config))
+  if (bound <= 0) return 0
+  let hash = 0x811c_9dc5
+  const text = `${state.name}@${segment.baseOffset}`
+  for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), 0x0100_0193)
+  return (hash >>> 0) % bound
+}
+
+/**
+ * The size of a batch from the leader; 0 if it is the incomplete last batch of a fetch. Throws CORRUPT_MESSAGE if there
+ * is no batch.
+ */
+function wholeSize(buffer: Buffer, at: number, end: number): number {
+  try {
+    return batch.batchSizeAt(buffer, at, end)
+  } catch (error) {
+    throw new LogError('CORRUPT_MESSAGE', (error as Error).message, { cause: error })
+  }
+}
+
+/** Checks that a marker can be read, before the append changes anything. */
+function checkControl(buffer: Buffer, at: number): void {
+  try {
+    const marker = readControlMarker(buffer, at)
+    if (marker?.type === 'ABORT' || marker?.type === 'COMMIT') coordinatorEpochOf(marker.value)
+  } catch (error) {
+    if (error instanceof InvalidRecordError) throw new LogError('INVALID_RECORD', error.message, { cause: error })
+    throw error
+  }
+}
+
+function listTooLarge(bytes: number, bytesMax: number): LogError {
+  const text = `An append of ${bytes} bytes exceeds the segment size of ${bytesMax} (segment.bytes)`
+  return new LogError('RECORD_LIST_TOO_LARGE', text)
+}
+
+function tooLarge(bytes: number, bytesMax: number): LogError {
+  const text = `A batch of ${bytes} bytes exceeds the maximum of ${bytesMax} (max.message.bytes)`
+  return new LogError('MESSAGE_TOO_LARGE', text)
+}
+
+function unexpectedOffset(buffer: Buffer, start: number, end: number, found: number, expected: number): LogError {
+  let lastOffset = -1
+  let at = start
+  for (let size = wholeSize(buffer, at, end); size > 0; size = wholeSize(buffer, at, end)) {
+    lastOffset = lastOffsetAt(buffer, at)
+    at += size
+  }
+  const options = { firstOffset: baseOffsetAt(buffer, start), lastOffset }
+  const text = `A batch begins at offset ${found}, below ${expected}, where the log ends`
+  return new LogError('UNEXPECTED_APPEND_OFFSET', text, options)
+}

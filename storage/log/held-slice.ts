@@ -1,0 +1,58 @@
+import type { Segment } from '../segment/segment.js'
+import type { PartitionLog } from './log.js'
+import type { ReadLocation } from './log-types.js'
+
+/**
+ * A slice of a log that was read in advance. It is used at most once, and only if a read would return the same bytes:
+ * the same part of the same segment, which was not truncated since.
+ */
+export class HeldSlice {
+  readonly #bytesMax: number
+  #buffer: Buffer | null = null
+  #segment: Segment | null = null
+  #truncations = 0
+  #position = 0
+  #length = 0
+
+  /** `bytesMax`: the size of the buffer, which is allocated with the first slice. */
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  get isEmpty(): boolean {
+    return this.#segment === null
+  }
+
+  /** The held bytes, which are valid until the next `fill`; null if there are none. */
+  get bytes(): Buffer | null {
+    return this.#segment === null ? null : this.#buffer!.subarray(0, this.#length)
+  }
+
+  clear(): void {
+    this.#segment = null
+  }
+
+  /** Replaces the held slice by another one, as far as it exists. Throws as `PartitionLog.readInto`. */
+  fill(log: PartitionLog, { segment, position, length: wanted, ...rest }: ReadLocation): void {
+    this.clear()
+    // Reading a closed log or a removed segment would open its files again.
+    if (segment === null || segment.isRemoved || log.isClosed) return
+    const length = Math.min(wanted, segment.size - position, this.#bytesMax)
+    if (length <= 0) return
+    this.#buffer ??= Buffer.allocUnsafeSlow(this.#bytesMax)
+    if (log.readInto({ ...rest, segment, position, length }, this.#buffer, 0) < length) return
+    this.#segment = segment
+    this.#truncations = segment.truncations
+    this.#position = position
+    this.#length = length
+  }
+
+  /** Copies the located slice into `target` at `at` and forgets it. Returns false if another slice is held. */
+  take({ segment, position, length }: ReadLocation, target: Buffer, at: number): boolean {
+    if (segment === null || segment !== this.#segment || position !== this.#position) return false
+    if (length > this.#length || segment.truncations !== this.#truncations) return false
+    this.#buffer!.copy(target, at, 0, length)
+    this.clear()
+    return true
+  }
+}

@@ -1,0 +1,33 @@
+/**
+ * Invariants of a log. A violation is a bug, and going on could destroy records. Whatever comes from clients, peers or
+ * files is checked earlier, and leads to an ordinary error. Messages are built only after a violation.
+ */
+import { strict as assert } from 'node:assert'
+import type { Segment } from '../segment/segment.js'
+import type { LogState } from './log-state.js'
+
+/** Call this before the log start offset or the log end offset changes, with the new values. */
+export function expectOrderedBounds(state: LogState, logStartOffset: number, logEndOffset: number): void {
+  if (logStartOffset <= logEndOffset) return
+  assert.fail(`offsets are in order: ${state.name} would start at ${logStartOffset} and end at ${logEndOffset}`)
+}
+
+/**
+ * Call this before records from `offset` on are removed. Staged batches would be written behind the new end with their
+ * old offsets, and a higher recovery point would make a restart trust records that were never synced.
+ */
+export function expectReadyToTruncate(state: LogState, offset: number, stagedBytes: number): void {
+  if (stagedBytes === 0 && state.recoveryPoint <= offset) return
+  const found = `${stagedBytes} staged bytes and the recovery point ${state.recoveryPoint}`
+  assert.fail(`offsets are in order: ${state.name} is truncated to ${offset} with ${found}`)
+}
+
+/** Call this before `replacement` takes the place of `old`: consecutive segments of the log, without the active one. */
+export function expectReplaceable(state: LogState, old: readonly Segment[], replacement: Segment): void {
+  const { segments } = state
+  const first = segments.indexOf(old[0]!)
+  const areInPlace = first >= 0 && old.every((segment, index) => segments[first + index] === segment)
+  if (areInPlace && first + old.length < segments.length && replacement.baseOffset === old[0]!.baseOffset) return
+  const offsets = old.map(({ baseOffset }) => baseOffset).join(', ')
+  assert.fail(`log matching: segment ${replacement.baseOffset} of ${state.name} cannot replace the segments ${offsets}`)
+}

@@ -1,0 +1,323 @@
+import {
+  cleanedSuffix,
+  deletedSuffix,
+  indexSuffix,
+  logSuffix,
+  offsetName,
+  offsetOfName,
+  snapshotSuffix,
+  swapSuffix,
+  timeIndexSuffix,
+  txnIndexSuffix,
+} from '../file-names.js'
+import { type LogPlace, Segment } from '../segment/segment.js'
+import { setAllAside } from '../set-aside/dropped-records.js'
+import type { LogConfig } from './log-config.js'
+import type { LogEnvironment } from './log-environment.js'
+import { LogState } from './log-state.js'
+import type { RecoveryReport } from './log-types.js'
+import { Recovery } from './recovery.js'
+
+export interface LoadLogOptions {
+  readonly environment: LogEnvironment
+  /** The folder. It is created if it does not exist. */
+  readonly path: string
+  readonly topic: string
+  readonly partition: number
+  readonly topicId: string | null
+  readonly config: LogConfig
+  /** The previous process shut down cleanly. */
+  readonly isClean: boolean
+  /** From the checkpoint files; 0 if they have no entry. */
+  readonly logStartOffset: number
+  readonly recoveryPoint: number
+  readonly nowMs: number
+  /**
+   * All records were on the device, so a crash can have damaged only the end. If intact batches follow the first bad
+   * one, throw LogError and keep the files. Otherwise such batches are truncated.
+   */
+  readonly isWhole?: boolean
+}
+
+export interface LoadedLog {
+  readonly state: LogState
+  /** null when there was nothing to recover. */
+  readonly recovery: RecoveryReport | null
+}
+
+/** The files of one segment. */
+interface SegmentFiles {
+  hasLog: boolean
+  hasIndex: boolean
+  hasTimeIndex: boolean
+  hasAbortedIndex: boolean
+}
+
+interface FolderContent {
+  readonly segments: Map<number, SegmentFiles>
+  readonly snapshots: number[]
+  /** Files of interrupted operations. */
+  readonly leftovers: string[]
+}
+
+/**
+ * Opens one log. After a clean shutdown this reads only file names, sizes and the end of the last segment. After a
+ * crash it checks all batches beyond the recovery point (see Recovery). Yields between pieces of work.
+ */
+export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, void> {
+  const { environment, isClean } = options
+  const place: LogPlace = { path: options.path }
+  let content = listFolder(environment, options.path)
+  const notes: string[] = []
+  if (content.leftovers.length > 0) {
+    removeLeftovers(environment, place, content, notes)
+    content = listFolder(environment, options.path)
+  }
+  removeOrphans(environment, options.path, content)
+  const segments = yield* openSegments(options, place, content)
+  if (segments.length === 0) segments.push(newSegment(environment, place, options.logStartOffset, options.nowMs))
+  const missing = isClean ? yield* rebuildMissingIndexes(options.config, segments, content, notes) : []
+  // A tiered log starts before its first segment. A start that is too low is raised later, from the remote segments.
+  // One that is too high would make the leader delete them.
+  const firstOffset = options.config.tiering == null ? segments[0]!.baseOffset : 0
+  const state = new LogState({
+    environment,
+    place,
+    topic: options.topic,
+    partition: options.partition,
+    topicId: options.topicId,
+    config: options.config,
+    segments,
+    logStartOffset: Math.max(options.logStartOffset, firstOffset),
+    logEndOffset: 0,
+    recoveryPoint: options.recoveryPoint,
+    snapshots: content.snapshots.sort((left, right) => left - right),
+    isClean,
+  })
+  const recovery = yield* settle(state, options, notes, missing)
+  removeStraySnapshots(state)
+  for (const segment of state.segments) segment.rest()
+  return { state, recovery }
+}
+
+/** Throws if the last batch is damaged. The checksum of a batch does not cover its base offset. */
+function readEndOffset(active: Segment): number {
+  const offset = active.readNextOffset()
+  if (active.size === 0 || offset > active.baseOffset) return offset
+  throw new Error(
+    `The last batch of ${active.pathOf(logSuffix)} ends at offset ${offset - 1}, before its segment begins`,
+  )
+}
+
+/** Finds the log end offset, by recovery if necessary. */
+function* settle(
+  state: LogState,
+  options: LoadLogOptions,
+  notes: string[],
+  missing: readonly Segment[],
+): Generator<void, RecoveryReport | null, void> {
+  let from = options.isClean ? Infinity : options.recoveryPoint
+  for (const segment of state.segments) {
+    if (options.isClean && segment.hasAbortedIndex && !segment.aborted.isSound()) {
+      notes.push(`${segment.pathOf(txnIndexSuffix)} is damaged`)
+      from = Math.min(from, segment.baseOffset)
+    }
+  }
+  if (from === Infinity) {
+    try {
+      state.logEndOffset = readEndOffset(state.active)
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== undefined) throw error
+      notes.push((error as Error).message)
+      from = state.active.baseOffset
+    }
+  }
+  let report: RecoveryReport | null = null
+  if (from !== Infinity) {
+    report = yield* new Recovery(state, from, notes, options.isWhole ?? false, options.nowMs).run()
+  } else {
+    state.recoveryPoint = state.logEndOffset
+    state.checkpointedRecoveryPoint = options.recoveryPoint
+    if (notes.length > 0 || missing.length > 0) report = emptyReport(state, notes)
+  }
+  if (state.logEndOffset < options.logStartOffset) {
+    resetToStart(state, options)
+    notes.push(`The log ended before its start offset ${options.logStartOffset}. It is empty now`)
+    report ??= emptyReport(state, notes)
+  }
+  return report
+}
+
+function emptyReport(state: LogState, notes: readonly string[]): RecoveryReport {
+  const { topic, partition, logEndOffset } = state
+  return { topic, partition, logEndOffset, scannedSegments: 0, scannedBytes: 0, truncated: null, notes }
+}
+
+function listFolder(environment: LogEnvironment, path: string): FolderContent {
+  const content: FolderContent = { segments: new Map(), snapshots: [], leftovers: [] }
+  for (const { name, isDirectory } of environment.disk.list(path)) {
+    const offset = offsetOfName(name)
+    if (isDirectory) continue
+    if (offset < 0) {
+      if (name.endsWith('.tmp')) content.leftovers.push(name)
+      continue
+    }
+    const kind = name.slice(20)
+    if (kind === snapshotSuffix) content.snapshots.push(offset)
+    else if (kind === logSuffix) filesOf(content, offset).hasLog = true
+    else if (kind === indexSuffix) filesOf(content, offset).hasIndex = true
+    else if (kind === timeIndexSuffix) filesOf(content, offset).hasTimeIndex = true
+    else if (kind === txnIndexSuffix) filesOf(content, offset).hasAbortedIndex = true
+    else if (isLeftover(kind)) content.leftovers.push(name)
+  }
+  return content
+}
+
+/** Ignores the snapshots of the metadata log (`<offset>-<epoch>.checkpoint`), which metadata/ manages. */
+function isLeftover(kind: string): boolean {
+  if (kind.startsWith('-')) return false
+  return (
+    kind.endsWith(deletedSuffix) || kind.endsWith(cleanedSuffix) || kind.endsWith(swapSuffix) || kind.endsWith('.tmp')
+  )
+}
+
+function filesOf(content: FolderContent, offset: number): SegmentFiles {
+  let files = content.segments.get(offset)
+  if (files === undefined) {
+    files = { hasLog: false, hasIndex: false, hasTimeIndex: false, hasAbortedIndex: false }
+    content.segments.set(offset, files)
+  }
+  return files
+}
+
+/**
+ * Completes or undoes an interrupted compaction. Compaction writes `.cleaned` files, renames them to `.swap` when they
+ * are complete, renames the old segments to `.deleted`, and gives the new ones their plain names. So `.cleaned` files
+ * are removed, and `.swap` files replace the segments whose offsets they contain. A `.swap` file at or after a
+ * `.cleaned` one belongs to an incomplete set.
+ */
+function removeLeftovers(environment: LogEnvironment, place: LogPlace, content: FolderContent, notes: string[]): void {
+  const { disk } = environment
+  const cleaned = content.leftovers.filter(name => name.endsWith(cleanedSuffix))
+  const firstCleaned = Math.min(...cleaned.map(offsetOfName), Infinity)
+  const swaps = content.leftovers.filter(name => name.endsWith(swapSuffix) && offsetOfName(name) < firstCleaned)
+  for (const name of content.leftovers) if (!swaps.includes(name)) disk.remove(`${place.path}/${name}`)
+  if (swaps.length === 0) return
+  let from = Infinity
+  let to = -1
+  for (const name of swaps.filter(candidate => candidate.endsWith(logSuffix + swapSuffix))) {
+    const baseOffset = offsetOfName(name)
+    const size = Math.max(0, disk.fileSize(`${place.path}/${name}`))
+    const hasAbortedIndex = swaps.includes(`${offsetName(baseOffset)}${txnIndexSuffix}${swapSuffix}`)
+    const options = { environment, place, baseOffset, size, createdMs: 0, hasAbortedIndex, suffix: swapSuffix }
+    const segment = new Segment(options)
+    from = Math.min(from, baseOffset)
+    to = Math.max(to, segment.readNextOffset())
+    segment.close()
+  }
+  for (const { name } of disk.list(place.path)) {
+    const offset = offsetOfName(name)
+    if (!name.endsWith(swapSuffix) && offset >= from && offset < to) disk.remove(`${place.path}/${name}`)
+  }
+  for (const name of swaps) {
+    disk.rename(`${place.path}/${name}`, `${place.path}/${name.slice(0, -swapSuffix.length)}`)
+  }
+  disk.syncDirectory(place.path)
+  notes.push(`Completed an interrupted compaction: ${swaps.join(', ')}`)
+}
+
+/** Removes indexes without a log file. */
+function removeOrphans(environment: LogEnvironment, path: string, content: FolderContent): void {
+  for (const [offset, files] of content.segments) {
+    if (files.hasLog) continue
+    content.segments.delete(offset)
+    for (const suffix of [indexSuffix, timeIndexSuffix, txnIndexSuffix]) {
+      environment.disk.remove(`${path}/${offsetName(offset)}${suffix}`)
+    }
+  }
+}
+
+function* openSegments(
+  options: LoadLogOptions,
+  place: LogPlace,
+  content: FolderContent,
+): Generator<void, Segment[], void> {
+  const { environment, nowMs: createdMs } = options
+  const segments: Segment[] = []
+  const files = [...content.segments].sort((left, right) => left[0] - right[0])
+  for (const [baseOffset, { hasAbortedIndex, hasIndex, hasTimeIndex }] of files) {
+    // The size of each segment may need a read from the device.
+    if (segments.length > 0) yield
+    const size = Math.max(0, environment.disk.fileSize(`${place.path}/${offsetName(baseOffset)}${logSuffix}`))
+    const segment = new Segment({ environment, place, baseOffset, size, createdMs, hasAbortedIndex })
+    // Create missing indexes of an empty segment. Kafka starts recovery if they are missing.
+    if (size === 0 && !(hasIndex && hasTimeIndex)) segment.seal()
+    segments.push(segment)
+  }
+  return segments
+}
+
+/** Creates a segment with empty files. */
+export function newSegment(environment: LogEnvironment, place: LogPlace, baseOffset: number, nowMs: number): Segment {
+  const segment = new Segment({ environment, place, baseOffset, size: 0, createdMs: nowMs, hasAbortedIndex: false })
+  segment.createFiles()
+  return segment
+}
+
+function* rebuildMissingIndexes(
+  config: LogConfig,
+  segments: readonly Segment[],
+  content: FolderContent,
+  notes: string[],
+): Generator<void, Segment[], void> {
+  const rebuilt: Segment[] = []
+  for (const segment of segments) {
+    const files = content.segments.get(segment.baseOffset)
+    if (files === undefined || segment.size === 0 || (files.hasIndex && files.hasTimeIndex)) continue
+    const end = yield* segment.rebuildIndexes(config.indexIntervalBytes)
+    segment.seal()
+    notes.push(`Rebuilt the missing indexes of ${segment.pathOf(logSuffix)}`)
+    if (end < segment.size) notes.push(segment.damaged(end).message)
+    rebuilt.push(segment)
+  }
+  return rebuilt
+}
+
+/**
+ * The whole log lies below its start offset: somebody changed the files, or the checkpoint belongs to another log.
+ * Sets all batches aside and continues at the start offset.
+ */
+function resetToStart(state: LogState, options: LoadLogOptions): void {
+  const reason = `the log ended before its start offset ${options.logStartOffset}`
+  setAllAside(state, { kind: 'precaution', reason, timeMs: options.nowMs }, state.segments[0]!.baseOffset)
+  state.noteTruncation(options.logStartOffset)
+  for (const segment of state.segments) segment.removeFiles()
+  state.removeSnapshots(() => true)
+  state.segments = [newSegment(options.environment, state.place, options.logStartOffset, options.nowMs)]
+  state.size = 0
+  state.logStartOffset = options.logStartOffset
+  state.logEndOffset = options.logStartOffset
+  state.recoveryPoint = options.logStartOffset
+  // Sync the folder, so that offsets below the start are not assigned again.
+  options.environment.disk.syncDirectory(state.place.path)
+  state.forgetProducers()
+  state.epochs.clear()
+}
+
+/** Removes snapshots without a segment, except the newest one, which a clean shutdown has written. */
+function removeStraySnapshots(state: LogState): void {
+  if (state.snapshots.length === 0) return
+  const bases = new Set(state.segments.map(segment => segment.baseOffset))
+  const newest = state.snapshots[state.snapshots.length - 1]!
+  const isStray = (offset: number) =>
+    offset > state.logEndOffset || (!bases.has(offset) && (offset < newest || offset < state.active.baseOffset))
+  state.removeSnapshots(isStray)
+}
+
+/** Runs all steps at once. */
+export function runToEnd<T>(steps: Generator<void, T, void>): T {
+  for (;;) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+  }
+}

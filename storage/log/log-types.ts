@@ -1,0 +1,153 @@
+import type { VerificationGuard } from '../producers/verification-guards.js'
+import type { Segment } from '../segment/segment.js'
+import type { LogConfig } from './log-config.js'
+
+/** The origin of a batch. It decides who assigns offsets and how producers are checked. */
+export type AppendOrigin =
+  /** A producer: offsets are assigned here, and sequences are checked. */
+  | 'client'
+  /** The leader of this follower: the bytes stay as they are. */
+  | 'replication'
+  /**
+   * A coordinator on this broker (its records, transaction markers): offsets are assigned here, and markers are
+   * checked.
+   */
+  | 'coordinator'
+  /** The raft leader of the metadata log: offsets are assigned here. */
+  | 'raft'
+
+export interface AppendOptions {
+  /**
+   * As leader: written into the batches. As follower: batches of a later epoch, and all after them, are ignored,
+   * because this follower does not know of that epoch yet (KAFKA-18723).
+   */
+  readonly leaderEpoch: number
+  /** The broker's clock, ms since 1970. */
+  readonly nowMs: number
+  readonly origin: AppendOrigin
+  /** Accepts a batch above `max.message.bytes`: the assignment of a large group cannot be split. */
+  readonly isUnlimited?: boolean
+  /** The version of the transaction protocol (0, 1 or 2, KIP-890), for transaction markers. Default: 0. */
+  readonly transactionVersion?: number
+  /** The result of `beginVerification`, for the first batch of a transaction. */
+  readonly guard?: VerificationGuard | null
+  /** Whether such a batch is rejected without a valid guard. Default: no. */
+  readonly verification?: { readonly transactionVerification: boolean }
+}
+
+/** The result of an append. The log reuses the object, so it is valid until the next append. */
+export interface AppendInfo {
+  /** The offset of the first appended batch, or of the earlier copy if `isDuplicate`. */
+  baseOffset: number
+  lastOffset: number
+  /** The time of the append if the topic uses LogAppendTime, else -1. */
+  logAppendTimeMs: number
+  logStartOffset: number
+  /** The greatest timestamp of the batches, -1 if they have none. */
+  maxTimestamp: number
+  /** Appended bytes and batches; 0 for a duplicate. */
+  byteCount: number
+  batchCount: number
+  /** The producer had sent this batch before, so it was not appended again. */
+  isDuplicate: boolean
+  /** `flush.messages` requires a `sync()` before the response. */
+  needsSync: boolean
+  /** The batches go through the queue of the directory, so the response must wait for `whenWritten()`. */
+  isQueued: boolean
+}
+
+/**
+ * The location of records: a slice of one segment file, set by `locate`. The caller owns the object and may reuse it.
+ */
+export interface ReadLocation {
+  segment: Segment | null
+  /** `Segment.truncations` when the slice was located. Reads of the slice fail once that has changed. */
+  truncations: number
+  /** Bytes from the beginning of the segment file. */
+  position: number
+  /** Bytes to read. The last batch may be incomplete, unless the slice ends at the limit. */
+  length: number
+  /** The base offset of the first batch. It may be below the requested offset. */
+  firstBatchOffset: number
+  /** The slice is in the page cache, so read it on the event loop. Where the system cannot tell, this is a guess. */
+  isRecent: boolean
+}
+
+export interface ReadResult {
+  readonly buffer: Buffer
+  readonly firstBatchOffset: number
+}
+
+/** The end of an epoch: the first offset of the next one, or the log end offset. Both are -1 if it is unknown. */
+export interface EpochEnd {
+  readonly epoch: number
+  readonly endOffset: number
+}
+
+export interface TimestampOffset {
+  readonly timestamp: number
+  readonly offset: number
+  /** The leader epoch of the batch; -1 if it has none. */
+  readonly leaderEpoch: number
+}
+
+/** One aborted transaction as FetchResponse names it, with the offset of its marker. */
+export interface AbortedTransaction {
+  readonly producerId: number
+  readonly firstOffset: number
+  readonly lastOffset: number
+  /** The last stable offset when the transaction was aborted. */
+  readonly lastStableOffset: number
+}
+
+/** One producer as DescribeProducers names it. */
+export interface ActiveProducer {
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly lastSequence: number
+  readonly lastTimestamp: number
+  readonly coordinatorEpoch: number
+  /** -1 when no transaction is open. */
+  readonly currentTransactionStartOffset: number
+}
+
+/** The result of the recovery of one log. */
+export interface RecoveryReport {
+  readonly topic: string
+  readonly partition: number
+  readonly logEndOffset: number
+  /** The checked segments and bytes. */
+  readonly scannedSegments: number
+  readonly scannedBytes: number
+  /** The truncated bytes, the removed segments and the reason; null if there was no damage. */
+  readonly truncated: {
+    readonly segment: string
+    readonly bytes: number
+    readonly segments: number
+    readonly reason: string
+  } | null
+  /** Other repairs, as sentences. */
+  readonly notes: readonly string[]
+}
+
+/** A segment that retention deleted, and the option that required it. */
+export interface DeletedSegment {
+  readonly baseOffset: number
+  readonly bytes: number
+  readonly reason: `${'local.' | ''}retention.${'ms' | 'bytes'}` | 'log start offset'
+}
+
+/** The log to create or open. */
+export interface CreateLogOptions {
+  readonly topic: string
+  readonly partition: number
+  /** Kafka's text form. */
+  readonly topicId: string
+  readonly config: LogConfig
+  /** The broker's clock, ms since 1970. */
+  readonly nowMs: number
+  /** A future replica, which will replace the log of another directory (AlterReplicaLogDirs). */
+  readonly isFuture?: boolean
+  /** The first offset of a new log; 0 by default. */
+  readonly startOffset?: number
+}

@@ -1,0 +1,527 @@
+import type { RunBatchJob } from '#protocol/records/jobs.js'
+import type { DirectoryIo } from '../directory-io.js'
+import { isMissing } from '../disk-error.js'
+import type { VerificationGuard, VerificationRequest } from '../producers/verification-guards.js'
+import { closedSegments, copyOf, localBeginningOf } from '../segment/segment-copy.js'
+import type { SetAsideCause } from '../set-aside/entry.js'
+import { Appender } from './appender.js'
+import type { EpochEntry } from './epoch-history.js'
+import type { LogConfig } from './log-config.js'
+import type { LogState } from './log-state.js'
+import type {
+  AbortedTransaction,
+  ActiveProducer,
+  AppendInfo,
+  AppendOptions,
+  DeletedSegment,
+  EpochEnd,
+  ReadLocation,
+  ReadResult,
+  TimestampOffset,
+} from './log-types.js'
+import { Preparer } from './preparer.js'
+import { outOfRange, Reader } from './reader.js'
+import { deleteOldSegments, moveStart } from './retention.js'
+import { Syncer } from './syncer.js'
+import type { ClosedSegment, LocalBeginning, SegmentCopy } from './tiering-types.js'
+import { offsetForTime, offsetOfMaxTimestamp } from './time-lookup.js'
+import { truncateFullyAndStartAt, truncateTo } from './truncation.js'
+
+/**
+ * The log of one partition in Kafka's file format. It knows nothing about replicas, consumers or clocks: high watermark
+ * and time are arguments. Methods throw LogError; KAFKA_STORAGE_ERROR means that the directory is offline.
+ *
+ * Created by LogDirectory (`create`, `load`, `openMetadataLog`).
+ */
+export class PartitionLog {
+  /** For the storage layer only. */
+  readonly state: LogState
+  readonly #appender: Appender
+  readonly #syncer: Syncer
+  readonly #reader: Reader
+  readonly #preparer: Preparer
+
+  constructor(state: LogState) {
+    this.state = state
+    this.#syncer = new Syncer(state)
+    this.#appender = new Appender(state, this.#syncer)
+    this.#reader = new Reader(state, this.#appender)
+    this.#preparer = new Preparer(state)
+  }
+
+  get topic(): string {
+    return this.state.topic
+  }
+
+  get partition(): number {
+    return this.state.partition
+  }
+
+  /** Kafka's text form; null for a folder without partition.metadata. */
+  get topicId(): string | null {
+    return this.state.topicId
+  }
+
+  get directoryPath(): string {
+    return this.state.place.path
+  }
+
+  /** The I/O of the log directory. */
+  get io(): DirectoryIo {
+    return this.state.environment.io
+  }
+
+  /** Whether all appends and other changes have reached the system, so that they survive the end of this process. */
+  get isWritten(): boolean {
+    return this.state.environment.io.isWritten(this.state.place.path)
+  }
+
+  /** Resolves when the changes so far have reached the system. Rejects with KAFKA_STORAGE_ERROR. */
+  whenWritten(): Promise<void> {
+    const { environment, place } = this.state
+    return environment.guardedAsync(`writing ${place.path}`, () => environment.io.whenWritten(place.path))
+  }
+
+  /** `io.read`, but a disk error takes the directory offline, and rejects with KAFKA_STORAGE_ERROR. */
+  readWithoutBlocking<T>(read: () => T): Promise<T> {
+    const { environment, place } = this.state
+    return environment.guardedAsync(`reading ${place.path}`, async () => {
+      try {
+        return await environment.io.read(read)
+      } catch (error) {
+        // The files of a deleted log may be gone, which is no failure of the disk.
+        throw this.isClosed && isMissing(error) ? this.state.closedError() : error
+      }
+    })
+  }
+
+  /**
+   * Loads what appends and the answers to fetches need: leader epochs, producer state and the end of the active
+   * segment. Returns null if they are loaded. Otherwise it reads them off the event loop, and the promise rejects with
+   * LogError if that fails. Without this call, their first use reads them on the event loop.
+   */
+  prepare(): Promise<void> | null {
+    return this.#preparer.prepare()
+  }
+
+  /** Like `prepare`, but loads only the leader epochs. */
+  prepareEpochs(): Promise<void> | null {
+    return this.#preparer.prepareEpochs()
+  }
+
+  /** Like `prepare`, for what `truncateTo(offset)` reads. */
+  prepareTruncation(offset: number): Promise<void> | null {
+    return this.#preparer.prepareTruncation(offset)
+  }
+
+  get config(): LogConfig {
+    return this.state.config
+  }
+
+  /** The first offset of the partition. In a tiered log it may be only in the object store. */
+  get logStartOffset(): number {
+    return this.state.logStartOffset
+  }
+
+  /** The first offset that this log can read. It is above the log start offset only if the log is tiered. */
+  get localStartOffset(): number {
+    return this.state.localStartOffset
+  }
+
+  get isTiered(): boolean {
+    return this.state.isTiered
+  }
+
+  /**
+   * The last offset up to which all records of this log are in the object store; -1 until it is set. Local retention
+   * deletes only segments up to it. A truncation lowers it, and turning tiering off resets it.
+   */
+  get highestRemoteOffset(): number {
+    return this.state.highestRemoteOffset
+  }
+
+  set highestRemoteOffset(offset: number) {
+    this.state.highestRemoteOffset = this.isTiered ? offset : -1
+  }
+
+  /** The offset that the next record gets. */
+  get logEndOffset(): number {
+    return this.state.logEndOffset
+  }
+
+  /** All records below this offset are on the device. */
+  get recoveryPoint(): number {
+    return this.state.recoveryPoint
+  }
+
+  /** Whether `flush.messages` requires a sync before the last records count. */
+  get needsSync(): boolean {
+    const { logEndOffset, recoveryPoint, config } = this.state
+    return logEndOffset > recoveryPoint && logEndOffset - recoveryPoint >= config.flushMessages
+  }
+
+  /** Bytes of all segments. */
+  get size(): number {
+    return this.state.size
+  }
+
+  get segmentCount(): number {
+    return this.state.segments.length
+  }
+
+  /** The base offset of the active segment. */
+  get activeBaseOffset(): number {
+    return this.state.active.baseOffset
+  }
+
+  /** The latest leader epoch in the log, -1 if there is none. */
+  get latestEpoch(): number {
+    const { state } = this
+    // An empty log has no epochs. Do not look for the file: a node may have thousands of empty logs.
+    if (!state.areEpochsLoaded && state.logEndOffset === 0) return -1
+    return state.epochs.latestEpoch
+  }
+
+  /** Whether `latestEpoch` and `endOffsetOf` need no read that `prepareEpochs` could spare them. */
+  get areEpochsLoaded(): boolean {
+    const { areEpochsLoaded, logEndOffset, environment } = this.state
+    return areEpochsLoaded || logEndOffset === 0 || environment.io.mode === 'inline'
+  }
+
+  /** Why the directory is offline; null while it works. */
+  get failure(): Error | null {
+    return this.state.environment.failure
+  }
+
+  get isClosed(): boolean {
+    return this.state.isClosed
+  }
+
+  /** When `flush.ms` requires a `sync`, ms since 1970; Infinity if it does not. */
+  get nextFlushDueMs(): number {
+    return this.state.unflushedSinceMs + this.state.config.flushMs
+  }
+
+  /** Bytes that wait for `writeGathered`. */
+  get gatheredBytes(): number {
+    return this.#appender.bytes
+  }
+
+  /**
+   * Appends the complete, validated batches in `buffer[start, end)`: stages them, writes them and makes them readable.
+   *
+   * As leader ('client', 'coordinator', 'raft'), the log writes offsets and the leader epoch into the batches in place,
+   * and checks their producers. A batch that the log already has is not appended again, and the result has
+   * `isDuplicate`. As follower ('replication'), it appends the batches unchanged.
+   *
+   * A refused append changes nothing. Throws LogError: MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE,
+   * INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_TXN_STATE, TRANSACTION_COORDINATOR_FENCED,
+   * INVALID_RECORD, UNEXPECTED_APPEND_OFFSET or KAFKA_STORAGE_ERROR.
+   *
+   * The next append to this log reuses the returned object.
+   */
+  append(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
+    const info = this.#appender.stage(buffer, start, end, options)
+    this.#appender.write()
+    return info
+  }
+
+  /**
+   * Like `append`, but only stages the batches. `writeGathered` writes them and makes them readable, so they must stay
+   * in `buffer` until then. They may be written earlier, when a new segment begins or when too much is gathered.
+   */
+  appendGathered(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
+    return this.#appender.stage(buffer, start, end, options)
+  }
+
+  /**
+   * Writes the gathered batches with one system call and advances the log end offset. If that fails, all of them are
+   * discarded and the directory is offline.
+   */
+  writeGathered(): void {
+    this.#appender.write()
+  }
+
+  /**
+   * Finds the slice for a fetch. It starts at the batch that contains `offset`, and has only whole batches below
+   * `maxOffset`. It is also limited to `maxBytes`, which may cut the last batch. With `minOneBatch`, it includes the
+   * first batch whatever its size. Returns false if there is nothing to read. Throws OFFSET_OUT_OF_RANGE outside
+   * [localStartOffset, logEndOffset].
+   */
+  locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
+    return this.#reader.locate(offset, maxBytes, maxOffset, minOneBatch, into)
+  }
+
+  /**
+   * Reads the located slice into `target` at `at`, and returns the number of bytes. For recent records. Throws
+   * OFFSET_OUT_OF_RANGE if the segment was truncated, or has lost its file, since the slice was located.
+   */
+  readInto(location: ReadLocation, target: Buffer, at: number): number {
+    return this.#reader.readInto(location, target, at)
+  }
+
+  /** The same in the thread pool: for records that may have left the page cache. */
+  readIntoAsync(location: ReadLocation, target: Buffer, at: number): Promise<number> {
+    return this.#reader.readIntoAsync(location, target, at)
+  }
+
+  /** `locate` and `readInto` with a new buffer; null if there is nothing to read. */
+  read(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean): ReadResult | null {
+    return this.#reader.read(offset, maxBytes, maxOffset, minOneBatch)
+  }
+
+  /**
+   * Resolves when everything appended before the call is on the device. Calls that wait together share one fdatasync.
+   */
+  sync(): Promise<void> {
+    this.#appender.write()
+    return this.#syncer.sync()
+  }
+
+  /** Like `sync`, but nobody waits for it, so it waits for its turn among the logs of the directory. */
+  syncInBackground(): void {
+    this.#appender.write()
+    this.#syncer.syncInBackground()
+  }
+
+  /** See Syncer.syncRest. */
+  syncRest(): boolean {
+    this.#appender.write()
+    return this.#syncer.syncRest()
+  }
+
+  /**
+   * Starts leader epoch `epoch` at the log end offset, if it is newer than the latest one. It is synced with its first
+   * batch.
+   */
+  assignEpoch(epoch: number): void {
+    this.#appender.write()
+    if (epoch > this.state.epochs.latestEpoch) this.state.epochs.assign(epoch, this.state.logEndOffset)
+  }
+
+  /** The end of the largest epoch that is not above `epoch`; both -1 if the log knows none or only earlier ones. */
+  endOffsetOf(epoch: number): EpochEnd {
+    return this.state.epochs.endOf(epoch, this.state.logEndOffset)
+  }
+
+  /** The epoch of the record at `offset`, -1 if not known. */
+  epochOf(offset: number): number {
+    return this.state.epochs.epochOf(offset)
+  }
+
+  /** The leader epochs from the log start offset on, ascending. */
+  epochEntries(): EpochEntry[] {
+    return this.state.epochs.entries()
+  }
+
+  /**
+   * Adds epochs before the first one that the log knows. They are those of its remote part, which are lost if
+   * `leader-epoch-checkpoint` was rebuilt from the local batches.
+   */
+  prependEpochs(earlier: readonly EpochEntry[]): void {
+    const { state } = this
+    state.epochs.prepend(earlier)
+    state.epochs.truncateStart(state.logStartOffset)
+    if (state.epochs.isDirty) state.environment.guarded(`writing ${state.place.path}`, () => state.storeEpochs())
+  }
+
+  /** The size of the closed segments that have records above the highest remote offset. It reads no file. */
+  get uncopiedBytes(): number {
+    const { segments, highestRemoteOffset } = this.state
+    let bytes = 0
+    for (let at = segments.length - 1; at > 0 && segments[at]!.baseOffset > highestRemoteOffset + 1; at--) {
+      bytes += segments[at - 1]!.size
+    }
+    return bytes
+  }
+
+  get activeSegmentBytes(): number {
+    return this.state.segments.at(-1)!.size
+  }
+
+  /** The segments before the active one, from the one that holds `fromOffset`. May throw ColdRead. */
+  closedSegments(fromOffset: number): ClosedSegment[] {
+    return closedSegments(this.state, fromOffset)
+  }
+
+  /** Reads the indexes of a closed segment off the event loop. Rejects with LogError if there is no such segment. */
+  copyOf(baseOffset: number): Promise<SegmentCopy> {
+    return copyOf(this.state, baseOffset)
+  }
+
+  /** What another log needs in order to continue at the first segment of this one. Rejects with LogError. */
+  localBeginning(): Promise<LocalBeginning> {
+    return localBeginningOf(this.state)
+  }
+
+  /** Removes all records, and continues the log behind records that are only in the object store. */
+  restartAt(beginning: LocalBeginning, cause: SetAsideCause | null = null): void {
+    const { offset } = beginning
+    // Tiering may have been turned off since the beginning was read.
+    const logStartOffset = this.isTiered ? beginning.logStartOffset : offset
+    truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset, beginning, cause)
+  }
+
+  /** Truncates the log to `offset`; see truncation.ts. With a `cause`, the records are set aside first. */
+  truncateTo(offset: number, cause: SetAsideCause | null = null): void {
+    truncateTo(this.state, this.#appender, this.#syncer, offset, cause)
+  }
+
+  /** Removes all records and continues the log at `offset`. With a `cause`, they are set aside first. */
+  truncateFullyAndStartAt(offset: number, logStartOffset?: number, cause: SetAsideCause | null = null): void {
+    truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset, null, cause)
+  }
+
+  /**
+   * Raises the log start offset (for DeleteRecords, or to follow the leader). Returns whether it moved. Throws
+   * OFFSET_OUT_OF_RANGE above the log end offset. The caller checks the high watermark.
+   */
+  advanceStart(offset: number): boolean {
+    if (offset > this.state.logEndOffset) throw outOfRange(this.state, offset)
+    if (offset <= this.state.logStartOffset) return false
+    moveStart(this.state, offset)
+    return true
+  }
+
+  /** Applies retention and returns the deleted segments. Their files are removed after `file.delete.delay.ms`. */
+  deleteOldSegments(nowMs: number, highWatermark: number): readonly DeletedSegment[] {
+    this.#appender.write()
+    return deleteOldSegments(this.state, this.#appender, nowMs, highWatermark)
+  }
+
+  /** Rolls the active segment, unless it is empty. */
+  roll(nowMs: number): void {
+    this.#appender.roll(nowMs)
+  }
+
+  /**
+   * The first record whose timestamp is at least `timestamp`; null if there is none below `maxOffset`. Throws
+   * CORRUPT_MESSAGE or INVALID_RECORD if the batch cannot be read. `runJob` searches large batches.
+   */
+  offsetForTime(timestamp: number, maxOffset: number, runJob?: RunBatchJob): Promise<TimestampOffset | null> {
+    return offsetForTime(this.state, timestamp, maxOffset, runJob)
+  }
+
+  /** The first record with the greatest timestamp of the log; null if the log is empty. */
+  offsetOfMaxTimestamp(runJob?: RunBatchJob): Promise<TimestampOffset | null> {
+    return offsetOfMaxTimestamp(this.state, runJob)
+  }
+
+  /** Whether `lastStableOffset` and the leader epochs need no read that `loadHistory` could spare them. */
+  get isHistoryLoaded(): boolean {
+    const { state } = this
+    return (state.areProducersLoaded && state.areEpochsLoaded) || state.environment.io.mode === 'inline'
+  }
+
+  /** Loads the producer state and the leader epochs, the part of `prepare` that readers need. May throw ColdRead. */
+  loadHistory(): void {
+    const { state } = this
+    state.environment.guarded(`reading ${state.place.path}`, () => void [state.epochs, state.producers])
+  }
+
+  /** The last stable offset: the first record of the earliest open transaction, or the high watermark. */
+  lastStableOffset(highWatermark: number): number {
+    const unstable = this.state.producers.firstUnstableOffset(highWatermark)
+    return Math.min(highWatermark, Math.max(unstable, this.state.logStartOffset))
+  }
+
+  /** Lets the next `locate` of a batch do without reads. A batch must begin at the location, which has these bytes. */
+  rememberBatch({ segment, position }: ReadLocation, bytes: Buffer): void {
+    this.#reader.rememberBatch(segment!, position, bytes)
+  }
+
+  /** An offset behind the located slice. It may be somewhat larger than necessary, because the index is sparse. */
+  offsetBehind(location: ReadLocation): number {
+    return this.#reader.offsetBehind(location)
+  }
+
+  /** The aborted transactions with records in [from, to). */
+  abortedTransactions(from: number, to: number): readonly AbortedTransaction[] {
+    const { segments, environment } = this.state
+    const found: AbortedTransaction[] = []
+    environment.guarded('reading aborted transactions', () => {
+      for (let index = Math.max(0, this.state.segmentIndexOf(from)); index < segments.length; index++) {
+        if (segments[index]!.collectAborted(from, to, found)) break
+      }
+    })
+    return found
+  }
+
+  activeProducers(): readonly ActiveProducer[] {
+    return this.state.producers.activeProducers()
+  }
+
+  /**
+   * Begins to verify that a transaction is open, before its first batch in this log (KIP-890). Returns null if the log
+   * has a batch of it already, so there is nothing to verify. Otherwise returns the guard for `append`. A marker, a
+   * truncation and the first batch make it invalid. Throws LogError INVALID_PRODUCER_EPOCH.
+   */
+  beginVerification(request: VerificationRequest): VerificationGuard | null {
+    return this.state.producers.beginVerification(request)
+  }
+
+  /**
+   * Takes over the guards and the producers' last batches from a log with the same records, which this one replaces.
+   * The copy of a tiered log begins with a snapshot, which has only one batch of each producer.
+   */
+  adoptProducers(other: PartitionLog): void {
+    if (!other.state.areProducersLoaded) return
+    this.state.producers.adoptGuards(other.state.producers)
+    this.state.producers.adoptBatches(other.state.producers)
+  }
+
+  /** Removes producers that were inactive for `expirationMs` or longer, and returns their number. */
+  expireProducers(nowMs: number, expirationMs: number): number {
+    // If the producer state is not loaded, it stays in the snapshot.
+    return this.state.areProducersLoaded ? this.state.producers.expire(nowMs, expirationMs) : 0
+  }
+
+  /** Applies the new options from the next operation on. A log that is no longer tiered gives up its remote part. */
+  updateConfig(config: LogConfig): void {
+    const { state } = this
+    if (config.tiering == null) {
+      if (state.hasRemotePart) moveStart(state, state.localStartOffset)
+      state.highestRemoteOffset = -1
+    }
+    state.setConfig(config)
+  }
+
+  /**
+   * Syncs everything, completes the indexes and writes a snapshot of the producer state. The log cannot be used
+   * afterwards.
+   */
+  async close(): Promise<void> {
+    const { state } = this
+    if (state.isClosed) return
+    this.#appender.write()
+    if (state.isTouched || state.environment.failure !== null) {
+      state.environment.guarded(`closing ${state.place.path}`, () => {
+        state.active.seal()
+        state.takeSnapshot(state.logEndOffset)
+      })
+      await this.#syncer.sync()
+      await this.#syncActive()
+    } else {
+      // Sync the folder and the topic id, even if nothing was appended: the next start trusts them.
+      await this.#syncer.sync()
+    }
+    this.release()
+  }
+
+  /** Closes all files without syncing. */
+  release(): void {
+    this.state.isClosed = true
+    for (const segment of this.state.segments) segment.close()
+  }
+
+  /** Syncs epochs without batches and the indexes of the active segment. Only a shutdown has to sync these. */
+  async #syncActive(): Promise<void> {
+    const { state } = this
+    try {
+      await state.syncEpochs()
+      await state.active.sync(true)
+    } catch (error) {
+      throw state.environment.fail(`closing ${state.place.path}`, error)
+    }
+  }
+}

@@ -1,0 +1,190 @@
+import { ColdRead } from '../cold-read.js'
+import { isMissing } from '../disk-error.js'
+import { baseOffsetAt, completeSizeAt, headerBytesMax, lastOffsetAt } from '../segment/any-batch.js'
+import type { FoundBatch, Segment } from '../segment/segment.js'
+import type { Appender } from './appender.js'
+import { LogError } from './log-error.js'
+import type { LogState } from './log-state.js'
+import type { ReadLocation, ReadResult } from './log-types.js'
+
+/** Creates an empty location for `locate`. */
+export function readLocation(): ReadLocation {
+  return { segment: null, truncations: 0, position: 0, length: 0, firstBatchOffset: 0, isRecent: false }
+}
+
+/** Whether the located bytes may have changed: their segment was truncated, or has lost its files. */
+export function isOutdated({ segment, truncations }: ReadLocation): boolean {
+  return segment!.truncations !== truncations
+}
+
+export function outdatedError({ name }: LogState): LogError {
+  return new LogError('OFFSET_OUT_OF_RANGE', `The segment of ${name} was truncated or deleted while it was read`)
+}
+
+interface KnownBatch extends Readonly<FoundBatch> {
+  readonly segment: Segment
+  readonly truncations: number
+  readonly lastOffset: number
+}
+
+/** Finds and reads slices of a log. */
+export class Reader {
+  readonly #state: LogState
+  readonly #appender: Appender
+  readonly #found: FoundBatch = { position: 0, size: 0, baseOffset: 0 }
+  /** The batch that a reader will probably ask for next. */
+  #known: KnownBatch | null = null
+
+  constructor(state: LogState, appender: Appender) {
+    this.#state = state
+    this.#appender = appender
+  }
+
+  /** See PartitionLog.locate. */
+  locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
+    if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, into)) return false
+    into.isRecent = this.#isCached(into)
+    return true
+  }
+
+  /** Asks the system, and estimates only if that cannot tell. */
+  #isCached({ segment, position, length }: ReadLocation): boolean {
+    try {
+      const isCached = segment!.file.isCached?.(position, length) ?? null
+      return isCached ?? this.#state.environment.isCached(segment!.appendMark - segment!.size + position)
+    } catch (error) {
+      if (error instanceof ColdRead) return false
+      throw this.#failed(error, segment)
+    }
+  }
+
+  #locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
+    const state = this.#state
+    if (offset < state.localStartOffset || offset > state.logEndOffset) throw outOfRange(state, offset)
+    into.segment = null
+    into.length = 0
+    const limit = Math.min(maxOffset, state.logEndOffset)
+    if (offset >= limit) return false
+    if (state.environment.failure !== null) throw state.environment.offlineError()
+    try {
+      return this.#locateIn(offset, maxBytes, limit, minOneBatch, into)
+    } catch (error) {
+      throw this.#failed(error)
+    }
+  }
+
+  #locateIn(offset: number, maxBytes: number, limit: number, minOneBatch: boolean, into: ReadLocation): boolean {
+    const { segments } = this.#state
+    const found = this.#found
+    let index = Math.max(0, this.#state.segmentIndexOf(offset))
+    while (!this.#find(segments[index]!, offset, found)) {
+      index++
+      // Compaction removed the batches between the last one of a segment and the next segment.
+      if (index === segments.length || segments[index]!.baseOffset >= limit) return false
+    }
+    const segment = segments[index]!
+    const { position, size, baseOffset } = found
+    const end = this.#endPosition(index, limit)
+    const wanted = minOneBatch ? Math.max(maxBytes, size) : maxBytes
+    const length = Math.min(wanted, end - position)
+    if (length <= 0) return false
+    into.segment = segment
+    into.truncations = segment.truncations
+    into.position = position
+    into.length = length
+    into.firstBatchOffset = baseOffset
+    return true
+  }
+
+  /** See PartitionLog.rememberBatch. */
+  rememberBatch(segment: Segment, position: number, bytes: Buffer): void {
+    const size = bytes.length < headerBytesMax ? 0 : completeSizeAt(bytes, 0, segment.size - position)
+    if (size === 0) return
+    const { truncations } = segment
+    const baseOffset = baseOffsetAt(bytes, 0)
+    this.#known = { segment, truncations, position, size, baseOffset, lastOffset: lastOffsetAt(bytes, 0) }
+  }
+
+  /** Finds the first batch whose last offset is at least `offset`. */
+  #find(segment: Segment, offset: number, into: FoundBatch): boolean {
+    if (segment === this.#state.active) {
+      const { recent } = this.#appender
+      const slot = recent.slotOf(offset)
+      if (slot >= 0) {
+        into.position = recent.positionAt(slot)
+        into.size = recent.endOf(slot, segment.size + this.#appender.bytes) - into.position
+        into.baseOffset = recent.baseOffsetAt(slot)
+        return true
+      }
+    }
+    const known = this.#known
+    if (known?.segment !== segment || known.truncations !== segment.truncations) return segment.find(offset, into)
+    if (offset < known.baseOffset || offset > known.lastOffset) return segment.find(offset, into)
+    into.position = known.position
+    into.size = known.size
+    into.baseOffset = known.baseOffset
+    return true
+  }
+
+  /** The position in the segment where the batches below `limit` end. Overwrites `#found`. */
+  #endPosition(index: number, limit: number): number {
+    const { segments, logEndOffset } = this.#state
+    const segment = segments[index]!
+    const next = segments[index + 1]
+    if (limit >= logEndOffset || (next !== undefined && next.baseOffset <= limit)) return segment.size
+    return this.#find(segment, limit, this.#found) ? this.#found.position : segment.size
+  }
+
+  /** See PartitionLog.offsetBehind. */
+  offsetBehind({ segment, position, length, firstBatchOffset }: ReadLocation): number {
+    const { segments, logEndOffset } = this.#state
+    const known = segment!.offsetIndex.offsetBehind(position + length)
+    if (known !== -1) return known
+    return segments[this.#state.segmentIndexOf(firstBatchOffset) + 1]?.baseOffset ?? logEndOffset
+  }
+
+  readInto(location: ReadLocation, target: Buffer, at: number): number {
+    if (isOutdated(location)) throw outdatedError(this.#state)
+    try {
+      return location.segment!.file.readInto(target, at, location.length, location.position)
+    } catch (error) {
+      throw this.#failed(error, location.segment)
+    }
+  }
+
+  async readIntoAsync(location: ReadLocation, target: Buffer, at: number): Promise<number> {
+    if (isOutdated(location)) throw outdatedError(this.#state)
+    const { segment, truncations, length, position } = location
+    try {
+      const reading = segment!.file.readIntoAsync(target, at, length, position)
+      // A removed segment keeps no descriptor. The file stays open until the read has ended.
+      if (segment!.isRemoved) segment!.close()
+      const count = await reading
+      if (segment!.truncations !== truncations) throw outdatedError(this.#state)
+      return count
+    } catch (error) {
+      throw this.#failed(error, segment)
+    }
+  }
+
+  read(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean): ReadResult | null {
+    const location = readLocation()
+    if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, location)) return null
+    const buffer = Buffer.allocUnsafe(location.length)
+    const length = this.readInto(location, buffer, 0)
+    return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }
+  }
+
+  /** Converts an error. Retention may remove a segment while it is read; any other error is a disk failure. */
+  #failed(error: unknown, segment: Segment | null = null): Error {
+    const state = this.#state
+    if (isMissing(error) && (state.isClosed || segment?.isRemoved === true)) return outdatedError(state)
+    return state.environment.fail(`reading ${state.place.path}`, error)
+  }
+}
+
+export function outOfRange(state: LogState, offset: number): LogError {
+  const { name, localStartOffset, logEndOffset } = state
+  const text = `Offset ${offset} of ${name} is out of range: the log has ${localStartOffset} to ${logEndOffset}`
+  return new LogError('OFFSET_OUT_OF_RANGE', text)
+}

@@ -1,0 +1,375 @@
+import { currentMagic, hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { indexSuffix, logSuffix, timeIndexSuffix } from '../file-names.js'
+import type { ProducerState } from '../producers/producer-state.js'
+import {
+  baseOffsetAt,
+  completeSizeAt,
+  headerBytesMax,
+  isIntactAt,
+  lastOffsetAt,
+  leaderEpochAt,
+  maxTimestampAt,
+} from '../segment/any-batch.js'
+import type { FoundBatch, Segment } from '../segment/segment.js'
+import { setEndAside } from '../set-aside/dropped-records.js'
+import type { EpochEntry } from './epoch-history.js'
+import { LogError } from './log-error.js'
+import type { LogState } from './log-state.js'
+import type { RecoveryReport } from './log-types.js'
+
+/** How many bytes are read at a time. The buffer grows for larger batches. */
+const chunkBytes = 1_048_576
+/** A greater size in a header means damage. */
+const batchBytesMax = 0x1000_0000
+/** After damage, this many bytes are searched for an intact batch. */
+const searchedBytesMax = 0x0400_0000
+/** How many bytes are checked before other work may run. */
+const yieldBytes = 4 * chunkBytes
+
+interface Damage {
+  readonly position: number
+  readonly reason: string
+}
+
+/**
+ * Recovers a log after a crash. Batches below the recovery point are on the device and are trusted. All later ones are
+ * checked: sizes, checksums, ascending offsets. The log is truncated at the first bad batch:
+ *
+ * ```
+ * {[0,9] [10,19]} {[20,29] [30,3?}  {[40,49]}   recovery point 20, damage at 30
+ * {[0,9] [10,19]} {[20,29]}                     recovered
+ * ```
+ *
+ * Indexes, leader epochs and aborted transactions are rebuilt from the checked batches.
+ */
+export class Recovery {
+  readonly #state: LogState
+  readonly #recoveryPoint: number
+  readonly #notes: string[]
+  readonly #isWhole: boolean
+  readonly #nowMs: number
+  readonly #found: FoundBatch = { position: 0, size: 0, baseOffset: 0 }
+  #buffer = Buffer.alloc(0)
+  /** The epochs from the checkpoint file. */
+  #knownEpochs: readonly EpochEntry[] = []
+  /** The producer state, loaded at the first transaction marker. */
+  #producers: ProducerState | null = null
+  #scannedSegments = 0
+  #scannedBytes = 0
+  #bytesUntilYield = yieldBytes
+
+  /** For `isWhole` see LoadLogOptions. */
+  constructor(state: LogState, recoveryPoint: number, notes: string[], isWhole: boolean, nowMs: number) {
+    this.#nowMs = nowMs
+    this.#state = state
+    this.#recoveryPoint = recoveryPoint
+    this.#notes = notes
+    this.#isWhole = isWhole
+  }
+
+  *run(): Generator<void, RecoveryReport | null, void> {
+    const state = this.#state
+    // Include the segment that ends at the recovery point: its indexes may not be on the device.
+    const first = Math.max(0, state.segmentIndexOf(this.#recoveryPoint - 1))
+    state.forgetProducers()
+    state.distrust()
+    yield* this.#indexFlushedSegments(first)
+    let truncated: RecoveryReport['truncated'] = null
+    for (let index = first; index < state.segments.length; index++) {
+      const segment = state.segments[index]!
+      segment.distrust()
+      const gap = index > first ? this.#gapBefore(segment) : null
+      const damage = gap ?? (yield* this.#scan(segment, index === first))
+      if (damage !== null) {
+        const at = gap === null ? index : index - 1
+        if (this.#isWhole) this.#expectEnd(at, damage)
+        this.#setAside(at, damage)
+        truncated = this.#cut(at, damage)
+        break
+      }
+      if (index < state.segments.length - 1) segment.seal()
+    }
+    state.recoveryPoint = Math.min(this.#recoveryPoint, state.logEndOffset)
+    if (state.areEpochsLoaded) state.epochs.truncateStart(state.logStartOffset)
+    if (this.#producers !== null) {
+      this.#producers.endOffset = state.logEndOffset
+      state.producers = this.#producers
+    }
+    if (this.#scannedBytes === 0 && truncated === null && this.#notes.length === 0) return null
+    return {
+      topic: state.topic,
+      partition: state.partition,
+      logEndOffset: state.logEndOffset,
+      scannedSegments: this.#scannedSegments,
+      scannedBytes: this.#scannedBytes,
+      truncated,
+      notes: this.#notes,
+    }
+  }
+
+  /** Rebuilds missing indexes of segments below the recovery point. */
+  *#indexFlushedSegments(first: number): Generator<void, void, void> {
+    const { config, environment, segments } = this.#state
+    for (const segment of segments.slice(0, first)) {
+      const isWhole = [indexSuffix, timeIndexSuffix].every(suffix => environment.disk.exists(segment.pathOf(suffix)))
+      if (segment.size === 0 || isWhole) continue
+      yield* segment.rebuildIndexes(config.indexIntervalBytes)
+      segment.seal()
+      this.#notes.push(`Rebuilt the missing indexes of ${segment.pathOf(logSuffix)}`)
+    }
+  }
+
+  /**
+   * A segment starts where the one before it ends. If there is a gap, the end of the earlier segment was lost, and all
+   * later segments must go. Compacted logs may have gaps: compaction syncs its segments before it uses them.
+   */
+  #gapBefore(segment: Segment): Damage | null {
+    const expected = this.#state.logEndOffset
+    if (segment.baseOffset === expected) return null
+    const mayHaveGap = this.#state.config.cleanupPolicy.compact || segment.baseOffset <= this.#state.cleanedOffset
+    if (segment.baseOffset > expected && mayHaveGap) return null
+    const reason = `the next segment begins at offset ${segment.baseOffset}, not at ${expected}`
+    const previous = this.#state.segments[this.#state.segments.indexOf(segment) - 1]!
+    return { position: previous.size, reason }
+  }
+
+  /** Checks a segment and advances the log end offset. */
+  *#scan(segment: Segment, isFirst: boolean): Generator<void, Damage | null, void> {
+    const state = this.#state
+    let position = isFirst && segment.size > 0 ? this.#trustedPosition(segment) : this.#resetIndexes(segment)
+    // The header at `position` may be damaged, but the log cannot end before the segment begins.
+    state.logEndOffset = Math.max(segment.baseOffset, position > 0 ? this.#baseOffsetAtFile(segment, position) : 0)
+    if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
+    if (segment.size === 0) return null
+    state.isTouched = true
+    // Later epochs may belong to batches that were truncated before the crash.
+    if (isFirst) {
+      this.#knownEpochs = state.epochsInCheckpoint()
+      state.epochs.truncateEnd(state.logEndOffset)
+    }
+    this.#scannedSegments++
+    if (this.#buffer.length === 0)
+      this.#buffer = Buffer.allocUnsafeSlow(Math.min(chunkBytes, Math.max(4096, segment.size)))
+    while (position < segment.size) {
+      const length = this.#read(segment, position)
+      const step = this.#checkChunk(segment, position, length)
+      if (typeof step !== 'number') return step
+      position += step
+      this.#scannedBytes += step
+      this.#bytesUntilYield -= step
+      if (this.#bytesUntilYield > 0) continue
+      this.#bytesUntilYield = yieldBytes
+      yield
+    }
+    return null
+  }
+
+  #read(segment: Segment, position: number): number {
+    const left = segment.size - position
+    if (this.#buffer.length < Math.min(chunkBytes, left))
+      this.#buffer = Buffer.allocUnsafeSlow(Math.min(chunkBytes, left))
+    return segment.file.readInto(this.#buffer, 0, Math.min(this.#buffer.length, left), position)
+  }
+
+  /** Checks the complete batches in the buffer. Returns their size, or the damage. */
+  #checkChunk(segment: Segment, position: number, length: number): number | Damage {
+    const buffer = this.#buffer
+    let at = 0
+    for (;;) {
+      const left = segment.size - position - at
+      if (left === 0) return at
+      if (length - at < Math.min(left, headerBytesMax)) {
+        if (at > 0) return at
+        return { position, reason: `the file ends after ${length} of ${left} bytes` }
+      }
+      const size = completeSizeAt(buffer, at, left)
+      if (size === 0 || size > batchBytesMax)
+        return { position: position + at, reason: this.#describeDamage(at, length, left) }
+      if (at + size > length) {
+        if (at > 0) return at
+        this.#buffer = Buffer.allocUnsafeSlow(size)
+        return 0
+      }
+      const reason = this.#acceptBatch(segment, at, position + at, size)
+      if (reason !== null) return { position: position + at, reason }
+      at += size
+    }
+  }
+
+  #describeDamage(at: number, length: number, left: number): string {
+    const end = Math.min(length, at + headerBytesMax)
+    for (let index = at; index < end; index++) {
+      if (this.#buffer[index] !== 0) return `no complete batch in the last ${left} bytes`
+    }
+    return `the last ${left} bytes begin with zeros`
+  }
+
+  /** Checks one batch and adds it to indexes, epochs and producer state. Returns what is wrong with it, or null. */
+  #acceptBatch(segment: Segment, at: number, position: number, size: number): string | null {
+    const state = this.#state
+    const buffer = this.#buffer
+    const first = baseOffsetAt(buffer, at)
+    const last = lastOffsetAt(buffer, at)
+    if (!isIntactAt(buffer, at)) return `the checksum of the batch at offset ${first} does not match`
+    if (first < state.logEndOffset || last < first) {
+      return `a batch has offsets ${first} to ${last}, expected ${state.logEndOffset}`
+    }
+    if (!segment.canHold(last)) return `offset ${last} is too far from the base offset of the segment`
+    if (magic(buffer, at) === 2 && hasProducerId(buffer, at)) {
+      const reason = this.#noteProducer(segment, at, first)
+      if (reason !== null) return reason
+    }
+    segment.noteBatch(position, size, last, maxTimestampAt(buffer, at), state.config.indexIntervalBytes)
+    const epoch = leaderEpochAt(buffer, at)
+    if (epoch > state.epochs.latestEpoch) state.epochs.assign(epoch, this.#startOfEpoch(epoch, first))
+    state.logEndOffset = last + 1
+    return null
+  }
+
+  /**
+   * The start offset of an epoch whose first batch is at `first`. Compaction may have removed earlier batches of it.
+   */
+  #startOfEpoch(epoch: number, first: number): number {
+    const known = this.#knownEpochs.find(([candidate]) => candidate === epoch)?.[1] ?? first
+    return known < first && known >= this.#state.logEndOffset ? known : first
+  }
+
+  #noteProducer(segment: Segment, at: number, firstOffset: number): string | null {
+    if (this.#producers === null) {
+      if (!isControl(this.#buffer, at)) return null
+      this.#producers = this.#state.loadProducers(firstOffset)
+    }
+    try {
+      const ended = this.#producers.apply(this.#buffer, at)
+      if (ended?.isAborted === true) segment.aborted.append(ended)
+      return null
+    } catch (error) {
+      if (error instanceof InvalidRecordError) return error.message
+      throw error
+    }
+  }
+
+  /** Returns the position of a batch that is certainly on the device. Checking starts there. */
+  #trustedPosition(segment: Segment): number {
+    const index = segment.offsetIndex
+    index.file.truncate(index.countSound(this.#recoveryPoint, segment.size))
+    for (let slot = index.count - 1; slot >= 0; slot--) {
+      const position = index.positionAt(slot)
+      const indexedOffset = index.offsetAt(slot)
+      const header = segment.file.read(position, headerBytesMax)
+      const isSound = completeSizeAt(header, 0, segment.size - position) > 0
+      if (!isSound || lastOffsetAt(header, 0) !== indexedOffset) continue
+      // Remove this entry too, because checking its batch adds it again.
+      index.file.truncate(slot)
+      this.#trustTimes(segment, indexedOffset)
+      this.#findMaxTimestamp(segment, position)
+      return position
+    }
+    return this.#resetIndexes(segment)
+  }
+
+  /** Removes entries at the end of the time index that do not match a batch: a crash may have damaged them. */
+  #trustTimes(segment: Segment, endOffset: number): void {
+    const times = segment.timeIndex
+    const { cursor } = this.#state.environment
+    times.file.truncate(times.countSound(endOffset))
+    for (let last = times.count - 1; last >= 0; last--) {
+      const offset = times.offsetAt(last)
+      const timestamp = times.timestampAt(last)
+      const isFound = segment.find(offset, this.#found) && lastOffsetAt(cursor.buffer, cursor.at) === offset
+      if (isFound && maxTimestampAt(cursor.buffer, cursor.at) === timestamp) return
+      times.file.truncate(last)
+    }
+  }
+
+  /** Computes the greatest timestamp. The time index may have lost more entries than the offset index. */
+  #findMaxTimestamp(segment: Segment, end: number): void {
+    const times = segment.timeIndex
+    const last = times.count - 1
+    let timestamp = last < 0 ? -1 : times.timestampAt(last)
+    let offset = last < 0 ? segment.baseOffset : times.offsetAt(last)
+    const cursor = this.#state.environment.cursor
+    cursor.start(segment.file, segment.offsetIndex.lookup(offset), end)
+    while (cursor.next()) {
+      if (maxTimestampAt(cursor.buffer, cursor.at) <= timestamp) continue
+      timestamp = maxTimestampAt(cursor.buffer, cursor.at)
+      offset = lastOffsetAt(cursor.buffer, cursor.at)
+    }
+    segment.setTimestamps(timestamp, offset, 0)
+  }
+
+  #resetIndexes(segment: Segment): number {
+    segment.offsetIndex.file.truncate(0)
+    segment.timeIndex.file.truncate(0)
+    segment.setTimestamps(-1, segment.baseOffset, 0)
+    return 0
+  }
+
+  #baseOffsetAtFile(segment: Segment, position: number): number {
+    return baseOffsetAt(segment.file.read(position, headerBytesMax), 0)
+  }
+
+  /** Whether no intact batch and no other segment follows the damage in segment `index`. */
+  #isEnd(index: number, position: number): boolean {
+    const { segments, logEndOffset } = this.#state
+    const segment = segments[index]!
+    const rest = segment.file.read(position, Math.min(segment.size - position, searchedBytesMax))
+    let isEnd = index === segments.length - 1
+    for (let at = 1; isEnd && at + headerBytesMax <= rest.length; at++) {
+      if (magic(rest, at) !== currentMagic || completeSizeAt(rest, at, rest.length - at) === 0) continue
+      isEnd = baseOffsetAt(rest, at) < logEndOffset || !isIntactAt(rest, at)
+    }
+    return isEnd
+  }
+
+  /** Keeps what follows the damage, unless that is only the torn end which a crash leaves. */
+  #setAside(index: number, { position, reason }: Damage): void {
+    const state = this.#state
+    const { size, file } = state.segments[index]!
+    // A segment that Kafka has preallocated (`log.preallocate`) ends with up to a gigabyte of zeros.
+    const isSearched =
+      size - position <= searchedBytesMax || file.read(size - chunkBytes, chunkBytes).every(byte => byte === 0)
+    const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint
+    if (!wasSynced && isSearched && this.#isEnd(index, position)) return
+    const cut = { index, position, startOffset: state.logEndOffset, endOffset: null }
+    setEndAside(state, cut, { kind: 'loss', reason: `the log was damaged: ${reason}`, timeMs: this.#nowMs })
+  }
+
+  /** Throws LogError if an intact batch follows the damage in segment `index`. */
+  #expectEnd(index: number, { position, reason }: Damage): void {
+    if (this.#isEnd(index, position)) return
+    const segment = this.#state.segments[index]!
+    const text =
+      `${segment.pathOf(logSuffix)} is damaged at byte ${position} (${reason}), but later batches are intact. ` +
+      'The disk has changed the file: a crash damages only the end. Restore the file from a backup. If other nodes ' +
+      'have copies of this log, you can also remove the directory and format it again.'
+    throw new LogError('KAFKA_STORAGE_ERROR', text)
+  }
+
+  /** Truncates the log at the damage in segment `index`, and removes all later segments. */
+  #cut(index: number, damage: Damage): RecoveryReport['truncated'] {
+    const state = this.#state
+    const segment = state.segments[index]!
+    const removed = state.segments.slice(index + 1)
+    let bytes = segment.size - damage.position
+    state.noteTruncation(state.logEndOffset)
+    for (const later of removed) {
+      bytes += later.size
+      later.removeFiles()
+    }
+    // Sync the folder: after another crash the removed segments could return and be taken for later records.
+    if (removed.length > 0) state.environment.disk.syncDirectory(state.place.path)
+    state.segments.length = index + 1
+    segment.truncate(damage.position, state.logEndOffset)
+    state.size = state.segments.reduce((size, one) => size + one.size, 0)
+    state.removeSnapshots(offset => offset > state.logEndOffset)
+    state.namesChanged()
+    return {
+      segment: segment.pathOf(logSuffix),
+      bytes,
+      segments: removed.length,
+      reason: `at byte ${damage.position}: ${damage.reason}`,
+    }
+  }
+}

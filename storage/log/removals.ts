@@ -1,0 +1,136 @@
+import type { Disk } from '../disk.js'
+
+/** The log directory of the files to remove. */
+export interface RemovalHost {
+  readonly disk: Disk
+  /** Why the directory is offline, null while it is not. */
+  readonly failure: Error | null
+  /** Bytes that this process appended to files that are removed now. */
+  bytesRemoved: number
+  /** Takes the directory offline and returns the error to throw. */
+  fail(action: string, cause: unknown): Error
+}
+
+interface Removal {
+  path: string
+  readonly dueMs: number
+  readonly isFolder: boolean
+  readonly appendedBytes: number
+  readonly onGone: (() => void) | undefined
+  /** How often the removal was postponed. */
+  readonly retries: number
+}
+
+/** On Windows, a program that has a file open can prevent its removal. The removal is then tried again for an hour. */
+const retryMs = 60_000
+const retriesMax = 60
+
+/**
+ * Removes files and folders of a log directory after their delay. A path has at most one removal: when a newer file
+ * takes the name, the older one is gone, and its removal must not hit the newer one.
+ */
+export class Removals {
+  /** Called for each addition with the time at which it is due, ms since 1970. */
+  onAdded: ((dueMs: number) => void) | null = null
+  readonly #host: RemovalHost
+  readonly #waiting = new Set<Removal>()
+  /** The removals that have not begun, by folder and path, so that a rename does not look at all of them. */
+  readonly #byFolder = new Map<string, Map<string, Removal>>()
+  /** Resolves when the removals that have begun are over; null if none runs. */
+  #running: Promise<void> | null = null
+
+  constructor(host: RemovalHost) {
+    this.#host = host
+  }
+
+  /**
+   * Removes a file, or a folder with its content, at `dueMs` (ms since 1970). `appendedBytes`: bytes that this process
+   * appended to it. `onGone` is called before the removal begins, or when the path is added again.
+   */
+  add(path: string, dueMs: number, isFolder: boolean, appendedBytes = 0, onGone?: () => void): void {
+    const replaced = this.#at(path)
+    if (replaced !== undefined) {
+      this.#waiting.delete(replaced)
+      this.#host.bytesRemoved += replaced.appendedBytes
+      replaced.onGone?.()
+    }
+    this.#add({ path, dueMs, isFolder, appendedBytes, onGone, retries: 0 })
+  }
+
+  #at(path: string): Removal | undefined {
+    return this.#byFolder.get(folderOf({ path }))?.get(path)
+  }
+
+  #add(removal: Removal): void {
+    this.#waiting.add(removal)
+    this.#index(removal)
+    this.onAdded?.(removal.dueMs)
+  }
+
+  /** Updates the paths of the files in a folder that was renamed. */
+  follow(from: string, to: string): void {
+    const moved = this.#byFolder.get(from)?.values() ?? []
+    this.#byFolder.delete(from)
+    for (const removal of moved) {
+      removal.path = to + removal.path.slice(from.length)
+      this.#index(removal)
+    }
+  }
+
+  #index(removal: Removal): void {
+    const folder = folderOf(removal)
+    this.#byFolder.set(folder, (this.#byFolder.get(folder) ?? new Map<string, Removal>()).set(removal.path, removal))
+  }
+
+  #unindex(removal: Removal): void {
+    const others = this.#byFolder.get(folderOf(removal))!
+    others.delete(removal.path)
+    if (others.size === 0) this.#byFolder.delete(folderOf(removal))
+  }
+
+  /** When the next removal is due, ms since 1970; Infinity if there is none. */
+  get nextDueMs(): number {
+    return [...this.#waiting].reduce((due, removal) => Math.min(due, removal.dueMs), Infinity)
+  }
+
+  /**
+   * Removes all that is due at `nowMs`, ms since 1970, one at a time and after the removals of earlier calls. Throws
+   * KAFKA_STORAGE_ERROR if the disk fails.
+   */
+  async removeDue(nowMs: number): Promise<void> {
+    const due = [...this.#waiting].filter(removal => removal.dueMs <= nowMs)
+    if (due.length === 0 || this.#host.failure !== null) return
+    for (const removal of due) this.#waiting.delete(removal)
+    const removed = this.#running?.then(() => this.#remove(due, nowMs)) ?? this.#remove(due, nowMs)
+    const running = removed.catch(() => {})
+    this.#running = running
+    try {
+      await removed
+    } finally {
+      if (this.#running === running) this.#running = null
+    }
+  }
+
+  async #remove(due: readonly Removal[], nowMs: number): Promise<void> {
+    const host = this.#host
+    for (const removal of due) {
+      if (host.failure !== null) return
+      if (this.#at(removal.path) !== removal) continue
+      this.#unindex(removal)
+      removal.onGone?.()
+      const { path, isFolder, appendedBytes, retries } = removal
+      try {
+        await (isFolder ? host.disk.removeDirectoryAsync(path) : host.disk.removeAsync(path))
+        host.bytesRemoved += appendedBytes
+      } catch (error) {
+        const isBusy = (error as NodeJS.ErrnoException).code === 'EBUSY'
+        if (!isBusy || retries === retriesMax) throw host.fail('removing deleted files', error)
+        if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + retryMs, retries: retries + 1 })
+      }
+    }
+  }
+}
+
+function folderOf({ path }: Pick<Removal, 'path'>): string {
+  return path.slice(0, path.lastIndexOf('/'))
+}

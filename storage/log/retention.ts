@@ -1,0 +1,140 @@
+import { deletedSuffix } from '../file-names.js'
+import type { Segment } from '../segment/segment.js'
+import type { Appender } from './appender.js'
+import { expectOrderedBounds } from './invariants.js'
+import type { LogState } from './log-state.js'
+import type { DeletedSegment } from './log-types.js'
+import { expectCopied } from './tiering-invariants.js'
+
+type Reason = DeletedSegment['reason']
+
+/** What retention has to do with a log now. */
+export interface RetentionPlan {
+  /** The numbers of segments to delete for each reason, from the first segment on. */
+  readonly sweeps: { readonly reason: Reason; readonly count: number }[]
+  /** Their sum. */
+  count: number
+  /** The active segment is rolled: it is deleted, or it is past the local retention and has to be copied first. */
+  rolls: boolean
+  /** More segments can be left to the object store after `repairSnapshots` and a sync of the log. */
+  needsSync: boolean
+}
+
+/**
+ * Deletes the oldest segments: those below the log start offset and, if `cleanup.policy` has delete, those that exceed
+ * `retention.bytes` or `retention.ms`. Keeps all segments above the high watermark. The log start offset moves along.
+ *
+ * A log that is copied to the object store follows `local.retention.*` instead, deletes only segments that are copied
+ * completely, and keeps its start offset.
+ */
+export function deleteOldSegments(
+  state: LogState,
+  appender: Appender,
+  nowMs: number,
+  highWatermark: number,
+): readonly DeletedSegment[] {
+  const deleted: DeletedSegment[] = []
+  const { sweeps, count: total, rolls } = planRetention(state, nowMs, highWatermark)
+  if (total === 0 && !rolls) return deleted
+  state.environment.guarded(`deleting segments of ${state.place.path}`, () => {
+    // The epochs of deleted batches cannot be rebuilt.
+    if (total > 0 && isCopying(state) && (state.epochs.isDirty || !state.areEpochsDurable)) state.storeEpochs()
+    // Keep one segment for appends.
+    if (rolls) appender.roll(nowMs)
+    for (const { reason, count } of sweeps) {
+      deleted.push(...removeFirst(state, Math.min(count, state.segments.length - 1), nowMs, reason))
+    }
+  })
+  return deleted
+}
+
+/** What `deleteOldSegments` would do. It changes nothing, and keeps the timestamps and the epochs that it reads. */
+export function planRetention(state: LogState, nowMs: number, highWatermark: number): RetentionPlan {
+  const { config, environment, segments } = state
+  const plan: RetentionPlan = { sweeps: [], count: 0, rolls: false, needsSync: false }
+  // An empty log has nothing to delete. Find that out without reading files.
+  if (segments.length === 1 && state.active.size === 0) return plan
+  const tiering = isCopying(state) ? config.tiering! : null
+  let bytesLeft = state.size
+  const mustStay = (next: Segment | undefined): boolean => {
+    if (tiering === null || (next !== undefined && next.baseOffset <= state.logStartOffset)) return false
+    if (next === undefined) plan.rolls = true
+    if (next === undefined || next.baseOffset - 1 > state.highestRemoteOffset) return true
+    // The name of the next segment and its producer snapshot must be on the device: they replace these batches.
+    plan.needsSync = !state.isDurableFrom(next)
+    return plan.needsSync
+  }
+  const sweep = (reason: Reason, isOld: (segment: Segment, next: Segment | undefined) => boolean): void => {
+    const first = plan.count
+    for (; plan.count < segments.length; plan.count++) {
+      const segment = segments[plan.count]!
+      const next = segments[plan.count + 1]
+      const end = next === undefined ? state.logEndOffset : next.baseOffset
+      if (highWatermark < end || (next === undefined && segment.size === 0)) break
+      if (!isOld(segment, next) || mustStay(next)) break
+      bytesLeft -= segment.size
+    }
+    if (plan.count > first) plan.sweeps.push({ reason, count: plan.count - first })
+  }
+  environment.guarded(`deleting segments of ${state.place.path}`, () => {
+    sweep('log start offset', (_, next) => next !== undefined && next.baseOffset <= state.logStartOffset)
+    if (tiering === null && !config.cleanupPolicy.delete) return
+    const kind = tiering === null ? '' : 'local.'
+    const bytes = tiering?.localRetentionBytes ?? config.retentionBytes
+    const ms = tiering?.localRetentionMs ?? config.retentionMs
+    if (bytes >= 0) sweep(`${kind}retention.bytes`, segment => bytesLeft - bytes >= segment.size)
+    const timeOf = (segment: Segment): number =>
+      // A timestamp in the future must not keep a copied segment, and all later ones, on the disk.
+      tiering !== null && segment.largestTimestamp > nowMs ? segment.modifiedMs : segment.largestTimestamp
+    if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, segment => nowMs - timeOf(segment) > ms)
+    if (tiering !== null && plan.count > 0) void state.epochs
+  })
+  if (plan.count === segments.length) plan.rolls = true
+  return plan
+}
+
+function isCopying({ config }: LogState): boolean {
+  return config.tiering?.isCopyDisabled === false
+}
+
+function removeFirst(state: LogState, count: number, nowMs: number, reason: Reason): DeletedSegment[] {
+  const first = state.segments[count]!.baseOffset
+  if (first > state.logStartOffset && !isCopying(state)) moveStart(state, first)
+  expectCopied(state, state.segments[count]!)
+  // Segments below the start may have no copy. With an older start after a crash, the log would have a gap there.
+  const givesUpRecords = count > 0 && state.segments[0]!.baseOffset < state.logStartOffset
+  if (givesUpRecords && state.isTiered && state.hasPlainName) state.environment.checkpointLogStarts()
+  const removed = state.segments.splice(0, count)
+  for (const segment of removed) {
+    state.size -= segment.size
+    discard(state, segment, nowMs)
+  }
+  state.discardSnapshots(offset => offset < first, nowMs)
+  return removed.map(({ baseOffset, size: bytes }) => ({ baseOffset, bytes, reason }))
+}
+
+/**
+ * Deletes a segment that is no longer part of the log: renames its files now and removes them after
+ * `file.delete.delay.ms`.
+ */
+export function discard(state: LogState, segment: Segment, nowMs: number): void {
+  segment.isRemoved = true
+  const { removals } = state.environment
+  const [batches, ...indexes] = segment.paths().map(path => path + deletedSuffix)
+  const dueMs = nowMs + state.config.fileDeleteDelayMs
+  // Take the names before the rename, because an earlier segment with this base offset may still have them.
+  removals.add(batches!, dueMs, false, segment.appendedBytes, () => segment.giveUpFiles())
+  for (const path of indexes) removals.add(path, dueMs, false)
+  segment.changeSuffix(deletedSuffix)
+  state.namesChanged()
+  segment.close()
+}
+
+/** Sets the log start offset. The caller checks that `offset` is in the log and above the present start. */
+export function moveStart(state: LogState, offset: number): void {
+  expectOrderedBounds(state, offset, state.logEndOffset)
+  state.logStartOffset = offset
+  state.isTouched = true
+  if (state.areEpochsLoaded) state.epochs.truncateStart(offset)
+  if (state.areProducersLoaded) state.producers.startMoved(offset)
+}

@@ -1,0 +1,189 @@
+import { partitionMetadataName } from '../file-names.js'
+import { LogError } from './log-error.js'
+import type { LogState } from './log-state.js'
+
+interface Waiting {
+  readonly promise: Promise<void>
+  readonly resolve: () => void
+  readonly reject: (error: unknown) => void
+}
+
+const done = Promise.resolve()
+
+/**
+ * Syncs a log by group commit: one round serves all callers that wait, and callers during a round share the next one. A
+ * round also syncs what the batches need (file names, topic id, leader epochs, aborted transactions) and then advances
+ * the recovery point.
+ */
+export class Syncer {
+  readonly #state: LogState
+  #isRunning = false
+  #waiting: Waiting | null = null
+  /** What the next round in the background has to sync. Any round that starts meanwhile does that work too. */
+  #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
+  /** The running round syncs up to this offset. */
+  #target = 0
+
+  readonly #runInBackground = (): Promise<void> => this.#run(this.#background === 'whole').catch(ignoreDiskError)
+
+  constructor(state: LogState) {
+    this.#state = state
+  }
+
+  /** Resolves when all batches that were appended before the call are on the device. */
+  sync(): Promise<void> {
+    const state = this.#state
+    if (state.environment.failure !== null) return Promise.reject(state.environment.offlineError())
+    if (state.isClosed) return Promise.reject(state.closedError())
+    const isSynced = state.recoveryPoint >= state.logEndOffset && !this.#hasUnsyncedFiles()
+    if (isSynced && !this.#isRunning && state.environment.io.isWritten(state.place.path)) return done
+    return this.#isRunning ? this.#wait() : this.#run(true)
+  }
+
+  /**
+   * Syncs rolled segments, truncations of the active segment, and new files, when it is the turn of this log. An error
+   * takes the directory offline and is not thrown here.
+   */
+  syncRolled(): void {
+    if (this.#background === 'nothing') this.#background = 'rolled'
+    this.#queueInBackground()
+  }
+
+  /** Like `syncRolled`, but also syncs the batches of the active segment. */
+  syncInBackground(): void {
+    this.#background = 'whole'
+    this.#queueInBackground()
+  }
+
+  /**
+   * Syncs at once, on the event loop, if only batches of the active segment are missing; else returns false. For
+   * callers that cannot allow appends in the meantime.
+   */
+  syncRest(): boolean {
+    const state = this.#state
+    const { active, environment } = state
+    const isMore = this.#isRunning || this.#hasUnsyncedFiles() || state.recoveryPoint < active.baseOffset
+    if (isMore || active.hasAbortedIndex || !state.areEpochsDurable) return false
+    environment.guarded(`syncing ${state.place.path}`, () => active.syncNow())
+    state.recoveryPoint = state.logEndOffset
+    state.unflushedSinceMs = Infinity
+    return true
+  }
+
+  /** The log was truncated to `offset`, so the running round syncs nothing above it. */
+  lower(offset: number): void {
+    this.#target = Math.min(this.#target, offset)
+  }
+
+  #queueInBackground(): void {
+    if (!this.#isRunning) this.#state.environment.backgroundSyncs.add(this.#runInBackground)
+  }
+
+  #wait(): Promise<void> {
+    if (this.#waiting === null) {
+      let resolve: Waiting['resolve'] = () => {}
+      let reject: Waiting['reject'] = () => {}
+      const promise = new Promise<void>((resolveIt, rejectIt) => {
+        resolve = resolveIt
+        reject = rejectIt
+      })
+      this.#waiting = { promise, resolve, reject }
+    }
+    return this.#waiting.promise
+  }
+
+  async #run(isWhole: boolean): Promise<void> {
+    this.#isRunning = true
+    this.#background = 'nothing'
+    this.#state.environment.backgroundSyncs.remove(this.#runInBackground)
+    try {
+      await this.#round(isWhole)
+    } catch (error) {
+      if (this.#state.isClosed) throw this.#state.closedError()
+      throw this.#state.environment.fail(`syncing ${this.#state.place.path}`, error)
+    } finally {
+      this.#isRunning = false
+      this.#next()
+    }
+  }
+
+  #next(): void {
+    const waiting = this.#waiting
+    this.#waiting = null
+    if (waiting !== null) this.#run(true).then(waiting.resolve, waiting.reject)
+    else if (this.#background !== 'nothing') this.#queueInBackground()
+  }
+
+  async #round(isWhole: boolean): Promise<void> {
+    const state = this.#state
+    if (state.environment.failure !== null) throw state.environment.offlineError()
+    if (state.isClosed) throw state.closedError()
+    this.#target = isWhole ? state.logEndOffset : state.active.baseOffset
+    // Start with the segment of the last synced record: its batches are on the device, but its indexes may not be.
+    const from = Math.max(0, state.segmentIndexOf(state.recoveryPoint - 1))
+    const active = state.active
+    const segments = state.segments
+      .slice(from)
+      .filter(segment => isWhole || segment !== active || active.isTruncationUnsynced)
+    const waiting = segments.map(segment => segment.sync(segment !== active))
+    waiting.push(this.#syncSmallFiles())
+    // A segment counts as synced from the moment at which `syncNow` has put its sync into the queue.
+    waiting.push(state.environment.io.whenWritten(state.place.path))
+    await Promise.all(waiting)
+    // Sync names after contents, so that each name stands for a complete file. Sync epochs after names, so that no
+    // removed batch returns without its epoch.
+    do await this.#syncNames()
+    while (state.areNamesDirty)
+    state.syncingSnapshots = []
+    // Epochs matter only for batches below the recovery point.
+    if (this.#target > state.recoveryPoint) await state.syncEpochs()
+    const target = Math.min(this.#target, state.logEndOffset)
+    if (target > state.recoveryPoint) state.recoveryPoint = target
+    if (state.recoveryPoint >= state.logEndOffset) state.unflushedSinceMs = Infinity
+  }
+
+  #hasUnsyncedFiles(): boolean {
+    const { areNamesDirty, isFolderDirty, isMetadataDurable, unsyncedSnapshots } = this.#state
+    return areNamesDirty || isFolderDirty || !isMetadataDurable || unsyncedSnapshots.length > 0
+  }
+
+  async #syncSmallFiles(): Promise<void> {
+    const state = this.#state
+    const snapshots = state.unsyncedSnapshots
+    state.unsyncedSnapshots = []
+    state.syncingSnapshots = snapshots
+    const waiting = snapshots.map(offset => this.#syncFile(state.snapshotPath(offset)))
+    if (!state.isMetadataDurable) {
+      state.namesChanged()
+      waiting.push(this.#syncFile(state.pathOf(partitionMetadataName)))
+    }
+    await Promise.all(waiting)
+    state.isMetadataDurable = true
+  }
+
+  async #syncFile(path: string): Promise<void> {
+    const { disk } = this.#state.environment
+    // The file may have been removed in the meantime.
+    if (!disk.exists(path)) return
+    const file = disk.open(path)
+    try {
+      await file.sync()
+    } finally {
+      file.close()
+    }
+  }
+
+  async #syncNames(): Promise<void> {
+    const state = this.#state
+    if (state.areNamesDirty) await state.syncNames()
+    await state.syncFolder()
+  }
+}
+
+/**
+ * Ignores disk errors of a round without callers: the directory is offline, which is reported elsewhere. Other errors
+ * are bugs and end the process.
+ */
+function ignoreDiskError(error: unknown): void {
+  if (!(error instanceof LogError)) throw error
+}

@@ -1,0 +1,127 @@
+import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
+import { type FoundRecord, findTimestamp, type TimestampQuery } from '#protocol/records/find-timestamp.js'
+import type { RunBatchJob } from '#protocol/records/jobs.js'
+import { searchedOnLoopBytesMax } from '#protocol/records/loop-limits.js'
+import { isMissing } from '../disk-error.js'
+import { lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
+import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
+import type { Segment } from '../segment/segment.js'
+import { LogError } from './log-error.js'
+import type { LogState } from './log-state.js'
+import type { TimestampOffset } from './log-types.js'
+
+const attemptsMax = 3
+
+/** See PartitionLog.offsetForTime. */
+export function offsetForTime(
+  state: LogState,
+  timestamp: number,
+  maxOffset: number,
+  runJob?: RunBatchJob,
+): Promise<TimestampOffset | null> {
+  const { logStartOffset } = state
+  return guarded(state, async () => {
+    const isBatch = (buffer: Buffer, at: number) =>
+      maxTimestampAt(buffer, at) >= timestamp && lastOffsetAt(buffer, at) >= logStartOffset
+    const wanted = { timestamp, isExact: false, offsetMin: logStartOffset }
+    const startIn = (segment: Segment): number => {
+      if (segment.isRemoved || state.isClosed || segment.largestTimestamp < timestamp) return -1
+      const slot = segment.timeIndex.slotOf(timestamp)
+      const indexed = slot < 0 ? segment.baseOffset : segment.timeIndex.offsetAt(slot)
+      return segment.offsetIndex.lookup(Math.max(indexed, logStartOffset))
+    }
+    for (const segment of [...state.segments]) {
+      const from = await state.environment.io.read(() => startIn(segment))
+      if (from === -1) continue
+      const result = await findRecord(state, segment, from, isBatch, wanted, runJob)
+      // Without a result, go on to the next segment: the matching record here may be below the log start offset.
+      if (result !== null) return result.offset < maxOffset ? result : null
+    }
+    return null
+  })
+}
+
+/** See PartitionLog.offsetOfMaxTimestamp. */
+export function offsetOfMaxTimestamp(state: LogState, runJob?: RunBatchJob): Promise<TimestampOffset | null> {
+  return guarded(state, async () => {
+    const { io } = state.environment
+    let latest = state.segments[0]!
+    let greatest = -Infinity
+    for (const segment of [...state.segments]) {
+      const timestamp = await io.read(() => (segment.isRemoved || state.isClosed ? -Infinity : segment.maxTimestamp))
+      if (timestamp <= greatest) continue
+      latest = segment
+      greatest = timestamp
+    }
+    const isGone = (): boolean => latest.isRemoved || state.isClosed
+    const from = await io.read(() => (isGone() ? -1 : latest.offsetIndex.lookup(latest.maxTimestampOffset)))
+    const isBatch = (buffer: Buffer, at: number) => maxTimestampAt(buffer, at) === greatest
+    const wanted = { timestamp: greatest, isExact: true, offsetMin: -Infinity }
+    return from === -1 ? null : findRecord(state, latest, from, isBatch, wanted, runJob)
+  })
+}
+
+/** The first wanted record. Searches the batches from `position` on that `isBatch` accepts. */
+async function findRecord(
+  state: LogState,
+  segment: Segment,
+  position: number,
+  isBatch: (buffer: Buffer, at: number) => boolean,
+  wanted: Omit<TimestampQuery, 'recordBytesMax'>,
+  runJob: RunBatchJob | undefined,
+): Promise<TimestampOffset | null> {
+  const query = { ...wanted, recordBytesMax: state.config.maxDecompressedMessageBytes }
+  const { truncations } = segment
+  const isStale = (): boolean => state.isClosed || segment.isRemoved || segment.truncations !== truncations
+  let size = 0
+  const isBefore = (batch: ScannedBatch): boolean => {
+    if (isBatch(batch.buffer, batch.at)) size = batch.size
+    return size === 0
+  }
+  for (; position < segment.size; position += size) {
+    size = 0
+    position = await scanHeaders(segment, position, isBefore, isStale)
+    if (position === -1 || size === 0) return null
+    const batch = Buffer.allocUnsafe(size)
+    if ((await segment.file.readIntoAsync(batch, 0, size, position)) < size || isStale()) return null
+    const found = await findInBatch(batch, query, runJob)
+    if (found !== null) return { ...found, leaderEpoch: leaderEpochAt(batch, 0) }
+  }
+  return null
+}
+
+/** Searches the start of a batch on the event loop, and leaves a longer search to a job. */
+export async function findInBatch(
+  bytes: Buffer,
+  query: TimestampQuery,
+  runJob?: RunBatchJob,
+): Promise<FoundRecord | null> {
+  try {
+    const steps = findTimestamp(bytes, query, runJob === undefined ? Infinity : searchedOnLoopBytesMax)
+    for (;;) {
+      const step = steps.next()
+      if (step.done === true) return step.value
+    }
+  } catch (error) {
+    if (!(error instanceof LargeBatchError)) throw error
+    return runJob!({ kind: 'find', bytes, query })
+  }
+}
+
+async function guarded<T>(state: LogState, run: () => Promise<T | null>): Promise<T | null> {
+  if (state.environment.failure !== null) throw state.environment.offlineError()
+  try {
+    // A search that lost a segment to retention or compaction may have missed its match, so it is repeated.
+    for (let attempt = 1; ; attempt++) {
+      const segments = [...state.segments]
+      const found = await run().catch(error => (isMissing(error) ? null : Promise.reject(error)))
+      if (attempt === attemptsMax || state.isClosed || !segments.some(({ isRemoved }) => isRemoved)) return found
+    }
+  } catch (error) {
+    if (error instanceof InvalidRecordError) {
+      const code = error.kind === 'INVALID_RECORD' ? 'INVALID_RECORD' : 'CORRUPT_MESSAGE'
+      throw new LogError(code, error.message, { cause: error })
+    }
+    throw state.environment.fail(`searching ${state.place.path}`, error)
+  }
+}

@@ -1,0 +1,148 @@
+import type { FoundBatch } from '../segment/segment.js'
+import { setAllAside, setEndAside } from '../set-aside/dropped-records.js'
+import type { SetAsideCause } from '../set-aside/entry.js'
+import type { Appender } from './appender.js'
+import { expectOrderedBounds, expectReadyToTruncate } from './invariants.js'
+import { newSegment } from './log-loader.js'
+import type { LogState } from './log-state.js'
+import type { Syncer } from './syncer.js'
+import type { LocalBeginning } from './tiering-types.js'
+
+/**
+ * Truncates a log to `offset`: removes the batch that contains `offset` and all later ones.
+ *
+ * ```
+ * {[0,9] [10,30] [31,39]} {[40,99]}   truncated to 31   {[0,9] [10,30]}
+ * ```
+ *
+ * A tiered log has no producer state for offsets in its remote part. Truncated there, it continues at its start offset,
+ * and the follower takes the state from the object store again.
+ *
+ * With a `cause`, the removed records are set aside first.
+ */
+export function truncateTo(
+  state: LogState,
+  appender: Appender,
+  syncer: Syncer,
+  offset: number,
+  cause: SetAsideCause | null,
+): void {
+  appender.write()
+  if (offset >= state.logEndOffset) {
+    // The last epochs may have no batches yet. Truncate them too.
+    if (state.epochs.truncateEnd(state.logEndOffset)) state.environment.guarded('truncating', () => state.writeEpochs())
+    appender.forget()
+    return
+  }
+  // A segment that is removed can be linked. One that is emptied would have to be copied.
+  if (offset < state.segments[0]!.baseOffset || (offset === 0 && cause !== null)) {
+    const start = Math.min(offset, state.logStartOffset)
+    truncateFullyAndStartAt(state, appender, syncer, start, start, null, cause)
+    return
+  }
+  state.environment.guarded(`truncating ${state.place.path}`, () => {
+    lowerCheckpoints(state, syncer, offset)
+    expectReadyToTruncate(state, offset, appender.bytes)
+    const index = state.segmentIndexOf(offset)
+    const active = state.segments[index]!
+    const found: FoundBatch = { position: active.size, size: 0, baseOffset: offset }
+    const isFound = active.find(offset, found)
+    if (cause !== null) {
+      const startOffset = Math.min(offset, found.baseOffset)
+      setEndAside(state, { index, position: found.position, startOffset, endOffset: state.logEndOffset }, cause)
+    }
+    removeSegmentsAbove(state, offset)
+    const before = active.size
+    if (isFound) active.truncate(found.position, offset)
+    state.size -= before - active.size
+    state.logEndOffset = offset
+    state.logStartOffset = Math.min(offset, state.logStartOffset)
+    state.highestRemoteOffset = Math.min(offset - 1, state.highestRemoteOffset)
+    if (state.epochs.truncateEnd(offset)) {
+      // The truncated batches belong to an epoch that the leader does not have. Sync at once: after a power failure
+      // they could return before the batches that replace them, and nothing would look wrong.
+      active.syncTruncation()
+      state.writeEpochs()
+    }
+  })
+  settle(state, appender)
+  // Sync the truncated segment in the background now. Otherwise the next roll has to wait for it.
+  if (state.active.isTruncationUnsynced) syncer.syncRolled()
+}
+
+/**
+ * Removes all batches and continues the log at `offset`. The epochs and the producers of `history` are on the device
+ * before the new segment exists, so a crash leaves either all of them or an empty log at the old start offset.
+ */
+export function truncateFullyAndStartAt(
+  state: LogState,
+  appender: Appender,
+  syncer: Syncer,
+  offset: number,
+  logStartOffset = offset,
+  history: Pick<LocalBeginning, 'epochs' | 'producerSnapshot'> | null = null,
+  cause: SetAsideCause | null = null,
+): void {
+  expectOrderedBounds(state, logStartOffset, offset)
+  appender.write()
+  const createdMs = state.active.createdMs
+  // Load the epochs while the segments exist, because a malformed file is rebuilt from them.
+  const { epochs } = state
+  state.environment.guarded(`truncating ${state.place.path}`, () => {
+    lowerCheckpoints(state, syncer, offset)
+    expectReadyToTruncate(state, offset, appender.bytes)
+    if (cause !== null) setAllAside(state, cause)
+    for (const segment of [...state.segments].reverse()) segment.removeFiles()
+    state.removeSnapshots(() => true)
+    state.environment.disk.syncDirectory(state.place.path)
+    epochs.clear()
+    if (history !== null) {
+      for (const [epoch, start] of history.epochs) if (start < offset) epochs.assign(epoch, start)
+      epochs.truncateStart(logStartOffset)
+      state.environment.disk.replaceFile(state.snapshotPath(offset), history.producerSnapshot)
+      state.snapshots = [offset]
+      state.storeEpochs()
+    }
+    state.segments = [newSegment(state.environment, state.place, offset, createdMs)]
+    state.size = 0
+    state.logEndOffset = offset
+    state.logStartOffset = logStartOffset
+    state.highestRemoteOffset = logStartOffset < offset && state.isTiered ? offset - 1 : -1
+    if (epochs.isDirty) state.writeEpochs()
+    // Sync the folder: a log without segments would start at offset 0.
+    state.environment.disk.syncDirectory(state.place.path)
+  })
+  settle(state, appender)
+}
+
+/**
+ * Lowers the recovery point before a truncation. Otherwise a restart after a crash would trust batches that were
+ * appended later and never synced.
+ */
+function lowerCheckpoints(state: LogState, syncer: Syncer, offset: number): void {
+  syncer.lower(offset)
+  state.recoveryPoint = Math.min(state.recoveryPoint, offset)
+  if (state.checkpointedRecoveryPoint > offset) state.environment.checkpointRecoveryPoints()
+  state.noteTruncation(offset)
+}
+
+/**
+ * Removes segments from the last one back, so that a crash leaves no gap. Syncs the folder before new segments take
+ * their place.
+ */
+function removeSegmentsAbove(state: LogState, offset: number): void {
+  const kept = Math.max(1, state.segmentIndexOf(offset) + 1)
+  const removed = state.segments.splice(kept)
+  for (const segment of removed.reverse()) {
+    state.size -= segment.size
+    segment.removeFiles()
+  }
+  const hasSnapshots = state.removeSnapshots(snapshot => snapshot > offset)
+  if (removed.length > 0 || hasSnapshots) state.environment.disk.syncDirectory(state.place.path)
+}
+
+function settle(state: LogState, appender: Appender): void {
+  state.isTouched = true
+  state.forgetProducers()
+  appender.forget()
+}

@@ -1,0 +1,73 @@
+/** Reads that never make the event loop wait for the device. They cost no promise while their data is cached. */
+import { ColdRead } from '../cold-read.js'
+import type { PartitionLog } from './log.js'
+import type { ReadResult } from './log-types.js'
+import { isOutdated, readLocation } from './reader.js'
+
+/**
+ * Runs `read`, which must be safe to repeat. If it needs cold data, the result is a promise, and `read` runs again when
+ * that data is loaded. It suits lookups that read little, because all their data must fit the directory's small cache.
+ */
+export function lookUp<T>(log: PartitionLog, read: () => T): T | Promise<T> {
+  try {
+    return log.io.withoutWaiting(read)
+  } catch (error) {
+    if (!(error instanceof ColdRead)) throw error
+    return log.readWithoutBlocking(read)
+  }
+}
+
+/**
+ * Like `PartitionLog.readWithoutBlocking`, for a `read` that keeps what it has learned when it is interrupted. So it
+ * may read any amount.
+ */
+export function readInSteps<T>(log: PartitionLog, read: () => T): Promise<T> {
+  return log.state.environment.guardedAsync(`reading ${log.directoryPath}`, async () => {
+    for (;;) {
+      try {
+        return log.io.withoutWaiting(read)
+      } catch (error) {
+        if (!(error instanceof ColdRead)) throw error
+        await error.load()
+      }
+    }
+  })
+}
+
+/**
+ * `PartitionLog.read` with at least one batch, of any size. The result is a promise if the records are cold. Then the
+ * log may change during the read, and a caller whose records can be truncated must check that afterwards.
+ */
+export function readRecordsOf(
+  log: PartitionLog,
+  offset: number,
+  maxBytes: number,
+  maxOffset: number,
+): ReadResult | null | Promise<ReadResult | null> {
+  try {
+    return log.io.withoutWaiting(() => log.read(offset, maxBytes, maxOffset, true))
+  } catch (error) {
+    if (!(error instanceof ColdRead)) throw error
+    return readColdRecords(log, offset, maxBytes, maxOffset)
+  }
+}
+
+async function readColdRecords(
+  log: PartitionLog,
+  offset: number,
+  maxBytes: number,
+  maxOffset: number,
+): Promise<ReadResult | null> {
+  const location = readLocation()
+  while (await log.readWithoutBlocking(() => log.locate(offset, maxBytes, maxOffset, true, location))) {
+    const buffer = Buffer.allocUnsafe(location.length)
+    try {
+      const length = await log.readIntoAsync(location, buffer, 0)
+      return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }
+    } catch (error) {
+      // After a compaction, or a truncation of later records, the log still has the offset.
+      if (!isOutdated(location)) throw error
+    }
+  }
+  return null
+}

@@ -1,0 +1,162 @@
+import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import { ColdRead } from '../cold-read.js'
+import { metadataTopic } from '../file-names.js'
+import type { LogState } from '../log/log-state.js'
+import { lastOffsetAt } from '../segment/any-batch.js'
+import { HeaderCursor } from '../segment/header-cursor.js'
+import { type ScannedBatch, scanHeaders, wholeBatchBytesMax } from '../segment/header-scan.js'
+import type { Segment } from '../segment/segment.js'
+import { ProducerState } from './producer-state.js'
+import { decodeSnapshot, encodeSnapshot } from './snapshot.js'
+
+/** How much of a segment is read at a time. */
+const chunkBytes = 65_536
+/** At least this many bytes before a snapshot are searched for the last batches of its producers. */
+const recalledBytesMin = 262_144
+/** Within `withoutWaiting`, a longer replay runs off the event loop, even if its batches are cached. */
+const inlineReplayBytesMax = 262_144
+
+/**
+ * Loads the state of a log's producers at `endOffset`: from the newest snapshot that is not above it, and from the
+ * batches after that. `isClean`: the files are as a clean shutdown left them.
+ *
+ *   batches   ... [recalled ]|[replayed        ]|
+ *                      snapshot            endOffset
+ */
+export function loadProducerState(log: LogState, endOffset: number, isClean: boolean): ProducerState {
+  // The batches of the metadata log have no producer, so its truncations need no replay.
+  if (log.topic === metadataTopic) return new ProducerState(endOffset)
+  const state = loadSnapshot(log, endOffset)
+  if (state !== null) {
+    recallBatches(log, state)
+    return replay(log, state, endOffset)
+  }
+  // A clean shutdown writes a snapshot. Without one, a version of Kafka without producer state wrote the log.
+  if (isClean) return new ProducerState(endOffset)
+  return replay(log, new ProducerState(log.localStartOffset), endOffset)
+}
+
+/**
+ * The snapshot of the producers at the base offset of a segment. One that is missing or damaged is rebuilt off the
+ * event loop, from an earlier one and the batches, and is written. Resolves with null if `isOver` becomes true.
+ */
+export async function snapshotAt(log: LogState, offset: number, isOver: () => boolean): Promise<Buffer | null> {
+  const start = await log.environment.io.read(() => (isOver() ? null : loadSnapshot(log, offset)))
+  if (isOver()) return null
+  if (start?.endOffset === offset) return encodeSnapshot(start)
+  const state = start ?? new ProducerState(log.localStartOffset)
+  const from = state.endOffset
+  for (const segment of log.segments.slice(Math.max(0, log.segmentIndexOf(from)), log.segmentIndexOf(offset))) {
+    const visit = (batch: ScannedBatch): boolean => {
+      apply(state, from, segment, batch, batch.size <= wholeBatchBytesMax)
+      return true
+    }
+    if ((await scanHeaders(segment, 0, visit, isOver)) === -1) return null
+  }
+  if (isOver()) return null
+  const content = encodeSnapshot(state)
+  log.addSnapshot(offset, content)
+  log.isTouched = true
+  return content
+}
+
+/** Reads the newest snapshot that is not above `endOffset`. Removes those that are damaged. */
+function loadSnapshot(log: LogState, endOffset: number): ProducerState | null {
+  const { disk } = log.environment
+  for (let index = log.snapshots.length - 1; index >= 0; index--) {
+    const offset = log.snapshots[index]!
+    if (offset > endOffset) continue
+    const path = log.snapshotPath(offset)
+    // The file may have been removed by hand.
+    const state = disk.exists(path) ? decodeSnapshot(disk.readFile(path), offset) : null
+    if (state !== null) {
+      log.intactSnapshots.add(offset)
+      return state
+    }
+    log.intactSnapshots.delete(offset)
+    disk.remove(path)
+    log.snapshots.splice(index, 1)
+  }
+  return null
+}
+
+/** Applies the batches between the end of `state` and `endOffset`. */
+function replay(log: LogState, state: ProducerState, endOffset: number): ProducerState {
+  if (state.endOffset >= endOffset) return state
+  const parts = log.segments
+    .slice(Math.max(0, log.segmentIndexOf(state.endOffset)))
+    .filter(segment => segment.baseOffset < endOffset)
+    .map(segment => ({
+      segment,
+      position: segment.baseOffset < state.endOffset ? segment.offsetIndex.lookup(state.endOffset) : 0,
+    }))
+  const bytes = parts.reduce((sum, { segment, position }) => sum + segment.size - position, 0)
+  if (bytes > inlineReplayBytesMax && log.environment.io.mustNotWait) {
+    const { cuts } = log
+    const isOver = () => log.isClosed || log.areProducersLoaded || log.cuts !== cuts || log.logEndOffset !== endOffset
+    throw new ColdRead(log.place.path, () => log.scanOnce(() => replayOffLoop(log, state, parts, isOver)))
+  }
+  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(chunkBytes))
+  const from = state.endOffset
+  for (const { segment, position } of parts) {
+    cursor.start(segment.file, position, segment.size)
+    while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < endOffset)
+      apply(state, from, segment, cursor, false)
+  }
+  state.endOffset = endOffset
+  return state
+}
+
+/** Gives the log its producer state. If the log changes during the scan, the next attempt starts anew. */
+async function replayOffLoop(
+  log: LogState,
+  state: ProducerState,
+  parts: readonly { readonly segment: Segment; readonly position: number }[],
+  isOver: () => boolean,
+): Promise<void> {
+  const from = state.endOffset
+  for (const { segment, position } of parts) {
+    const visit = (batch: ScannedBatch): boolean => {
+      if (lastOffsetAt(batch.buffer, batch.at) >= log.logEndOffset) return false
+      apply(state, from, segment, batch, batch.size <= wholeBatchBytesMax)
+      return true
+    }
+    if ((await scanHeaders(segment, position, visit, isOver)) === -1) return
+  }
+  if (isOver()) return
+  state.endOffset = log.logEndOffset
+  log.producers = state
+}
+
+/** Applies a batch unless it ends before the offset `from`. `isWhole`: its records are in the buffer too. */
+function apply(state: ProducerState, from: number, segment: Segment, batch: ScannedBatch, isWhole: boolean): void {
+  const { buffer, at, position, size } = batch
+  if (lastOffsetAt(buffer, at) < from || magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) return
+  if (isControl(buffer, at) && !isWhole) state.apply(segment.file.read(position, size), 0)
+  else state.apply(buffer, at)
+}
+
+/**
+ * Adds the last batches of each producer before the snapshot, which holds only one of them. Producers send batches
+ * again whose acknowledgement they missed when the node was shut down, and these must be recognized as duplicates.
+ */
+function recallBatches(log: LogState, state: ProducerState): void {
+  const end = state.endOffset
+  const segment = log.segments[log.segmentIndexOf(end - 1)]
+  if (state.count === 0 || segment === undefined || end <= segment.baseOffset) return
+  const known = new ProducerState(segment.baseOffset)
+  const { offsetIndex } = segment
+  const endPosition = offsetIndex.lookup(end)
+  let position = endPosition
+  for (let back = 64; endPosition - position < recalledBytesMin && position > 0; back *= 4) {
+    position = back < end - segment.baseOffset ? offsetIndex.lookup(end - back) : 0
+  }
+  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(chunkBytes))
+  cursor.start(segment.file, position, segment.size)
+  while (cursor.next()) {
+    const { buffer, at } = cursor
+    if (lastOffsetAt(buffer, at) >= end) break
+    if (magic(buffer, at) === 2 && hasProducerId(buffer, at) && !isControl(buffer, at)) known.apply(buffer, at)
+  }
+  state.adoptBatches(known)
+}

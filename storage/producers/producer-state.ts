@@ -1,0 +1,339 @@
+import * as batch from '#protocol/records/batch.js'
+import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
+import { LogError } from '../log/log-error.js'
+import type { AbortedTransaction, ActiveProducer, AppendOptions, AppendOrigin } from '../log/log-types.js'
+import { ProducerEntry } from './producer-entry.js'
+import { type VerificationGuard, VerificationGuards, type VerificationRequest } from './verification-guards.js'
+
+/** How many producers a log remembers. Beyond that, it forgets the oldest one without an open transaction. */
+const producersMax = 200_000
+
+/** How many ended transactions a log remembers. */
+const decidedMax = 8192
+
+/** A transaction that a marker has ended. */
+interface DecidedTransaction {
+  readonly firstOffset: number
+  readonly markerOffset: number
+}
+
+/**
+ * The producer state of a log up to `endOffset`: epochs, last sequences and open transactions. It can be rebuilt from
+ * the batches.
+ */
+export class ProducerState {
+  /** All batches below this offset are included. */
+  endOffset: number
+  /** The batch that `findDuplicate` has found. */
+  duplicateBaseOffset = -1
+  duplicateLastOffset = -1
+  duplicateTimestamp = -1
+  readonly #entries = new Map<number, ProducerEntry>()
+  /** The search for a producer to forget continues here. A new iterator would pass all deleted entries again. */
+  #oldest = this.#entries.values()
+  /**
+   * Producer ids by the first offset of their open transaction. Offsets ascend, because transactions are added in this
+   * order.
+   */
+  readonly #open = new Map<number, number>()
+  /** Ended transactions whose marker may be above the high watermark, in the order of the markers. */
+  #decided: DecidedTransaction[] = []
+  /** Null until a transaction has to be verified. */
+  #guards: VerificationGuards | null = null
+
+  constructor(endOffset: number) {
+    this.endOffset = endOffset
+  }
+
+  get count(): number {
+    return this.#entries.size
+  }
+
+  entries(): IterableIterator<ProducerEntry> {
+    return this.#entries.values()
+  }
+
+  /** Adds an entry of a snapshot. Call `sortOpen` after the last one. */
+  load(entry: ProducerEntry): void {
+    this.#entries.set(entry.producerId, entry)
+    if (entry.transactionStart >= 0) this.#open.set(entry.transactionStart, entry.producerId)
+  }
+
+  sortOpen(): void {
+    const sorted = [...this.#open].sort((left, right) => left[0] - right[0])
+    this.#open.clear()
+    for (const [offset, producerId] of sorted) this.#open.set(offset, producerId)
+  }
+
+  /** Whether the log has this batch already. If so, the `duplicate...` properties describe it. */
+  findDuplicate(buffer: Uint8Array, position: number): boolean {
+    const entry = this.#entries.get(batch.producerId(buffer, position))
+    if (entry === undefined || entry.epoch !== batch.producerEpoch(buffer, position)) return false
+    const first = batch.baseSequence(buffer, position)
+    const slot = entry.slotOf(first, batch.lastSequence(buffer, position))
+    if (slot < 0) return false
+    this.duplicateLastOffset = entry.lastOffsetAt(slot)
+    this.duplicateBaseOffset = this.duplicateLastOffset - entry.offsetDeltaAt(slot)
+    this.duplicateTimestamp = entry.timestampAt(slot)
+    return true
+  }
+
+  /**
+   * Checks a batch against the state of its producer. Throws LogError: INVALID_PRODUCER_EPOCH,
+   * OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_TXN_STATE, TRANSACTION_COORDINATOR_FENCED.
+   */
+  check(buffer: Uint8Array, position: number, options: AppendOptions): void {
+    const producerId = batch.producerId(buffer, position)
+    const entry = this.#entries.get(producerId)
+    if (batch.isControl(buffer, position)) {
+      if (entry !== undefined) checkMarker(entry, buffer, position, options.transactionVersion ?? 0)
+      return
+    }
+    const guard = this.#guards?.get(producerId)
+    if (batch.isTransactional(buffer, position)) checkTransaction(entry, guard, buffer, position, options)
+    if (entry !== undefined) checkEpoch(entry, batch.producerEpoch(buffer, position))
+    if (guard !== undefined && options.origin === 'client') checkVerifiedSequence(entry, guard, buffer, position)
+    if (entry !== undefined) checkData(entry, buffer, position, options.origin)
+  }
+
+  /**
+   * Returns null if the producer has an open transaction in this log, which needs no verification. Otherwise returns
+   * the guard that the append needs. Throws LogError INVALID_PRODUCER_EPOCH.
+   */
+  beginVerification(request: VerificationRequest): VerificationGuard | null {
+    const { producerId, producerEpoch } = request
+    const entry = this.#entries.get(producerId)
+    if (entry !== undefined) checkEpoch(entry, producerEpoch)
+    if (isOpen(entry, producerEpoch)) return null
+    return (this.#guards ??= new VerificationGuards()).take(request)
+  }
+
+  /** Takes over the guards of `other`, which has the same batches. */
+  adoptGuards(other: ProducerState): void {
+    this.#guards = other.#guards
+  }
+
+  /**
+   * Adds a batch with assigned offsets. Returns the transaction that it ends, if it is a marker. The caller adds
+   * aborted ones (`isAborted`) to their index.
+   */
+  apply(buffer: Uint8Array, position: number): EndedTransaction | null {
+    const producerId = batch.producerId(buffer, position)
+    const lastOffset = batch.lastOffset(buffer, position)
+    this.endOffset = lastOffset + 1
+    if (batch.isControl(buffer, position)) return this.#applyMarker(producerId, buffer, position)
+    const isTransactional = batch.isTransactional(buffer, position)
+    if (isTransactional) this.#guards?.onBatch(producerId)
+    const entry = this.#entries.get(producerId) ?? this.#add(producerId)
+    entry.addBatch(
+      batch.producerEpoch(buffer, position),
+      batch.lastSequence(buffer, position),
+      lastOffset,
+      batch.lastOffsetDelta(buffer, position),
+      batch.maxTimestamp(buffer, position),
+    )
+    if (isTransactional && entry.transactionStart < 0) {
+      entry.transactionStart = batch.baseOffset(buffer, position)
+      this.#open.set(entry.transactionStart, producerId)
+    }
+    return null
+  }
+
+  #applyMarker(producerId: number, buffer: Uint8Array, position: number): EndedTransaction | null {
+    this.#guards?.onMarker(producerId, batch.producerEpoch(buffer, position))
+    // Compaction may remove the record of a marker and keep the batch, because it has the epoch of the producer.
+    const marker = readControlMarker(buffer, position)
+    if (marker === null || (marker.type !== 'COMMIT' && marker.type !== 'ABORT')) return null
+    const entry = this.#entries.get(producerId) ?? this.#add(producerId)
+    const firstOffset = entry.transactionStart
+    const timestamp = batch.maxTimestamp(buffer, position)
+    entry.endTransaction(batch.producerEpoch(buffer, position), coordinatorEpochOf(marker.value), timestamp)
+    if (firstOffset < 0) return null
+    const markerOffset = batch.lastOffset(buffer, position)
+    this.#open.delete(firstOffset)
+    this.#decided.push({ firstOffset, markerOffset })
+    // Forget the older half. The high watermark is unknown here, but it cannot be that far behind.
+    if (this.#decided.length > decidedMax) this.#decided.splice(0, decidedMax / 2)
+    const [nextOpen] = this.#open.keys()
+    return {
+      isAborted: marker.type === 'ABORT',
+      producerId,
+      firstOffset,
+      lastOffset: markerOffset,
+      lastStableOffset: nextOpen ?? markerOffset + 1,
+    }
+  }
+
+  /**
+   * Transactions are atomic: consumers with read_committed wait here until the marker is replicated. Returns the first
+   * offset of a transaction that is open, or whose marker is not below the high watermark; Infinity if there is none.
+   */
+  firstUnstableOffset(highWatermark: number): number {
+    let first = Infinity
+    for (let index = this.#decided.length - 1; index >= 0; index--) {
+      const { firstOffset, markerOffset } = this.#decided[index]!
+      if (markerOffset < highWatermark) break
+      first = Math.min(first, firstOffset)
+    }
+    for (const offset of this.#open.keys()) return Math.min(first, offset)
+    return first
+  }
+
+  /**
+   * Adds the last batches that `other` knows. A snapshot has only one batch per producer, so an earlier duplicate would
+   * look out of order.
+   */
+  adoptBatches(other: ProducerState): void {
+    for (const [producerId, entry] of this.#entries) {
+      const known = other.#entries.get(producerId)
+      if (known !== undefined) entry.adoptBatches(known)
+    }
+  }
+
+  get(producerId: number): ProducerEntry | undefined {
+    return this.#entries.get(producerId)
+  }
+
+  activeProducers(): ActiveProducer[] {
+    return [...this.#entries.values()].map(entry => ({
+      producerId: entry.producerId,
+      producerEpoch: entry.epoch,
+      lastSequence: entry.lastSequence,
+      lastTimestamp: entry.lastTimestamp,
+      coordinatorEpoch: entry.coordinatorEpoch,
+      currentTransactionStartOffset: entry.transactionStart,
+    }))
+  }
+
+  /** Removes producers that were inactive for `expirationMs` or longer and have no open transaction, and old guards. */
+  expire(nowMs: number, expirationMs: number): number {
+    this.#guards?.expire(nowMs, expirationMs)
+    const before = this.#entries.size
+    for (const entry of this.#entries.values()) {
+      if (entry.transactionStart < 0 && nowMs - entry.lastTimestamp >= expirationMs) {
+        this.#entries.delete(entry.producerId)
+      }
+    }
+    return before - this.#entries.size
+  }
+
+  /** Forgets ended transactions below the new log start offset. */
+  startMoved(logStartOffset: number): void {
+    this.#decided = this.#decided.filter(transaction => transaction.markerOffset >= logStartOffset)
+    if (this.endOffset < logStartOffset) this.endOffset = logStartOffset
+  }
+
+  #add(producerId: number): ProducerEntry {
+    if (this.#entries.size >= producersMax) this.#forgetOne()
+    const entry = new ProducerEntry(producerId)
+    this.#entries.set(producerId, entry)
+    return entry
+  }
+
+  /** Removes the oldest producer without an open transaction, if there is one. */
+  #forgetOne(): void {
+    for (let rounds = 0; rounds < 2; rounds++) {
+      for (let next = this.#oldest.next(); next.done !== true; next = this.#oldest.next()) {
+        if (next.value.transactionStart >= 0) continue
+        this.#entries.delete(next.value.producerId)
+        return
+      }
+      this.#oldest = this.#entries.values()
+    }
+  }
+}
+
+/** A transaction that a marker has ended. */
+export interface EndedTransaction extends AbortedTransaction {
+  readonly isAborted: boolean
+}
+
+function checkEpoch(entry: ProducerEntry, epoch: number): void {
+  if (epoch >= entry.epoch) return
+  const text = `Epoch ${epoch} of producer ${entry.producerId} is smaller than the last seen epoch ${entry.epoch}`
+  throw new LogError('INVALID_PRODUCER_EPOCH', text)
+}
+
+/** Whether the producer has an open transaction in this epoch. A transaction of an earlier epoch may have ended. */
+function isOpen(entry: ProducerEntry | undefined, producerEpoch: number): boolean {
+  return entry !== undefined && entry.transactionStart >= 0 && entry.epoch === producerEpoch
+}
+
+/** The first batch of a transaction needs the guard with which the transaction was verified (KIP-890). */
+function checkTransaction(
+  entry: ProducerEntry | undefined,
+  guard: VerificationGuard | undefined,
+  buffer: Uint8Array,
+  position: number,
+  options: AppendOptions,
+): void {
+  const epoch = batch.producerEpoch(buffer, position)
+  if (isOpen(entry, epoch)) return
+  if (entry !== undefined) checkEpoch(entry, epoch)
+  if (options.verification?.transactionVerification !== true || (guard !== undefined && guard === options.guard)) return
+  const text = `The transaction of producer ${batch.producerId(buffer, position)} is not open, or was not verified`
+  throw new LogError('INVALID_TXN_STATE', text)
+}
+
+/**
+ * No batch may overtake an earlier one that was not verified yet. With transaction version 2, each transaction has a
+ * new epoch, so its first sequence is 0.
+ */
+function checkVerifiedSequence(
+  entry: ProducerEntry | undefined,
+  guard: VerificationGuard,
+  buffer: Uint8Array,
+  position: number,
+): void {
+  const firstSequence = batch.baseSequence(buffer, position)
+  const isUnknown = entry === undefined || entry.lastOffset < 0
+  const expected = guard.addsPartition && isUnknown ? 0 : guard.lowestSequence
+  if (firstSequence <= expected) return
+  const text = `Out of order sequence number for producer ${batch.producerId(buffer, position)}: ${firstSequence}`
+  throw new LogError('OUT_OF_ORDER_SEQUENCE_NUMBER', `${text} (incoming), ${expected} (first in this transaction)`)
+}
+
+function checkData(entry: ProducerEntry, buffer: Uint8Array, position: number, origin: AppendOrigin): void {
+  const epoch = batch.producerEpoch(buffer, position)
+  if (origin === 'client') checkSequence(entry, epoch, batch.baseSequence(buffer, position))
+  if (entry.transactionStart >= 0 && !batch.isTransactional(buffer, position)) {
+    const text = `Expected a transactional write from producer ${entry.producerId}, whose transaction is open`
+    throw new LogError('INVALID_TXN_STATE', text)
+  }
+}
+
+/**
+ * Invariant: no duplicate or reordered records.
+ * Accepts only the next sequence. Duplicates were recognized before. After 2^31 - 1 comes 0. A new epoch starts with 0.
+ * If the log does not know the producer, any sequence is accepted.
+ */
+function checkSequence(entry: ProducerEntry, epoch: number, firstSequence: number): void {
+  if (entry.epoch === batch.noProducerEpoch) return
+  if (epoch !== entry.epoch) {
+    if (firstSequence === 0) return
+    const text = `Invalid sequence number for new epoch ${epoch} of producer ${entry.producerId}: ${firstSequence}`
+    throw new LogError('OUT_OF_ORDER_SEQUENCE_NUMBER', `${text}, current epoch ${entry.epoch}`)
+  }
+  if (firstSequence === batch.incrementSequence(entry.lastSequence, 1)) return
+  const text = `Out of order sequence number for producer ${entry.producerId}: ${firstSequence} (incoming)`
+  throw new LogError('OUT_OF_ORDER_SEQUENCE_NUMBER', `${text}, ${entry.lastSequence} (current end)`)
+}
+
+/**
+ * With transaction version 2, the epoch of a marker is one above that of the transaction (KIP-890). The same epoch is a
+ * repeated marker, which is allowed if the transaction has ended, or if the epoch is the maximum.
+ */
+function checkMarker(entry: ProducerEntry, buffer: Uint8Array, position: number, transactionVersion: number): void {
+  const epoch = batch.producerEpoch(buffer, position)
+  checkEpoch(entry, epoch)
+  if (transactionVersion >= 2 && epoch === entry.epoch && entry.transactionStart >= 0 && epoch !== 0x7fff) {
+    const text = `Epoch ${epoch} of a marker for producer ${entry.producerId} is not above that of its transaction`
+    throw new LogError('INVALID_PRODUCER_EPOCH', text)
+  }
+  const marker = readControlMarker(buffer, position)
+  if (marker === null || (marker.type !== 'COMMIT' && marker.type !== 'ABORT')) return
+  const coordinatorEpoch = coordinatorEpochOf(marker.value)
+  if (coordinatorEpoch >= entry.coordinatorEpoch) return
+  const text = `Coordinator epoch ${coordinatorEpoch} of a marker for producer ${entry.producerId} is older`
+  throw new LogError('TRANSACTION_COORDINATOR_FENCED', `${text} than ${entry.coordinatorEpoch}`)
+}

@@ -1,0 +1,67 @@
+import type { File } from '../disk.js'
+import { completeSizeAt, headerBytesMax } from './any-batch.js'
+
+/**
+ * Reads the batch headers of a segment file, some KiB at a time. It skips the records of large batches. The object is
+ * reused:
+ *
+ *     cursor.start(file, position, end)
+ *     while (cursor.next()) … cursor.buffer, cursor.at, cursor.position, cursor.size
+ */
+export class HeaderCursor {
+  readonly buffer: Buffer
+  /** The position of the header in `buffer`. */
+  at = 0
+  /** The position of the batch in the file. */
+  position = 0
+  /** The size of the whole batch. */
+  size = 0
+  /** There is no complete batch at `position`, although the file continues. */
+  isDamaged = false
+  #file: File | null = null
+  #end = 0
+  #chunkStart = 0
+  #chunkEnd = 0
+
+  /** Reads chunks into `buffer`, which must have room for a header. */
+  constructor(buffer: Buffer) {
+    this.buffer = buffer
+  }
+
+  /** Starts before the batch at `position` and ends at `end`. */
+  start(file: File, position: number, end: number): void {
+    this.#file = file
+    this.#end = end
+    this.#chunkStart = 0
+    this.#chunkEnd = 0
+    this.position = position
+    this.size = 0
+    this.isDamaged = false
+  }
+
+  /** Makes `next` return the current batch again, without reading it again. */
+  stepBack(): void {
+    this.size = 0
+  }
+
+  next(): boolean {
+    const position = this.position + this.size
+    const left = this.#end - position
+    this.position = position
+    this.size = 0
+    if (left <= 0) return false
+    const needed = Math.min(left, headerBytesMax)
+    if (position < this.#chunkStart || position + needed > this.#chunkEnd) this.#read(position, left)
+    this.at = position - this.#chunkStart
+    const size = this.#chunkEnd - position < needed ? 0 : completeSizeAt(this.buffer, this.at, left)
+    this.size = size
+    this.isDamaged = size === 0
+    return size > 0
+  }
+
+  #read(position: number, left: number): void {
+    const length = this.#file!.readInto(this.buffer, 0, Math.min(this.buffer.length, left), position)
+    this.#chunkStart = position
+    this.#chunkEnd = position + length
+  }
+}

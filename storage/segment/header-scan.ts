@@ -1,0 +1,65 @@
+import type { File } from '../disk.js'
+import { completeSizeAt, headerBytesMax } from './any-batch.js'
+
+/** The first read is small, because many scans end at once. Each further read doubles, up to the maximum. */
+const chunkBytesMin = 8192
+const chunkBytesMax = 131_072
+/** A batch of up to this size is always completely in the buffer. */
+export const wholeBatchBytesMax = 4096
+
+/** The parts of a segment that a scan needs. */
+export interface ScannedSegment {
+  readonly file: File
+  readonly size: number
+  readonly truncations: number
+  readonly isRemoved: boolean
+}
+
+/** A batch whose header is in `buffer` at `at`. It is valid only during the call that gets it. */
+export interface ScannedBatch {
+  readonly buffer: Buffer
+  readonly at: number
+  /** The position of the batch in the file. */
+  readonly position: number
+  readonly size: number
+}
+
+/**
+ * Like HeaderCursor, but reads off the event loop. Calls `visit` for each batch from `position` on, until it returns
+ * false or a batch is damaged. Resolves with the position at which the scan has ended, or with -1 if the segment was
+ * truncated or removed in the meantime, or `isOver` returned true. Rejects with a disk error.
+ */
+export async function scanHeaders(
+  segment: ScannedSegment,
+  position: number,
+  visit: (batch: ScannedBatch) => boolean,
+  isOver: () => boolean = () => false,
+): Promise<number> {
+  const { truncations } = segment
+  const isStale = (): boolean => segment.isRemoved || segment.truncations !== truncations || isOver()
+  const batch = { buffer: Buffer.allocUnsafe(0), at: 0, position, size: 0 }
+  while (!isStale() && batch.position < segment.size) {
+    const end = segment.size
+    const wanted = Math.min(Math.max(chunkBytesMin, 2 * batch.buffer.length), chunkBytesMax, end - batch.position)
+    if (batch.buffer.length < wanted) batch.buffer = Buffer.allocUnsafe(wanted)
+    let length: number
+    try {
+      length = await segment.file.readIntoAsync(batch.buffer, 0, wanted, batch.position)
+    } catch (error) {
+      if (isStale()) return -1
+      throw error
+    }
+    if (isStale()) return -1
+    if (length < wanted) break
+    for (batch.at = 0; batch.at < length; batch.at += batch.size) {
+      const left = end - batch.position
+      if (length - batch.at < Math.min(left, headerBytesMax)) break
+      batch.size = completeSizeAt(batch.buffer, batch.at, left)
+      if (batch.size === 0) return batch.position
+      if (batch.size <= wholeBatchBytesMax && batch.at + batch.size > length) break
+      if (!visit(batch)) return batch.position
+      batch.position += batch.size
+    }
+  }
+  return isStale() ? -1 : batch.position
+}

@@ -1,0 +1,200 @@
+/** Reads what is copied of a tiered log: closed segments with their indexes, epochs and producers. */
+import { readInt32, readInt64 } from '#protocol/records/batch.js'
+import { formatEpochCheckpoint } from '../directory/checkpoint.js'
+import { LogError } from '../log/log-error.js'
+import type { LogState } from '../log/log-state.js'
+import type { ClosedSegment, LocalBeginning, SegmentCopy, SegmentIndexes } from '../log/tiering-types.js'
+import { snapshotAt } from '../producers/producer-loader.js'
+import type { Segment } from './segment.js'
+
+/** The page cache has units of up to this size, and drops only those that lie in a range completely. */
+const PAGE_BYTES_MAX = 2 * 1024 * 1024
+
+/** See PartitionLog.closedSegments. */
+export function closedSegments(state: LogState, fromOffset: number): ClosedSegment[] {
+  const { segments, environment } = state
+  // Reading the timestamps of a closed log would open its files again.
+  if (state.isClosed) return []
+  const first = Math.max(0, state.segmentIndexOf(fromOffset))
+  return environment.guarded(`reading ${state.place.path}`, () =>
+    segments.slice(first, -1).map((segment, index) => describe(segment, segments[first + index + 1]!.baseOffset)),
+  )
+}
+
+function describe({ baseOffset, size, largestTimestamp }: Segment, nextOffset: number): ClosedSegment {
+  return { baseOffset, nextOffset, size, largestTimestamp }
+}
+
+/**
+ * Checks the producer snapshot behind each copied segment, and rebuilds it if it is missing or damaged. After local
+ * retention has deleted the segment, only that snapshot knows its producers. Rejects with LogError.
+ */
+export async function repairSnapshots(state: LogState): Promise<void> {
+  const segments = [...state.segments]
+  for (const [index, { baseOffset }] of segments.slice(1).entries()) {
+    if (baseOffset - 1 > state.highestRemoteOffset) return
+    if (!state.intactSnapshots.has(baseOffset)) await new Source(state, segments[index]!).snapshotAt(baseOffset)
+  }
+}
+
+/** See PartitionLog.copyOf. */
+export async function copyOf(state: LogState, baseOffset: number): Promise<SegmentCopy> {
+  const index = state.segmentIndexOf(baseOffset)
+  const [segment, next] = [state.segments[index], state.segments[index + 1]]
+  if (segment?.baseOffset !== baseOffset || next === undefined) {
+    throw new LogError('OFFSET_OUT_OF_RANGE', `${state.name} has no closed segment at offset ${baseOffset}`)
+  }
+  const source = new Source(state, segment)
+  const nextOffset = next.baseOffset
+  const files = await readIndexFiles(source, nextOffset)
+  const producerSnapshot = await source.snapshotAt(nextOffset)
+  const epochs = (await source.lookUp(() => state.epochs.entries())).filter(([, start]) => start < nextOffset)
+  const leaderEpochs = formatEpochCheckpoint(
+    epochs.map(([epoch]) => epoch),
+    epochs.map(([, start]) => start),
+  )
+  const isCold = await isColdSegment(source)
+  return {
+    ...(await source.lookUp(() => describe(segment, nextOffset))),
+    indexes: { ...files, producerSnapshot, leaderEpochs },
+    async read(position, target) {
+      const length = await source.run(() => segment.file.readIntoAsync(target, 0, target.length, position))
+      // The backlog of a topic that was just tiered must not push the records that consumers read out of the cache.
+      const from = position - (position % PAGE_BYTES_MAX)
+      if (isCold) segment.file.dropCached?.(from, position + length - from)
+      if (length === target.length) return
+      const text = `Segment ${baseOffset} of ${state.name} ends at byte ${position + length}`
+      throw new LogError('CORRUPT_MESSAGE', `${text}, before byte ${position + target.length}`)
+    },
+  }
+}
+
+/** Whether the segment is on the device and has left the page cache. */
+async function isColdSegment(source: Source): Promise<boolean> {
+  const { segment } = source
+  if (segment.size === 0 || segment.syncedSize < segment.size) return false
+  // The system can only be asked about an open file. A read of the last byte starts no read-ahead.
+  await source.run(() => segment.file.readIntoAsync(Buffer.alloc(1), 0, 1, segment.size - 1))
+  return source.lookUp(() => segment.file.isCached?.(Math.floor(segment.size / 2), 1) === false)
+}
+
+/** See PartitionLog.localBeginning. */
+export async function localBeginningOf(state: LogState): Promise<LocalBeginning> {
+  const segment = state.segments[0]!
+  const source = new Source(state, segment)
+  const offset = segment.baseOffset
+  const producerSnapshot = await source.snapshotAt(offset)
+  const epochs = await source.lookUp(() => state.epochs.entries())
+  return { offset, logStartOffset: Math.min(state.logStartOffset, offset), epochs, producerSnapshot }
+}
+
+type IndexFiles = Pick<SegmentIndexes, 'offsetIndex' | 'timeIndex' | 'transactionIndex'>
+
+/** Rebuilds damaged indexes first, because nothing repairs those in the object store. */
+async function readIndexFiles(source: Source, nextOffset: number): Promise<IndexFiles> {
+  const { segment } = source
+  const read = async (): Promise<IndexFiles> => {
+    const abortedBytes = await source.lookUp(() => {
+      void [segment.offsetIndex.count, segment.timeIndex.count]
+      return segment.hasAbortedIndex ? segment.aborted.size : 0
+    })
+    const [offsetIndex, timeIndex, transactionIndex] = await source.run(() =>
+      Promise.all([
+        segment.offsetIndex.file.readAll(),
+        segment.timeIndex.file.readAll(),
+        abortedBytes === 0 ? null : segment.aborted.readAll(),
+      ]),
+    )
+    return { offsetIndex, timeIndex, transactionIndex }
+  }
+  const files = await read()
+  if (areSound(files, nextOffset - segment.baseOffset, segment.size)) return files
+  await source.run(() => segment.rebuildOffLoop())
+  await source.lookUp(() => segment.seal())
+  return read()
+}
+
+/** Whether the entries ascend and lie within a segment of this many offsets and bytes. */
+function areSound({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size: number): boolean {
+  const ascends = (bytes: Buffer, step: number, first: number, read: typeof readInt32, limit: number): boolean => {
+    let last = -1
+    for (let at = first; at < bytes.length; at += step) {
+      const value = read(bytes, at)
+      if (value <= last || value >= limit) return false
+      last = value
+    }
+    return true
+  }
+  return (
+    offsetIndex.length % 8 === 0 &&
+    timeIndex.length % 12 === 0 &&
+    // Only a segment without timestamps has an empty time index, and it is rare enough to be scanned.
+    timeIndex.length > 0 &&
+    ascends(offsetIndex, 8, 0, readInt32, offsets) &&
+    ascends(offsetIndex, 8, 4, readInt32, size) &&
+    ascends(timeIndex, 12, 0, readInt64, Infinity) &&
+    ascends(timeIndex, 12, 8, readInt32, offsets)
+  )
+}
+
+/** A segment that is read in several steps. Each rejects with LogError if the segment has changed since the first. */
+class Source {
+  readonly segment: Segment
+  readonly #state: LogState
+  readonly #size: number
+  readonly #truncations: number
+
+  constructor(state: LogState, segment: Segment) {
+    this.segment = segment
+    this.#state = state
+    this.#size = segment === state.active ? -1 : segment.size
+    this.#truncations = segment.truncations
+  }
+
+  async run<T>(read: () => Promise<T>): Promise<T> {
+    const { environment, place } = this.#state
+    if (environment.failure !== null) throw environment.offlineError()
+    this.#expectIntact()
+    try {
+      const result = await read()
+      this.#expectIntact()
+      return result
+    } catch (error) {
+      // The files of a removed segment may be missing, which is no failure of the disk.
+      this.#expectIntact()
+      throw environment.fail(`reading ${place.path}`, error)
+    }
+  }
+
+  /** Runs synchronous code that may throw ColdRead. */
+  lookUp<T>(read: () => T): Promise<T> {
+    return this.run(() =>
+      this.#state.environment.io.read(() => {
+        this.#expectIntact()
+        return read()
+      }),
+    )
+  }
+
+  async snapshotAt(offset: number): Promise<Buffer> {
+    const snapshot = await this.run(() => snapshotAt(this.#state, offset, () => this.#isChanged))
+    if (snapshot === null) throw this.#changedError()
+    return snapshot
+  }
+
+  /** A truncation to the end of a closed segment removes none of its bytes, but lets it grow again. */
+  get #isChanged(): boolean {
+    const { segment } = this
+    const isReopened = this.#size !== -1 && (segment === this.#state.active || segment.size !== this.#size)
+    return this.#state.isClosed || segment.isRemoved || segment.truncations !== this.#truncations || isReopened
+  }
+
+  #expectIntact(): void {
+    if (this.#isChanged) throw this.#changedError()
+  }
+
+  #changedError(): LogError {
+    const text = `Segment ${this.segment.baseOffset} of ${this.#state.name} was truncated or deleted while it was copied`
+    return new LogError('OFFSET_OUT_OF_RANGE', text)
+  }
+}

@@ -1,0 +1,506 @@
+import { ColdRead } from '../cold-read.js'
+import type { Disk, File } from '../disk.js'
+import { isMissing } from '../disk-error.js'
+import { indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
+import type { LogEnvironment } from '../log/log-environment.js'
+import type { AbortedTransaction } from '../log/log-types.js'
+import type { PageCache } from '../page-cache.js'
+import { movedError } from '../path-steps.js'
+import { AbortedIndex } from './aborted-index.js'
+import { baseOffsetAt, lastOffsetAt, maxTimestampAt } from './any-batch.js'
+import { HeaderCursor } from './header-cursor.js'
+import { type ScannedBatch, scanHeaders } from './header-scan.js'
+import { IndexDraft } from './index-draft.js'
+import type { IndexHome } from './index-file.js'
+import { OffsetIndex } from './offset-index.js'
+import { TimeIndex } from './time-index.js'
+
+/** The folder of a partition, which may be renamed. */
+export interface LogPlace {
+  path: string
+}
+
+export interface SegmentOptions {
+  readonly environment: LogEnvironment
+  readonly place: LogPlace
+  readonly baseOffset: number
+  /** Bytes in the segment file. */
+  readonly size: number
+  /** When the segment was created or opened, ms since 1970. A segment without timestamps is rolled by this time. */
+  readonly createdMs: number
+  readonly hasAbortedIndex: boolean
+  readonly suffix?: string
+}
+
+/** Where a batch is. */
+export interface FoundBatch {
+  position: number
+  size: number
+  baseOffset: number
+}
+
+/** Largest offset that an index can hold, counted from the base offset. */
+const relativeOffsetMax = 0x7fff_ffff
+/** The index interval for rebuilding an index when the options of the topic are not known. */
+const defaultIndexIntervalBytes = 4096
+/** How many bytes are read at a time while an index is rebuilt. */
+const rebuildBytes = 65_536
+/** Other work may run after this many bytes of a rebuild. */
+const rebuildStepBytes = 4 * 1024 * 1024
+
+/**
+ * One segment: a log file and its indexes. Files are opened when they are needed, so an idle segment holds no
+ * descriptors.
+ *
+ * Names are reused: after a truncation or a compaction, another segment has the same base offset, and in the end the
+ * same `.deleted` name. So a segment gives up its files before they are removed or replaced, and then opens none.
+ */
+export class Segment implements IndexHome {
+  readonly baseOffset: number
+  size: number
+  /** How many bytes of the log file are on the device. */
+  syncedSize: number
+  readonly createdMs: number
+  /**
+   * The value of `LogEnvironment.bytesAppended` after the last append to this segment; -Infinity: no append by this
+   * process.
+   */
+  appendMark = -Infinity
+  /** Bytes that this process appended, including truncated ones. */
+  appendedBytes = 0
+  /** Removed from the log. Readers that have located bytes in it may go on until `giveUpFiles`. */
+  isRemoved = false
+  readonly #environment: LogEnvironment
+  readonly #place: LogPlace
+  #suffix: string
+  #hasFiles = true
+  #file: File | null = null
+  #offsetIndex: OffsetIndex | null = null
+  #timeIndex: TimeIndex | null = null
+  #abortedIndex: AbortedIndex | null = null
+  #hasAbortedIndex: boolean
+  #bytesSinceIndexEntry = 0
+  #truncations = 0
+  #rebuilding: Promise<void> | null = null
+  /** The segment was truncated (or may have been, see `distrust`), and the file on the device may still be longer. */
+  #isTruncationUnsynced = false
+  /** NaN: not loaded yet. */
+  #maxTimestamp = Number.NaN
+  #maxTimestampOffset = -1
+  #firstTimestamp = Number.NaN
+
+  constructor(options: SegmentOptions) {
+    this.#environment = options.environment
+    this.#place = options.place
+    this.baseOffset = options.baseOffset
+    this.size = options.size
+    this.syncedSize = options.size
+    this.createdMs = options.createdMs
+    this.#hasAbortedIndex = options.hasAbortedIndex
+    this.#suffix = options.suffix ?? ''
+  }
+
+  get disk(): Disk {
+    return this.#environment.disk
+  }
+
+  get pages(): PageCache {
+    return this.#environment.pages
+  }
+
+  get file(): File {
+    return (this.#file ??= this.disk.open(this.pathOf(logSuffix)))
+  }
+
+  get offsetIndex(): OffsetIndex {
+    return (this.#offsetIndex ??= new OffsetIndex(this, this.baseOffset))
+  }
+
+  get timeIndex(): TimeIndex {
+    return (this.#timeIndex ??= new TimeIndex(this, this.baseOffset))
+  }
+
+  /** Throws ENOENT after `giveUpFiles`, because the path may lead to the file of another segment. */
+  pathOf(suffix: string): string {
+    const path = `${this.#place.path}/${offsetName(this.baseOffset)}${suffix}${this.#suffix}`
+    if (!this.#hasFiles) throw movedError(path)
+    return path
+  }
+
+  /** Creates the files of a new segment, and empties files that exist. */
+  createFiles(): void {
+    this.#file = this.disk.open(this.pathOf(logSuffix), { create: true })
+    if (this.#file.size > 0) this.#file.truncate(0)
+    this.offsetIndex.file.truncate(0)
+    this.timeIndex.file.truncate(0)
+    this.offsetIndex.file.flush()
+    this.timeIndex.file.flush()
+    this.#maxTimestamp = -1
+  }
+
+  /** Reads all that an append needs to know about the segment. Can be repeated after a ColdRead. */
+  loadEnds(): void {
+    void [this.file.size, this.offsetIndex.count, this.timeIndex.lastTimestamp, this.maxTimestamp, this.firstTimestamp]
+  }
+
+  /** Reads all that a truncation to `offset` will read, so that it finds it cached. */
+  loadCut(offset: number): void {
+    if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
+    this.offsetIndex.slotOf(offset - 1)
+    if (this.#hasAbortedIndex) this.aborted.isSound()
+    const kept = this.timeIndex.countBelow(offset)
+    const cursor = this.#cursorAt(kept === 0 ? 0 : this.offsetIndex.lookup(this.timeIndex.offsetAt(kept - 1)))
+    while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset);
+  }
+
+  /** Whether the indexes can store `lastOffset` relative to the base offset. */
+  canHold(lastOffset: number): boolean {
+    return lastOffset - this.baseOffset <= relativeOffsetMax
+  }
+
+  /** Counts truncations, and the loss of the files. After either, bytes that were located before may have changed. */
+  get truncations(): number {
+    return this.#truncations
+  }
+
+  /** The greatest timestamp of all batches, -1 if they have none. */
+  get maxTimestamp(): number {
+    if (Number.isNaN(this.#maxTimestamp)) this.#loadMaxTimestamp()
+    return this.#maxTimestamp
+  }
+
+  /** The last offset of the first batch that has the greatest timestamp. */
+  get maxTimestampOffset(): number {
+    if (Number.isNaN(this.#maxTimestamp)) this.#loadMaxTimestamp()
+    return this.#maxTimestampOffset
+  }
+
+  /** The time for `retention.ms`: the greatest timestamp, or else when the file was last written. */
+  get largestTimestamp(): number {
+    const timestamp = this.maxTimestamp
+    return timestamp >= 0 ? timestamp : this.modifiedMs
+  }
+
+  /** When the log file was last written, ms since 1970. */
+  get modifiedMs(): number {
+    return this.disk.modifiedTime(this.pathOf(logSuffix))
+  }
+
+  /** The timestamp of the first batch, -1 if it has none or there is no batch. */
+  get firstTimestamp(): number {
+    if (!Number.isNaN(this.#firstTimestamp)) return this.#firstTimestamp
+    if (this.size === 0) return -1
+    const cursor = this.#cursorAt(0)
+    return (this.#firstTimestamp = cursor.next() ? maxTimestampAt(cursor.buffer, cursor.at) : -1)
+  }
+
+  /**
+   * Updates the indexes for a batch at `position`: one entry per `intervalBytes`. Call this for every batch in order.
+   */
+  noteBatch(position: number, size: number, lastOffset: number, timestamp: number, intervalBytes: number): void {
+    if (Number.isNaN(this.#maxTimestamp)) this.#loadMaxTimestamp()
+    if (position === 0) this.#firstTimestamp = timestamp
+    if (timestamp > this.#maxTimestamp) {
+      this.#maxTimestamp = timestamp
+      this.#maxTimestampOffset = lastOffset
+    }
+    if (this.#bytesSinceIndexEntry > intervalBytes) {
+      this.offsetIndex.append(lastOffset, position)
+      this.timeIndex.maybeAppend(this.#maxTimestamp, this.#maxTimestampOffset)
+      this.#bytesSinceIndexEntry = 0
+    }
+    this.#bytesSinceIndexEntry += size
+  }
+
+  /**
+   * Finds the first batch whose last offset is at least `offset`, and stores it in `into`. Returns false if there is
+   * none. Throws an Error if the file is damaged there.
+   */
+  find(offset: number, into: FoundBatch): boolean {
+    if (this.size === 0) return false
+    const cursor = this.#cursorNear(offset)
+    while (cursor.next()) {
+      if (lastOffsetAt(cursor.buffer, cursor.at) < offset) continue
+      into.position = cursor.position
+      into.size = cursor.size
+      into.baseOffset = baseOffsetAt(cursor.buffer, cursor.at)
+      return true
+    }
+    if (cursor.isDamaged) throw this.damaged(cursor.position)
+    return false
+  }
+
+  /** The offset after the last batch; the base offset if there is none. Reads from the last index entry on. */
+  readNextOffset(): number {
+    if (this.size === 0) return this.baseOffset
+    const cursor = this.#cursorNear(Infinity)
+    let next = this.baseOffset
+    while (cursor.next()) next = lastOffsetAt(cursor.buffer, cursor.at) + 1
+    if (cursor.isDamaged) throw this.damaged(cursor.position)
+    return next
+  }
+
+  /**
+   * Returns a cursor at or before the batch with `offset`. It starts at the nearest index entry, if that matches a
+   * batch; if not, the index is damaged and is rebuilt. Small files are read from their beginning.
+   */
+  #cursorNear(offset: number): HeaderCursor {
+    if (this.size <= this.#environment.scratch.length) return this.#cursorAt(0)
+    const slot = this.offsetIndex.slotOf(offset)
+    if (slot < 0) return this.#cursorAt(0)
+    const indexedOffset = this.offsetIndex.offsetAt(slot)
+    const position = this.offsetIndex.positionAt(slot)
+    const cursor = this.#cursorAt(position)
+    if (position >= 0 && cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) === indexedOffset) {
+      cursor.stepBack()
+      return cursor
+    }
+    if (this.#environment.io.mustNotWait) {
+      // The rebuild replaces the time index too, and must not read its size then.
+      void this.timeIndex.count
+      throw new ColdRead(this.pathOf(indexSuffix), () => this.rebuildOffLoop())
+    }
+    for (const _ of this.rebuildIndexes(defaultIndexIntervalBytes));
+    return this.#cursorAt(this.offsetIndex.lookup(offset))
+  }
+
+  /**
+   * Rebuilds the offset and time indexes from the batch headers. Returns the position after the last complete batch.
+   * Nothing may use the segment while this yields.
+   */
+  *rebuildIndexes(intervalBytes: number): Generator<void, number, void> {
+    this.offsetIndex.file.truncate(0)
+    this.timeIndex.file.truncate(0)
+    this.setTimestamps(-1, this.baseOffset, 0)
+    const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(rebuildBytes))
+    cursor.start(this.file, 0, this.size)
+    for (let yieldAt = rebuildStepBytes; cursor.next(); ) {
+      const { buffer, at } = cursor
+      this.noteBatch(cursor.position, cursor.size, lastOffsetAt(buffer, at), maxTimestampAt(buffer, at), intervalBytes)
+      if (cursor.position < yieldAt) continue
+      yieldAt = cursor.position + rebuildStepBytes
+      yield
+    }
+    return cursor.position
+  }
+
+  /** After a truncation during the scan it changes nothing, and the next lookup finds out whether damage is left. */
+  rebuildOffLoop(): Promise<void> {
+    const rebuild = async (): Promise<void> => {
+      const draft = new IndexDraft(this.baseOffset, defaultIndexIntervalBytes)
+      const { truncations } = this
+      const add = (batch: ScannedBatch): boolean => {
+        draft.add(batch)
+        return true
+      }
+      const end = await scanHeaders(this, 0, add)
+      if (end === -1 || truncations !== this.#truncations || this.isRemoved) return
+      // These batches were appended since the scan has ended.
+      for (const cursor = this.#cursorAt(end); cursor.next(); ) draft.add(cursor)
+      draft.writeTo(this.offsetIndex, this.timeIndex)
+      this.setTimestamps(draft.maxTimestamp, draft.maxTimestampOffset, draft.bytesSinceEntry)
+    }
+    return (this.#rebuilding ??= rebuild().finally(() => {
+      this.#rebuilding = null
+    }))
+  }
+
+  /** A cursor from `position` to the end. All synchronous reads share its buffer. */
+  #cursorAt(position: number): HeaderCursor {
+    const cursor = this.#environment.cursor
+    cursor.start(this.file, position, this.size)
+    return cursor
+  }
+
+  damaged(position: number): Error {
+    return new Error(`${this.pathOf(logSuffix)} has no complete batch at byte ${position}`)
+  }
+
+  /** Truncates the log file at `position`. The first removed batch contains `offset`. */
+  truncate(position: number, offset: number): void {
+    this.offsetIndex.truncateTo(offset)
+    this.timeIndex.truncateTo(offset)
+    if (this.#hasAbortedIndex) this.aborted.truncateTo(offset)
+    this.#truncations++
+    if (position < this.file.size) this.file.truncate(position)
+    this.size = position
+    // The new size is not on the device yet, so the segment must count as unsynced.
+    this.syncedSize = Math.min(this.syncedSize, position - 1)
+    this.#isTruncationUnsynced = true
+    this.#bytesSinceIndexEntry = 0
+    this.#maxTimestamp = Number.NaN
+    if (position === 0) this.#firstTimestamp = Number.NaN
+    this.#rescanMaxTimestamp()
+  }
+
+  get isTruncationUnsynced(): boolean {
+    return this.#isTruncationUnsynced
+  }
+
+  /** Syncs a truncation at once, if there was one. */
+  syncTruncation(): void {
+    if (this.#isTruncationUnsynced) this.syncNow()
+  }
+
+  /** Syncs the batches at once. */
+  syncNow(): void {
+    this.file.syncNow()
+    this.#isTruncationUnsynced = false
+    this.syncedSize = this.size
+  }
+
+  /**
+   * Removes the index entries of batches that were announced by `noteBatch` but not written: those from `offset` on.
+   */
+  forgetFrom(offset: number): void {
+    this.offsetIndex.truncateTo(offset)
+    this.timeIndex.truncateTo(offset)
+    this.#bytesSinceIndexEntry = 0
+    this.#maxTimestamp = Number.NaN
+    if (this.size === 0) this.#firstTimestamp = Number.NaN
+  }
+
+  /** Sets what recovery has computed from all batches. */
+  setTimestamps(maxTimestamp: number, maxTimestampOffset: number, bytesSinceIndexEntry: number): void {
+    this.#maxTimestamp = maxTimestamp
+    this.#maxTimestampOffset = maxTimestampOffset
+    this.#bytesSinceIndexEntry = bytesSinceIndexEntry
+  }
+
+  get aborted(): AbortedIndex {
+    this.#hasAbortedIndex = true
+    return (this.#abortedIndex ??= new AbortedIndex(this, this.baseOffset))
+  }
+
+  get hasAbortedIndex(): boolean {
+    return this.#hasAbortedIndex
+  }
+
+  /** As AbortedIndex.collect. Returns false if the segment has no such index. */
+  collectAborted(from: number, to: number, found: AbortedTransaction[]): boolean {
+    return this.#hasAbortedIndex && this.aborted.collect(from, to, found)
+  }
+
+  /** Completes the indexes when the segment becomes inactive: adds the greatest timestamp and writes them out. */
+  seal(): void {
+    if (this.size > 0 && this.maxTimestamp >= 0)
+      this.timeIndex.maybeAppend(this.#maxTimestamp, this.#maxTimestampOffset)
+    this.offsetIndex.file.flush()
+    this.timeIndex.file.flush()
+  }
+
+  /** A killed process wrote this segment. Assume that nothing of it is synced, including truncations. */
+  distrust(): void {
+    this.syncedSize = -1
+    this.#isTruncationUnsynced = true
+    if (this.size === 0) return
+    this.offsetIndex.file.distrust()
+    this.timeIndex.file.distrust()
+    if (this.#hasAbortedIndex) this.aborted.distrust()
+  }
+
+  /** Syncs the batches, and with `withIndexes` also the written index entries. */
+  async sync(withIndexes: boolean): Promise<void> {
+    if (this.isRemoved) return
+    const size = this.size
+    const truncations = this.#truncations
+    try {
+      // Start the syncs one by one in functions: if one throws at once, no rejected promise of another is left
+      // unhandled.
+      const runs: (() => Promise<void>)[] = []
+      if (this.syncedSize < size) runs.push(() => this.file.sync())
+      if (this.#abortedIndex !== null) runs.push(() => this.aborted.sync())
+      if (withIndexes && this.#offsetIndex !== null) runs.push(() => this.offsetIndex.file.sync())
+      if (withIndexes && this.#timeIndex !== null) runs.push(() => this.timeIndex.file.sync())
+      await Promise.all(runs.map(async run => run()))
+    } catch (error) {
+      // A removed segment needs no sync.
+      if (this.isRemoved) return
+      throw error
+    }
+    // After a truncation in the meantime, the synced bytes may have been replaced.
+    if (truncations !== this.#truncations) return
+    this.#isTruncationUnsynced = false
+    this.syncedSize = Math.max(this.syncedSize, size)
+  }
+
+  /** Renames the files to another suffix, such as `.deleted`. Open descriptors stay valid. */
+  changeSuffix(suffix: string): void {
+    const target = (kind: string) => `${this.#place.path}/${offsetName(this.baseOffset)}${kind}${suffix}`
+    const move = (kind: string, rename: (to: string) => void) => {
+      try {
+        rename(target(kind))
+      } catch (error) {
+        if (!isMissing(error) || kind === logSuffix) throw error
+      }
+    }
+    move(logSuffix, to => this.file.rename(to))
+    move(indexSuffix, to => this.offsetIndex.file.rename(to))
+    move(timeIndexSuffix, to => this.timeIndex.file.rename(to))
+    if (this.#hasAbortedIndex) move(txnIndexSuffix, to => this.aborted.rename(to))
+    this.#suffix = suffix
+  }
+
+  /** The paths of all files of the segment. */
+  paths(): string[] {
+    const kinds = [logSuffix, indexSuffix, timeIndexSuffix]
+    if (this.#hasAbortedIndex) kinds.push(txnIndexSuffix)
+    return kinds.map(kind => this.pathOf(kind))
+  }
+
+  /** Removes the files at once, the log file first. The next start removes indexes without a log file. */
+  removeFiles(): void {
+    this.#environment.bytesRemoved += this.appendedBytes
+    const paths = this.paths()
+    this.giveUpFiles()
+    for (const path of paths) this.disk.remove(path)
+  }
+
+  /** Call this before the files are removed, moved away or replaced. Reads of the segment fail, also running ones. */
+  giveUpFiles(): void {
+    this.isRemoved = true
+    this.#hasFiles = false
+    this.#truncations++
+    this.close()
+  }
+
+  /** Closes the log file, and the indexes unless they have entries that are not written yet. */
+  rest(): void {
+    this.#file?.close()
+    this.#file = null
+    if (this.#offsetIndex?.file.isAtRest === false || this.#timeIndex?.file.isAtRest === false) return
+    this.close()
+  }
+
+  /** Closes all files and frees the memory. They are opened again when needed. */
+  close(): void {
+    this.#file?.close()
+    this.#file = null
+    this.#offsetIndex?.file.close()
+    this.#offsetIndex = null
+    this.#timeIndex?.file.close()
+    this.#timeIndex = null
+    this.#abortedIndex?.close()
+    this.#abortedIndex = null
+  }
+
+  /** Reads the greatest timestamp from the last entry of the time index, which sealing has added. */
+  #loadMaxTimestamp(): void {
+    const count = this.timeIndex.count
+    this.#maxTimestampOffset = count === 0 ? this.baseOffset : this.timeIndex.offsetAt(count - 1)
+    this.#maxTimestamp = count === 0 ? -1 : this.timeIndex.timestampAt(count - 1)
+  }
+
+  /** Computes the greatest timestamp after a truncation. The time index may end before the last batches. */
+  #rescanMaxTimestamp(): void {
+    this.#loadMaxTimestamp()
+    if (this.size === 0) return
+    const cursor = this.#cursorAt(this.offsetIndex.lookup(this.#maxTimestampOffset))
+    while (cursor.next()) {
+      const timestamp = maxTimestampAt(cursor.buffer, cursor.at)
+      if (timestamp <= this.#maxTimestamp) continue
+      this.#maxTimestamp = timestamp
+      this.#maxTimestampOffset = lastOffsetAt(cursor.buffer, cursor.at)
+    }
+  }
+}

@@ -1,0 +1,110 @@
+import { writeInt32, writeInt64 } from '#protocol/records/batch.js'
+import { timeIndexSuffix } from '../file-names.js'
+import { IndexFile, type IndexHome } from './index-file.js'
+
+const entryBytes = 12
+
+/**
+ * The sparse index from timestamps to offsets. An entry has the greatest timestamp of the segment so far, and the last
+ * offset of the batch that contains it. Timestamps ascend.
+ *
+ * ```
+ * i64 timestamp | i32 offset - baseOffset
+ * ```
+ */
+export class TimeIndex {
+  readonly file: IndexFile
+  readonly #baseOffset: number
+  /** The timestamp of the last entry, valid while the index has `#lastCount` entries. */
+  #lastTimestamp = -1
+  #lastCount = 0
+
+  constructor(home: IndexHome, baseOffset: number) {
+    this.file = new IndexFile(home, timeIndexSuffix, entryBytes)
+    this.#baseOffset = baseOffset
+  }
+
+  get count(): number {
+    return this.file.count
+  }
+
+  /** Whether only one more entry fits, which is reserved for closing the segment. */
+  isFull(bytesMax: number): boolean {
+    return this.file.count >= Math.floor(bytesMax / entryBytes) - 1
+  }
+
+  /** The timestamp of the last entry; -1 if there is none. It is remembered, so that appends need no read. */
+  get lastTimestamp(): number {
+    const { count } = this.file
+    if (count !== this.#lastCount) {
+      this.#lastTimestamp = count === 0 ? -1 : this.timestampAt(count - 1)
+      this.#lastCount = count
+    }
+    return this.#lastTimestamp
+  }
+
+  /** Adds an entry if the timestamp is greater than the last one. */
+  maybeAppend(timestamp: number, lastOffset: number): void {
+    if (timestamp <= this.lastTimestamp) return
+    const file = this.file
+    file.push()
+    this.#lastTimestamp = timestamp
+    this.#lastCount = file.count
+    writeInt64(file.buffer, file.at, timestamp)
+    writeInt32(file.buffer, file.at + 8, lastOffset - this.#baseOffset)
+  }
+
+  timestampAt(index: number): number {
+    return this.file.int64(index, 0)
+  }
+
+  offsetAt(index: number): number {
+    return this.#baseOffset + this.file.int32(index, 8)
+  }
+
+  /** The index of the last entry whose timestamp is at most `timestamp`; -1 if there is none. */
+  slotOf(timestamp: number): number {
+    let low = 0
+    let high = this.file.count
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.timestampAt(middle) <= timestamp) low = middle + 1
+      else high = middle
+    }
+    return low - 1
+  }
+
+  /** Removes the entries of batches whose last offset is at least `offset`. */
+  truncateTo(offset: number): void {
+    this.file.truncate(this.countBelow(offset))
+  }
+
+  /** The number of entries whose offset is below `offset`. */
+  countBelow(offset: number): number {
+    let low = 0
+    let high = this.file.count
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.offsetAt(middle) < offset) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
+  /** How many entries are valid: they must ascend and be below `endOffset`. */
+  countSound(endOffset: number): number {
+    const file = this.file
+    const relativeEnd = endOffset - this.#baseOffset
+    let lastTimestamp = -1
+    let lastRelative = -1
+    const count = file.count
+    for (let index = 0; index < count; index++) {
+      const timestamp = file.int64(index, 0)
+      const relative = file.int32(index, 8)
+      if (timestamp <= lastTimestamp || relative < lastRelative || relative < 0 || relative >= relativeEnd) return index
+      lastTimestamp = timestamp
+      lastRelative = relative
+    }
+    return count
+  }
+}

@@ -1,0 +1,91 @@
+import * as fs from 'node:fs'
+import type { OpenOptions } from '../disk.js'
+import { offLoop, opened } from './node-calls.js'
+
+export const isWindows = process.platform === 'win32'
+
+/** A read that updates the access time waits for the journal. Only Linux has the flag, and only for a file's owner. */
+const noAccessTime = fs.constants.O_NOATIME ?? 0
+
+export function flagsOf(options: OpenOptions): number {
+  const access = options.readOnly === true ? fs.constants.O_RDONLY : fs.constants.O_RDWR
+  return options.create === true ? access | fs.constants.O_CREAT : access
+}
+
+export function openNow(path: string, flags: number): number {
+  try {
+    return opened(fs.openSync(path, flags | noAccessTime, 0o644), path)
+  } catch (error) {
+    if (!needsAccessTime(error)) throw error
+    return opened(fs.openSync(path, flags, 0o644), path)
+  }
+}
+
+export async function openOffLoop(path: string, flags: number): Promise<number> {
+  try {
+    return await offLoop('open', path, flags | noAccessTime, 0o644)
+  } catch (error) {
+    if (!needsAccessTime(error)) throw error
+    return offLoop('open', path, flags, 0o644)
+  }
+}
+
+function needsAccessTime(error: unknown): boolean {
+  return noAccessTime !== 0 && (error as NodeJS.ErrnoException).code === 'EPERM'
+}
+
+/** Writes `buffer[start, end)` at `position` of the file. The system may need several calls. */
+export function writeFully(descriptor: number, buffer: Uint8Array, start: number, end: number, position: number): void {
+  let at = start
+  while (at < end) at += fs.writeSync(descriptor, buffer, at, end - at, position + at - start)
+}
+
+/** Writes the chunks at `position`, and returns their length. The system may need several calls. */
+export async function writeOffLoop(
+  descriptor: number,
+  chunks: readonly Uint8Array[],
+  position: number,
+): Promise<number> {
+  let length = 0
+  for (const chunk of chunks) length += chunk.length
+  for (let done = 0; done < length; ) {
+    done += await offLoop('writev', descriptor, done === 0 ? chunks : withoutFirst(chunks, done), position + done)
+  }
+  return length
+}
+
+function withoutFirst(chunks: readonly Uint8Array[], bytes: number): Uint8Array[] {
+  const rest: Uint8Array[] = []
+  let skip = bytes
+  for (const chunk of chunks) {
+    if (skip < chunk.length) rest.push(chunk.subarray(skip))
+    skip = Math.max(0, skip - chunk.length)
+  }
+  return rest
+}
+
+/**
+ * Closes the descriptors of evicted files off the event loop, one at a time. If `waitingMax` of them wait already, it
+ * closes the next one at once, so that the process does not run out of descriptors.
+ */
+export class DescriptorCloser {
+  readonly #waitingMax: number
+  #waiting = 0
+  #last: Promise<void> = Promise.resolve()
+
+  constructor(waitingMax: number) {
+    this.#waitingMax = waitingMax
+  }
+
+  close(descriptor: number, onError: (error: unknown) => void): void {
+    if (this.#waiting >= this.#waitingMax) {
+      fs.closeSync(descriptor)
+      return
+    }
+    this.#waiting++
+    this.#last = this.#last.then(async () => {
+      await offLoop('close', descriptor).catch(onError)
+      this.#waiting--
+    })
+  }
+}

@@ -1,0 +1,198 @@
+import * as fs from 'node:fs'
+import { absolutePath, parentOf } from '../directory/durable-directory.js'
+import type { DirectoryEntry, Disk, DiskThreads, Lock, OpenOptions } from '../disk.js'
+import { isMissing } from '../disk-error.js'
+import { movedError, PathSteps } from '../path-steps.js'
+import { OpenFiles } from '../segment/open-files.js'
+import { addLanes, allowWorkers, offLoop } from './node-calls.js'
+import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
+import { type FileTable, NodeFile } from './node-file.js'
+import { makeFolders, readWholeFile, removeTree, secondsOf, spaceOf } from './node-files.js'
+import { loadFileLocks, lockFile } from './node-lock.js'
+import { Replacement } from './node-replacement.js'
+import { nodeThreads } from './node-threads.js'
+import { WindowsDisk } from './windows-disk.js'
+
+export interface NodeDiskOptions {
+  /** How many descriptors may be open, not counting files that the thread pool reads or syncs. */
+  readonly openFilesMax?: number
+}
+
+/** The file system of the operating system. Opens descriptors when they are needed, and closes some at the limit. */
+export function nodeDisk(options: NodeDiskOptions = {}): Disk {
+  const disk = new NodeDisk(options.openFilesMax ?? 4000)
+  return isWindows ? new WindowsDisk(disk, blockThread) : disk
+}
+
+function blockThread(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
+}
+
+/** Windows syncs only what is open for writing. Other systems refuse to open a folder for writing. */
+const folderAccess = isWindows ? fs.constants.O_RDWR : fs.constants.O_RDONLY
+
+/** NTFS can sync a folder, but network shares and other file systems of Windows cannot. Kafka never tries it there. */
+function lacksFolderSync(error: unknown): boolean {
+  const { code = '' } = error as NodeJS.ErrnoException
+  return isWindows && !['ENOENT', 'EIO', 'ENOSPC'].includes(code)
+}
+
+class NodeDisk implements Disk {
+  readonly #table: FileTable
+
+  constructor(openFilesMax: number) {
+    // Descriptors that wait to be closed count too. On Windows none may wait, because an open file blocks renames.
+    const closingMax = isWindows ? 0 : Math.floor(openFilesMax / 16)
+    this.#table = {
+      open: new OpenFiles(Math.max(8, openFilesMax - closingMax)),
+      closer: new DescriptorCloser(closingMax),
+      steps: new PathSteps(),
+    }
+  }
+
+  threads(): DiskThreads {
+    allowWorkers()
+    return nodeThreads(this.#table)
+  }
+
+  open(path: string, options: OpenOptions = {}): NodeFile {
+    return NodeFile.open(this.#table, path, flagsOf(options))
+  }
+
+  exists(path: string): boolean {
+    return fs.existsSync(path)
+  }
+
+  absolute(path: string): string {
+    return absolutePath(path, process.cwd())
+  }
+
+  fileSize(path: string): number {
+    return fs.statSync(path, { throwIfNoEntry: false })?.size ?? -1
+  }
+
+  list(path: string): readonly DirectoryEntry[] {
+    const entries = fs.readdirSync(path, { withFileTypes: true })
+    const listed = entries.map(entry => ({ name: entry.name, isDirectory: entry.isDirectory() }))
+    return listed.sort((left, right) => (left.name < right.name ? -1 : 1))
+  }
+
+  readFile(path: string): Buffer {
+    return readWholeFile(path)
+  }
+
+  replaceFile(path: string, content: Uint8Array): void {
+    const temporary = `${path}.tmp`
+    const descriptor = fs.openSync(temporary, 'w', 0o644)
+    try {
+      writeFully(descriptor, content, 0, content.length, 0)
+      fs.fsyncSync(descriptor)
+    } finally {
+      fs.closeSync(descriptor)
+    }
+    this.rename(temporary, path)
+    this.syncDirectory(parentOf(path))
+  }
+
+  async replaceFileAsync(path: string, content: Uint8Array, isStale?: () => boolean): Promise<void> {
+    const replacement = new Replacement(path)
+    const isReplaced = await this.#table.steps.during(replacement, () => replacement.run(content, isStale))
+    if (isReplaced) await this.syncDirectoryAsync(parentOf(path))
+  }
+
+  writeFile(path: string, content: Uint8Array): void {
+    const temporary = `${path}.tmp`
+    fs.writeFileSync(temporary, content, { mode: 0o644 })
+    this.rename(temporary, path)
+  }
+
+  rename(from: string, to: string): void {
+    this.#table.steps.beforeChange(from)
+    this.#table.steps.beforeChange(to)
+    fs.renameSync(from, to)
+  }
+
+  link(from: string, to: string): void {
+    fs.linkSync(from, to)
+  }
+
+  remove(path: string): void {
+    this.#table.steps.beforeChange(path)
+    try {
+      fs.unlinkSync(path)
+    } catch (error) {
+      if (!isMissing(error)) throw error
+    }
+  }
+
+  async removeAsync(path: string): Promise<void> {
+    try {
+      await offLoop('unlink', path)
+    } catch (error) {
+      if (!isMissing(error)) throw error
+    }
+  }
+
+  removeDirectory(path: string): void {
+    this.#table.steps.beforeChange(path)
+    fs.rmSync(path, { recursive: true, force: true })
+  }
+
+  removeDirectoryAsync(path: string): Promise<void> {
+    return removeTree(path)
+  }
+
+  readonly makeDirectory = makeFolders
+
+  syncDirectory(path: string): void {
+    let descriptor: number | undefined
+    try {
+      descriptor = fs.openSync(path, folderAccess)
+      fs.fsyncSync(descriptor)
+    } catch (error) {
+      if (!lacksFolderSync(error)) throw error
+    } finally {
+      if (descriptor !== undefined) fs.closeSync(descriptor)
+    }
+  }
+
+  async syncDirectoryAsync(path: string): Promise<void> {
+    let isMoved = false
+    const step = { path, beforeChange: () => (isMoved = true) }
+    let descriptor: number | undefined
+    try {
+      descriptor = await this.#table.steps.during(step, () => offLoop('open', path, folderAccess, 0))
+      if (isMoved) throw movedError(path)
+      await offLoop('fsync', descriptor)
+    } catch (error) {
+      if (!lacksFolderSync(error)) throw error
+    } finally {
+      if (descriptor !== undefined) await offLoop('close', descriptor)
+    }
+  }
+
+  modifiedTime(path: string): number {
+    return Math.floor(fs.statSync(path).mtimeMs)
+  }
+
+  setModifiedTime(path: string, timeMs: number): void {
+    fs.utimesSync(path, secondsOf(timeMs), secondsOf(timeMs))
+  }
+
+  space(path: string): { totalBytes: number; usableBytes: number } {
+    return spaceOf(fs.statfsSync(path))
+  }
+
+  lock(path: string): Lock | null {
+    const lock = lockFile(path, loadFileLocks())
+    if (lock === null) return null
+    // A log directory is locked for as long as it is in use.
+    const removeLanes = addLanes(parentOf(path))
+    return {
+      release: () => {
+        removeLanes()
+        lock.release()
+      },
+    }
+  }
+}

@@ -1,0 +1,317 @@
+import * as fs from 'node:fs'
+import type { PathSteps } from '../path-steps.js'
+import type { EvictableFile, OpenFiles } from '../segment/open-files.js'
+import { CachedPages } from './node-cached-pages.js'
+import { offLoop } from './node-calls.js'
+import { type DescriptorCloser, isWindows, openNow, openOffLoop, writeFully, writeOffLoop } from './node-descriptors.js'
+import { loadLinuxCalls } from './node-linux-calls.js'
+import type { SystemFile } from './windows-disk.js'
+
+const noDescriptor = -1
+
+/** What the files of one disk share. */
+export interface FileTable {
+  readonly open: OpenFiles
+  readonly closer: DescriptorCloser
+  readonly steps: PathSteps
+}
+
+/** A file of the operating system. Its descriptor may be closed between calls, and is opened again when needed. */
+export class NodeFile implements SystemFile, EvictableFile {
+  path: string
+  size: number
+  ringIndex = -1
+  readonly #table: FileTable
+  readonly #flags: number
+  readonly #cached = new CachedPages()
+  #descriptor = noDescriptor
+  /** Operations that run off the event loop. They need the descriptor. */
+  #busy = 0
+  /** Set while a thread opens the descriptor again. */
+  #reopening: Promise<void> | null = null
+  /** Network file systems report failed writes when a descriptor is closed. The next sync passes that on. */
+  #evictionError: unknown = null
+  #isUsed = false
+  #isClosed = false
+
+  static open(table: FileTable, path: string, flags: number): NodeFile {
+    const descriptor = openNow(path, flags)
+    return new NodeFile(table, path, flags, descriptor, fs.fstatSync(descriptor).size)
+  }
+
+  static async openAsync(table: FileTable, path: string, flags: number): Promise<NodeFile> {
+    const descriptor = await openOffLoop(path, flags)
+    const { size } = await offLoop('fstat', descriptor).catch(async error => {
+      await offLoop('close', descriptor)
+      throw error
+    })
+    return new NodeFile(table, path, flags, descriptor, size)
+  }
+
+  private constructor(table: FileTable, path: string, flags: number, descriptor: number, size: number) {
+    this.#table = table
+    this.path = path
+    this.#descriptor = descriptor
+    this.#flags = flags & ~fs.constants.O_CREAT
+    this.size = size
+    table.open.add(this)
+  }
+
+  get isEvicted(): boolean {
+    return this.#descriptor === noDescriptor
+  }
+
+  readInto(target: Uint8Array, offset: number, length: number, position: number): number {
+    const descriptor = this.#use()
+    let done = 0
+    this.#cached.beginDeviceRead()
+    try {
+      while (done < length) {
+        const count = fs.readSync(descriptor, target, offset + done, length - done, position + done)
+        if (count === 0) break
+        done += count
+      }
+    } finally {
+      this.#cached.endDeviceRead()
+    }
+    return done
+  }
+
+  read(position: number, length: number): Buffer {
+    const target = Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, this.size - position)))
+    return target.subarray(0, this.readInto(target, 0, target.length, position))
+  }
+
+  isCached(position: number, length: number): boolean | null {
+    // Opening the descriptor again may wait for the device.
+    if (this.#descriptor === noDescriptor) return false
+    return this.#cached.has(this.#use(), this.size, position, length)
+  }
+
+  readCached(target: Uint8Array, offset: number, length: number, position: number): number {
+    const isCached = this.isCached(position, length)
+    if (isCached !== true) return isCached === null ? -1 : 0
+    const wanted = Math.min(length, this.size - position)
+    let done = 0
+    while (done < wanted) {
+      const count = this.#cached.read(this.#descriptor, target, offset + done, wanted - done, position + done)
+      if (count === 0) break
+      done += count
+    }
+    return done
+  }
+
+  sendCached(socket: number, position: number, length: number): number {
+    const calls = loadLinuxCalls()
+    if (calls === null || this.isCached(position, length) !== true) return 0
+    return Math.max(0, calls.sendFile(socket, this.#descriptor, position, length))
+  }
+
+  dropCached(position: number, length: number): void {
+    if (this.#descriptor !== noDescriptor) this.#cached.drop(this.#use(), position, length)
+  }
+
+  readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
+    this.#cached.beginDeviceRead()
+    return this.#holding(async descriptor => {
+      let done = 0
+      while (done < length) {
+        const count = await offLoop('read', descriptor, target, offset + done, length - done, position + done)
+        if (count === 0) break
+        done += count
+      }
+      return done
+    }).finally(() => this.#cached.endDeviceRead())
+  }
+
+  append(chunks: readonly Uint8Array[]): void {
+    let length = 0
+    for (const chunk of chunks) length += chunk.length
+    const descriptor = this.#use()
+    try {
+      let skip = fs.writevSync(descriptor, chunks as Uint8Array[], this.size)
+      let position = this.size + skip
+      // The system may write less than it was given. Write the rest chunk by chunk.
+      for (let index = 0; position < this.size + length; index++) {
+        const chunk = chunks[index]!
+        if (skip < chunk.length) {
+          writeFully(descriptor, chunk, skip, chunk.length, position)
+          position += chunk.length - skip
+        }
+        skip = Math.max(0, skip - chunk.length)
+      }
+    } catch (error) {
+      this.#removeRest(descriptor)
+      throw error
+    }
+    this.#grow(length)
+  }
+
+  appendAsync(chunks: readonly Uint8Array[]): Promise<void> {
+    return this.#holding(async descriptor => {
+      try {
+        this.#grow(await writeOffLoop(descriptor, chunks, this.size))
+      } catch (error) {
+        // As in `#removeRest`, the error of the write is the one to report.
+        await offLoop('ftruncate', descriptor, this.size).catch(() => {})
+        throw error
+      }
+    })
+  }
+
+  appendFrom(buffer: Uint8Array, start: number, end: number): void {
+    const descriptor = this.#use()
+    try {
+      writeFully(descriptor, buffer, start, end, this.size)
+    } catch (error) {
+      this.#removeRest(descriptor)
+      throw error
+    }
+    this.#grow(end - start)
+  }
+
+  writeAt(position: number, data: Uint8Array): void {
+    writeFully(this.#use(), data, 0, data.length, position)
+    this.size = Math.max(this.size, position + data.length)
+  }
+
+  truncate(size: number): void {
+    fs.ftruncateSync(this.#use(), size)
+    this.size = size
+  }
+
+  truncateAsync(size: number): Promise<void> {
+    return this.#holding(async descriptor => {
+      await offLoop('ftruncate', descriptor, size)
+      this.size = size
+    })
+  }
+
+  sync(): Promise<void> {
+    if (this.#evictionError !== null) return Promise.reject(this.#evictionError)
+    return this.#holding(descriptor => offLoop('fdatasync', descriptor))
+  }
+
+  syncNow(): void {
+    if (this.#evictionError !== null) throw this.#evictionError
+    fs.fdatasyncSync(this.#use())
+  }
+
+  rename(to: string): void {
+    this.#table.steps.beforeChange(this.path)
+    this.#table.steps.beforeChange(to)
+    fs.renameSync(this.path, to)
+    this.path = to
+  }
+
+  close(): void {
+    // The caller may remove the file next.
+    if (this.#reopening !== null) this.#overtakeReopening()
+    this.#isClosed = true
+    if (this.#busy === 0) this.#release()
+  }
+
+  async closeAsync(): Promise<void> {
+    this.#isClosed = true
+    await this.#reopening?.catch(() => {})
+    if (this.#busy === 0) await this.#releaseAsync()
+  }
+
+  closeNow(): void {
+    this.#isClosed = true
+    this.#release()
+  }
+
+  tryEvict(): boolean {
+    if (this.#busy > 0) return false
+    if (this.#isUsed) {
+      this.#isUsed = false
+      return false
+    }
+    this.#table.closer.close(this.#descriptor, error => {
+      this.#evictionError = error
+    })
+    this.#descriptor = noDescriptor
+    this.ringIndex = -1
+    return true
+  }
+
+  #grow(appendedBytes: number): void {
+    this.#cached.onAppend(this.size)
+    this.size += appendedBytes
+  }
+
+  #use(): number {
+    this.#isUsed = true
+    if (this.#descriptor === noDescriptor) {
+      if (this.#isClosed) throw new Error(`${this.path} is closed`)
+      this.#adopt(openNow(this.path, this.#flags))
+    }
+    return this.#descriptor
+  }
+
+  #adopt(descriptor: number): void {
+    this.#descriptor = descriptor
+    this.#table.open.add(this)
+  }
+
+  /** Runs an operation off the event loop. The descriptor stays open until the operation has ended. */
+  async #holding<T>(run: (descriptor: number) => Promise<T>): Promise<T> {
+    if (this.#isClosed && this.#descriptor === noDescriptor) throw new Error(`${this.path} is closed`)
+    this.#busy++
+    try {
+      // Windows needs to know at any time which files are open.
+      if (this.#descriptor === noDescriptor && !isWindows) await (this.#reopening ??= this.#reopen())
+      return await run(this.#use())
+    } finally {
+      if (--this.#busy === 0 && this.#isClosed) await this.#releaseAsync()
+    }
+  }
+
+  async #reopen(): Promise<void> {
+    const step = { path: this.path, beforeChange: () => this.#overtakeReopening() }
+    try {
+      const descriptor = await this.#table.steps.during(step, () => openOffLoop(this.path, this.#flags))
+      if (this.#descriptor === noDescriptor) this.#adopt(descriptor)
+      else await offLoop('close', descriptor)
+    } catch (error) {
+      if (this.#descriptor === noDescriptor) throw error
+    } finally {
+      this.#reopening = null
+    }
+  }
+
+  /** Opens the descriptor while the path still leads to this file. What the thread opens is then discarded. */
+  #overtakeReopening(): void {
+    try {
+      if (this.#descriptor === noDescriptor) this.#adopt(openNow(this.path, this.#flags))
+    } catch {
+      // The thread meets the same error, and reports it to the operations that wait.
+    }
+  }
+
+  #release(): void {
+    if (this.#descriptor !== noDescriptor) fs.closeSync(this.#takeDescriptor())
+  }
+
+  async #releaseAsync(): Promise<void> {
+    if (isWindows) this.#release()
+    else if (this.#descriptor !== noDescriptor) await offLoop('close', this.#takeDescriptor())
+  }
+
+  #takeDescriptor(): number {
+    this.#table.open.remove(this)
+    const descriptor = this.#descriptor
+    this.#descriptor = noDescriptor
+    return descriptor
+  }
+
+  /** Removes what a failed write left behind the end, so that it is not mistaken for data. */
+  #removeRest(descriptor: number): void {
+    try {
+      fs.ftruncateSync(descriptor, this.size)
+    } catch {
+      // Report the error of the write. Recovery truncates the rest.
+    }
+  }
+}

@@ -1,0 +1,58 @@
+import * as fs from 'node:fs'
+import { parentOf } from '../directory/durable-directory.js'
+import type { Disk } from '../disk.js'
+import { isMissing } from '../disk-error.js'
+import { offLoop } from './node-calls.js'
+
+/** Reads a whole file. Adds the path to errors that lack it. */
+export function readWholeFile(path: string): Buffer {
+  try {
+    return fs.readFileSync(path)
+  } catch (error) {
+    if (error instanceof Error && !error.message.includes(path)) error.message += ` '${path}'`
+    throw error
+  }
+}
+
+/**
+ * Creates a folder and its missing parents, one by one. The recursive call of Node.js reports a missing file on
+ * read-only file systems, and never returns on /proc.
+ */
+export function makeFolders(path: string): void {
+  try {
+    fs.mkdirSync(path, 0o755)
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    // For the root of a drive, Windows reports EPERM instead of EEXIST.
+    if ((code === 'EEXIST' || code === 'EPERM') && fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return
+    if (code !== 'ENOENT' || fs.existsSync(parentOf(path))) throw error
+    makeFolders(parentOf(path))
+    fs.mkdirSync(path, 0o755)
+  }
+}
+
+/** A time for `utimes`. It adds a microsecond: the system rounds down, which could yield the millisecond before. */
+export function secondsOf(timeMs: number): number {
+  return (timeMs + 0.001) / 1000
+}
+
+export function spaceOf(system: Pick<fs.StatsFs, 'blocks' | 'bavail' | 'bsize'>): ReturnType<Disk['space']> {
+  return { totalBytes: system.blocks * system.bsize, usableBytes: system.bavail * system.bsize }
+}
+
+/**
+ * Removes a file, or a folder with its content, off the event loop. It makes one call at a time. The recursive call of
+ * Node.js starts one for each file at once, which fills the thread pool.
+ */
+export async function removeTree(path: string): Promise<void> {
+  try {
+    const refusal = await offLoop('unlink', path).catch((error: NodeJS.ErrnoException) => error)
+    if (!refusal) return
+    // Systems and runtimes refuse to unlink a folder with different errors.
+    if (((await offLoop('lstat', path)).mode & fs.constants.S_IFMT) !== fs.constants.S_IFDIR) throw refusal
+    for (const name of await offLoop('readdir', path)) await removeTree(`${path}/${name}`)
+    await offLoop('rmdir', path)
+  } catch (error) {
+    if (!isMissing(error)) throw error
+  }
+}

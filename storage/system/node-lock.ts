@@ -1,0 +1,131 @@
+import * as fs from 'node:fs'
+import { createRequire } from 'node:module'
+import { noteFallback, requireTested } from '#protocol/records/native-package.js'
+import type { Lock } from '../disk.js'
+
+const lockPackage = 'fs-native-extensions'
+
+/**
+ * The versions of `fs-native-extensions` that may be loaded, with the least Node-API version that they run on. With an
+ * older one, 1.6.0 ends the process with a segmentation fault.
+ */
+export const lockPackageVersions: Readonly<Record<string, number>> = { '1.5.0': 8, '1.5.1': 8, '1.6.0': 10 }
+
+/** The native part of `fs-native-extensions`: open file description locks, which exclude fcntl locks of others. */
+export interface FileLocks {
+  /** Throws an Error with code EAGAIN when another has the lock. */
+  tryLock(descriptor: number, offset: number, length: number, exclusive: boolean): void
+}
+
+let loaded: FileLocks | null | undefined
+
+/** Loads the native package at the first call; null where it cannot be used. */
+export function loadFileLocks(): FileLocks | null {
+  if (loaded !== undefined) return loaded
+  try {
+    // The package loads on Deno, but its first call ends the process.
+    if (process.versions.deno !== undefined) throw new Error(`Deno lacks functions that ${lockPackage} needs`)
+    loaded = requireFileLocks(createRequire(import.meta.url), Number(process.versions.napi))
+  } catch (error) {
+    noteFallback('only processes of Ottla respect the locks of log directories', error)
+    loaded = null
+  }
+  return loaded
+}
+
+/** Throws if the package is not there, has no build for the platform, or does not run on this Node-API version. */
+export function requireFileLocks(require: (id: string) => unknown, nodeApiVersion: number): FileLocks {
+  const tested = Object.keys(lockPackageVersions).filter(version => lockPackageVersions[version]! <= nodeApiVersion)
+  // Load the file directly, because the package's own search for it takes longer than everything else at start.
+  const file = `${lockPackage}/prebuilds/${process.platform}-${process.arch}/${lockPackage}.node`
+  const locks = requireTested(require, lockPackage, file, tested) as Partial<FileLocks>
+  if (typeof locks.tryLock !== 'function') throw new Error(`${file} has no tryLock`)
+  return locks as FileLocks
+}
+
+/** Locks a file, which is created if it is missing; null if another process or another lock of this one has it. */
+export function lockFile(path: string, locks: FileLocks | null): Lock | null {
+  return locks === null ? lockWithoutNative(path) : lockWithNative(path, locks)
+}
+
+/** Excludes every process that locks as Kafka does (a record lock by fcntl), and other locks of this process too. */
+function lockWithNative(path: string, locks: FileLocks): Lock | null {
+  const descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644)
+  try {
+    locks.tryLock(descriptor, 0, 0, true)
+  } catch (error) {
+    fs.closeSync(descriptor)
+    // Windows reports the lock of another process as EBUSY.
+    if (['EAGAIN', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) return null
+    throw error
+  }
+  const lock = { release: () => fs.closeSync(descriptor) }
+  // A process that runs without the package holds no record lock, but has written its id to the owner file.
+  if (!fs.existsSync(ownerOf(path)) || !isOwnerAlive(ownerOf(path))) return lock
+  lock.release()
+  return null
+}
+
+const ownerOf = (path: string): string => `${path}.owner`
+
+/**
+ * Without the package, Node.js has no record locks. A file `<path>.owner` with our process id excludes other processes
+ * of Ottla. The kernel's table of locks (Linux) shows a Kafka that runs now; one that starts later is not excluded.
+ */
+function lockWithoutNative(path: string): Lock | null {
+  fs.closeSync(fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644))
+  if (isLockedByOther(path)) return null
+  const owner = ownerOf(path)
+  const mine = `${owner}.${process.pid}`
+  fs.writeFileSync(mine, `${process.pid} ${processStart(process.pid)}\n`)
+  try {
+    for (let attempt = 0; attempt < 2; attempt++) {
+      try {
+        fs.linkSync(mine, owner) // fails if it is there, and is never seen half written
+        return { release: () => fs.rmSync(owner, { force: true }) }
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+      }
+      if (isOwnerAlive(owner)) return null
+      fs.rmSync(owner, { force: true })
+    }
+    return null
+  } finally {
+    fs.rmSync(mine, { force: true })
+  }
+}
+
+function isOwnerAlive(owner: string): boolean {
+  try {
+    const [pid = '', start = ''] = fs.readFileSync(owner, 'utf8').trim().split(' ')
+    process.kill(Number(pid), 0)
+    const current = processStart(Number(pid))
+    return start === '' || current === '' || current === start
+  } catch (error) {
+    // Deno needs a permission to ask for a process. Its error names that permission, and the lock stays.
+    if ((error as Error).name === 'NotCapable') throw error
+    return (error as NodeJS.ErrnoException).code === 'EPERM'
+  }
+}
+
+/** When a process started, in the kernel's ticks. This tells a process apart from an earlier one with the same id. */
+function processStart(pid: number): string {
+  try {
+    const text = fs.readFileSync(`/proc/${pid}/stat`, 'utf8')
+    return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? ''
+  } catch {
+    return '' // not known
+  }
+}
+
+function isLockedByOther(path: string): boolean {
+  try {
+    const inode = fs.statSync(path).ino
+    return fs
+      .readFileSync('/proc/locks', 'utf8')
+      .split('\n')
+      .some(line => / (POSIX|OFDLCK) /.test(line) && line.includes(`:${inode} `))
+  } catch {
+    return false // not known
+  }
+}

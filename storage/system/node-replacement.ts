@@ -1,0 +1,52 @@
+import * as fs from 'node:fs'
+import { isMissing } from '../disk-error.js'
+import { movedError, type PathStep } from '../path-steps.js'
+import { offLoop } from './node-calls.js'
+import { writeOffLoop } from './node-descriptors.js'
+
+/** Replaces a small file off the event loop, through a temporary file. */
+export class Replacement implements PathStep {
+  readonly path: string
+  /** It has another name than in `replaceFile`, which may run before this replacement has finished. */
+  readonly #temporary: string
+  #stage: 'writing' | 'moved' | 'renaming' | 'renamed' = 'writing'
+
+  constructor(path: string) {
+    this.path = path
+    this.#temporary = `${path}.async.tmp`
+  }
+
+  /** Returns whether the file has the new content. Its name is not synced yet. */
+  async run(content: Uint8Array, isStale?: () => boolean): Promise<boolean> {
+    const { O_WRONLY, O_CREAT, O_TRUNC } = fs.constants
+    const descriptor = await offLoop('open', this.#temporary, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
+    try {
+      await writeOffLoop(descriptor, [content], 0)
+      await offLoop('fsync', descriptor)
+    } finally {
+      await offLoop('close', descriptor)
+    }
+    if (this.#stage === 'moved') throw movedError(this.path)
+    if (isStale?.() === true) {
+      await offLoop('unlink', this.#temporary)
+      return false
+    }
+    this.#stage = 'renaming'
+    await offLoop('rename', this.#temporary, this.path).catch(error => {
+      if (this.#stage !== 'renamed') throw error
+    })
+    return true
+  }
+
+  beforeChange(changed: string): void {
+    if (this.#stage === 'writing' && changed !== this.path) this.#stage = 'moved'
+    if (this.#stage !== 'renaming') return
+    // Either the thread or this call renames the file. After that, the thread cannot overwrite newer content.
+    try {
+      fs.renameSync(this.#temporary, this.path)
+      this.#stage = 'renamed'
+    } catch (error) {
+      if (!isMissing(error)) throw error
+    }
+  }
+}

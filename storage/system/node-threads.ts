@@ -1,0 +1,76 @@
+import { constants } from 'node:fs'
+import type { DiskThreads } from '../disk.js'
+import { isMissing } from '../disk-error.js'
+import { offLoop } from './node-calls.js'
+import { flagsOf, openOffLoop } from './node-descriptors.js'
+import { type FileTable, NodeFile } from './node-file.js'
+import { secondsOf, spaceOf } from './node-files.js'
+
+/** The operations of the queue of a log directory, for the files of `table`. */
+export function nodeThreads(table: FileTable): DiskThreads {
+  return {
+    open: (path, options = {}) => NodeFile.openAsync(table, path, flagsOf(options)),
+    append: (file, chunks) => (file as NodeFile).appendAsync(chunks),
+    truncate: (file, size) => (file as NodeFile).truncateAsync(size),
+    close: file => (file as NodeFile).closeAsync(),
+    rename: (from, to) => offLoop('rename', from, to),
+    link: (from, to) => offLoop('link', from, to),
+    list: path => offLoop('readdir', path),
+    makeDirectory: path => offLoop('mkdir', path, 0o755),
+    stat,
+    setModifiedTime: (path, timeMs) => offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)),
+    space: async path => spaceOf(await offLoop('statfs', path)),
+    probe,
+  }
+}
+
+async function stat(path: string): ReturnType<DiskThreads['stat']> {
+  try {
+    const { size, mtimeMs } = await offLoop('stat', path)
+    return { size, modifiedMs: Math.floor(mtimeMs) }
+  } catch (error) {
+    if (isMissing(error)) return null
+    throw error
+  }
+}
+
+/** A direct read must begin and end at blocks of the device, in the file and in memory. */
+const blockBytes = 4096
+/** The target of all probes; nobody looks at its content. */
+let block: Uint8Array | undefined
+
+async function probe(path: string): Promise<void> {
+  try {
+    if (!(await readDirectly(path))) await readStart(path, constants.O_RDONLY, new Uint8Array(1))
+  } catch (error) {
+    if (!isMissing(error)) throw error
+  }
+}
+
+/** Returns false if the system or the file system has no direct reads. */
+async function readDirectly(path: string): Promise<boolean> {
+  if (constants.O_DIRECT === undefined) return false
+  block ??= alignedBlock()
+  try {
+    await readStart(path, constants.O_RDONLY | constants.O_DIRECT, block)
+    return true
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EINVAL') return false
+    throw error
+  }
+}
+
+/** A buffer that can grow gets whole pages from the system, so it is aligned. Others come from `malloc`. */
+function alignedBlock(): Uint8Array {
+  const pages: SharedArrayBuffer = Reflect.construct(SharedArrayBuffer, [blockBytes, { maxByteLength: blockBytes }])
+  return new Uint8Array(pages, 0, blockBytes)
+}
+
+async function readStart(path: string, flags: number, target: Uint8Array): Promise<void> {
+  const descriptor = await openOffLoop(path, flags)
+  try {
+    await offLoop('read', descriptor, target, 0, target.length, 0)
+  } finally {
+    await offLoop('close', descriptor)
+  }
+}

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createBroker } from '#src/broker/create-broker.js'
+import { embeddedProfile } from '#src/config/profiles.js'
+import { singleNodeOptions } from '#src/config/single-node.js'
+import { brokerConfigFrom } from '#src/config/start.js'
+import { startBroker } from '#src/index.js'
+import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import type { Clock } from '#src/runtime/ports.js'
+import { embeddedPorts } from '#src/testing/node-ports.js'
+import { FakeNetwork } from '../../../support/network/fake-network.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
+
+const SLICE_MS = 100
+
+test('a single node starts although its logs take longer to load than the registration timeout', async context => {
+  const directory = makeTemporaryDirectory()
+  await (await startBroker({ dataDirectory: directory.path, topics: { slow: 1 } })).close()
+  const time = new VirtualClock()
+  let skewMs = 0
+  let isLoading = false
+  let resume = null as (() => void) | null
+  // Reading the folder of the partition uses up a slice, and the next slice waits for the test.
+  const clock: Clock = {
+    now: () => time.now() + skewMs,
+    wallTime: () => time.wallTime(),
+    at: (deadline, wake) => time.at(deadline - skewMs, wake),
+    soon: wake => {
+      if (isLoading) resume = wake
+      else time.soon(wake)
+      isLoading = false
+    },
+  }
+  const ports = { ...embeddedPorts(false), clock, network: new FakeNetwork(), logger: keepingLogger() }
+  const list = ports.disk.list.bind(ports.disk)
+  context.mock.method(ports.disk, 'list', (path: string) => {
+    isLoading = path.endsWith('/slow-0')
+    if (isLoading) skewMs += SLICE_MS
+    return list(path)
+  })
+  const loaded = brokerConfigFrom(singleNodeOptions(new Map(), { ...embeddedProfile, 'log.dirs': directory.path }))
+  assert.ok(loaded.ok)
+  const broker = createBroker(loaded.config, ports)
+  context.after(() => {
+    broker.abandon()
+    return directory.remove()
+  })
+  let outcome: unknown = null
+  broker.start().then(
+    () => (outcome = 'started'),
+    error => (outcome = error),
+  )
+  /** Moves the clock by `ms` in small steps. Then waits for the disk, which takes real time. */
+  const until = async (isDone: () => boolean, ms: number) => {
+    const [end, deadline] = [time.now() + ms, Date.now() + 30_000]
+    while (!isDone() && Date.now() < deadline) await time.advance(time.now() < end ? SLICE_MS : 0)
+  }
+  await until(() => resume !== null, 0)
+  await until(() => ports.logger.lines.some(({ message }) => message === 'broker registered'), 30_000)
+  await time.advance(120_000)
+  assert.equal(outcome, null)
+  resume!()
+  await until(() => outcome !== null, Infinity)
+  assert.equal(outcome, 'started')
+})

@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { markRestoring } from '#storage/directory/meta-properties.js'
+import { SimDisk } from '../../../support/disks/sim-disk.js'
+import { startVirtualNode } from '../../../support/virtual-node.js'
+
+const OPTIONS = { 'log.dirs': '/one,/two', 'metadata.log.dir': '/metadata' }
+
+/** The disk of a node with one partition in each directory. All is synced, so `crashed` returns a full copy. */
+async function usedDisk(t: TestContext): Promise<SimDisk> {
+  const disk = new SimDisk('posix')
+  const { ask, connect, broker } = await startVirtualNode(t, OPTIONS, disk)
+  const topics = [{ name: 't', numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] }]
+  await ask(connect(), CreateTopics, 5, { topics, timeoutMs: 1000, validateOnly: false })
+  await Promise.all([...broker.parts!.broker!.replicas.partitions()].map(({ log }) => log.sync()))
+  broker.abandon()
+  return disk
+}
+
+/** Starts the node, and returns the partitions of each directory; null for one that is offline. */
+async function start(t: TestContext, disk: SimDisk) {
+  const { ask, connect } = await startVirtualNode(t, OPTIONS, disk)
+  const { results } = await ask(connect(), DescribeLogDirs, 4, { topics: null })
+  return results.map(({ errorCode, topics }) =>
+    errorCode === 0 ? topics.flatMap(({ partitions }) => partitions.map(one => one.partitionIndex)) : null,
+  )
+}
+
+type Damage = (disk: SimDisk, path: string) => void
+
+function refusing(call: 'readFile' | 'lock' | 'list', code: string): Damage {
+  return (disk, path) => {
+    const real = disk[call].bind(disk)
+    const error = Object.assign(new Error(`${code}: ${path}`), { code })
+    Object.assign(disk, { [call]: (at: string) => (at.startsWith(path) ? assert.fail(error) : real(at)) })
+  }
+}
+
+function withProperties(text: string): Damage {
+  return (disk, path) => disk.replaceFile(`${path}/meta.properties`, Buffer.from(text))
+}
+
+const DAMAGES: Record<string, Damage> = {
+  'may not be read': refusing('readFile', 'EACCES'),
+  'is read-only': refusing('lock', 'EROFS'),
+  'has no locks': refusing('lock', 'ENOLCK'),
+  'has an empty meta.properties': withProperties(''),
+  'has a garbled meta.properties': withProperties('\0\0\0'),
+  'has half a meta.properties': withProperties('version=1\n'),
+  'has logs but no meta.properties': (disk, path) => disk.remove(`${path}/meta.properties`),
+}
+
+for (const [how, damage] of Object.entries(DAMAGES)) {
+  test(`a directory that ${how} is offline, unless it has the metadata or is the last`, async t => {
+    const used = await usedDisk(t)
+    const damaged = (...paths: string[]): SimDisk => {
+      const disk = used.crashed(1)
+      for (const path of paths) damage(disk, path)
+      return disk
+    }
+    const disk = damaged('/one')
+    assert.deepEqual(await start(t, disk), [null, [1]])
+    const repaired = disk.killed()
+    repaired.replaceFile('/one/meta.properties', damaged().readFile('/one/meta.properties'))
+    assert.deepEqual(await start(t, repaired), [[0], [1]])
+    await assert.rejects(start(t, damaged('/metadata')), /\/metadata/)
+    await assert.rejects(start(t, damaged('/one', '/two')), /no directory of log.dirs can be used.*\/one.*\/two/)
+  })
+}
+
+test('a directory that cannot be listed is offline', async t => {
+  const disk = await usedDisk(t)
+  refusing('list', 'EIO')(disk, '/two')
+  assert.deepEqual(await start(t, disk), [[0], null])
+})
+
+test('a directory of another process, of another cluster or of a running restore ends the start', async t => {
+  const used = await usedDisk(t)
+  const mistakes: [Damage, RegExp][] = [
+    [(disk, path) => disk.lock(`${path}/.lock`), /is locked/],
+    [withProperties('version=1\nnode.id=1\ncluster.id=other\n'), /belongs to cluster other/],
+    [(disk, path) => markRestoring(disk, path, 'other'), /restore that has not finished/],
+  ]
+  for (const [mistake, message] of mistakes) {
+    const disk = used.crashed(1)
+    mistake(disk, '/two')
+    await assert.rejects(start(t, disk), message)
+    assert.notEqual(disk.lock('/one/.lock'), null)
+  }
+})

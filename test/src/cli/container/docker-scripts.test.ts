@@ -1,0 +1,149 @@
+/** The scripts and programs of the container image, run from a folder instead of a container. */
+import assert from 'node:assert/strict'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { createInterface } from 'node:readline'
+import { PassThrough } from 'node:stream'
+import { after, test } from 'node:test'
+import { runTool } from '#src/cli/kafka-tools/run-tool.js'
+import { composeCommands, UNUSUAL_VARIABLES } from '../../../support/compose-commands.js'
+import { freePort } from '../../../support/spawned-broker.js'
+
+const withBash = { skip: !existsSync('/bin/bash') }
+/** The image is made of the programs and libraries of a Linux system. */
+const withImage = { skip: withBash.skip || !existsSync('/usr/bin/ldd') }
+
+const folder = mkdtempSync(join(tmpdir(), 'ottla-scripts-'))
+after(() => rmSync(folder, { recursive: true, force: true }))
+const root = join(folder, 'root')
+if (!withImage.skip) execFileSync('docker/add-programs', [root])
+
+/** Returns a folder in which the command `ottla` is this script. */
+function ottlaAs(name: string, script: string): string {
+  mkdirSync(join(folder, name))
+  writeFileSync(join(folder, name, 'ottla'), `#!/bin/bash\n${script}\n`, { mode: 0o755 })
+  return join(folder, name)
+}
+
+const printing = ottlaAs('printing', 'echo "ottla: $*"')
+const showingVariables = ottlaAs('variables', 'exec env')
+const real = ottlaAs('real', `exec '${process.execPath}' '${resolve('dist/bundle/main.cjs')}' "$@"`)
+
+/** The options of a process that finds only the programs of the image. */
+function inImage(ottla: string, variables: Readonly<Record<string, string>> = {}) {
+  const PATH = `${ottla}:${root}/usr/local/bin:${root}/usr/bin`
+  const HOME = `${root}/home/ottla`
+  return { env: { PATH, HOME, ...variables }, cwd: HOME, encoding: 'utf8' } as const
+}
+
+function run(script: string, args: readonly string[], ottla = printing): string {
+  const env = { PATH: `${ottla}:${process.env.PATH}`, ...UNUSUAL_VARIABLES }
+  return execFileSync(`docker/${script}`, args, { env, encoding: 'utf8' }).trim()
+}
+
+function assertKeptVariables(output: string, way: string): void {
+  const lines = output.split('\n')
+  for (const [name, value] of Object.entries(UNUSUAL_VARIABLES)) {
+    assert.ok(lines.includes(`${name}=${value}`), `${way} loses ${name}`)
+  }
+}
+
+test('the entry point runs a program by its name or path', withBash, () => {
+  assert.equal(run('entrypoint', ['sh', '-c', 'echo "$1"', 'sh', 'two words']), 'two words')
+  assert.equal(run('entrypoint', ['/bin/sh', '-c', 'echo hello']), 'hello')
+})
+
+test('the entry point hands everything else to ottla', withBash, () => {
+  for (const args of [['docker-start', 'KAFKA_NUM_PARTITIONS=3'], ['--version'], ['help'], []]) {
+    assert.equal(run('entrypoint', args), ['ottla:', ...args].join(' '))
+  }
+})
+
+test('the start script of the apache/kafka image starts the node', withBash, () => {
+  assert.equal(run('run', ['KAFKA_NODE_ID=2']), 'ottla: docker-start KAFKA_NODE_ID=2')
+})
+
+test('the scripts keep variables with - or . in their names', withBash, () => {
+  for (const script of ['entrypoint', 'run', 'kafka-tool']) {
+    assertKeptVariables(run(script, ['docker-start'], showingVariables), script)
+  }
+})
+
+test("the image's sh keeps them too", withImage, () => {
+  const starter = join(folder, 'testcontainers_start.sh')
+  writeFileSync(starter, `#!${root}/bin/sh\nexport KAFKA_NODE_ID=1\n${root}/etc/kafka/docker/run\n`, { mode: 0o755 })
+  const ways = [
+    ['entrypoint', 'sh', '-c', `while [ ! -f ${starter} ]; do sleep 0.1; done; ${starter}`],
+    ['sh', '-c', `${root}/etc/confluent/docker/run`],
+    [`${root}/bin/sh`, '-c', 'ottla health || exit 1'],
+    [`${root}/usr/bin/env`, 'bash', '-c', 'ottla docker-start & wait'],
+  ]
+  for (const [program, ...args] of ways) {
+    assertKeptVariables(execFileSync(program!, args, inImage(showingVariables, UNUSUAL_VARIABLES)), args.join(' '))
+  }
+})
+
+test('no program of the image hides a command of ottla', withImage, () => {
+  const help = execFileSync('ottla', ['--help'], inImage(real))
+  const commands = [...help.matchAll(/^ {2}([a-z-]+) /gm)].map(([, name]) => name!)
+  assert.ok(commands.includes('groups'), help)
+  const hidden = commands.filter(name => ['usr/bin', 'usr/local/bin'].some(bin => existsSync(join(root, bin, name))))
+  assert.deepEqual(hidden, [])
+})
+
+test("each of Kafka's scripts in the image names the command to use for what it lacks", withImage, async () => {
+  for (const script of readdirSync(`${root}/opt/kafka/bin`)) {
+    const [stdin, stdout, stderr] = [new PassThrough(), new PassThrough(), new PassThrough()]
+    assert.equal(await runTool(script.replace(/\.sh$/, ''), ['--zookeeper', 'z:2181'], { stdin, stdout, stderr }), 1)
+    assert.match(String(stderr.read()), /`ottla [a-z ]+ --help`/, script)
+  }
+})
+
+test('a node started through sh -c asks for certificates, and passes the usual checks', withImage, async context => {
+  const [port, tlsPort] = [await freePort(), await freePort()]
+  const secrets = join(folder, 'secrets')
+  execFileSync('ottla', ['certificates', '--out', secrets, '--node', 'node=localhost'], inImage(real))
+  const options = inImage(real, {
+    KAFKA_PROCESS_ROLES: 'broker,controller',
+    KAFKA_NODE_ID: '1',
+    KAFKA_CONTROLLER_QUORUM_VOTERS: '1@localhost:0',
+    KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+    KAFKA_LISTENERS: `PLAINTEXT://127.0.0.1:${port},M-TLS://127.0.0.1:${tlsPort},CONTROLLER://localhost:0`,
+    KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'PLAINTEXT:PLAINTEXT,M-TLS:SSL,CONTROLLER:PLAINTEXT',
+    KAFKA_SSL_KEYSTORE_TYPE: 'PEM',
+    KAFKA_SSL_KEYSTORE_LOCATION: `${secrets}/node.pem`,
+    KAFKA_SSL_TRUSTSTORE_TYPE: 'PEM',
+    KAFKA_SSL_TRUSTSTORE_LOCATION: `${secrets}/ca.pem`,
+    'KAFKA_LISTENER_NAME_M-TLS_SSL_CLIENT_AUTH': 'required',
+    KAFKA_LOG_DIRS: join(folder, 'data'),
+    KAFKA_HTTP_LISTENER: '',
+  })
+  const shell = (command: string) => spawnSync('sh', ['-c', command], options)
+  assert.match(shell(`nc -zv 127.0.0.1 ${port} || echo closed`).stdout, /closed/)
+  assert.equal(shell(`kafka-broker-api-versions --bootstrap-server 127.0.0.1:${port}`).status, 1)
+  // An init container starts at the same time as the node, and waits for it.
+  const listed = once(spawn('kafka-topics', ['--list', '--bootstrap-server', `127.0.0.1:${port}`], options), 'close')
+  const node = spawn('entrypoint', ['sh', '-c', `exec ${root}/etc/kafka/docker/run`], options)
+  const ended = once(node, 'close')
+  context.after(() => node.kill('SIGKILL') && ended)
+  for await (const line of createInterface({ input: node.stdout })) if (line.includes('Kafka Server started')) break
+  assert.equal(node.exitCode, null, String(node.stderr.read()))
+  assert.deepEqual(await listed, [0, null])
+
+  const healthWith = (...lines: string[]) => {
+    const trust = ['security.protocol=SSL', 'ssl.truststore.type=PEM', `ssl.truststore.location=${secrets}/ca.pem`]
+    writeFileSync(join(folder, 'client.properties'), [...trust, ...lines].join('\n'))
+    return shell(`ottla health localhost:${tlsPort} --command-config ${folder}/client.properties`).status
+  }
+  assert.equal(healthWith(), 1, 'a client without a certificate')
+  assert.equal(healthWith('ssl.keystore.type=PEM', `ssl.keystore.location=${secrets}/node.pem`), 0)
+
+  for (const { command, status, output } of composeCommands(port, root)) {
+    const result = shell(command)
+    assert.match(result.stdout + result.stderr, output, `${command}\n${result.stdout}${result.stderr}`)
+    assert.equal(result.status, status, command)
+  }
+})

@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { loadImageConfig, loadRunningConfig } from '#src/cli/container/image-config.js'
+import { tieringSettingsOf } from '#src/config/tiering-settings.js'
+
+function load(environment: Readonly<Record<string, string>>) {
+  const read = loadImageConfig(environment, [])
+  assert.ok(read.ok, read.ok ? '' : read.lines.join('\n'))
+  return read.config
+}
+
+/** `NAME: value` lines of a part of docker-compose.yml. */
+function variablesIn(yaml: string): Readonly<Record<string, string>> {
+  const lines = [...yaml.matchAll(/^ +((?:KAFKA|CLUSTER)_\w+): (.*)$/gm)]
+  return Object.fromEntries(lines.map(([, name = '', value = '']) => [name, value.replace(/^\$\{\w+:-(.*)\}$/, '$1')]))
+}
+
+test('without a variable there is the node of the apache/kafka image, where that keeps its data', () => {
+  const { node } = load({ PATH: '/bin' }).loaded.config
+  assert.deepEqual([node.nodeId, node.roles], [1, { broker: true, controller: true }])
+  assert.deepEqual(node.logDirs, ['/tmp/kraft-combined-logs'])
+})
+
+test('one variable puts that node aside, and what is missing is named', () => {
+  const read = loadImageConfig({ KAFKA_NODE_ID: '4' }, [])
+  assert.ok(!read.ok)
+  assert.match(read.lines.join('\n'), /process\.roles: Missing required configuration/)
+  assert.match(read.lines.join('\n'), /controller\.listener\.names/)
+})
+
+test('a wrong value is shown with its variable', () => {
+  const read = loadImageConfig({ KAFKA_NUM_PARTITIONS: 'many' }, [])
+  assert.ok(!read.ok)
+  assert.match(
+    read.lines.join('\n'),
+    /^environment variable KAFKA_NUM_PARTITIONS: num\.partitions=many: Invalid value/m,
+  )
+})
+
+test('the health check knows the node even if only its start script was told the advertised listeners', () => {
+  const environment = {
+    KAFKA_PROCESS_ROLES: 'broker,controller',
+    KAFKA_NODE_ID: '1',
+    KAFKA_CONTROLLER_QUORUM_VOTERS: '1@localhost:9094',
+    KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+    KAFKA_LISTENERS: 'PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093,CONTROLLER://0.0.0.0:9094',
+    KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
+    KAFKA_INTER_BROKER_LISTENER_NAME: 'BROKER',
+  }
+  assert.ok(!loadImageConfig(environment, []).ok)
+  const read = loadRunningConfig(environment)
+  assert.ok(read.ok, read.ok ? '' : read.lines.join('\n'))
+  assert.equal(read.config.loaded.config.node.brokerListeners[0]?.port, 9092)
+})
+
+test('the three nodes of docker-compose.yml are one cluster, and no variable of theirs is in vain', () => {
+  const [common = '', ...services] = readFileSync('docker-compose.yml', 'utf8')
+    .split(/^ {2}node-\d:$/m)
+    .slice(0, 4)
+  const shared = variablesIn(common)
+  const nodes = services.map(service => load({ ...shared, ...variablesIn(service) }))
+  assert.deepEqual(
+    nodes.map(({ loaded }) => loaded.config.node.nodeId),
+    [1, 2, 3],
+  )
+  for (const { options, loaded } of nodes) {
+    const { node } = loaded.config
+    assert.deepEqual([...options.warnings, ...loaded.warnings], [])
+    assert.match(options.clusterId, /^[\w-]{22}$/)
+    assert.deepEqual(node.logDirs, ['/var/lib/kafka/data'])
+    const told = node.advertisedListeners.map(({ name, host, port }) => `${name} ${host} ${port}`)
+    assert.deepEqual(told, [`INSIDE node-${node.nodeId} 9092`, `OUTSIDE localhost 9${node.nodeId}92`])
+    assert.equal(node.interBrokerListenerName, 'INSIDE')
+    assert.equal(node.quorumVoters.find(({ nodeId }) => nodeId === node.nodeId)?.host, `node-${node.nodeId}`)
+  }
+})
+
+test('the variables for tests and monitoring keep the default node', () => {
+  const own = { OTTLA_SEED: '/seed.json', OTTLA_DEV: 'TRUE', OTTLA_CONTROLS: '1', OTTLA_CLOCK: 'virtual' }
+  const { options, loaded } = load({ ...own, KAFKA_HTTP_TOKEN: 'secret', KAFKA_METRICS_OTLP_INTERVAL_MS: '1000' })
+  assert.deepEqual([options.seed, options.clock, options.warnings], ['/seed.json', 'virtual', []])
+  assert.deepEqual(loaded.config.node.logDirs, ['/tmp/kraft-combined-logs'])
+  assert.equal(loaded.config.get('http.controls.enable'), true)
+  assert.equal(loaded.config.get('consumer.fetch.max.wait.ms'), 100)
+  assert.equal(load({ OTTLA_CONTROLS: 'false' }).loaded.config.get('http.controls.enable'), false)
+})
+
+test("the variables of Aiven's plugin name the store of tiered storage", () => {
+  const { loaded } = load({
+    KAFKA_NODE_ID: '1',
+    KAFKA_PROCESS_ROLES: 'broker,controller',
+    KAFKA_LISTENERS: 'PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093',
+    KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+    KAFKA_CONTROLLER_QUORUM_VOTERS: '1@localhost:9093',
+    KAFKA_REMOTE_LOG_STORAGE_SYSTEM_ENABLE: 'true',
+    KAFKA_RSM_CONFIG_STORAGE_BACKEND_CLASS: 'io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage',
+    KAFKA_RSM_CONFIG_STORAGE_ROOT: '/store',
+    KAFKA_RSM_CONFIG_CHUNK_SIZE: '4194304',
+    KAFKA_RLMM_CONFIG_REMOTE_LOG_METADATA_TOPIC_REPLICATION_FACTOR: '1',
+  })
+  const { location, metadataTopic } = tieringSettingsOf(loaded.config)!
+  assert.deepEqual([location, metadataTopic.minInsyncReplicas], [{ kind: 'folder', path: '/store', prefix: '' }, 1])
+  assert.deepEqual(loaded.warnings, [])
+})

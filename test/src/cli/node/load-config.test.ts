@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { type ConfigChoices, loadConfig } from '#src/cli/node/load-config.js'
+import type { NodeConfig } from '#src/config/broker-config.js'
+import { tieringSettingsOf } from '#src/config/tiering-settings.js'
+
+/** Who and where `ottla start` is with these arguments, in one line; or the lines that it prints instead. */
+function started(override: Record<string, string>, choices: Partial<ConfigChoices> = {}, file?: string): string {
+  const loaded = loadConfig(file, { ...choices, override })
+  return loaded.ok ? textOf(loaded.config.node) : loaded.lines.join('\n')
+}
+
+function textOf(node: NodeConfig): string {
+  const address = ({ host, port }: { host: string | null; port: number }): string => `${host ?? ''}:${port}`
+  const endpoints = (all: NodeConfig['listeners']): string => all.map(one => `${one.name}://${address(one)}`).join()
+  return [
+    `node ${node.nodeId}`,
+    `listens on ${endpoints(node.listeners)}`,
+    `advertises ${endpoints(node.advertisedListeners)}`,
+    `voters ${node.quorumVoters.map(voter => `${voter.nodeId}@${address(voter)}`).join()}`,
+    `data in ${node.logDirs.join()}`,
+  ].join('; ')
+}
+
+const DEFAULT =
+  'node 1; listens on PLAINTEXT://:9092,CONTROLLER://:9093; advertises PLAINTEXT://localhost:9092; ' +
+  'voters 1@localhost:9093; data in ottla-data'
+
+test('without a file, defaults follow from the options that are set', () => {
+  const cases: readonly (readonly [Record<string, string>, string])[] = [
+    [{}, DEFAULT],
+    [{ 'node.id': '0' }, DEFAULT.replace('node 1', 'node 0').replace('1@', '0@')],
+    [{ 'broker.id': '5' }, DEFAULT.replace('node 1', 'node 5').replace('1@', '5@')],
+    [{ 'log.dir': '/d' }, DEFAULT.replace('ottla-data', '/d')],
+    [{ 'log.dirs': '/d,/e' }, DEFAULT.replace('ottla-data', '/d,/e')],
+    [{ 'controller.listener.names': 'QUORUM' }, DEFAULT.replace('CONTROLLER', 'QUORUM')],
+    [{ 'security.inter.broker.protocol': 'PLAINTEXT' }, DEFAULT],
+    [{ 'advertised.listeners': 'PLAINTEXT://kafka:9092' }, DEFAULT.replace('localhost:9092', 'kafka:9092')],
+    [
+      { 'controller.quorum.voters': '1@here:19093,2@there:9093' },
+      DEFAULT.replace(':9093', ':19093').replace('1@localhost:9093', '1@here:19093,2@there:9093'),
+    ],
+    [
+      { listeners: 'PLAINTEXT://:19092' },
+      'node 1; listens on PLAINTEXT://:19092,CONTROLLER://localhost:0; advertises PLAINTEXT://localhost:19092; ' +
+        'voters 1@localhost:0; data in ottla-data',
+    ],
+    [
+      { listeners: 'INSIDE://10.0.0.1:9092,OUTSIDE://:9094,CONTROLLER://:9095' },
+      'node 1; listens on INSIDE://10.0.0.1:9092,OUTSIDE://:9094,CONTROLLER://:9095; ' +
+        'advertises INSIDE://10.0.0.1:9092,OUTSIDE://localhost:9094; voters 1@localhost:9095; data in ottla-data',
+    ],
+    [
+      { 'process.roles': 'controller', 'node.id': '7' },
+      'node 7; listens on CONTROLLER://:9093; advertises ; voters 7@localhost:9093; data in ottla-data',
+    ],
+    [
+      { 'process.roles': 'broker', 'node.id': '2', 'controller.quorum.bootstrap.servers': 'localhost:9093' },
+      'node 2; listens on PLAINTEXT://:9092; advertises PLAINTEXT://localhost:9092; voters ; data in ottla-data',
+    ],
+  ]
+  for (const [override, expected] of cases) assert.equal(started(override), expected, JSON.stringify(override))
+})
+
+test('--port and --data are defaults for the options too', () => {
+  const expected =
+    'node 0; listens on PLAINTEXT://:7000,CONTROLLER://localhost:0; advertises PLAINTEXT://localhost:7000; ' +
+    'voters 0@localhost:0; data in /d'
+  assert.equal(started({ 'node.id': '0' }, { port: 7000, data: '/d' }), expected)
+})
+
+test('a broker without a controller is told which option names the controllers', () => {
+  assert.match(started({ 'process.roles': 'broker' }), /controller\.quorum\.bootstrap\.servers must contain/)
+})
+
+test('--port sets the port of a file with and without listeners', context => {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-test-'))
+  context.after(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'server.properties')
+  const broker =
+    'process.roles=broker\nnode.id=3\ncontroller.listener.names=C\nlog.dirs=/d\ncontroller.quorum.voters=1@c:1\n'
+  const expected =
+    'node 3; listens on PLAINTEXT://:7000; advertises PLAINTEXT://localhost:7000; voters 1@c:1; data in /d'
+  writeFileSync(file, broker)
+  assert.equal(started({}, { port: 7000 }, file), expected)
+  writeFileSync(file, `${broker}listeners=PLAINTEXT://:9092\nadvertised.listeners=PLAINTEXT://localhost:9092\n`)
+  assert.equal(started({}, { port: 7000 }, file), expected)
+})
+
+test('--host binds every listener, and a node without a file advertises it', () => {
+  assert.match(
+    started({}, { host: '[::1]' }),
+    /on PLAINTEXT:\/\/::1:9092,CONTROLLER:\/\/::1:9093; advertises PLAINTEXT:\/\/::1:9092; voters 1@::1:9093/,
+  )
+  assert.match(
+    started({}, { host: '0.0.0.0', port: 1 }),
+    /on PLAINTEXT:\/\/0.0.0.0:1,.*advertises PLAINTEXT:\/\/localhost:1;/,
+  )
+  assert.match(
+    started({}, { host: '127.0.0.2' }, 'config/server.properties'),
+    /on PLAINTEXT:\/\/127.0.0.2:9092,CONTROLLER:\/\/127.0.0.2:9093;/,
+  )
+})
+
+test('--host does not open a listener that is bound to this machine only', () => {
+  assert.match(started({}, { host: '0.0.0.0', port: 1 }), /CONTROLLER:\/\/localhost:0;/)
+  const listeners = 'SSL://:9092,PLAINTEXT://127.0.0.1:9094,CONTROLLER://[::1]:9093'
+  assert.match(
+    started({ listeners }, { host: '192.0.2.1' }),
+    /on SSL:\/\/192.0.2.1:9092,PLAINTEXT:\/\/127.0.0.1:9094,CONTROLLER:\/\/::1:9093;/,
+  )
+})
+
+test('--tiered-storage turns tiered storage on, and is named in the error for its URL', () => {
+  const loaded = loadConfig(undefined, { override: {}, tieredStorage: 's3://records' })
+  assert.equal(loaded.ok && tieringSettingsOf(loaded.config)?.location.kind, 'bucket')
+  assert.match(started({}, { tieredStorage: 's3:records' }), /^--tiered-storage: remote.log.storage.url: It is invalid/)
+})

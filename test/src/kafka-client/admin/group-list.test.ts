@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { startBroker } from '#src/index.js'
+import { groupLags } from '#src/kafka-client/admin/group-list.js'
+import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
+import { Survey } from '#src/kafka-client/admin/survey.js'
+import { Client } from '#src/kafka-client/client.js'
+import { settingsOf } from '#src/kafka-client/settings.js'
+
+const kafka = await startBroker()
+const client = new Client(await settingsOf({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 }), () => {})
+after(() => {
+  client.close()
+  return kafka.close()
+})
+await kafka.createTopics({ jobs: 1 })
+await kafka.produce('jobs', [{ value: 'a' }, { value: 'b' }])
+const offsets = Array.from({ length: 450 }, (_, at) => at % 4)
+await Promise.all(
+  offsets.map((offset, at) => groupOffsets(client, `g${1000 + at}`).write([{ topic: 'jobs', partition: 0, offset }])),
+)
+
+test('the lag of hundreds of groups takes a few requests', async () => {
+  const requests = kafka.fault({ delay: 1 })
+  const groups = await groupLags(new Survey(client, 60_000))
+  requests.remove()
+  assert.deepEqual(
+    groups.map(({ lag }) => lag),
+    offsets.map(offset => Math.max(2 - offset, 0)),
+  )
+  assert.ok(requests.hits <= 7, `${requests.hits} requests`)
+})
+
+test('groups whose offsets cannot be read are listed without a lag', async () => {
+  const fault = kafka.fault({ api: 'OffsetFetch', error: 'COORDINATOR_LOAD_IN_PROGRESS', times: 1 })
+  const survey = new Survey(client, 60_000)
+  const groups = await groupLags(survey)
+  assert.deepEqual([fault.hits, groups.length, groups[0]!.lag, groups.at(-1)!.lag], [1, 450, null, 1])
+  assert.deepEqual(survey.gaps, ['Some groups could not be read: COORDINATOR_LOAD_IN_PROGRESS.'])
+})
+
+test('a silent broker is reported instead of awaited', async () => {
+  kafka.fault({ api: 'ListGroups', noResponse: true })
+  const survey = new Survey(client, 50)
+  assert.deepEqual(await groupLags(survey, new Map()), [])
+  assert.deepEqual(survey.gaps, ['Broker 1 does not respond.'])
+})

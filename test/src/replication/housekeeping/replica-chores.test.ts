@@ -1,0 +1,133 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { LiveReplicationConfig } from '#src/broker/replication-config.js'
+import type { Chore, Housekeeping } from '#src/replication/housekeeping/housekeeping.js'
+import { addChores } from '#src/replication/housekeeping/replica-chores.js'
+import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { RECORDED_PROPERTIES, started } from '../../config/recorded.js'
+import { batchOf, produceTo, type ReplicaSetting, replicaSetting } from '../../handlers/replica-support.js'
+
+const DAY_MS = 86_400_000
+
+/** Initial delay and period of each chore, with these options of the broker. */
+async function schedule(options: Record<string, string> = {}) {
+  const { broker } = await replicaSetting()
+  const brokerConfig = started({ ...RECORDED_PROPERTIES, ...options })
+  const chores = new Map<string, readonly [number, number]>()
+  const housekeeping = {
+    add: ({ name, initialDelayMs, intervalMs }: Chore) => void chores.set(name, [initialDelayMs, intervalMs()]),
+  }
+  const config = new LiveReplicationConfig(() => brokerConfig)
+  addChores(housekeeping as unknown as Housekeeping, broker.replicas, { config, logger: keepingLogger() })
+  chores.delete('removal of deleted files')
+  return Object.fromEntries(chores)
+}
+
+test('each background task has the initial delay and the period that it has in Kafka', async () => {
+  assert.deepEqual(await schedule(), {
+    'log retention': [30_000, 300_000],
+    'log flush': [30_000, Infinity],
+    'recovery point checkpoint': [30_000, 60_000],
+    'log start offset checkpoint': [30_000, 60_000],
+    'high watermark checkpoint': [0, 5000],
+    'ISR expiration': [0, 15_000],
+    'producer expiration': [600_000, 600_000],
+  })
+})
+
+test('each background task follows its own options', async () => {
+  const options = {
+    'log.initial.task.delay.ms': '1',
+    'log.retention.check.interval.ms': '2',
+    'log.flush.scheduler.interval.ms': '3',
+    'log.flush.offset.checkpoint.interval.ms': '4',
+    'log.flush.start.offset.checkpoint.interval.ms': '5',
+    'replica.high.watermark.checkpoint.interval.ms': '6',
+    'replica.lag.time.max.ms': '1400',
+    'producer.id.expiration.check.interval.ms': '8',
+  }
+  assert.deepEqual(await schedule(options), {
+    'log retention': [1, 2],
+    'log flush': [1, 3],
+    'recovery point checkpoint': [1, 4],
+    'log start offset checkpoint': [1, 5],
+    'high watermark checkpoint': [0, 6],
+    'ISR expiration': [0, 700],
+    'producer expiration': [8, 8],
+  })
+})
+
+/**
+ * Restarts a broker whose log `t-0` has one expired record, and returns when that is deleted, in ms after the start.
+ */
+async function expiryAfterRestart(
+  cleanupPolicy: PartitionConfig['cleanupPolicy'],
+  options: Parameters<typeof replicaSetting>[0] = {},
+): Promise<number> {
+  const first = await replicaSetting()
+  first.broker.createTopic('t', 1)
+  produceTo(first.client, batchOf(['old'], { timestamp: first.clock.wallTime() }))
+  const id = first.broker.topicIds.get('t')!
+  const { clock } = first
+  await clock.advance(DAY_MS)
+  const { broker } = await replicaSetting({
+    ...options,
+    disk: first.disk.killed(),
+    clock,
+    prepare: again => again.createTopic('t', 1, { id, config: { cleanupPolicy, retentionMs: 3_600_000 } }),
+  })
+  broker.replicas.startHousekeeping()
+  const { log } = broker.replicas.partitionOf('t', 0)
+  for (let elapsedMs = 0; elapsedMs < 1_000_000; elapsedMs += 1000) {
+    if (log.logStartOffset === 1) return elapsedMs
+    await clock.advance(1000)
+  }
+  return Infinity
+}
+
+test('after a restart expired segments are deleted after 30 s, those of compacted topics after 15 s', async () => {
+  assert.equal(await expiryAfterRestart({ delete: true, compact: false }), 30_000)
+  assert.equal(await expiryAfterRestart({ delete: true, compact: true }), 15_000)
+})
+
+test('segments do not expire without delete in cleanup.policy, nor those of compacted topics without the cleaner', async () => {
+  assert.equal(await expiryAfterRestart({ delete: false, compact: false }), Infinity)
+  assert.equal(await expiryAfterRestart({ delete: false, compact: true }), Infinity)
+  const withoutCleaner = { config: { cleanerEnabled: false } }
+  assert.equal(await expiryAfterRestart({ delete: true, compact: true }, withoutCleaner), Infinity)
+})
+
+/** Whether the log has no record that is not flushed. */
+function isFlushed({ broker }: ReplicaSetting): boolean {
+  const { log } = broker.replicas.partitionOf('t', 0)
+  return log.recoveryPoint === log.logEndOffset
+}
+
+test('flush.ms flushes only when log.flush.scheduler.interval.ms has the logs checked', async () => {
+  for (const [flushCheckMs, expected] of [
+    [Infinity, false],
+    [1000, true],
+  ] as const) {
+    const setting = await replicaSetting({ config: { flushCheckMs } })
+    const { broker, client, clock } = setting
+    broker.createTopic('t', 1, { config: { flushMs: 1000 } })
+    broker.replicas.startHousekeeping()
+    await clock.advance(31_000)
+    produceTo(client, batchOf(['a']))
+    await clock.advance(100_000)
+    assert.equal(isFlushed(setting), expected)
+  }
+})
+
+test('the first check for flush.ms comes after the initial delay, whatever the interval', async () => {
+  const setting = await replicaSetting({ config: { initialTaskDelayMs: 5000 } })
+  const { broker, client, clock } = setting
+  broker.createTopic('t', 1, { config: { flushMs: 1000 } })
+  broker.replicas.startHousekeeping()
+  produceTo(client, batchOf(['a']))
+  await clock.advance(4900)
+  assert.equal(isFlushed(setting), false)
+  await clock.advance(200)
+  assert.equal(isFlushed(setting), true)
+})

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type StartBrokerOptions, startBroker } from '#src/index.js'
+import type { Finding } from '#src/services/console/api/health/types.js'
+import { webCall } from '../../../../../support/web-call.js'
+
+const SETUPS: Readonly<Record<string, StartBrokerOptions>> = {
+  TLS: { tls: true },
+  'an advanced clock': { clock: 'virtual', tls: true },
+  'an advertised address that it cannot reach itself': {
+    options: { 'advertised.listeners': 'PLAINTEXT://localhost:1' },
+  },
+}
+
+for (const [name, options] of Object.entries(SETUPS)) {
+  test(`a node with ${name} is healthy`, async () => {
+    await using kafka = await startBroker({ ...options, console: true, records: { orders: ['a'] } })
+    if (options.clock) await kafka.clock.advance('1d')
+    const { findings } = (await webCall(`${kafka.consoleUrl}/api/health`, { ca: kafka.ca })).body
+    // The disk is that of the machine.
+    assert.deepEqual(
+      (findings as Finding[]).filter(({ id }) => id !== 'disk-full'),
+      [],
+    )
+  })
+}

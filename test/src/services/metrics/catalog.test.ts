@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { METRICS } from '#src/services/metrics/catalog.js'
+
+const PAGE = 'docs/monitoring.md'
+
+test('the manual lists every metric; UPDATE=1 writes the table', () => {
+  const rows = Object.entries(METRICS).map(
+    ([name, { labels, help }]) => `| \`${name}\` | ${labels.join(', ')} | ${help} |\n`,
+  )
+  const table = `| Metric | Labels | Meaning |\n|---|---|---|\n${rows.join('')}`
+  const expected = readFileSync(PAGE, 'utf8').replace(/(?<=<!-- metrics -->\n).*(?=<!-- \/metrics)/s, table)
+  if (process.env.UPDATE === '1') writeFileSync(PAGE, expected)
+  assert.ok(readFileSync(PAGE, 'utf8').includes(table))
+})
+
+test('alerts and dashboard use only metrics that exist, and the manual lists every alert', () => {
+  const alerts = readFileSync('config/prometheus-alerts.yml', 'utf8')
+  const both = alerts + readFileSync('config/grafana-dashboard.json', 'utf8')
+  for (const name of both.match(/\b(kafka|ottla|process)_\w+/g)!) assert.ok(name in METRICS, name)
+  const namesIn = (text: string) => new Set(text.match(/\bOttla[A-Z]\w+/g))
+  assert.deepEqual(namesIn(readFileSync(PAGE, 'utf8')), namesIn(alerts))
+})

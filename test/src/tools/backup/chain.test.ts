@@ -1,0 +1,248 @@
+/** Which backup stands for the cluster when several overlap, or save different parts of it. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import { manifestKey } from '#src/tools/backup/format/keys.js'
+import { encodeManifest } from '#src/tools/backup/format/manifest.js'
+import { allBackups, type PruneOptions, planPrune, prune } from '#src/tools/backup/prune.js'
+import { readSource, type SourceChoices } from '#src/tools/backup/restore/source.js'
+import { MemoryStore, type StoreCall } from '../../../support/stores/memory-store.js'
+import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
+import { savedRecords } from './saved-records.js'
+
+const { signal } = DEFAULTS
+
+function setUp() {
+  const cluster = new ModelCluster()
+  const logs = ['a', 'b'].map(name => cluster.create(name)[0]!)
+  const store = new MemoryStore()
+  const { bucket } = store
+  bucket.wallTime = () => cluster.nowMs
+  const write = () => {
+    cluster.nowMs += 1000
+    for (const log of logs) log.write([String(log.end)])
+  }
+  const plan = (options?: PruneOptions) => planPrune(store, 0, ++cluster.nowMs, signal, options)
+  write()
+  return {
+    cluster,
+    store,
+    bucket,
+    write,
+    plan,
+    end: () => logs[0]!.end,
+    /** Resolves with the ids that remain. */
+    async pruneAll(options?: PruneOptions) {
+      await prune(store, await plan(options), signal)
+      return (await allBackups(store, signal)).map(({ id }) => id)
+    },
+    /** The number of records in each partition, and the notes. */
+    async restore(choices: SourceChoices = {}) {
+      const { manifest, notes } = await readSource(store, choices, '_schemas')
+      return { counts: Object.values(await savedRecords(store, manifest)).map(all => all.length), notes: notes.join() }
+    },
+    /** Runs `work` before the matching calls, except for its own. */
+    interleave(isMatch: (call: StoreCall) => boolean, work: () => Promise<unknown>) {
+      let isBusy = false
+      bucket.before = async call => {
+        if (isBusy || !isMatch(call)) return
+        isBusy = true
+        await work()
+        isBusy = false
+      }
+    },
+    /** A listing does not show this damage. */
+    damage() {
+      for (const [key, { bytes }] of bucket.objects) if (key.startsWith('data/')) bytes[0]! ^= 1
+    },
+  }
+}
+
+for (const [slow, fast] of [
+  ['plain', 'plain'],
+  ['full', 'plain'],
+  ['plain', 'full'],
+] as const) {
+  test(`a restore has all saved records if ${fast} backups overtake a ${slow} one at any call`, async () => {
+    for (const overtakers of [1, 3]) {
+      for (let at = 0, calls = 1; at < calls; at++) {
+        const { cluster, store, bucket, write, end, pruneAll, restore, interleave, damage } = setUp()
+        await cluster.backUp(store)
+        if (slow !== fast) damage()
+        write()
+        calls = 0
+        interleave(
+          () => calls++ === at,
+          async () => {
+            for (let count = 0; count < overtakers; count++) {
+              write()
+              await cluster.backUp(store, { isFull: fast === 'full' && count === 0 })
+              await pruneAll()
+            }
+          },
+        )
+        await cluster.backUp(store, { isFull: slow === 'full' })
+        bucket.before = () => {}
+        if (calls <= at) break
+        assert.deepEqual((await restore()).counts, [end(), end()], `call ${at}`)
+        assert.equal((await cluster.backUp(store)).addedBytes, 0)
+        assert.equal((await pruneAll()).length, 1)
+        assert.deepEqual((await restore()).counts, [end(), end()], `call ${at}`)
+      }
+    }
+  })
+}
+
+test('a full backup is continued even if others overtake each of its uploads', async () => {
+  const { cluster, store, bucket, write, end, pruneAll, restore, interleave, damage } = setUp()
+  await cluster.backUp(store)
+  damage()
+  interleave(
+    ({ name }) => name === 'put',
+    async () => {
+      write()
+      await cluster.backUp(store)
+    },
+  )
+  await cluster.backUp(store, { isFull: true })
+  bucket.before = () => {}
+  await cluster.backUp(store)
+  await pruneAll()
+  assert.deepEqual((await restore()).counts, [end(), end()])
+})
+
+test('a full backup of the damaged topic repairs the backups of the whole cluster, also running ones', async () => {
+  for (let at = 0, calls = 1; at < calls; at++) {
+    const { cluster, store, bucket, pruneAll, restore, interleave, damage } = setUp()
+    await cluster.backUp(store)
+    damage()
+    calls = 0
+    interleave(
+      () => calls++ === at,
+      () => cluster.backUp(store, { isFull: true, topics: ['a'] }),
+    )
+    await cluster.backUp(store)
+    bucket.before = () => {}
+    if (calls <= at) break
+    await cluster.backUp(store)
+    await pruneAll()
+    assert.deepEqual([(await restore()).counts, (await cluster.backUp(store)).addedBytes], [[1, 1], 0], `call ${at}`)
+  }
+})
+
+test('a backup that does not tell its selection replaces none that has more topics', async () => {
+  const { cluster, store, pruneAll, restore } = setUp()
+  await cluster.backUp(store)
+  const { selection: _, ...partial } = await cluster.backUp(store, { topics: ['a'] })
+  await store.put(manifestKey(partial.id, partial.timeMs), await encodeManifest(partial))
+  assert.equal((await pruneAll()).length, 2)
+  assert.match((await restore()).notes, /lacks what backup 1-.* has: topic b/)
+})
+
+test('a backup of one topic does not become the cluster', async () => {
+  const { cluster, store, write, pruneAll, restore } = setUp()
+  const whole = await cluster.backUp(store)
+  write()
+  await cluster.backUp(store, { topics: ['a'] })
+  const { id } = await cluster.backUp(store, { topics: ['a'] })
+  const { counts, notes } = await restore()
+  assert.deepEqual(counts, [1, 1])
+  assert.match(notes, new RegExp(`made with --topics a. For that one, add --backup ${id}`))
+  assert.deepEqual(await pruneAll(), [id, whole.id])
+  assert.deepEqual((await restore({ topics: ['a'] })).counts, [2])
+  assert.deepEqual((await restore({ topics: ['b'] })).counts, [1])
+  assert.match((await restore({ backup: id })).notes, /only a part of the cluster/)
+
+  cluster.nowMs += 48 * HOUR_MS
+  await cluster.backUp(store, { topics: ['a'] })
+  await assert.rejects(restore(), /has more topics.*Choose one with --backup/)
+  const next = await cluster.backUp(store)
+  assert.deepEqual([next.addedBytes, await pruneAll()], [whole.addedBytes, [next.id]])
+})
+
+test('jobs for different topics continue and keep their own backups', async () => {
+  const { cluster, store, pruneAll, restore } = setUp()
+  for (const name of 'ab') await cluster.backUp(store, { topics: [name] })
+  for (const name of 'ab') {
+    assert.equal((await pruneAll()).length, 2)
+    assert.equal((await cluster.backUp(store, { topics: [name] })).addedBytes, 0)
+  }
+  assert.match((await restore()).notes, /lacks what backup 3-.* has: topic a/)
+})
+
+for (const [flags, lack] of [
+  [{ exclude: ['b'] }, 'topic b'],
+  [{ without: ['groups'] }, 'the groups'],
+] as const) {
+  test(`the last backup with ${lack} stays until a person gives it up`, async () => {
+    const { cluster, store, pruneAll, restore } = setUp()
+    cluster.groups.set('g', [{ topic: 'a', partition: 0, offset: 1, leaderEpoch: -1, metadata: '' }])
+    const whole = await cluster.backUp(store)
+    const { id, notes } = await cluster.backUp(store, flags)
+    assert.deepEqual(await pruneAll(), [id, whole.id])
+    for (const text of [notes.join(), (await restore()).notes])
+      assert.match(text, new RegExp(`${whole.id}.* has: ${lack}`))
+    assert.deepEqual(await pruneAll({ dropsLastCopies: true }), [id])
+  })
+}
+
+test('dropping a last copy does not damage a backup that has begun to continue it', async () => {
+  for (let at = 0, calls = 1; at < calls; at++) {
+    const { cluster, store, bucket, plan, restore, interleave } = setUp()
+    await cluster.backUp(store)
+    await cluster.backUp(store, { topics: ['a'], isFull: true })
+    const early = await plan({ dropsLastCopies: true })
+    calls = 0
+    interleave(
+      () => calls++ === at,
+      () => prune(store, early, signal),
+    )
+    await cluster.backUp(store)
+    bucket.before = () => {}
+    assert.deepEqual((await restore()).counts, [1, 1], `call ${at}`)
+  }
+})
+
+for (const code of ['UNKNOWN_SERVER_ERROR', 'TOPIC_AUTHORIZATION_FAILED'] as const) {
+  test(`the only copy of a partition stays while its fetches fail with ${code}`, async () => {
+    // The second selection gives every backup a problem.
+    for (const topics of [[], ['*', 'typo']]) {
+      const { cluster, store, pruneAll, restore } = setUp()
+      const good = await cluster.backUp(store, { topics })
+      cluster.errorOf = (api, topic) => (api === 'Fetch' && topic === 'b' ? ErrorCode[code] : 0)
+      for (const isFull of [true, false, true]) {
+        const { id } = await cluster.backUp(store, { topics, isFull })
+        assert.deepEqual(await pruneAll(), [id, good.id])
+      }
+      assert.match((await restore()).notes, new RegExp(`lacks what backup ${good.id}`))
+      assert.deepEqual((await restore({ backup: good.id })).counts, [1, 1])
+      cluster.errorOf = () => 0
+      const { id } = await cluster.backUp(store, { topics })
+      assert.deepEqual(await pruneAll(), [id])
+    }
+  })
+}
+
+for (const folder of ['data/', 'index/']) {
+  test(`a backup copies again what a lifecycle rule has deleted from ${folder}`, async () => {
+    const { cluster, store, bucket, write, restore } = setUp()
+    await cluster.backUp(store)
+    await store.delete(bucket.keys().filter(key => key.startsWith(folder)))
+    write()
+    const { problems, notes } = await cluster.backUp(store)
+    assert.deepEqual([problems, (await restore()).counts], [[], [2, 2]])
+    assert.match(notes.join(), /Earlier backups of 'a' cannot be restored/)
+  })
+}
+
+test('the last backup of a replaced cluster stays while its successor has fewer records', async () => {
+  const { cluster, store, pruneAll } = setUp()
+  await cluster.backUp(store)
+  cluster.clusterId = 'next'
+  const log = cluster.create('b')[0]!
+  await cluster.backUp(store, { takesOver: true })
+  assert.equal((await pruneAll()).length, 2)
+  log.write(['0'])
+  await cluster.backUp(store)
+  assert.equal((await pruneAll()).length, 1)
+})

@@ -1,0 +1,192 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import { type CompareOptions, compareBackup } from '#src/tools/backup/compare/compare.js'
+import type { Manifest, SavedPartition } from '#src/tools/backup/format/manifest.js'
+import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { MemoryStore } from '../../../../support/stores/memory-store.js'
+import { HOUR_MS, ModelCluster } from '../model-cluster.js'
+
+function setUp(policy = 'compact', topic = 't') {
+  const [cluster, store] = [new ModelCluster(), new MemoryStore()]
+  const log = cluster.create(topic, 1, { 'cleanup.policy': policy })[0]!
+  const producer = { producerId: 7, producerEpoch: 0 }
+  /** A word that begins with + is in a transaction. */
+  const write = (words: string) => {
+    for (const type of words.split(' ')) {
+      if (type === 'COMMIT' || type === 'ABORT') {
+        log.append(buildEndTransactionMarker({ ...producer, type, coordinatorEpoch: 0, timestamp: cluster.nowMs }))
+      } else if (type[0] === '+') log.write([type.slice(1)], { ...producer, isTransactional: true, baseSequence: 0 })
+      else log.write([type])
+    }
+  }
+  cluster.transactions.set(7, 'Ongoing')
+  const drop = (...offsets: number[]) => (log.batches = log.batches.filter(({ end }) => !offsets.includes(end - 1)))
+  const compare = (manifest: Manifest, options?: CompareOptions) =>
+    compareBackup(cluster.client, store, manifest, { wallTime: () => cluster.nowMs, ...options })
+  const wrong = async (manifest: Manifest) => {
+    const result = await compare(manifest)
+    assert.ok(result.isComplete, String(result.unchecked))
+    return result.wrong.join('\n')
+  }
+  return { cluster, log, write, drop, compare, wrong, backUp: () => cluster.backUp(store) }
+}
+
+function withPartition(manifest: Manifest, change: Partial<SavedPartition>): Manifest {
+  const topic = manifest.topics[0]!
+  return { ...manifest, topics: [{ ...topic, partitions: [{ ...topic.partitions[0]!, ...change }] }] }
+}
+
+const withoutSelection = ({ selection: _, ...manifest }: Manifest): Manifest => manifest
+
+test('a record may be gone from the cluster only if compaction explains it', async () => {
+  const cases: [saved: string, later: string, dropped: number[], wrong: RegExp][] = [
+    ['a=1 a=2', 'z=1', [0], /^$/],
+    ['a=1 b=1', 'a=2', [0], /^$/],
+    ['a=1 a= b=1', 'z=1', [0, 1], /^$/],
+    ['+a=1 ABORT b=1', 'z=1', [0, 1], /^$/],
+    ['a=1 +a=2', 'COMMIT', [0], /^$/],
+    ['+a=1 a=2 COMMIT', 'z=1', [0], /^$/],
+    ['a=1 b=1 c=1', 'z=1', [0, 1], /values for 2 keys \(offsets 0 to 1\) that the cluster lacks/],
+    ['a=1 +a=2 ABORT', 'z=1', [0], /values for 1 key \(offset 0\)/],
+    ['+a=1 a=2 COMMIT', 'z=1', [1], /values for 1 key \(offset 1\)/],
+    ['+a=1 COMMIT', 'z=1', [0, 1], /values for 1 key \(offset 0\)/],
+  ]
+  for (const [saved, later, dropped, expected] of cases) {
+    const { write, drop, wrong, backUp } = setUp()
+    write(saved)
+    const manifest = await backUp()
+    write(later)
+    drop(...dropped)
+    assert.match(await wrong(manifest), expected, saved)
+  }
+})
+
+test('the backup may lack a record only if that does not change the table', async () => {
+  for (const [policy, words, expected] of [
+    ['compact', 'z=1 a=1 a=2', /^$/],
+    ['compact', 'z=1 +a=1 ABORT', /^$/],
+    ['compact', 'z=1 a=1 b=1', /lacks the last value of 1 key \(offset 1\)/],
+    ['compact', '+a=1 COMMIT b=1', /lacks 1 record \(offset 1\)/],
+    ['delete', 'z=1 a=1 a=2', /lacks 1 record \(offset 1\)/],
+  ] as const) {
+    const { log, write, drop, wrong, backUp } = setUp(policy)
+    write(words)
+    const all = log.batches
+    drop(1)
+    const manifest = await backUp()
+    log.batches = all
+    assert.match(await wrong(manifest), expected, words)
+  }
+})
+
+test('a tombstone may have expired only after delete.retention.ms, and keys are bounded', async () => {
+  const { cluster, write, drop, wrong, compare, backUp } = setUp()
+  write('a=1 b=1')
+  const manifest = await backUp()
+  write('a= c=1')
+  drop(0, 2)
+  assert.match(await wrong(manifest), /no later record explains/)
+  assert.match(String((await compare(manifest, { keysMax: 0 })).unchecked), /too many keys/)
+  cluster.nowMs += 25 * HOUR_MS
+  assert.equal(await wrong(manifest), '')
+  drop(1)
+  assert.match(await wrong(manifest), /2 keys/)
+})
+
+test('a lost tail, other records, and a wrong start or end are named with their offsets', async () => {
+  const { log, write, wrong, backUp } = setUp('delete')
+  write('a b c')
+  const manifest = await backUp()
+  assert.match(await wrong(withPartition(manifest, { startOffset: 2 })), /lacks 2 records \(offsets 0 to 1\)/)
+  const empty = withPartition(manifest, { log: 'other', endOffset: 0, lastBatch: null })
+  assert.match(await wrong(withoutSelection(empty)), /lacks the records from offset 0 on/)
+  assert.match(await wrong(withPartition(empty, { isStale: true })), /could not read them/)
+  log.truncate(1)
+  assert.match(await wrong(manifest), /has offsets 1 to 2, but the log ends at 1/)
+  write('b x')
+  assert.match(await wrong(manifest), /different records from offset 2 on/)
+})
+
+test('a backup may abort only transactions that were not committed before its time', async () => {
+  const { write, wrong, backUp } = setUp()
+  write('+a=1')
+  const open = await backUp()
+  write('COMMIT')
+  for (const manifest of [open, withPartition(await backUp(), { lateCommits: [1] })]) {
+    assert.equal(await wrong(manifest), '')
+    assert.match(await wrong({ ...manifest, timeMs: manifest.timeMs + HOUR_MS }), /from offset 1 on/)
+  }
+})
+
+test('a group must not continue before the saved records, unless it does so in the cluster too', async () => {
+  const topic = 'app-words-repartition'
+  const { cluster, log, write, wrong, backUp } = setUp('delete', topic)
+  const at = (offset: number) => [{ topic, partition: 0, offset, leaderEpoch: -1, metadata: '' }]
+  write('a b c d')
+  cluster.groups.set('app', at(1)).set('abandoned', at(0))
+  const manifest = await backUp()
+  cluster.groups.set('app', at(3))
+  log.start = 3
+  assert.equal(await wrong(manifest), '')
+  assert.match(await wrong(withPartition(manifest, { startOffset: 3 })), /^Group 'app' .* offsets 1 to 2 .* lacks\.$/)
+})
+
+test('a share group without lag is at the end, wherever its start offset is', async () => {
+  const { cluster, write, compare, backUp } = setUp('delete')
+  write('a b c')
+  const manifest = await backUp()
+  const partitions = [{ partitionIndex: 0, startOffset: 0, lag: 0, errorCode: 0 }]
+  const groups = [{ groupId: 'q', groupType: 'share', errorCode: 0, topics: [{ topicName: 't', partitions }] }]
+  const { toBroker } = cluster.client
+  cluster.client.toBroker = async (id, api, request) =>
+    api.name.includes('Group') ? ({ errorCode: 0, groups } as never) : toBroker(id, api, request)
+  const changesFrom = async (offset: number) => {
+    const offsets = [{ topic: 't', partition: 0, offset, leaderEpoch: -1, metadata: '' }]
+    return (await compare({ ...manifest, groups: [{ id: 'q', type: 'share', options: {}, offsets }] })).changed
+  }
+  assert.deepEqual(await changesFrom(3), [])
+  assert.deepEqual(await changesFrom(0), ["Group 'q' has moved from 0 to 3 in t-0."])
+})
+
+test('a topic is missing if an earlier backup has it, but old timestamps alone prove nothing', async () => {
+  const { cluster, write, wrong, backUp } = setUp()
+  write('a=1')
+  assert.equal(await wrong({ ...(await backUp()), topics: [] }), '')
+  cluster.nowMs += HOUR_MS
+  const lacking = { ...(await backUp()), topics: [] }
+  assert.match(await wrong(lacking), /lacks topic 't', which the earlier backup/)
+  assert.equal(await wrong({ ...lacking, selection: { topics: [], exclude: ['t'], without: [] } }), '')
+})
+
+test('an unreadable partition leaves the comparison incomplete, and a replaced topic is a change', async () => {
+  const { cluster, write, compare, wrong, backUp } = setUp()
+  write('a=1')
+  const manifest = await backUp()
+  cluster.errorOf = api => (api === 'Fetch' ? ErrorCode.KAFKA_STORAGE_ERROR : 0)
+  const { isComplete, unchecked } = await compare(manifest)
+  assert.deepEqual([isComplete, unchecked], [false, ['t-0 cannot be read: offset 0: KAFKA_STORAGE_ERROR.']])
+  cluster.errorOf = () => 0
+  cluster.before = api => api === 'Fetch' && cluster.create('t')[0]!.write(['other'])
+  assert.equal(await wrong(manifest), '')
+})
+
+test('writes, compaction and retention during the comparison are never called wrong', async () => {
+  const random = new SeededRandom(testSeed())
+  for (let round = 0; round < 30; round++) {
+    const { cluster, log, write, wrong, backUp } = setUp('compact,delete')
+    const writeOne = () => write(`k${random.below(12)}=${random.below(4) || ''}`)
+    for (let count = 0; count < 30; count++) writeOne()
+    const manifest = await backUp()
+    cluster.nowMs += 25 * HOUR_MS
+    cluster.responseBytes = 100 + random.below(500)
+    cluster.before = api => {
+      assert.match(api, /^(partition|Metadata|Fetch|OffsetFetch|List.*|Describe.*)$/)
+      if (random.below(3) === 0) writeOne()
+      if (random.below(8) === 0) log.compact()
+      if (random.below(12) === 0) log.start = Math.min(log.end, log.start + random.below(15))
+    }
+    assert.equal(await wrong(manifest), '', `SEED=${random.seed}`)
+  }
+})

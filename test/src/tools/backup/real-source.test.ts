@@ -1,0 +1,93 @@
+/** Checks that real brokers lose and remove records as the model of the other tests does. */
+import assert from 'node:assert/strict'
+import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { DeleteRecords } from '#protocol/messages/delete-records.js'
+import type { Api } from '#protocol/schema.js'
+import { startBroker, startCluster } from '#src/index.js'
+import { Client } from '#src/kafka-client/client.js'
+import { settingsOf } from '#src/kafka-client/settings.js'
+import { backUp } from '#src/tools/backup/back-up.js'
+import { commitMark } from '#src/tools/backup/mark.js'
+import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { DEFAULTS } from './model-cluster.js'
+import { savedRecords } from './saved-records.js'
+
+async function connect(context: TestContext, bootstrapServer: string): Promise<Client> {
+  const client = new Client(await settingsOf({ bootstrapServer, timeout: 60_000 }), () => {})
+  context.after(() => client.close())
+  return client
+}
+
+test('a pipeline that commits and purges its input during a backup loses no event', async context => {
+  const name = 'app-x-repartition'
+  await using kafka = await startBroker({ topics: { out: 1 }, records: { [name]: ['a', 'b', 'c'] } })
+  const client = await connect(context, kafka.bootstrapServers)
+  const producer = new TransactionalProducer(() => kafka.brokers, 'app', 2)
+  await producer.init()
+  let offset = 0
+  const step = async () => {
+    await producer.send('out', 0, ['x'])
+    await producer.sendOffset('app', name, 0, ++offset)
+    await producer.end(true)
+    const topics = [{ name, partitions: [{ partitionIndex: 0, offset }] }]
+    await client.toAny(DeleteRecords, { topics, timeoutMs: 60_000 })
+  }
+  await step()
+  const toBroker = client.toBroker.bind(client)
+  Object.assign(client, {
+    async toBroker(id: number, api: Api, request: never) {
+      if (api.name === 'Fetch' && offset < 3) await step()
+      return toBroker(id, api, request)
+    },
+  })
+  const store = new MemoryStore()
+  const { problems, groups } = await backUp(client, store, DEFAULTS)
+  const records = await savedRecords(store)
+  const unread = records[`${name}-0`]!.filter(text => parseInt(text, 10) >= groups[0]!.offsets[0]!.offset)
+  assert.deepEqual([records['out-0']!.length + unread.length, problems], [3, []])
+})
+
+test('the table of a single node is right after a crash has taken its tail, and compaction the traces', async context => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'ottla-backup-'))
+  context.after(() => rmSync(dataDirectory, { recursive: true, force: true }))
+  const config = { 'cleanup.policy': 'compact', 'segment.ms': '600000', 'min.cleanable.dirty.ratio': '0' }
+  const topics = { t: { partitions: 1, config } }
+  await using kafka = await startCluster({ brokers: 1, clock: 'virtual', dataDirectory, topics })
+  const client = await connect(context, kafka.bootstrapServers)
+  const store = new MemoryStore()
+  const write = async (keys: string) => {
+    for (const key of keys) await kafka.produce('t', { key, value: 'v' })
+  }
+  const backUpAndMark = async () => {
+    const manifest = await backUp(client, store, { ...DEFAULTS, markName: 'x' })
+    const mark = { completedMs: manifest.completedMs, destination: '', intervalMs: null, problems: 0 }
+    await commitMark(client, 'x', manifest, mark)
+    return manifest
+  }
+  const compactAndBackUp = async () => {
+    await kafka.clock.advance('1h')
+    await write('z')
+    await kafka.clock.advance('1h')
+    return backUpAndMark()
+  }
+  await write('a')
+  const files = readdirSync(dataDirectory, { recursive: true, encoding: 'utf8' })
+  const segment = join(dataDirectory, files.find(path => /\bt-0.0+\.log$/.test(path))!)
+  const { size } = statSync(segment)
+  await write('bc')
+  await backUpAndMark()
+  await kafka.nodes[0]!.kill()
+  truncateSync(segment, size)
+  await kafka.nodes[0]!.start()
+  await write('xyy')
+  const second = await compactAndBackUp()
+  assert.deepEqual(await savedRecords(store), { 't-0': ['0:a=v', '1:x=v', '3:y=v', '4:z=v'] })
+
+  await write('zz')
+  const third = await compactAndBackUp()
+  assert.equal(third.topics[0]!.partitions[0]!.log, second.topics[0]!.partitions[0]!.log)
+})

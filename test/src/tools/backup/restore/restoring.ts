@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { PassThrough } from 'node:stream'
+import { loadConfig } from '#src/cli/node/load-config.js'
+import { type RestoreFlags, restore } from '#src/cli/restore/restore.js'
+import type { ObjectStore } from '#src/object-store/object-store.js'
+import { Restore, type RestoreOptions } from '#src/tools/backup/restore/restore.js'
+import type { LocalNode } from '#src/tools/backup/restore/write-nodes.js'
+import { SimDisk } from '../../../../support/disks/sim-disk.js'
+
+export function nodeWith(override: Readonly<Record<string, string>> = {}): LocalNode {
+  const loaded = loadConfig(undefined, { override: { 'log.dirs': '/data', ...override } })
+  assert.ok(loaded.ok, JSON.stringify(loaded))
+  return { config: loaded.config, quorum: { kind: 'static' } }
+}
+
+/** By default for a single node in /data of a simulated disk. */
+export function prepared(store: ObjectStore, options: Partial<RestoreOptions> = {}): Promise<Restore> {
+  const defaults = { nodes: [nodeWith()], brokers: [{ id: 1, rack: null }], label: 'test', keepsOldRecords: false }
+  return Restore.prepare({ store, disk: new SimDisk(), ...defaults, ...options })
+}
+
+/** Runs `ottla restore` in this process. */
+export async function restoreWith(source: string, flags: Partial<RestoreFlags>) {
+  let text = ''
+  const output = new PassThrough().on('data', more => (text += more))
+  const stdio = { stdin: new PassThrough(), stdout: output, stderr: output }
+  const status = await restore(source, { override: {}, ...flags }, stdio)
+  return { status, text }
+}

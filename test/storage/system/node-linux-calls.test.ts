@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict'
+import { closeSync, openSync, readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { callPackageVersions, loadLinuxCalls, requireLinuxCalls } from '#storage/system/node-linux-calls.js'
+
+const manifestPath = new URL('../../../../package.json', import.meta.url)
+const linux = { platform: 'linux', arch: 'x64', versions: {} }
+
+test('the package is not loaded on Bun, Deno, other systems, or in a version that was not tested', () => {
+  const require = (id: string) => (id.endsWith('/package.json') ? { version: '9.0.0' } : assert.fail(`loaded ${id}`))
+  assert.throws(() => requireLinuxCalls(require, linux), /9\.0\.0 is not a tested version/)
+  assert.throws(() => requireLinuxCalls(require, { ...linux, versions: { bun: '1' } }), /need Node\.js/)
+  assert.throws(() => requireLinuxCalls(require, { ...linux, versions: { deno: '2' } }), /need Node\.js/)
+  assert.throws(() => requireLinuxCalls(require, { ...linux, platform: 'darwin' }), /darwin-x64/)
+  assert.throws(() => requireLinuxCalls(require, { ...linux, arch: 'ia32' }), /linux-ia32/)
+})
+
+test('package.json asks for tested versions', () => {
+  const { optionalDependencies: versions } = JSON.parse(readFileSync(manifestPath, 'utf8'))
+  for (const arch of ['x64', 'arm64']) assert.ok(callPackageVersions.includes(versions[`@koromix/koffi-linux-${arch}`]))
+})
+
+test('a read never writes outside its target, and errors are returned', { skip: process.platform !== 'linux' }, t => {
+  const calls = loadLinuxCalls()!
+  const descriptor = openSync(manifestPath, 'r')
+  t.after(() => closeSync(descriptor))
+  const target = Buffer.alloc(10)
+  for (const [offset, length] of [
+    [5, 6],
+    [-1, 2],
+    [0, -1],
+    [Number.NaN, 1],
+  ] as const) {
+    assert.throws(() => calls.readNoWait(descriptor, target, offset, length, 0), RangeError)
+  }
+  assert.equal(calls.readNoWait(-1, target, 0, 1, 0), -9)
+})

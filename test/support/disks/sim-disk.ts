@@ -1,0 +1,671 @@
+import { parentOf } from '#storage/directory/durable-directory.js'
+import type { DirectoryEntry, Disk, DiskThreads, File, Lock, OpenOptions } from '#storage/disk.js'
+import { WindowsDisk } from '#storage/system/windows-disk.js'
+import { SeededRandom } from '../random.js'
+import { simThreads } from '../sim-threads.js'
+import { WindowsRules } from './windows-rules.js'
+
+/** The fault of a selected I/O operation. */
+export type Fault =
+  /** The machine crashes: this operation is done partially, and no later one is. See `crashed`. */
+  | 'crash'
+  /** This operation fails, later ones succeed. */
+  | 'EIO'
+  | 'ENOSPC'
+
+interface WriteOperation {
+  readonly kind: 'write'
+  readonly position: number
+  readonly bytes: Buffer
+}
+
+type DataOperation = WriteOperation | { readonly kind: 'truncate'; readonly size: number }
+
+export type SimSystem = 'posix' | 'windows'
+
+/** The data that a crash destroyed. */
+export interface CrashLosses {
+  /** Files that lost all unsynced data. */
+  lost: number
+  /** Files with a partial last write. */
+  torn: number
+}
+
+/** An operation on a disk, for observers. */
+export type DiskChange =
+  | { readonly kind: 'create'; readonly path: string }
+  | { readonly kind: 'write'; readonly path: string; readonly position: number; readonly bytes: Buffer }
+  | { readonly kind: 'truncate'; readonly path: string; readonly size: number }
+  | { readonly kind: 'rename'; readonly path: string; readonly to: string }
+  | { readonly kind: 'remove'; readonly path: string }
+  | { readonly kind: 'sync'; readonly path: string; readonly size: number }
+  | { readonly kind: 'sync folder'; readonly path: string }
+
+/** The machine of a disk. It can kill the process before an operation, make operations fail and delay syncs. */
+export interface DiskMachine {
+  /**
+   * Called before an operation that changes something, which fails with the error that this throws. `bytes` is the size
+   * of a write. If the error has a number `done`, that many bytes are written.
+   */
+  beforeIo(what: string, bytes: number): void
+  /** Called before an operation that reads. */
+  beforeRead(path: string): void
+  /** Resolves when the device has written everything. Rejects with an error of the device. */
+  waitForDevice(what: string): Promise<void>
+  /** The same for synchronous calls. */
+  blockOnDevice(): void
+  /** Called after an operation that changed something. */
+  changed(change: DiskChange): void
+  wallTime(): number
+  /** How much of the file system of a directory is used; half by default. */
+  usedShare?(path: string): number
+}
+
+/** The first `size` bytes of a buffer. The rest is room to grow, so that a sync does not copy the whole file. */
+interface Content {
+  readonly buffer: Buffer
+  readonly size: number
+}
+
+/** A file: its visible content, the content on the device, and the operations between them. */
+interface FileNode {
+  readonly kind: 'file'
+  content: Buffer
+  size: number
+  durable: Content
+  pending: DataOperation[]
+  /** Operations that have reached the device. */
+  done: number
+  modifiedMs: number
+}
+
+interface FolderNode {
+  readonly kind: 'folder'
+  entries: Map<string, Node>
+  durable: Map<string, Node>
+  /** Changes of names that are not on the device yet. Each is atomic, and they happen in this order. */
+  pending: ((entries: Map<string, Node>) => void)[]
+  done: number
+}
+
+type Node = FileNode | FolderNode
+
+function newFile(): FileNode {
+  const none = Buffer.alloc(0)
+  return {
+    kind: 'file',
+    content: none,
+    size: 0,
+    durable: { buffer: none, size: 0 },
+    pending: [],
+    done: 0,
+    modifiedMs: 0,
+  }
+}
+
+function newFolder(): FolderNode {
+  return { kind: 'folder', entries: new Map(), durable: new Map(), pending: [], done: 0 }
+}
+
+function failure(code: string, path: string): Error {
+  return Object.assign(new Error(`${code}: simulated, ${path}`), { code })
+}
+
+/**
+ * A disk in memory that can fail. Every call that changes something is one numbered operation. A crash destroys some or
+ * all unsynced data: each file keeps its first few writes since the last sync, the last of them possibly partial, and
+ * each folder keeps its first few changes of names.
+ */
+export class SimDisk implements Disk {
+  /** The system of new disks. A test file sets it to run other test files with the rules of Windows. */
+  static defaultSystem: SimSystem = 'posix'
+  /** The rules of Windows, without the layer that a node puts on top of them; null for other systems. */
+  readonly windows: WindowsRules | null = null
+  /** The number of operations so far. */
+  ioCount = 0
+  /** Rejects all changes. */
+  isReadOnly = false
+  /** A description of each operation, to find the one that matters. */
+  readonly trace: string[] = []
+  keepsTrace = true
+  nowMs = 1_700_000_000_000
+  /** The machine of the disk. Without one, operations take no time. */
+  machine: DiskMachine | null = null
+  /** The losses of the crash that this disk has survived. */
+  readonly crash: CrashLosses = { lost: 0, torn: 0 }
+  /** Resolves when an operation of `threads` on the path may take effect. */
+  waitForThread: (path: string) => Promise<void> = () => Promise.resolve()
+  #root = newFolder()
+  #isLookedAt = false
+  #faultAt = Infinity
+  #fault: Fault = 'EIO'
+  #faultSeed = 1
+  #isDead = false
+  #heldSyncs: (() => void)[] | null = null
+  readonly #locks = new Set<string>()
+
+  /** For Windows, the methods of `Disk` lead through `WindowsDisk`, as in a node, and then through `WindowsRules`. */
+  constructor(system = SimDisk.defaultSystem) {
+    if (system === 'posix') return
+    const plain = new Proxy(this, { get: (_, name) => Reflect.get(SimDisk.prototype, name).bind(this) })
+    const rules = new WindowsRules(plain)
+    this.windows = rules
+    const port = new WindowsDisk(rules, ms => rules.pause(ms))
+    for (const name of [...Object.keys(port), ...Object.getOwnPropertyNames(WindowsDisk.prototype)]) {
+      if (name !== 'constructor') Reflect.set(this, name, Reflect.get(port, name).bind(port))
+    }
+  }
+
+  get #system(): SimSystem {
+    return this.windows === null ? 'posix' : 'windows'
+  }
+
+  /** Selects the fault of the `number`th operation from now on. */
+  failAt(number: number, fault: Fault, seed = number): void {
+    this.#faultAt = this.ioCount + number
+    this.#fault = fault
+    this.#faultSeed = seed
+  }
+
+  /** Removes the selected fault. */
+  heal(): void {
+    this.#faultAt = Infinity
+  }
+
+  get isDead(): boolean {
+    return this.#isDead
+  }
+
+  /** Makes syncs wait until the returned function is called. */
+  holdSyncs(): () => void {
+    const held: (() => void)[] = []
+    this.#heldSyncs = held
+    return () => {
+      this.#heldSyncs = null
+      for (const release of held) release()
+    }
+  }
+
+  /** Runs `read` without faults, for observers. */
+  lookedAt<T>(look: () => T): T {
+    const before = this.#isLookedAt
+    this.#isLookedAt = true
+    try {
+      return look()
+    } finally {
+      this.#isLookedAt = before
+    }
+  }
+
+  /** The disk after this process was killed. It has everything that was written. */
+  killed(): SimDisk {
+    this.#isDead = true
+    const next = new SimDisk(this.#system)
+    next.#root = this.#root
+    next.nowMs = this.nowMs
+    return next
+  }
+
+  /** The disk after the machine crashed. The seed decides which unsynced data is left. */
+  crashed(seed: number): SimDisk {
+    this.#isDead = true
+    const next = new SimDisk(this.#system)
+    next.#root = survivors(this.#root, new SeededRandom(seed), next.crash) as FolderNode
+    next.nowMs = this.nowMs
+    return next
+  }
+
+  open(path: string, options: OpenOptions = {}): File {
+    if (this.#isDead) throw failure('EIO', path)
+    const [folder, name] = this.#locate(path)
+    let node = folder.entries.get(name)
+    if (node === undefined) {
+      if (options.create !== true) throw failure('ENOENT', path)
+      this.#io(`create ${path}`)
+      node = newFile()
+      node.modifiedMs = this.nowMs
+      this.#change(folder, linked(name, node))
+      this.machine?.changed({ kind: 'create', path })
+    }
+    if (node.kind !== 'file') throw failure('EISDIR', path)
+    if (this.isReadOnly && options.readOnly !== true) throw failure('EROFS', path)
+    return new SimFile(this, node, path)
+  }
+
+  threads(): DiskThreads | null {
+    return this.windows === null ? simThreads(this, (path, run) => this.waitForThread(path).then(run)) : null
+  }
+
+  /** An object that stands for a file or folder under all its names, until the machine crashes. */
+  inodeOf(path: string): object | undefined {
+    return this.#find(path)
+  }
+
+  /** Relative paths are in one folder. */
+  absolute(path: string): string {
+    return path.startsWith('/') ? path : `/here/${path}`
+  }
+
+  exists(path: string): boolean {
+    return this.#find(path) !== undefined
+  }
+
+  fileSize(path: string): number {
+    const node = this.#find(path)
+    return node?.kind === 'file' ? node.size : -1
+  }
+
+  list(path: string): readonly DirectoryEntry[] {
+    const entries = [...this.#folder(path).entries]
+    const listed = entries.map(([name, node]) => ({ name, isDirectory: node.kind === 'folder' }))
+    return listed.sort((left, right) => (left.name < right.name ? -1 : 1))
+  }
+
+  readFile(path: string): Buffer {
+    const node = this.#find(path)
+    if (this.#isDead) throw failure('EIO', path)
+    if (node?.kind !== 'file') throw failure('ENOENT', path)
+    this.#beforeRead(path)
+    return Buffer.from(node.content.subarray(0, node.size))
+  }
+
+  replaceFile(path: string, content: Uint8Array): void {
+    const file = this.#temporary(`${path}.tmp`, content)
+    file.syncNow()
+    this.rename(file.path, path)
+    this.syncDirectory(parentOf(path))
+  }
+
+  async replaceFileAsync(path: string, content: Uint8Array, isStale?: () => boolean): Promise<void> {
+    const file = this.#temporary(`${path}.async.tmp`, content)
+    await file.sync()
+    if (isStale?.() === true) {
+      this.remove(file.path)
+      return
+    }
+    this.rename(file.path, path)
+    await this.syncDirectoryAsync(parentOf(path))
+  }
+
+  writeFile(path: string, content: Uint8Array): void {
+    this.rename(this.#temporary(`${path}.tmp`, content).path, path)
+  }
+
+  #temporary(path: string, content: Uint8Array): File {
+    const file = this.open(path, { create: true })
+    if (file.size > 0) file.truncate(0)
+    if (content.length > 0) file.append([content])
+    return file
+  }
+
+  rename(from: string, to: string): void {
+    const [folder, name] = this.#locate(from)
+    const [target, targetName] = this.#locate(to)
+    const node = folder.entries.get(name)
+    if (node === undefined) throw failure('ENOENT', from)
+    if (target !== folder) throw new Error(`the simulated disk renames within a folder only: ${from} to ${to}`)
+    this.#io(`rename ${from} to ${to}`)
+    this.#change(folder, entries => {
+      const moved = entries.get(name)
+      if (moved === undefined) return
+      entries.delete(name)
+      entries.set(targetName, moved)
+    })
+    this.machine?.changed({ kind: 'rename', path: from, to })
+  }
+
+  link(from: string, to: string): void {
+    const node = this.#find(from)
+    const [folder, name] = this.#locate(to)
+    if (node === undefined) throw failure('ENOENT', from)
+    this.#io(`link ${from} to ${to}`)
+    this.#change(folder, linked(name, node))
+  }
+
+  remove(path: string): void {
+    if (!this.exists(path)) return
+    const [folder, name] = this.#locate(path)
+    this.#io(`remove ${path}`)
+    this.#change(folder, entries => entries.delete(name))
+    this.machine?.changed({ kind: 'remove', path })
+  }
+
+  async removeAsync(path: string): Promise<void> {
+    this.remove(path)
+  }
+
+  removeDirectory(path: string): void {
+    this.remove(path)
+  }
+
+  async removeDirectoryAsync(path: string): Promise<void> {
+    this.remove(path)
+  }
+
+  makeDirectory(path: string): void {
+    let folder = this.#root
+    let at = ''
+    for (const name of partsOf(path)) {
+      at += `/${name}`
+      let node = folder.entries.get(name)
+      if (node === undefined) {
+        this.#io(`makeDirectory ${at}`)
+        node = newFolder()
+        this.#change(folder, linked(name, node))
+      }
+      if (node.kind !== 'folder') throw failure('ENOTDIR', at)
+      folder = node
+    }
+  }
+
+  syncDirectory(path: string): void {
+    const folder = this.#folder(path)
+    this.#io(`syncDirectory ${path}`)
+    this.machine?.blockOnDevice()
+    settleNames(folder, folder.done + folder.pending.length)
+    this.machine?.changed({ kind: 'sync folder', path })
+  }
+
+  async syncDirectoryAsync(path: string): Promise<void> {
+    const folder = this.#folder(path)
+    this.#io(`syncDirectory ${path}`)
+    const target = folder.done + folder.pending.length
+    await this.#deviceTime(path)
+    if (this.#isDead) throw failure('EIO', path)
+    settleNames(folder, target)
+    this.machine?.changed({ kind: 'sync folder', path })
+  }
+
+  modifiedTime(path: string): number {
+    const node = this.#find(path)
+    if (node?.kind !== 'file') throw failure('ENOENT', path)
+    return node.modifiedMs
+  }
+
+  setModifiedTime(path: string, timeMs: number): void {
+    const node = this.#find(path)
+    if (node?.kind !== 'file') throw failure('ENOENT', path)
+    this.#io(`setModifiedTime ${path}`)
+    node.modifiedMs = timeMs
+  }
+
+  space(path: string): { totalBytes: number; usableBytes: number } {
+    const totalBytes = 1_000_000_000
+    return { totalBytes, usableBytes: totalBytes - Math.round(totalBytes * (this.machine?.usedShare?.(path) ?? 0.5)) }
+  }
+
+  lock(path: string): Lock | null {
+    if (this.#locks.has(path)) return null
+    this.open(path, { create: true }).close()
+    this.#locks.add(path)
+    return { release: () => this.#locks.delete(path) }
+  }
+
+  /** Counts an operation. Throws if it has to fail. For a partial write, returns the number of bytes to write. */
+  #io(what: string, bytes = 0): number {
+    if (this.#isDead) throw failure('EIO', what)
+    if (this.isReadOnly) throw failure('EROFS', what)
+    this.ioCount++
+    if (this.keepsTrace) this.trace.push(what)
+    if (this.machine !== null) {
+      this.nowMs = this.machine.wallTime()
+      this.machine.beforeIo(what, bytes)
+    }
+    if (this.ioCount !== this.#faultAt) return bytes
+    if (this.#fault === 'crash') this.#isDead = true
+    const done = new SeededRandom(this.#faultSeed).below(bytes + 1)
+    throw Object.assign(failure(this.#fault === 'ENOSPC' ? 'ENOSPC' : 'EIO', what), { done })
+  }
+
+  #change(folder: FolderNode, change: (entries: Map<string, Node>) => void): void {
+    change(folder.entries)
+    folder.pending.push(change)
+  }
+
+  #deviceTime(path: string): Promise<void> {
+    if (this.machine !== null) return this.machine.waitForDevice(`sync ${path}`)
+    const held = this.#heldSyncs
+    if (held === null) return Promise.resolve()
+    return new Promise(resolve => held.push(resolve))
+  }
+
+  /** For the files of this disk. */
+  writeNode(node: FileNode, path: string, position: number, bytes: Buffer): void {
+    let done = bytes.length
+    let error: unknown = null
+    try {
+      this.#io(`write ${bytes.length} bytes at ${position} of ${path}`, bytes.length)
+    } catch (caught) {
+      error = caught
+      done = (caught as { done?: number }).done ?? 0
+    }
+    if (done > 0) {
+      apply(node, { kind: 'write', position, bytes: bytes.subarray(0, done) }, this.nowMs)
+      // Observers do not see a part that is truncated at once.
+      if (error === null) this.machine?.changed({ kind: 'write', path, position, bytes })
+    }
+    if (error !== null) throw error
+  }
+
+  truncateNode(node: FileNode, path: string, size: number): void {
+    this.#io(`truncate ${path} to ${size}`)
+    apply(node, { kind: 'truncate', size }, this.nowMs)
+    this.machine?.changed({ kind: 'truncate', path, size })
+  }
+
+  /** Removes the bytes of a failed write. */
+  cutBack(node: FileNode, size: number): void {
+    apply(node, { kind: 'truncate', size }, this.nowMs)
+  }
+
+  readNode(path: string): void {
+    if (this.#isDead) throw failure('EIO', path)
+    this.#beforeRead(path)
+  }
+
+  #beforeRead(path: string): void {
+    if (!this.#isLookedAt) this.machine?.beforeRead(path)
+  }
+
+  syncNodeNow(node: FileNode, path: string): void {
+    this.#io(`sync ${path}`)
+    this.machine?.blockOnDevice()
+    settleContent(node, node.done + node.pending.length)
+    this.machine?.changed({ kind: 'sync', path, size: node.size })
+  }
+
+  async syncNode(node: FileNode, path: string): Promise<void> {
+    this.#io(`sync ${path}`)
+    const target = node.done + node.pending.length
+    const { size } = node
+    await this.#deviceTime(path)
+    if (this.#isDead) throw failure('EIO', path)
+    settleContent(node, target)
+    this.machine?.changed({ kind: 'sync', path, size })
+  }
+
+  #find(path: string): Node | undefined {
+    let node: Node = this.#root
+    for (const name of partsOf(path)) {
+      if (node.kind !== 'folder') return undefined
+      const next = node.entries.get(name)
+      if (next === undefined) return undefined
+      node = next
+    }
+    return node
+  }
+
+  #folder(path: string): FolderNode {
+    const node = this.#find(path)
+    if (node?.kind !== 'folder') throw failure('ENOENT', path)
+    return node
+  }
+
+  #locate(path: string): [FolderNode, string] {
+    return [this.#folder(parentOf(path)), path.slice(path.lastIndexOf('/') + 1)]
+  }
+}
+
+class SimFile implements File {
+  path: string
+  readonly #disk: SimDisk
+  readonly #node: FileNode
+
+  constructor(disk: SimDisk, node: FileNode, path: string) {
+    this.#disk = disk
+    this.#node = node
+    this.path = path
+  }
+
+  get size(): number {
+    return this.#node.size
+  }
+
+  readInto(target: Uint8Array, offset: number, length: number, position: number): number {
+    this.#disk.readNode(this.path)
+    const end = Math.min(position + length, this.#node.size)
+    if (end <= position) return 0
+    target.set(this.#node.content.subarray(position, end), offset)
+    return end - position
+  }
+
+  read(position: number, length: number): Buffer {
+    const target = Buffer.alloc(Math.max(0, Math.min(length, this.size - position)))
+    return target.subarray(0, this.readInto(target, 0, target.length, position))
+  }
+
+  async readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
+    return this.readInto(target, offset, length, position)
+  }
+
+  append(chunks: readonly Uint8Array[]): void {
+    const size = this.size
+    try {
+      this.#disk.writeNode(this.#node, this.path, size, Buffer.concat(chunks))
+    } catch (error) {
+      // Like the real disk, truncate the bytes of the failed append if that is still possible.
+      if (this.size > size && !this.#disk.isDead) this.#disk.cutBack(this.#node, size)
+      throw error
+    }
+  }
+
+  appendFrom(buffer: Uint8Array, start: number, end: number): void {
+    this.append([buffer.subarray(start, end)])
+  }
+
+  writeAt(position: number, data: Uint8Array): void {
+    this.#disk.writeNode(this.#node, this.path, position, Buffer.from(data))
+  }
+
+  truncate(size: number): void {
+    this.#disk.truncateNode(this.#node, this.path, size)
+  }
+
+  sync(): Promise<void> {
+    return this.#disk.syncNode(this.#node, this.path)
+  }
+
+  syncNow(): void {
+    this.#disk.syncNodeNow(this.#node, this.path)
+  }
+
+  rename(to: string): void {
+    this.#disk.rename(this.path, to)
+    this.path = to
+  }
+
+  close(): void {}
+}
+
+function linked(name: string, node: Node): (entries: Map<string, Node>) => void {
+  return entries => entries.set(name, node)
+}
+
+function partsOf(path: string): string[] {
+  return path.split('/').filter(part => part !== '')
+}
+
+function apply(node: FileNode, operation: DataOperation, nowMs: number): void {
+  const kept = operation.kind === 'write' ? { ...operation, bytes: Buffer.from(operation.bytes) } : operation
+  node.content = changed(node.content, node.size, kept)
+  node.size = kept.kind === 'truncate' ? kept.size : Math.max(node.size, kept.position + kept.bytes.length)
+  node.pending.push(kept)
+  node.modifiedMs = nowMs
+}
+
+/** Moves the operations up to number `target` to the device. */
+function settleContent(node: FileNode, target: number): void {
+  const settled = node.pending.splice(0, Math.max(0, target - node.done))
+  node.done += settled.length
+  node.durable = replayed(node.durable, settled)
+}
+
+function settleNames(folder: FolderNode, target: number): void {
+  const settled = folder.pending.splice(0, Math.max(0, target - folder.done))
+  folder.done += settled.length
+  for (const change of settled) change(folder.durable)
+}
+
+/** A content after some operations. They may change its buffer. */
+function replayed(content: Content, operations: readonly DataOperation[]): Content {
+  let { buffer, size } = content
+  for (const operation of operations) {
+    buffer = changed(buffer, size, operation)
+    size = operation.kind === 'truncate' ? operation.size : Math.max(size, operation.position + operation.bytes.length)
+  }
+  return { buffer, size }
+}
+
+function copyContent({ buffer, size }: Content): Content {
+  return { buffer: Buffer.from(buffer.subarray(0, size)), size }
+}
+
+/** The content with an operation done to it; the buffer may be longer than the content. */
+function changed(content: Buffer, size: number, operation: DataOperation): Buffer {
+  const end = operation.kind === 'truncate' ? operation.size : operation.position + operation.bytes.length
+  let buffer = content
+  if (end > buffer.length) {
+    buffer = Buffer.alloc(Math.max(end, buffer.length * 2))
+    content.copy(buffer, 0, 0, size)
+  }
+  if (operation.kind === 'write') operation.bytes.copy(buffer, operation.position)
+  else buffer.fill(0, Math.min(end, size))
+  return buffer
+}
+
+/** The remaining operations of a file or folder after a crash. */
+function survivors(node: Node, random: SeededRandom, found: CrashLosses): Node {
+  if (node.kind === 'folder') {
+    const entries = new Map(node.durable)
+    const count = random.below(node.pending.length + 1)
+    for (const change of node.pending.slice(0, count)) change(entries)
+    const folder = newFolder()
+    for (const [name, child] of entries) folder.entries.set(name, survivors(child, random, found))
+    folder.durable = new Map(folder.entries)
+    return folder
+  }
+  const left = node.pending.slice(0, random.below(node.pending.length + 1))
+  if (left.length === 0 && node.pending.length > 0) found.lost++
+  const last = left.pop()
+  if (last?.kind === 'write') {
+    const torn = tear(last, random)
+    if (!torn.bytes.equals(last.bytes)) found.torn++
+    left.push(torn)
+  } else if (last !== undefined) left.push(last)
+  const file = newFile()
+  file.durable = replayed(copyContent(node.durable), left)
+  file.content = copyContent(file.durable).buffer
+  file.size = file.durable.size
+  file.modifiedMs = node.modifiedMs
+  return file
+}
+
+/** A partial write: truncated, or complete with zeros for missing sectors. */
+function tear(operation: WriteOperation, random: SeededRandom): WriteOperation {
+  const { position, bytes } = operation
+  const kept = random.below(bytes.length + 1)
+  if (random.below(3) > 0) return { kind: 'write', position, bytes: bytes.subarray(0, kept) }
+  const holed = Buffer.from(bytes)
+  holed.fill(0, kept)
+  return { kind: 'write', position, bytes: holed }
+}

@@ -1,0 +1,28 @@
+import type { Decide, RegistryLog, ReplayedState } from '#src/services/registry/store/log.js'
+import type { RegistryRecord } from '#src/services/registry/store/records.js'
+
+/** The log of a registry without a broker. */
+export class MemoryRegistryLog<S extends ReplayedState> implements RegistryLog<S> {
+  readonly state: S
+  readonly records: RegistryRecord[] = []
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(state: S) {
+    this.state = state
+  }
+
+  async catchUp(): Promise<void> {}
+
+  write<T>(decide: Decide<S, T>): Promise<T> {
+    const written = this.#last.then(async () => {
+      const { records, result } = await decide(this.state)
+      for (const record of records) {
+        this.records.push(record)
+        this.state.replay(record)
+      }
+      return result
+    })
+    this.#last = written.catch(() => {})
+    return written
+  }
+}
