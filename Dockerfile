@@ -1,4 +1,4 @@
-# A node of Ottla, configured as the apache/kafka image is: docs/docker.md.
+# A node of Ottla, configured as the apache/kafka image is: docs/operate/docker.md.
 #
 #   docker build -t ottla .
 #   docker run -p 9092:9092 ottla

@@ -5,7 +5,7 @@
 #   docker compose -f docker-compose.secure.yml cp node-1:/etc/kafka/secrets/ca.pem .
 #
 # Clients on this machine use SASL_SSL at localhost:9192,localhost:9292,localhost:9392, or a client certificate at the
-# ports 9194, 9294 and 9394. The user admin logs in with PLAIN and creates all other users: docs/docker.md.
+# ports 9194, 9294 and 9394. The user admin logs in with PLAIN and creates all other users: docs/operate/docker.md.
 
 x-image: &image
   image: ottla

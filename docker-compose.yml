@@ -4,7 +4,7 @@
 #   docker compose down              stops them; with -v their data goes too
 #
 # Containers of the same network find them at node-1:9092, node-2:9092 and node-3:9092. Clients on other machines need a
-# name of this machine instead of localhost in KAFKA_ADVERTISED_LISTENERS. All variables: docs/docker.md.
+# name of this machine instead of localhost in KAFKA_ADVERTISED_LISTENERS. All variables: docs/operate/docker.md.
 
 x-node: &node
   image: ottla

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: docs/monitoring.md. Use one job per cluster, with "ottla" in its name.
+# Alert rules for Prometheus: docs/operate/monitoring.md. Use one job per cluster, with "ottla" in its name.
 groups:
   - name: ottla
     rules:

@@ -1,4 +1,4 @@
-/** Checks the generated parts of docs/compatibility.md. `UPDATE=1 npm test -- docs-compatibility` rewrites them. */
+/** Checks the generated parts of docs/reference/compatibility.md. `UPDATE=1 npm test -- docs-compatibility` rewrites them. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { controllerHandlers } from '#src/handlers/controller.js'
 import { supportedFeatures } from '#src/metadata/supported-features.js'
 import { advertisedApis, servedApis } from '#src/request/api-table.js'
 
-const FILE = 'docs/compatibility.md'
+const FILE = 'docs/reference/compatibility.md'
 const tables = { broker: brokerHandlers, controller: controllerHandlers }
 const kinds = ['broker', 'controller'] as const
 

@@ -22,7 +22,7 @@ const HARMLESS: Readonly<Record<string, readonly string[]>> = {
 
 test('each section of the runbooks is harmless, or has a table in test/compat/mistakes/procedures', () => {
   const sections = Object.keys(HARMLESS).flatMap(page => {
-    const titles = readFileSync(`docs/${page}`, 'utf8').matchAll(/^(?:##+ (.+)|\*\*(.+?)\.?\*\*)/gm)
+    const titles = readFileSync(`docs/operate/${page}`, 'utf8').matchAll(/^(?:##+ (.+)|\*\*(.+?)\.?\*\*)/gm)
     return [...titles].map(([, heading, bold]) => `${page}: ${heading ?? bold}`)
   })
   const harmless = Object.entries(HARMLESS).flatMap(([page, titles]) => titles.map(title => `${page}: ${title}`))

@@ -6,9 +6,10 @@ import { test } from 'node:test'
 
 const PATH = /`((?:protocol|storage|src|test|config|docs|web)\/[\w./-]*)`/g
 /** Paths are relative to docs/. */
-const pages = [...readdirSync('docs'), ...readdirSync('.').map(name => `../${name}`)].filter(name =>
-  name.endsWith('.md'),
-)
+const pages = [
+  ...readdirSync('docs', { recursive: true, encoding: 'utf8' }),
+  ...readdirSync('.').map(name => `../${name}`),
+].filter(name => name.endsWith('.md'))
 
 function textOf(page: string): string {
   return readFileSync(`docs/${page}`, 'utf8')
@@ -26,9 +27,11 @@ test('files and folders named in docs/ exist', () => {
 /** A name, perhaps with its class or an argument: `flush`, `Dispatcher.onFrame`, `forwarded(createTopics)`. */
 const NAME = /^[A-Za-z]\w*(\.\w+)?(\(\w*\))?$/
 
-test('functions and classes named beside a file in docs/architecture.md are in that file', () => {
+test('functions and classes named beside a file in docs/internals/architecture.md are in that file', () => {
   const missing: string[] = []
-  for (const [, path, description] of textOf('architecture.md').matchAll(/^\| `([\w./-]+\.ts)` \| (.*) \|$/gm)) {
+  for (const [, path, description] of textOf('internals/architecture.md').matchAll(
+    /^\| `([\w./-]+\.ts)` \| (.*) \|$/gm,
+  )) {
     const source = readFileSync(path!, 'utf8')
     const names = [...description!.matchAll(/`([^`]+)`/g)].map(([, code]) => code!).filter(code => NAME.test(code))
     for (const code of names) {

@@ -38,7 +38,7 @@ const MAY_IMPORT: Record<Layer, readonly RegExp[]> = {
 }
 /**
  * The folders of `src`, lowest first: a folder imports values only from those before it. Types may come from anywhere.
- * See docs/architecture.md.
+ * See docs/internals/architecture.md.
  */
 const FOLDERS = [
   'config',
@@ -359,7 +359,7 @@ test('plain TypeScript: no enum, namespace, decorator, inheritance, default expo
     ]
     for (const [pattern, remedy] of rules) if (pattern.test(code)) problems.push(`${source.path}: ${remedy}`)
   }
-  expectNone(problems, 'See the conventions in docs/architecture.md.')
+  expectNone(problems, 'See the conventions in docs/internals/architecture.md.')
 })
 
 test('nothing is registered by being imported', () => {

@@ -42,7 +42,7 @@ function pairs(option: string, example: string): (text: string, previous: Pairs)
 
 /** How long a command that has ended waits for its last calls to the folder of an object store. */
 const HUNG_FOLDER_MS = 3000
-const TIERED_STORAGE = 'folder or s3:// URL for the old records of tiered topics (docs/tiered-storage.md)'
+const TIERED_STORAGE = 'folder or s3:// URL for the old records of tiered topics (docs/operate/tiered-storage.md)'
 
 const override = pairs('--override', 'num.partitions=3')
 const featurePairs = pairs('--feature', 'metadata.version=30')
@@ -147,14 +147,14 @@ function addStart(program: Command, around: Surroundings): void {
     .option('--tiered-storage <url>', TIERED_STORAGE)
     .option('--stop-with-parent', 'stop when the parent process ends, or closes the pipe of standard input')
     .option('--dev', 'for development: consumers do not wait for rebalances and expired sessions')
-    .option('--seed <file>', 'create the topics, users, ACLs and records of a YAML or JSON file (docs/seed.md)')
+    .option('--seed <file>', 'create the topics, users, ACLs and records of a YAML or JSON file (docs/testing/seed.md)')
     .option(
       '--http <[host:]port>',
       'serve /livez, /readyz and /metrics; on loopback unless a host is given',
       httpAddress('--http'),
     )
-    .addOption(service('registry', 'serve a schema registry at [host:]port (docs/registry.md)', 8081))
-    .addOption(service('console', 'serve the web console at [host:]port (docs/console.md)', 8080))
+    .addOption(service('registry', 'serve a schema registry at [host:]port (docs/use/registry.md)', 8081))
+    .addOption(service('console', 'serve the web console at [host:]port (docs/use/console.md)', 8080))
     .option('--controls', 'serve the test controls over HTTP; needs --http')
     .addOption(
       new Option('--clock <kind>', 'virtual: the test controls can advance the time').choices(['real', 'virtual']),
@@ -179,7 +179,10 @@ function addCluster(program: Command, around: Surroundings): Command {
     .argument('[properties...]', 'one file for each node; default: config/broker-{1,2,3}.properties')
     .option('--override <key=value>', 'override an option of all nodes (repeatable)', override, {})
     .option('--tiered-storage <url>', TIERED_STORAGE)
-    .option('--nodes <number>', 'start this many nodes without files, up to one for each core (docs/scaling.md)')
+    .option(
+      '--nodes <number>',
+      'start this many nodes without files, up to one for each core (docs/operate/scaling.md)',
+    )
     .option('--data <directory>', 'with --nodes: data directory of all nodes; default: ottla-cluster')
     .option('--host <address>', 'with --nodes: address to listen on and to advertise; default: localhost')
     .option('--port <number>', "with --nodes: the first node's port for clients; default: 9092")
@@ -202,7 +205,9 @@ function addCluster(program: Command, around: Surroundings): Command {
 function addContainer(program: Command): void {
   program
     .command('docker-start')
-    .description('start a node with the options in KAFKA_* variables, like the apache/kafka image (docs/docker.md)')
+    .description(
+      'start a node with the options in KAFKA_* variables, like the apache/kafka image (docs/operate/docker.md)',
+    )
     .argument('[assignments...]', 'VARIABLE=value, overrides the environment')
     .action(async (assignments: string[]) => {
       const { dockerStart } = await import('./container/docker-start.js')
@@ -235,7 +240,7 @@ function addContainer(program: Command): void {
 function addConsole(program: Command): void {
   program
     .command('console')
-    .description('serve the web console for any Kafka cluster (docs/console.md)')
+    .description('serve the web console for any Kafka cluster (docs/use/console.md)')
     .argument('[address]', 'host:port, or several separated by commas; default: as for the other commands')
     .addOption(profile())
     .option('--listen <[host:]port>', 'address of the console; on loopback unless a host is given', '8080')
@@ -253,7 +258,9 @@ function addConsole(program: Command): void {
 function addTools(program: Command): void {
   program
     .command('doctor')
-    .description('explain why a client cannot connect or work, and how to fix it; changes nothing (docs/doctor.md)')
+    .description(
+      'explain why a client cannot connect or work, and how to fix it; changes nothing (docs/operate/doctor.md)',
+    )
     .argument('[address]', "host:port, or several separated by commas: the client's bootstrap.servers")
     .addOption(profile())
     .option('--command-config <file>', "the client's properties, with TLS and SASL settings, as for Kafka's tools")
@@ -285,7 +292,7 @@ function addTools(program: Command): void {
 
   program
     .command('certificates')
-    .description('create a certificate authority, and certificates for nodes and clients (docs/tls.md)')
+    .description('create a certificate authority, and certificates for nodes and clients (docs/operate/tls.md)')
     .option('--out <directory>', 'directory of the files; an authority in it is used again', 'certificates')
     .option('--node <name=hosts...>', 'a node, and the names and addresses at which it is reached, separated by commas')
     .option('--client <name...>', 'a client')
@@ -308,7 +315,7 @@ function addTools(program: Command): void {
 function addRecovery(program: Command): void {
   program
     .command('recover-quorum')
-    .description('make a stopped node the only voter, after most voters were lost for good (docs/quorum.md)')
+    .description('make a stopped node the only voter, after most voters were lost for good (docs/operate/quorum.md)')
     .argument('<properties>', 'the server.properties file of the node')
     .option('--override <key=value>', 'override an option of the file (repeatable)', override, {})
     .option('--lost <ids>', 'the nodes that are gone, separated by commas; without it, only show the metadata')
@@ -328,7 +335,7 @@ function addRestore(program: Command): void {
   const ofNode = (syntax: string, about: string) => new Option(syntax, about).conflicts('nodes')
   program
     .command('restore')
-    .description('build the data directories of a new node or cluster from a backup (docs/restore.md)')
+    .description('build the data directories of a new node or cluster from a backup (docs/operate/restore.md)')
     .argument('<source>', 'the folder or URL to which `ottla backup` has written')
     .option('--data <directory>', 'an empty directory, for `ottla start --data` or `ottla cluster --data`')
     .option('--nodes <number>', 'for `ottla cluster --nodes`: the number of nodes')

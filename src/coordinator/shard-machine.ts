@@ -1,6 +1,6 @@
 /**
  * A shard is a machine whose state is the result of replaying one partition. Its driver (shard.ts) appends the records
- * and sends the responses that the machine returns as effects. See the principles in docs/architecture.md.
+ * and sends the responses that the machine returns as effects. See the principles in docs/internals/architecture.md.
  */
 import type { ErrorCode } from '#protocol/errors.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'

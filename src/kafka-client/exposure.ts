@@ -39,7 +39,7 @@ export async function exposureWarnings(config: BrokerConfig, addresses: Addresse
     if (address === undefined) continue
     warnings.push(
       `listener ${name} has no encryption, login or authorizer, and has the public address ${address}: everybody who ` +
-        'reaches it can read and delete data. Use --host localhost, a firewall, or docs/security.md',
+        'reaches it can read and delete data. Use --host localhost, a firewall, or docs/operate/security.md',
     )
   }
   return warnings

@@ -1,4 +1,4 @@
-/** The planner: a pure function from a layout and a goal to moves. docs/balancing.md has its rules. */
+/** The planner: a pure function from a layout and a goal to moves. docs/operate/balancing.md has its rules. */
 import { sum } from '../base/lists.js'
 import { evenBytes } from './even-bytes.js'
 import { evenDirectories } from './even-directories.js'

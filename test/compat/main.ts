@@ -85,7 +85,7 @@ npm run compat -- console     tests the web console in Chromium
 npm run compat -- telemetry   lets a Java client and librdkafka push their metrics
 npm run compat -- monitoring  tests the dashboard and the alerts with Prometheus
 npm run compat -- object-store  tests the S3 client with SeaweedFS, MinIO and Garage
-npm run compat -- operations  runs docs/operations.md on machines with systemd
+npm run compat -- operations  runs docs/operate/operations.md on machines with systemd
 npm run compat -- platforms   runs the packed tarball on Bun, Deno and other runtimes, and with bundlers
 npm run compat -- processors  copies topics with Spark and Flink while they and a node fail
 npm run compat -- readme      tests the commands and quick-starts in the README

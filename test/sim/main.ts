@@ -2,7 +2,7 @@
  * npm run sim -- [--seed S] [--runs N] [--nodes N] [--faults A,B] [--fault-ms N] [--dirs N] [--transactions yes|no]
  *   [--groups KIND,KIND|no] [--io MODE|no] [--drill yes|no] [--balance yes|no] [--tiered yes|no] [--first] [--twice]
  *   [--mistake NAME|no] [--trace] [--debug] [--until TEXT] [--dump FOLDER] [--brief] | --kept | --mutants [--only NAME]
- * Runs clusters with simulated clocks, networks and disks. Each seed is one deterministic run. See docs/simulator.md.
+ * Runs clusters with simulated clocks, networks and disks. Each seed is one deterministic run. See docs/internals/simulator.md.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'

@@ -1,4 +1,4 @@
-# The manual is docs/kubernetes.md. values.schema.json refuses values that are not listed here.
+# The manual is docs/operate/kubernetes.md. values.schema.json refuses values that are not listed here.
 
 # The number of nodes: 1 for development, or 3 and more. The first three are also the controllers.
 replicas: 3
@@ -32,14 +32,14 @@ autoBalance:
   # The controller fills new nodes, relieves full disks and replaces lost replicas. Tune it with auto.balance.* options.
   enabled: false
 
-# Topics with remote.storage.enable=true keep their old records here (docs/tiered-storage.md).
+# Topics with remote.storage.enable=true keep their old records here (docs/operate/tiered-storage.md).
 tieredStorage:
   # s3://BUCKET/PREFIX?region=NAME, or a folder in extraVolumeMounts that all pods share. Empty: no tiered storage.
   url: ""
   # A Secret whose keys are variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A web identity needs none.
   existingSecret: ""
 
-# A CronJob that runs `ottla backup` (docs/backup.md).
+# A CronJob that runs `ottla backup` (docs/operate/backup.md).
 backup:
   # s3://BUCKET/PREFIX?region=NAME, or a folder in backup.extraVolumeMounts. Empty: no CronJob.
   url: ""
@@ -138,7 +138,7 @@ console:
   # Refuses all changes.
   readOnly: false
 
-# Topics, users, ACLs, schemas and records that each node applies at its start (docs/seed.md).
+# Topics, users, ACLs, schemas and records that each node applies at its start (docs/testing/seed.md).
 seed:
   # The seed as a map, or as text from --set-file seed.content=seed.yaml. The chart stores it in a Secret.
   content:

@@ -1,6 +1,6 @@
 /**
  * Stands in for Kafka's scripts in the container image, as far as the health checks and init containers of Compose
- * files use them (docs/docker.md). As with those scripts, the exit status of any failure is 1.
+ * files use them (docs/operate/docker.md). As with those scripts, the exit status of any failure is 1.
  */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { Deadline, Retry, steadily } from '../../base/retry.js'

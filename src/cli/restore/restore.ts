@@ -1,4 +1,4 @@
-/** `ottla restore`. docs/restore.md describes it. */
+/** `ottla restore`. docs/operate/restore.md describes it. */
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { sum } from '../../base/lists.js'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'

@@ -8,7 +8,7 @@ export class OtherHistoryError extends Error {
 }
 
 const KEPT = 'This node keeps its metadata and logs, and stops.'
-const MANUAL = 'See "Another history" in docs/quorum.md.'
+const MANUAL = 'See "Another history" in docs/operate/quorum.md.'
 const WAYS_OUT =
   'If the other voters run without their data, stop them, mount their volumes, and start all nodes. If their data is ' +
   'gone, stop and empty them, and run `ottla recover-quorum` with the metadata of this node. To give up the data of ' +

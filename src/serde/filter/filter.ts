@@ -1,4 +1,4 @@
-/** The filter language of the console and of `ottla consume`. docs/filters.md describes it. */
+/** The filter language of the console and of `ottla consume`. docs/reference/filters.md describes it. */
 import { FormatError } from '../formats/format.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { PlacedRecord } from '../types.js'

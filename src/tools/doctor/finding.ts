@@ -1,4 +1,4 @@
-/** Scripts rely on these names. docs/doctor.md explains each. */
+/** Scripts rely on these names. docs/operate/doctor.md explains each. */
 export const FINDING_IDS = [
   'unknown-host',
   'connection-refused',

@@ -11,6 +11,6 @@ export function* historyFindings(foreignNodes: readonly number[]): Generator<Fin
       'They may have topics and records that the running cluster lacks.',
     fix:
       'Delete no data yet. Check that each voter runs with its own, current volume, and read the logs of these ' +
-      'nodes. See "Another history" in docs/quorum.md.',
+      'nodes. See "Another history" in docs/operate/quorum.md.',
   }
 }

@@ -75,7 +75,7 @@ function noController(reason: string): Finding {
     problem: `No active controller responds (${reason}). Topics cannot be created, and failed leaders are not replaced.`,
     fix:
       'Start more than half of the voters. All nodes must reach them at the addresses in controller.quorum.voters ' +
-      'or controller.quorum.bootstrap.servers. If their disks are gone, see "A lost quorum" in docs/operations.md.',
+      'or controller.quorum.bootstrap.servers. If their disks are gone, see "A lost quorum" in docs/operate/operations.md.',
   }
 }
 

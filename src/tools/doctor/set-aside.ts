@@ -9,7 +9,7 @@ export function* setAsideFindings(nodeId: number, response: DescribeLogDirsRespo
     const what = `${partitions.join(', ')}${more > 0 ? ` and ${more} more` : ''} (${bytes} bytes)`
     // The command is not among `commands`, because those get the address of the cluster and run anywhere.
     const look = `On the machine of that broker, run \`ottla set-aside list ${shellWord(directory)}\`.`
-    const fix = `${look} Export what you need, and then delete it there (docs/set-aside.md).`
+    const fix = `${look} Export what you need, and then delete it there (docs/operate/set-aside.md).`
     yield kind === 'loss'
       ? {
           id: 'records-set-aside',

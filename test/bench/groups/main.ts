@@ -11,7 +11,7 @@ import { createTopic } from './requests.js'
 import { prepareShare } from './share.js'
 import { measureInTurns, turns } from './turns.js'
 
-const PAGE = 'docs/performance.md'
+const PAGE = 'docs/internals/performance.md'
 const BROKER_WORKS = ['join', 'leave', 'heartbeats', 'share']
 const WORKS = [...BROKER_WORKS, 'assignors']
 

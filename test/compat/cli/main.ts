@@ -1,4 +1,4 @@
-/** npm run compat -- cli: the commands of docs/cli.md against Apache Kafka, and their completion in real shells. */
+/** npm run compat -- cli: the commands of docs/use/cli.md against Apache Kafka, and their completion in real shells. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { examples, prepareExamples, stable } from '../../src/cli/admin/manual.js'

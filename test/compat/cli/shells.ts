@@ -11,7 +11,7 @@ interface Place {
   readonly env: Readonly<Record<string, string>>
 }
 
-/** The line that docs/cli.md gives for the startup file of a shell. */
+/** The line that docs/use/cli.md gives for the startup file of a shell. */
 function setupOf(shell: string): string {
   return new RegExp(`^\\| ${shell} .*\`(.+)\` \\|$`, 'm').exec(page)![1]!.replace('\\|', '|')
 }

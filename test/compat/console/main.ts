@@ -29,7 +29,7 @@ Tests the web console in Chromium, which it takes from PATH or from the variable
   --match TEXT     only run checks whose name contains TEXT
   --kafka          test \`ottla console\` with Apache Kafka
   --pictures DIR   save each audited view in both themes and on a phone
-  --screenshots    write the pictures of docs/console.md instead of testing
+  --screenshots    write the pictures of docs/use/console.md instead of testing
   --measure        print sizes and times instead of testing
 `
 

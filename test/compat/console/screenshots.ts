@@ -1,4 +1,4 @@
-/** `--screenshots`: the pictures of docs/console.md. */
+/** `--screenshots`: the pictures of docs/use/console.md. */
 import { join } from 'node:path'
 import { projectDirectory } from '../broker.js'
 import { createPayments } from './payments.js'

@@ -1,4 +1,4 @@
-/** Runs the fixtures for pytest and JUnit exactly as docs/http-controls.md prints them, in a project that has Ottla. */
+/** Runs the fixtures for pytest and JUnit exactly as docs/testing/http-controls.md prints them, in a project that has Ottla. */
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -28,7 +28,7 @@ def test_crash(ottla):
 
 /** Makes a project with the code blocks whose first line names a file. */
 function projectIn(directory: string) {
-  const page = readFileSync('docs/http-controls.md', 'utf8')
+  const page = readFileSync('docs/testing/http-controls.md', 'utf8')
   const files = [...page.matchAll(/^```\w+\n((?:#|\/\/) (\w+\.\w+)\n.*?)^```$/gms)]
   for (const [, text, name] of files) writeFileSync(join(directory, name!), text!)
   const [bin, temporary] = [join(directory, 'node_modules', '.bin'), join(directory, 'temporary')]

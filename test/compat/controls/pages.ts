@@ -1,4 +1,4 @@
-/** Runs every example of docs/seed.md and docs/http-controls.md, on free ports. */
+/** Runs every example of docs/testing/seed.md and docs/testing/http-controls.md, on free ports. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ import { type Checks, OTTLA, type StartedNodes } from './started-node.js'
  * the name of a Python or Java file are left to fixtures.ts.
  */
 function examplesOf<Language extends string>(page: string, languages: Language[]): Record<Language, string> {
-  const blocks = [...readFileSync(`docs/${page}`, 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].filter(
+  const blocks = [...readFileSync(`docs/testing/${page}`, 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].filter(
     ([, , code]) => !/^(#|\/\/) \w+\.(py|java)\n/.test(code!),
   )
   assert.deepEqual(

@@ -45,7 +45,7 @@ async function composed(docker: Docker, folder: string): Promise<void> {
   }
 }
 
-/** Follows docs/docker.md. `folder` contains ca.pem and app.pem. */
+/** Follows docs/operate/docker.md. `folder` contains ca.pem and app.pem. */
 async function useCluster(folder: string, outside: string, mutual: string): Promise<void> {
   const ca = join(folder, 'ca.pem')
   const admin = { bootstrap: outside, ca, mechanism: 'PLAIN', user: 'admin', password: SECRETS.ADMIN_PASSWORD } as const

@@ -114,7 +114,7 @@ export class SiteNode {
   }
 }
 
-/** Nodes on loopback with the `server.properties` of docs/operations.md, and the commands of their operator. */
+/** Nodes on loopback with the `server.properties` of docs/operate/operations.md, and the commands of their operator. */
 export class Site {
   readonly folder = mkdtempSync(join(tmpdir(), 'ottla-mistakes-'))
   readonly nodes: SiteNode[] = []

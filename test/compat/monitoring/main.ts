@@ -21,7 +21,7 @@ import { replayRules } from './replayed-rules.js'
 
 const usage = `npm run compat -- monitoring [options]
 
-Lets Prometheus scrape three nodes. Runs each query of the dashboard and each example of docs/monitoring.md, and causes
+Lets Prometheus scrape three nodes. Runs each query of the dashboard and each example of docs/operate/monitoring.md, and causes
 and repairs the problem of each alert. Needs root, to mount a small file system and to install Debian's prometheus.
 
   --match TEXT only checks whose name contains the text

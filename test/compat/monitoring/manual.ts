@@ -8,7 +8,7 @@ import type { MonitoredNode } from './nodes.js'
 
 /** The examples of the manual in one language. */
 export function examples(language: string): string[] {
-  const blocks = [...readFileSync('docs/monitoring.md', 'utf8').matchAll(/^```(\w+)\n(.*?)^```/gms)]
+  const blocks = [...readFileSync('docs/operate/monitoring.md', 'utf8').matchAll(/^```(\w+)\n(.*?)^```/gms)]
   // test/src/services/http/health.test.ts checks the JSON, and the suite `telemetry` runs the text.
   assert.deepEqual(
     blocks.map(block => block[1]).filter(name => name !== 'sh'),

@@ -1,4 +1,4 @@
-/** npm run compat -- operations [SECTION]...: runs docs/operations.md on machines with systemd. It needs root. */
+/** npm run compat -- operations [SECTION]...: runs docs/operate/operations.md on machines with systemd. It needs root. */
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { oracleScript } from '../broker.js'

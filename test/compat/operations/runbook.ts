@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs'
 import { type Example, examplesOf } from '../manual/examples.js'
 import type { Machine } from './machine.js'
 
-/** The blocks of docs/operations.md, and which of them have run. */
+/** The blocks of docs/operate/operations.md, and which of them have run. */
 export class Runbook {
-  readonly #page = readFileSync('docs/operations.md', 'utf8')
+  readonly #page = readFileSync('docs/operate/operations.md', 'utf8')
   readonly #blocks = examplesOf(this.#page)
   readonly #used = new Set<Example>()
 

@@ -1,4 +1,4 @@
-/** For each section of docs/operations.md: its situation, its commands, and what must hold afterwards. In this order. */
+/** For each section of docs/operate/operations.md: its situation, its commands, and what must hold afterwards. In this order. */
 import assert from 'node:assert/strict'
 import { eventually } from '../suite.js'
 import type { Machine } from './machine.js'

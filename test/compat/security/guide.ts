@@ -10,13 +10,13 @@ import { check, eventually } from '../suite.js'
 import { kcatSuite } from '../suites/kcat.js'
 import type { SecurityContext } from './context.js'
 
-/** Follows the section "One node" of docs/security.md on free ports, and runs the commands of acls.md and quotas.md. */
+/** Follows the section "One node" of docs/operate/security.md on free ports, and runs the commands of acls.md and quotas.md. */
 export function guideChecks(context: SecurityContext): Promise<void> {
-  return check(context, 'the files and commands of docs/security.md work', async () => {
+  return check(context, 'the files and commands of docs/operate/security.md work', async () => {
     await kcatSuite.install()
     const port = await freeBlock(2)
     const blocks = (language: string, page = 'security.md') =>
-      readFileSync(join(projectDirectory, 'docs', page), 'utf8')
+      readFileSync(join(projectDirectory, 'docs/operate', page), 'utf8')
         .replace(/:909([23])/g, (_, last) => `:${port + Number(last) - 2}`)
         .split(`\`\`\`${language}\n`)
         .slice(1)

@@ -1,7 +1,7 @@
 /**
  * npm run sim:backup -- [--seed S | --from S --runs N | --kept] [--episode NAME] [--trace] [--twice] [--until TEXT]
  *   | --mutants [--only NAME] [--from S] [--runs N]
- * Backs up a model of a cluster, restores each backup, and compares it with the model. See docs/simulator.md.
+ * Backs up a model of a cluster, restores each backup, and compares it with the model. See docs/internals/simulator.md.
  */
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'

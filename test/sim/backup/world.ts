@@ -10,7 +10,7 @@ export const MINUTE_MS = 60_000
 export const HOUR_MS = 60 * MINUTE_MS
 export const DAY_MS = 24 * HOUR_MS
 
-/** docs/simulator.md explains each of these. */
+/** docs/internals/simulator.md explains each of these. */
 export type Check =
   | 'listed backups restore'
   | 'topics'

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 
-const DOCUMENTS = ['docs/replication.md', 'docs/balancing.md']
+const DOCUMENTS = ['docs/operate/replication.md', 'docs/operate/balancing.md']
 const SIMULATOR_ONLY = 'checked by the simulator'
 
 /** A comment, a string, or a single character of other code. */

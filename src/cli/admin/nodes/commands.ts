@@ -1,4 +1,4 @@
-/** The subcommands of `ottla cluster` that change its voters and nodes. docs/quorum.md explains them. */
+/** The subcommands of `ottla cluster` that change its voters and nodes. docs/operate/quorum.md explains them. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { endpointOf } from '../../../kafka-client/admin/controllers.js'
 import { integer, listed, nonEmpty, once, timeout } from '../../../kafka-client/values.js'

@@ -8,7 +8,7 @@ import { protoPath, registryOption } from '../definition.js'
 const FORMATS: readonly Decoding[] = ['auto', 'schema', ...PLAIN_FORMATS]
 
 export function addCodecOptions(command: Command): Command {
-  const add = (option: Option) => command.addOption(option.helpGroup('Formats and schemas (docs/records.md):'))
+  const add = (option: Option) => command.addOption(option.helpGroup('Formats and schemas (docs/use/records.md):'))
   add(registryOption())
   add(new Option('--no-registry', 'do not use the registry of the profile or the environment'))
   for (const part of ['key', 'value']) {

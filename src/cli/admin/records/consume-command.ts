@@ -21,7 +21,11 @@ export function addConsume(add: Add, run: Run): void {
     .option('-k, --key <text>', 'only records with this key', once(String))
     .option('-H, --header <name=value>', 'only records with this header (repeatable)', repeated(pair))
     .option('--grep <pattern>', 'only records whose value matches this regular expression', once(String))
-    .option('--filter <condition>', 'only records whose fields match this condition (docs/filters.md)', once(nonEmpty))
+    .option(
+      '--filter <condition>',
+      'only records whose fields match this condition (docs/reference/filters.md)',
+      once(nonEmpty),
+    )
     .option(
       '-g, --group <group>',
       'continue at the offsets of a group without members, and commit them',

@@ -1,4 +1,4 @@
-/** Builds the directories of new nodes from a backup. No node runs meanwhile. See docs/restore.md. */
+/** Builds the directories of new nodes from a backup. No node runs meanwhile. See docs/operate/restore.md. */
 
 import type { Disk } from '#storage/disk.js'
 import { maxTimestampAt } from '#storage/segment/any-batch.js'

@@ -1,4 +1,4 @@
-/** The procedures of docs/kubernetes.md. */
+/** The procedures of docs/operate/kubernetes.md. */
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { backupFolder } from './disasters.js'

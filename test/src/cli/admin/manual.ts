@@ -1,4 +1,4 @@
-/** Runs the examples of docs/cli.md, in their order, with bash and the bundled command. */
+/** Runs the examples of docs/use/cli.md, in their order, with bash and the bundled command. */
 import { execFile, execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,7 +6,7 @@ import { delimiter, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 
-export const page = readFileSync('docs/cli.md', 'utf8')
+export const page = readFileSync('docs/use/cli.md', 'utf8')
 
 export const examples = [...page.matchAll(/^\$ (.*)\n((?:(?!\$ |```).*\n)*)/gm)].map(match => ({
   command: match[1]!,

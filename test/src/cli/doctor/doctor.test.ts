@@ -15,7 +15,7 @@ import { run } from '../../../compat/process.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { broker, refusing } from './setups.js'
 
-const page = readFileSync('docs/doctor.md', 'utf8')
+const page = readFileSync('docs/operate/doctor.md', 'utf8')
 const blocks = (language: string) =>
   [...page.matchAll(new RegExp(`\`{3}${language}\n([^\`]*)`, 'g'))].map(match => match[1]!)
 const cwd = mkdtempSync(join(tmpdir(), 'ottla-doctor-'))

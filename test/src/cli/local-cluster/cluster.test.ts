@@ -1,4 +1,4 @@
-/** Runs the examples of docs/scaling.md, on free ports. Its machines are addresses of the loopback interface. */
+/** Runs the examples of docs/operate/scaling.md, on free ports. Its machines are addresses of the loopback interface. */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -16,7 +16,7 @@ import { createTopic, diagnose, expectFindings, trusting } from '../doctor/setup
 const WAIT_MS = 60_000
 const READY = /nodes are ready/
 const [oneMachine, threeMachines, secured, fourthMachine] = [
-  ...readFileSync('docs/scaling.md', 'utf8').matchAll(/```sh\n([^`]*)\n```/g),
+  ...readFileSync('docs/operate/scaling.md', 'utf8').matchAll(/```sh\n([^`]*)\n```/g),
 ].map(([, block]) =>
   block!
     .replaceAll('\\\n', '')

@@ -251,8 +251,8 @@ test('the work for one record is bounded, and the next record has a new budget',
   assert.equal(filter.test(recordOf({ value: '{"list":[1]}' }), codecWith()), true)
 })
 
-test('the examples of docs/filters.md match its record', async () => {
-  const page = readFileSync('docs/filters.md', 'utf8')
+test('the examples of docs/reference/filters.md match its record', async () => {
+  const page = readFileSync('docs/reference/filters.md', 'utf8')
   const blocks = (language: string) =>
     [...page.matchAll(new RegExp(`\`{3}${language}\\s([^\`]*)`, 'g'))].map(at => at[1]!)
   const [json = ''] = blocks('json')

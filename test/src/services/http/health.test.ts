@@ -35,7 +35,7 @@ test('the reasons follow the life of a node', async () => {
   registration.fenced = true
   assert.deepEqual(codes(), ['fenced', 'no-controller'])
   node.isServing = false
-  const example = /```json\n(.*)/.exec(readFileSync('docs/monitoring.md', 'utf8'))![1]!
+  const example = /```json\n(.*)/.exec(readFileSync('docs/operate/monitoring.md', 'utf8'))![1]!
   assert.deepEqual(health.whyNotReady(), JSON.parse(example).reasons)
   assert.deepEqual(health.whyNotAlive(), [])
   fail()
