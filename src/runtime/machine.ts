@@ -1,7 +1,8 @@
 import type { Millis } from './ports.js'
 
 /**
- * Logic without promises, clock, randomness, logger or I/O: it turns events into effects. See docs/internals/architecture.md,
+ * Logic without promises, clock, randomness, logger or I/O: it turns events into effects. See
+ * docs/internals/architecture.md,
  * Principles.
  */
 export interface Machine<Event, Effect> {

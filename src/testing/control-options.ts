@@ -12,7 +12,9 @@ export interface ControlOptions extends SeedOptions, ClockOptions {
   readonly registry?: boolean | number
   /** Serves the web console. The values are those of `http`. */
   readonly console?: boolean | number
-  /** Starts with the topics, groups and schemas of a backup. A text is its folder or URL. See docs/operate/restore.md. */
+  /**
+   * Starts with the topics, groups and schemas of a backup. A text is its folder or URL. See docs/operate/restore.md.
+   */
   readonly restore?: string | RestoreArgument
   /**
    * Turns tiered storage on for the topics that have `remote.storage.enable`: true for a temporary folder, which

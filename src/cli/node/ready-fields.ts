@@ -2,7 +2,10 @@ import { resolve } from 'node:path'
 import type { BoundListener } from '../../broker/directories/identity.js'
 import type { ProcessNode } from './process-node.js'
 
-/** The fields of the JSON log line of a node that is ready, for the program that started it (docs/testing/http-controls.md). */
+/**
+ * The fields of the JSON log line of a node that is ready, for the program that started it (docs/testing/http-
+ * controls.md).
+ */
 export function readyFields({ broker, urls }: ProcessNode): Record<string, unknown> {
   const forClients = broker.listeners.find(({ kind }) => kind === 'broker')
   return {

@@ -1,4 +1,6 @@
-/** `ottla recover-quorum`: the way back when most voters are gone for good. docs/operate/quorum.md has the procedure. */
+/**
+ * `ottla recover-quorum`: the way back when most voters are gone for good. docs/operate/quorum.md has the procedure.
+ */
 
 import { lockName } from '#storage/directory/log-directory.js'
 import { expectOwner, readMetaProperties } from '#storage/directory/meta-properties.js'

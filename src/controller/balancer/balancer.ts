@@ -39,7 +39,8 @@ interface Queue extends Task {
 }
 
 /**
- * Automatic balancing, for one epoch of the active controller. docs/operate/balancing.md has its rules. It works in rounds, one
+ * Automatic balancing, for one epoch of the active controller. docs/operate/balancing.md has its rules. It works in
+ * rounds, one
  * at a time. The controller goes on between the steps of a round, so only `writeMoves` sees a state that is certain.
  *
  *   each check interval    census -> free space -> anything to do? -> must it wait? -> sizes -> plan -> queue
