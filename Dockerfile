@@ -12,12 +12,12 @@ WORKDIR /opt/ottla
 # Packages change less often than sources, so their layer comes first.
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
-COPY tsconfig.json rolldown.config.mjs LICENSE README.md ./
+COPY build.mjs tsconfig.json tsconfig.package.json rolldown.config.mjs LICENSE README.md ./
 COPY protocol protocol
 COPY storage storage
 COPY src src
 COPY web web
-RUN npm run build && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
+RUN npm run bundle && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
 COPY config config
 COPY docker docker
 

@@ -29,9 +29,10 @@ test('the pages of the package link only to files that it has', () => {
 
 test('the package has the program, the types of the library, options, deployments and docs, and nothing else', () => {
   const built = /^dist\/bundle\/([\w.-]+\.(js|cjs|cache)|console\/[\w.-]+\.(gz|br))$/
-  const manual = /^docs\/([\w-]+\.md|images\/[\w-]+\.png)$/
+  const manual = /^docs\/([\w/-]+\.md|images\/[\w-]+\.(png|svg))$|^examples\/(?!.*(node_modules|__pycache__|lock))/
   const paths = packed.filter(path => !built.test(path) && !manual.test(path) && !path.startsWith('deploy/helm/ottla/'))
   assert.deepEqual(paths.sort(), [
+    'CHANGELOG.md',
     'CONTRIBUTING.md',
     'LICENSE',
     'README.md',

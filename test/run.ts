@@ -1,17 +1,21 @@
 /**
  * npm test [-- PATTERN... | --OPTION...]
- * Runs the test files whose path contains one of the patterns, or all of them. Options go to the test runner of Node.js.
+ * Runs the test files whose path contains one of the patterns. Without a pattern, it runs the quick tests: those that
+ * test/slow-tests.txt does not list. `--all` adds the slow tests, and `--slow` runs only them. Other options go to the
+ * test runner of Node.js.
  * Tests with random input get the same seed in each run, so that the result depends only on the code. With
  * `--new-seeds`, each of them chooses a new one.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
 import { compiledPath, scriptsOf } from './support/shared-processes.js'
 
 const NEW_SEEDS = '--new-seeds'
+const OWN_OPTIONS = [NEW_SEEDS, '--all', '--slow']
+const SLOW_LIST = 'test/slow-tests.txt'
 const REPEATED_MAX = 10
 const REPEATED_LENGTH_MAX = 2000
 
@@ -21,19 +25,31 @@ const { NODE_EXTRA_CA_CERTS: _, ...inherited } = process.env
 for (const name of ['PROFILE', 'BOOTSTRAP_SERVER', 'COMMAND_CONFIG', 'REGISTRY']) delete inherited[`OTTLA_${name}`]
 inherited.OTTLA_CONFIG_DIR = resolve('dist', 'no-profiles')
 const env = process.argv.includes(NEW_SEEDS) ? inherited : { DEFAULT_SEED: '1', ...inherited }
-const options = process.argv.slice(2).filter(word => word.startsWith('--') && word !== NEW_SEEDS)
+const options = process.argv.slice(2).filter(word => word.startsWith('--') && !OWN_OPTIONS.includes(word))
 const patterns = process.argv
   .slice(2)
   .filter(word => !word.startsWith('--'))
   .map(word => word.replace(/^test\//, '').replace(/(\.test)?\.[jt]s$/, ''))
 
 // The sources name the tests: dist may still have tests that were moved or deleted.
-const files = readdirSync('test', { recursive: true, encoding: 'utf8' })
+const allFiles = readdirSync('test', { recursive: true, encoding: 'utf8' })
   .map(path => path.replaceAll('\\', '/'))
   .filter(path => path.endsWith('.test.ts') && !path.includes('node_modules/'))
-  .filter(path => patterns.length === 0 || patterns.some(pattern => path.includes(pattern)))
   .sort()
 
+function chooseFiles(): string[] {
+  if (patterns.length > 0) return allFiles.filter(path => patterns.some(pattern => path.includes(pattern)))
+  const slow = new Set<string>()
+  for (const [line, not, prefix] of readFileSync(SLOW_LIST, 'utf8').matchAll(/^(!?)test\/(\S+)/gm)) {
+    const listed = allFiles.filter(path => path.startsWith(prefix!))
+    if (listed.length === 0) throw new Error(`${SLOW_LIST} lists a test that does not exist: ${line}`)
+    for (const path of listed) slow[not ? 'delete' : 'add'](path)
+  }
+  if (process.argv.includes('--slow')) return allFiles.filter(path => slow.has(path))
+  return process.argv.includes('--all') ? allFiles : allFiles.filter(path => !slow.has(path))
+}
+
+const files = chooseFiles()
 if (files.length === 0) {
   console.error(`No test file has a path with ${patterns.map(pattern => `"${pattern}"`).join(' or ')} in it.`)
   process.exit(1)

@@ -88,7 +88,7 @@ async function fillOttla(root: string): Promise<ImageConfig> {
   return runFinalStage(root, instructions.slice(finalStage + 1))
 }
 
-/** Copies what the build stage has after `npm run build` and `npm prune --omit=dev`. */
+/** Copies what the build stage has after `npm run bundle` and `npm prune --omit=dev`. */
 function copyBuild(stage: string): void {
   const lock = JSON.parse(readFileSync(join(projectDirectory, 'package-lock.json'), 'utf8'))
   const packages = Object.keys(lock.packages).filter(path => path !== '' && lock.packages[path].dev !== true)

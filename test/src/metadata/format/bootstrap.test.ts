@@ -11,7 +11,7 @@ import { defaultLevel, expectKnownFeatures, supportedFeatures } from '#src/metad
 import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 
-const fixtures = fileURLToPath(new URL('../../../../test/src/metadata/fixtures/format/', import.meta.url))
+const fixtures = fileURLToPath(new URL('../../../../../test/src/metadata/fixtures/format/', import.meta.url))
 const clusterId = 'MkU3OEVBNTcwNTJENDM2Qk'
 const checkpoint = '__cluster_metadata-0/00000000000000000000-0000000000.checkpoint'
 /** The features that Kafka 4.4 finalizes by default. */

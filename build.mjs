@@ -1,0 +1,66 @@
+/*
+ * node build.mjs [package | tests | all]
+ *
+ *   package  compiles the source and bundles it into dist/bundle, which is all that `npm start` and users need
+ *   tests    also compiles the tests
+ *   all      also checks the types of the source, the tests and the console's page
+ *
+ * A step is skipped if its input files are unchanged. Therefore each npm script can build first, even while another
+ * script runs from dist/.
+ */
+import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+
+const SETTINGS = ['build.mjs', 'package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.package.json']
+
+/** Hashes the names, sizes and change times of files, and of the files in folders. */
+function fingerprint(...paths) {
+  const hash = createHash('sha256')
+  const add = path => {
+    const stats = statSync(path, { throwIfNoEntry: false })
+    if (stats?.isDirectory()) for (const name of readdirSync(path)) add(join(path, name))
+    else hash.update(`${path} ${stats?.size} ${stats?.mtimeMs}\n`)
+  }
+  paths.forEach(add)
+  return hash.digest('hex')
+}
+
+/** Calls `make`, unless `output` exists and was made from the same `input`. */
+async function step(name, input, output, make) {
+  const stamp = `dist/.${name}.stamp`
+  if (existsSync(output) && existsSync(stamp) && readFileSync(stamp, 'utf8') === input) return
+  rmSync(stamp, { force: true })
+  await make()
+  writeFileSync(stamp, input)
+}
+
+/** Runs a script, and exits if it fails. Its output goes to stderr, because `npm pack --json` owns stdout. */
+function node(...args) {
+  const { status } = spawnSync(process.execPath, args, { stdio: ['ignore', 2, 2] })
+  if (status !== 0) process.exit(status ?? 1)
+}
+
+function tsc(...args) {
+  node(join(createRequire(import.meta.url).resolve('typescript/package.json'), '../bin/tsc'), ...args)
+}
+
+const [target = 'all'] = process.argv.slice(2)
+if (!['package', 'tests', 'all'].includes(target)) throw new Error('usage: node build.mjs [package | tests | all]')
+mkdirSync('dist', { recursive: true })
+const source = fingerprint(...SETTINGS, 'protocol', 'storage', 'src')
+
+if (target !== 'package') {
+  const input = source + fingerprint('test')
+  if (target === 'all') for (const project of ['.', 'web']) tsc('-p', project)
+  await step('tests', input, 'dist/test', () => target === 'tests' && tsc('-p', '.', '--noCheck'))
+}
+await step('bundle', source + fingerprint('web', 'rolldown.config.mjs'), 'dist/bundle', async () => {
+  if (target === 'package') tsc('-p', 'tsconfig.package.json', '--noCheck')
+  const { build } = await import('rolldown')
+  const { default: bundles } = await import('./rolldown.config.mjs')
+  for (const options of bundles) for (const output of [options.output].flat()) await build({ ...options, output })
+  node('dist/src/cli/make-code-cache.js', 'dist/bundle')
+})
