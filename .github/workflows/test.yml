@@ -28,10 +28,9 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: npm ci
-      - run: npm run lint
-      - run: npm test
+      - run: npm run test:all
 
-  # Many tests of `npm test` use signals, /proc or a POSIX shell. These systems build the package and run it instead.
+  # Many tests use signals, /proc or a POSIX shell. These systems build the package and run it instead.
   other-systems:
     name: ${{ matrix.system }}
     runs-on: ${{ matrix.system }}
@@ -49,18 +48,11 @@ jobs:
       - run: npm ci
       - run: npm run compat -- platforms --only node
 
-  all-suites:
-    name: All suites, with Apache Kafka and real clients
-    runs-on: ubuntu-latest
-    timeout-minutes: 90
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-          cache: npm
-      - uses: actions/setup-java@v4
-        with:
-          distribution: temurin
-          java-version: 17
-      - run: .ci/run
+  suites:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [package, simulator, protocol, clients, clusters, security, stores, services]
+    uses: ./.github/workflows/part.yml
+    with:
+      part: ${{ matrix.part }}

@@ -26,7 +26,7 @@ function unpacked(context: TestContext, archive: string): string {
 }
 
 test('there are directories of released versions', () => {
-  assert.ok(releases.includes('b984358'))
+  assert.ok(releases.includes('0.1.0'))
 })
 
 async function commit(addresses: () => readonly string[], version: 0 | 2): Promise<void> {
@@ -74,8 +74,8 @@ for (const release of releases) {
   })
 }
 
-test('a directory of b984358 serves the newer groups between an upgrade and a downgrade', async context => {
-  const dataDirectory = unpacked(context, 'b984358-broker.tar.gz')
+test('a directory of 0.1.0 serves the newer groups between an upgrade and a downgrade', async context => {
+  const dataDirectory = unpacked(context, '0.1.0-broker.tar.gz')
   for (let start = 0; start < 2; start++) {
     await using broker = await startBroker({ dataDirectory })
     const { ok } = commandsFor(broker)

@@ -1,11 +1,11 @@
 /**
  * Node.js starts a process for each test file, and loading the broker takes longer than most files need for their tests.
- * So the files of a folder share a process, unless they depend on its state or change it.
+ * So neighbouring files share a process, unless they depend on its state or change it.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 
-/** A limit keeps the processes short, so that the cores are evenly used. */
-const FILES_PER_PROCESS_MAX = 16
+/** Enough processes that the cores are evenly used. */
+const SHARED_PROCESSES = 16
 const NEEDS_OWN_PROCESS = [
   // The file uses the process, fakes its globals or measures its memory.
   /\bprocess\.\w|import\.meta|globalThis|\bmock\b|support\/heap/,
@@ -23,24 +23,19 @@ export function compiledPath(path: string): string {
 
 /** Returns the scripts that run these test files, whose paths are relative to test/. Writes those that import several. */
 export function scriptsOf(paths: readonly string[]): string[] {
-  const scripts: string[] = []
-  const groups = new Map<string, string[]>()
-  const counts = new Map<string, number>()
-  for (const path of paths) {
+  const isolated = paths.filter(path => {
     const text = readFileSync(`test/${path}`, 'utf8')
-    if (FOLDERS_OF_OWN_PROCESSES.test(path) || NEEDS_OWN_PROCESS.some(pattern => pattern.test(text))) {
-      scripts.push(compiledPath(path))
-      continue
-    }
-    const folder = path.split('/').slice(0, -1).slice(0, 2).join('-') || 'top'
-    const count = counts.get(folder) ?? 0
-    counts.set(folder, count + 1)
-    const script = `dist/test/shared/${folder}-${Math.floor(count / FILES_PER_PROCESS_MAX) + 1}.js`
-    groups.set(script, [...(groups.get(script) ?? []), path])
-  }
+    return FOLDERS_OF_OWN_PROCESSES.test(path) || NEEDS_OWN_PROCESS.some(pattern => pattern.test(text))
+  })
+  const shared = paths.filter(path => !isolated.includes(path))
+  const filesPerProcess = Math.ceil(shared.length / SHARED_PROCESSES)
+  const scripts = isolated.map(compiledPath)
   mkdirSync('dist/test/shared', { recursive: true })
-  for (const [script, members] of groups) {
+  while (shared.length > 0) {
+    const members = shared.splice(0, filesPerProcess)
+    const script = `dist/test/shared/${members[0]!.replace(/\W/g, '-')}-${members.length}.js`
     writeFileSync(script, members.map(path => `import '../../../${compiledPath(path)}'\n`).join(''))
+    scripts.push(script)
   }
-  return [...scripts, ...groups.keys()]
+  return scripts
 }

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { toGitCommit } from '../../releases/commits.js'
 import { commandOf } from '../brokers.js'
 
 /** A version of Ottla that can be started. */
@@ -16,7 +17,7 @@ export interface Version {
  */
 export function buildCommit(revision: string, folder: string, { sharesPackages = true } = {}): Version {
   const git = (...args: string[]) => execFileSync('git', args, { encoding: 'utf8' }).trim()
-  const commit = git('rev-parse', '--short', '--verify', `${revision}^{commit}`)
+  const commit = git('rev-parse', '--short', '--verify', toGitCommit(revision))
   const directory = join(folder, commit)
   mkdirSync(directory)
   const archive = join(folder, `${commit}.tar`)

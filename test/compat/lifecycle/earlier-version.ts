@@ -1,5 +1,6 @@
 import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { toGitCommit } from '../../releases/commits.js'
 import { buildCommit } from '../../bench/against/build.js'
 import { commandOf } from '../../bench/brokers.js'
 import { projectDirectory } from '../broker.js'
@@ -8,7 +9,7 @@ import { run } from '../process.js'
 
 /** Builds a commit of this repository into the cache, and returns its command. */
 export async function installCommit(revision: string): Promise<string> {
-  const found = await run('git', ['rev-parse', '--verify', `${revision}^{commit}`], { cwd: projectDirectory })
+  const found = await run('git', ['rev-parse', '--verify', toGitCommit(revision)], { cwd: projectDirectory })
   if (found.code !== 0) {
     throw new Error(`this clone does not have ${revision}: run "git fetch --unshallow", or use --no-upgrade`)
   }

@@ -16,7 +16,7 @@ import { MIN_ISR, Site } from './site.js'
 import { STEPS_FOR_KAFKA, type Step, stepsForOttla } from './steps.js'
 
 /** The release from which the suite upgrades. */
-const EARLIER = 'c1860bd'
+const EARLIER = '0.3.0'
 /** Five nodes share the cores with the clients, so these write less often than in the chaos suite. */
 const INTERVAL_MS = '50'
 
@@ -26,10 +26,11 @@ Upgrades, grows, balances, repairs and shrinks a cluster with the ottla command,
 transactions. Prints the longest pause of a writer for each step.
 
   --kafka        operate a cluster of Apache Kafka, with racks
-  --from COMMIT  the version with which the nodes start (default ${EARLIER})
+  --from NAME    the release or commit with which the nodes start (default ${EARLIER})
   --no-upgrade   start with this version, which needs no Git history
   --interval MS  the time between the batches of each writer (default ${INTERVAL_MS})
   --override NAME=VALUE  set an option of all nodes (repeatable)
+  --only A,B     run only the steps with these names
   --skip A,B     leave out the steps with these names, which the output shows; later steps may need them
 ${clusterUsage}`
 
@@ -42,6 +43,7 @@ export async function lifecycleMain(args: readonly string[]): Promise<number> {
     'no-upgrade': { type: 'boolean', default: false },
     interval: { type: 'string', default: INTERVAL_MS },
     override: { type: 'string', multiple: true, default: [] as string[] },
+    only: { type: 'string' },
     skip: { type: 'string', default: '' },
   } as const
   const { values } = parseArgs({ args: [...args], options: { port, keep, help, ...flags } })
@@ -52,7 +54,10 @@ export async function lifecycleMain(args: readonly string[]): Promise<number> {
   const kind = values.kafka ? 'kafka' : 'ottla'
   const earlier = values.kafka || values['no-upgrade'] ? null : await installCommit(values.from)
   const all = values.kafka ? STEPS_FOR_KAFKA : stepsForOttla(earlier)
-  const steps = all.filter(({ key }) => !values.skip.split(',').includes(key))
+  const only = values.only?.split(',') ?? all.map(({ key }) => key)
+  const unknown = only.find(name => !all.some(({ key }) => key === name))
+  if (unknown !== undefined) throw new Error(`there is no step ${unknown}`)
+  const steps = all.filter(({ key }) => only.includes(key) && !values.skip.split(',').includes(key))
   const programs = values.kafka ? await installPrograms() : withoutJava(earlier ?? builtOttla())
   const cluster = await MixedCluster.make(planOf(kind, values.override), programs, placeOf(values))
   mkdirSync(logDirectory, { recursive: true })

@@ -5,8 +5,8 @@ import { Operator } from './procedures/operator.js'
 import { checkStop, startCluster } from './procedures/situations.js'
 import type { Scenario } from './site.js'
 
-export const LATEST_RELEASE = 'd00f9d9d'
-const RELEASES = ['b984358', '59ed4f9', 'c1860bd', LATEST_RELEASE]
+export const LATEST_RELEASE = '0.6.0'
+const RELEASES = ['0.1.0', '0.2.0', '0.3.0', LATEST_RELEASE]
 
 async function replaceNodes(operator: Operator, script: string): Promise<void> {
   const { site, ledger } = operator

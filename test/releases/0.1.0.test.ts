@@ -1,5 +1,5 @@
 /**
- * A program written for release b984358. It uses every function, argument and property of that release, and each still
+ * A program written for release 0.1.0. It uses every function, argument and property of that release, and each still
  * has its meaning. Never change it to make it pass.
  */
 import assert from 'node:assert/strict'
@@ -29,7 +29,7 @@ function temporaryDirectory(context: TestContext): string {
   return path
 }
 
-test('release b984358: startBroker', async context => {
+test('release 0.1.0: startBroker', async context => {
   const lines: string[] = []
   const write = (_fields: object, message: string): void => void lines.push(message)
   const levels = { trace: write, debug: write, info: write, warn: write, error: write, fatal: write }
@@ -49,7 +49,7 @@ test('release b984358: startBroker', async context => {
   await checkContents(again.bootstrapServers)
 })
 
-test('release b984358: startCluster', async context => {
+test('release 0.1.0: startCluster', async context => {
   const options: StartClusterOptions = {
     brokers: 3,
     hasStaticVoters: true,
@@ -83,7 +83,7 @@ function ottla(...args: string[]): string {
   return execFileSync(process.execPath, [MAIN, ...args], { encoding: 'utf8' })
 }
 
-test('release b984358: format', context => {
+test('release 0.1.0: format', context => {
   const directory = temporaryDirectory(context)
   const clusterId = ottla('random-uuid').trim()
   assert.equal(clusterId.length, 22)
@@ -94,7 +94,7 @@ test('release b984358: format', context => {
   assert.match(readFileSync(join(directory, 'meta.properties'), 'utf8'), new RegExp(`cluster.id=${clusterId}`))
 })
 
-test('release b984358: start and health', async context => {
+test('release 0.1.0: start and health', async context => {
   const port = await freePort()
   const place = [
     '--port',

@@ -1,0 +1,14 @@
+/** The commit of each earlier version in CHANGELOG.md. Suites and benchmarks build those versions from Git. */
+export const RELEASE_COMMITS: Readonly<Record<string, string>> = {
+  '0.6.0': 'd00f9d9d',
+  '0.5.0': 'cf041902',
+  '0.4.0': '29bcb9a6',
+  '0.3.0': 'c1860bd7',
+  '0.2.0': '59ed4f93',
+  '0.1.0': 'b9843584',
+}
+
+/** Converts the name of a release, or any revision of Git, to an argument for `git rev-parse`. */
+export function toGitCommit(revision: string): string {
+  return `${RELEASE_COMMITS[revision] ?? revision}^{commit}`
+}
