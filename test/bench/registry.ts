@@ -4,11 +4,11 @@ import { parseArgs } from 'node:util'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { encodeRecord } from '#src/services/registry/store/encode.js'
-import { eventually } from '../compat/suite.js'
 import { connectTo } from '../support/cluster-client.js'
 import { numberedSchema, registryJson } from '../support/registry/registry-request.js'
 import { schemaRecord } from '../support/registry/schemas-topic.js'
 import { freePort, spawnBroker } from '../support/spawned-broker.js'
+import { eventually } from '../support/wait.js'
 import { temporaryFolder } from './table.js'
 
 const VERSIONS = 5

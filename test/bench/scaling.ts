@@ -1,4 +1,5 @@
 /** Measures one node at a usual size and at ten times that, and writes the table of docs/operate/scaling.md. */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -11,9 +12,9 @@ import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
-import { eventually } from '../compat/suite.js'
 import { askAddress } from '../support/cluster-client.js'
 import { freePort } from '../support/spawned-broker.js'
+import { eventually } from '../support/wait.js'
 import { OTTLA_MAIN, ottlaOf, type Running, start } from './brokers.js'
 import { createPartitions } from './partitions.js'
 import { compileLoad, temporaryFolder } from './table.js'

@@ -4,7 +4,7 @@ import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { Peer, PeerError } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
-import { pause } from './nodes.js'
+import { until } from '../support/wait.js'
 
 const network = createNodeNetwork()
 const clock = createNodeClock()
@@ -98,20 +98,8 @@ export class ClusterClient {
 
   /** Repeats a request until the response is the expected one. Throws after `msMax`. */
   async until<T>(what: string, msMax: number, ask: () => Promise<T | null>): Promise<T> {
-    const deadline = performance.now() + msMax
-    let last = 'nothing'
-    for (;;) {
-      try {
-        const answer = await ask()
-        if (answer !== null) return answer
-        last = 'not yet'
-      } catch (error) {
-        if (!(error instanceof PeerError || error instanceof RefusedError)) throw error
-        last = error.message
-      }
-      if (performance.now() > deadline) throw new Error(`timed out after ${msMax} ms waiting for ${what} (${last})`)
-      await pause(20)
-    }
+    const isTemporary = (error: unknown) => error instanceof PeerError || error instanceof RefusedError
+    return (await until(ask, answer => answer !== null, { what, timeoutMs: msMax, pause: 20, isTemporary }))!
   }
 
   /** Leaders and in-sync replicas of some or all topics, from any node. */

@@ -46,19 +46,6 @@ export async function check(context: SuiteContext, name: string, body: () => Pro
   }
 }
 
-/** Calls the body until it does not throw, and returns its result. When time is up, throws the last error. */
-export async function eventually<T>(body: () => Promise<T>, timeoutMs = 20_000, intervalMs = 100): Promise<T> {
-  const deadline = Date.now() + timeoutMs
-  while (true) {
-    try {
-      return await body()
-    } catch (error) {
-      if (Date.now() > deadline) throw error
-      await new Promise(resolve => setTimeout(resolve, intervalMs))
-    }
-  }
-}
-
 /** A program that runs the checks of a suite in the language of the client. */
 export interface ClientProgram {
   readonly command: string

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { pause } from '../compat/cluster/started.js'
-import { eventually } from '../compat/suite.js'
 import { SlowDisk } from '../support/slow/disk.js'
+import { eventually } from '../support/wait.js'
 
 /** The load writes so much in a moment. Then its writes wait for the device, and no longer only fill the page cache. */
 const DIRTY_MIB = 1

@@ -12,6 +12,7 @@
  *   two runs     killed after the uploads of 'second' and 'third'; the later one continues the earlier one.
  *                Each has also saved large records of `filler`, because a small run writes no receipts.
  */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -20,8 +21,9 @@ import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { startBroker } from '#src/index.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { commandsFor } from '../src/cli/admin/run.js'
-import { askAddress, until } from '../support/cluster-client.js'
+import { askAddress } from '../support/cluster-client.js'
 import { heartbeatMember } from '../support/heartbeat-member.js'
+import { until } from '../support/wait.js'
 import { checkContents } from './contents.js'
 
 const CLIENT_METRICS = 16

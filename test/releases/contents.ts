@@ -1,4 +1,5 @@
 /** The same topics, records, options and offsets for each released version: written once, checked by all later ones. */
+
 import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
@@ -13,7 +14,8 @@ import { batchSizeAt } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords } from '#protocol/records/reader.js'
-import { askAddress, until } from '../support/cluster-client.js'
+import { askAddress } from '../support/cluster-client.js'
+import { until } from '../support/wait.js'
 
 export const TOPIC = 'kept'
 const GROUP = 'readers'

@@ -2,6 +2,7 @@
  * A directory of the first release with consumer, share and streams groups. The topic `orders` has six records. Each
  * group has one member, which has finished the offsets 1 to 3 and has not left.
  */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
@@ -9,8 +10,9 @@ import { ErrorCode } from '#protocol/errors.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { startBroker } from '#src/index.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-import { connectTo, until } from '../support/cluster-client.js'
+import { connectTo } from '../support/cluster-client.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../support/heartbeat-member.js'
+import { until } from '../support/wait.js'
 
 const MEMBERS = {
   consumer: { memberId: 'qWv8elopl8422DSDw8ltlg', memberEpoch: 2 },

@@ -9,10 +9,10 @@ import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { commandsFor } from '../src/cli/admin/run.js'
-import { until } from '../support/cluster-client.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../support/heartbeat-member.js'
 import { setTransactionVersion, transactionVersionOf } from '../support/transaction-version.js'
 import { readCommitted, TransactionalProducer } from '../support/transactional-producer.js'
+import { until } from '../support/wait.js'
 import { checkContents, TOPIC } from './contents.js'
 
 const folder = resolve('test/releases')

@@ -5,6 +5,7 @@
  *   remote, epoch 2   2 'aborted'   3 abort   4 'committed'   5 commit
  *   local             6 'local'
  */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
@@ -14,8 +15,9 @@ import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { startBroker } from '#src/index.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-import { askAddress, until } from '../support/cluster-client.js'
+import { askAddress } from '../support/cluster-client.js'
 import { valuesOf } from '../support/plain-requests.js'
+import { until } from '../support/wait.js'
 
 function unpacked(t: TestContext) {
   const { path, remove } = makeTemporaryDirectory()

@@ -181,7 +181,7 @@ export class GroupRun {
       this.#world.coverage.count(`${kind} group ${isVoid ? 'only settled after a disaster' : 'checked'}`)
       if (kind !== 'share') continue
       const link = new CoordinatorLink(this.#world, director, kind)
-      await eventually(director, 'no share record is skipped', () => this.#findUndelivered(link))
+      await expectToSettle(director, 'no share record is skipped', () => this.#findUndelivered(link))
     }
     this.#isOver = true
     await Promise.all(this.#running)
@@ -192,7 +192,7 @@ export class GroupRun {
     const checks = this.#groups.map(({ kind, members, ownership }) => {
       const link = new CoordinatorLink(this.#world, director, kind)
       const before = ownership.floors()
-      return eventually(director, `assignments settle in group ${kind}`, async () => {
+      return expectToSettle(director, `assignments settle in group ${kind}`, async () => {
         const state = (await listGroup(link))?.groupState
         const views = members.map(({ view }) => view)
         const unsettled = findUnsettled(views, kind === 'share') ?? (state === 'Stable' ? null : `it is ${state}`)
@@ -241,7 +241,11 @@ export class GroupRun {
 }
 
 /** Waits until `find` returns no problem. */
-async function eventually(client: ClusterClient, invariant: string, find: () => Promise<string | null>): Promise<void> {
+async function expectToSettle(
+  client: ClusterClient,
+  invariant: string,
+  find: () => Promise<string | null>,
+): Promise<void> {
   const deadline = client.clock.now() + SETTLE_MS
   for (;;) {
     const problem = await find().catch(describeUnavailable)

@@ -26,13 +26,3 @@ export async function askAddress<Q extends Fields, R extends Fields>(
     peer.close()
   }
 }
-
-/** Repeats a request without a pause until `isDone` accepts the response. Fails after a minute. */
-export async function until<T>(ask: () => Promise<T>, isDone: (answer: T) => boolean): Promise<T> {
-  const deadline = clock.now() + 60_000
-  for (;;) {
-    const answer = await ask()
-    if (isDone(answer)) return answer
-    if (clock.now() > deadline) throw new Error(`the expected state was not reached: ${JSON.stringify(answer)}`)
-  }
-}

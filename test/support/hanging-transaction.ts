@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { DescribeProducers } from '#protocol/messages/describe-producers.js'
-import { eventually } from '../compat/suite.js'
 import { askAddress } from './cluster-client.js'
 import { TransactionalProducer } from './transactional-producer.js'
+import { eventually } from './wait.js'
 
 /** Without this option, leaders refuse the write that makes a transaction hang. */
 export const UNVERIFIED = { 'transaction.partition.verification.enable': 'false' }

@@ -1,4 +1,5 @@
 /** The only member of a consumer, share or streams group. It reads partition 0 of one topic on a single broker. */
+
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '#protocol/errors.js'
@@ -10,7 +11,8 @@ import { ShareAcknowledge } from '#protocol/messages/share-acknowledge.js'
 import { ShareFetch } from '#protocol/messages/share-fetch.js'
 import { ShareGroupHeartbeat } from '#protocol/messages/share-group-heartbeat.js'
 import { StreamsGroupHeartbeat } from '#protocol/messages/streams-group-heartbeat.js'
-import { connectTo, until } from './cluster-client.js'
+import { connectTo } from './cluster-client.js'
+import { until } from './wait.js'
 
 export const HEARTBEAT_TYPES = ['consumer', 'share', 'streams'] as const
 const ACCEPT = 1

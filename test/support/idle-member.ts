@@ -12,8 +12,8 @@ import { findGroup } from '#src/kafka-client/admin/groups.js'
 import type { Client } from '#src/kafka-client/client.js'
 import type { Outcome } from '#src/kafka-client/failure.js'
 import { getPartitions } from '#src/kafka-client/partitions.js'
-import { eventually } from '../compat/suite.js'
 import { joining, subtopology } from './streams-topologies.js'
+import { eventually } from './wait.js'
 
 export const GROUP_TYPES = ['classic', 'consumer', 'share', 'streams'] as const
 

@@ -1,4 +1,5 @@
 /** Single requests of producers and consumers, for a broker that leads all partitions. */
+
 import assert from 'node:assert/strict'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
@@ -9,7 +10,8 @@ import { Produce } from '#protocol/messages/produce.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { TestControls } from '#src/index.js'
-import { askAddress, until } from './cluster-client.js'
+import { askAddress } from './cluster-client.js'
+import { until } from './wait.js'
 
 const succeeded = ({ errorCode }: { readonly errorCode: number }): boolean => errorCode === 0
 

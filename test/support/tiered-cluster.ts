@@ -14,8 +14,9 @@ import { type BatchHeaderOptions, buildBatch } from '#protocol/records/build.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { type ClusterNode, type EmbeddedCluster, startCluster } from '#src/testing/start-cluster.js'
-import { askAddress, until } from './cluster-client.js'
+import { askAddress } from './cluster-client.js'
 import { keepingLogger } from './quiet-logger.js'
+import { until } from './wait.js'
 
 type Options = Readonly<Record<string, string | number | boolean>>
 

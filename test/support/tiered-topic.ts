@@ -1,4 +1,5 @@
 /** Tiered topics and recorded backups, for the tests of what shows them. */
+
 import assert from 'node:assert/strict'
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,9 +7,9 @@ import { join } from 'node:path'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { type BackupMark, encodeBackupMark } from '#src/kafka-client/admin/backup-groups.js'
 import { EARLIEST_LOCAL } from '#src/kafka-client/leader-requests.js'
-import { eventually } from '../compat/suite.js'
 import { batchOf, produce } from '../src/services/metrics/requests.js'
 import { askAddress } from './cluster-client.js'
+import { eventually } from './wait.js'
 
 /** Each batch of `fillSegment` gets a segment of its own, and only the last one stays local. */
 export const TIERED = {

@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { decodeResponse } from '#protocol/frame.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
@@ -13,6 +12,7 @@ import { kafkaTimingProfile } from './kafka-timing.js'
 import { FakeNetwork } from './network/fake-network.js'
 import { keepingLogger } from './quiet-logger.js'
 import { VirtualClock } from './virtual-clock.js'
+import { until as poll } from './wait.js'
 import { WireClient } from './wire-client.js'
 
 export type VirtualNode = Awaited<ReturnType<typeof startVirtualNode>>
@@ -38,13 +38,8 @@ export async function startVirtualNode(t: TestContext, options: Readonly<Record<
   })
 
   /** Runs the node, without moving its clock, until there is a result. The disk takes real time. */
-  const until = async <T>(result: () => T | null): Promise<T> => {
-    for (const deadline = Date.now() + 30_000; Date.now() < deadline; await clock.advance(0)) {
-      const value = result()
-      if (value !== null) return value
-    }
-    assert.fail('the node did not respond')
-  }
+  const until = async <T>(result: () => T | null): Promise<T> =>
+    (await poll(result, value => value !== null, { what: 'the node', pause: () => clock.advance(0) }))!
   let isStarted: true | null = null
   const started = broker.start().finally(() => {
     isStarted = true

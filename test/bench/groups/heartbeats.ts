@@ -1,8 +1,9 @@
 /** The CPU time that the members of stable consumer groups cost. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { times } from '../../compat/assignors/cases.js'
 import type { Running } from '../brokers.js'
-import { closeAll, isStable, Member, pauseAll, startEvenly, until } from './member.js'
+import { awaitMembers, closeAll, isStable, Member, pauseAll, startEvenly } from './member.js'
 import { connectToCoordinator, createTopic } from './requests.js'
 import type { Prepared } from './turns.js'
 
@@ -25,7 +26,7 @@ export async function prepareHeartbeats(broker: Running): Promise<Prepared> {
   const groups = times(GROUPS, group => members.filter((_, index) => index % GROUPS === group))
   const heartbeats = () => members.reduce((sum, member) => sum + member.heartbeats, 0)
   startEvenly(members, JOIN_PERIOD_MS)
-  await until('stable groups', () => groups.every(isStable))
+  await awaitMembers('stable groups', () => groups.every(isStable))
   return {
     warmUp: () => pauseAll(members),
     async measure() {

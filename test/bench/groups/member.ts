@@ -3,12 +3,13 @@
  * have changed, acknowledges a new assignment at once, and otherwise waits for the interval in the last response.
  * An error in a response ends the benchmark.
  */
+
 import { randomBytes } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartbeat.js'
 import { ShareGroupHeartbeat } from '#protocol/messages/share-group-heartbeat.js'
 import type { Peer } from '#src/peers/peer.js'
 import type { NamedTopic } from '../../compat/assignors/cases.js'
+import { until } from '../../support/wait.js'
 import { check, TIMEOUT_MS } from './requests.js'
 
 const LEAVE_EPOCH = -1
@@ -97,10 +98,8 @@ export function isStable(members: readonly Member[]): boolean {
   )
 }
 
-export async function until(what: string, isDone: () => boolean): Promise<void> {
-  for (const deadline = performance.now() + TIMEOUT_MS; !isDone(); await sleep(2)) {
-    if (performance.now() > deadline) throw new Error(`no ${what} within ${TIMEOUT_MS} ms`)
-  }
+export async function awaitMembers(what: string, isDone: () => boolean): Promise<void> {
+  await until(isDone, Boolean, { what, timeoutMs: TIMEOUT_MS, pause: 2 })
 }
 
 export async function pauseAll(members: readonly Member[]): Promise<void> {

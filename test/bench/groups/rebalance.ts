@@ -1,4 +1,5 @@
 /** How long a large consumer group takes to form, and to replace a member. */
+
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Fetch } from '#protocol/messages/fetch.js'
@@ -6,7 +7,7 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import type { Peer } from '#src/peers/peer.js'
 import { assignedMembers, groupOf, type NamedTopic } from '../../compat/assignors/cases.js'
 import type { Running } from '../brokers.js'
-import { closeAll, isStable, Member, startEvenly, until } from './member.js'
+import { awaitMembers, closeAll, isStable, Member, startEvenly } from './member.js'
 import { check, connect, connectToCoordinator } from './requests.js'
 
 /** Longer than the assignment interval, so that the joins do not delay the next assignment. */
@@ -26,7 +27,7 @@ export async function warmUp(broker: Running, topic: NamedTopic, seconds: number
     const members = await newMembers(broker, `warm-${round}`, topic)
     for (const member of members) member.intervalMsMax = 0
     startEvenly(members, 0)
-    await until('stable group', () => isStable(members))
+    await awaitMembers('stable group', () => isStable(members))
     await Promise.all(members.map(member => consume(member, member.peer, member.partitions[0]!)))
     await sleep(1000)
     await closeAll(members)
@@ -37,7 +38,7 @@ export async function joinAndLeave(broker: Running, topic: NamedTopic, groupId: 
   const members = await newMembers(broker, groupId, topic)
   const start = performance.now()
   startEvenly(members, 0)
-  await until('stable group', () => isStable(members))
+  await awaitMembers('stable group', () => isStable(members))
   const joinMs = performance.now() - start
   const leaveMs = leaves ? await replace(broker, members.shift()!, members) : Number.NaN
   await closeAll(members)
@@ -56,11 +57,11 @@ async function replace(broker: Running, leaving: Member, others: readonly Member
   await sleep(expected.intervalMs < DEFAULT_INTERVAL_MS ? FAST_SETTLE_MS : SETTLE_MS)
   const settled = performance.now()
   const halfway = () => expected.respondedAtMs + expected.intervalMs / 2
-  await until('heartbeat', () => halfway() >= settled)
+  await awaitMembers('heartbeat', () => halfway() >= settled)
   await sleep(Math.max(0, halfway() - performance.now()))
   const start = performance.now()
   await leaving.leave()
-  await until('new owner', () => owner() !== undefined)
+  await awaitMembers('new owner', () => owner() !== undefined)
   await consume(owner()!, fetcher, partition)
   const tookMs = performance.now() - start
   for (const peer of [fetcher, leaving.peer]) peer.close()

@@ -1,4 +1,5 @@
 /** Share groups read a filled topic and accept every record. Each pass has its own group. */
+
 import assert from 'node:assert/strict'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
@@ -6,7 +7,7 @@ import { ShareAcknowledge } from '#protocol/messages/share-acknowledge.js'
 import { ShareFetch } from '#protocol/messages/share-fetch.js'
 import { type NamedTopic, times } from '../../compat/assignors/cases.js'
 import type { Running } from '../brokers.js'
-import { closeAll, isStable, Member, startEvenly, until } from './member.js'
+import { awaitMembers, closeAll, isStable, Member, startEvenly } from './member.js'
 import { check, connect, connectToCoordinator, createTopic, TIMEOUT_MS, whenReady } from './requests.js'
 import type { Prepared } from './turns.js'
 
@@ -58,7 +59,7 @@ async function newGroup(broker: Running, groupId: string, topic: NamedTopic): Pr
   check('IncrementalAlterConfigs', responses[0]!)
   const members = peers.map(peer => new Member(peer, { type: 'share', groupId, topic }))
   startEvenly(members, 0)
-  await until('stable share group', () => isStable(members))
+  await awaitMembers('stable share group', () => isStable(members))
   return members
 }
 

@@ -1,9 +1,10 @@
 /** Share groups in the group coordinator: members, descriptions, start offsets and deletion. */
+
 import { buildBatch } from '#protocol/records/build.js'
 import { allow } from '../../support/acls.js'
 import { BARRIER } from './barriers.js'
 import { setAcls } from './security/acls.js'
-import { ask, inVersions, type Step, untilLed } from './step.js'
+import { ask, inVersions, retryUntil, type Step, untilLed } from './step.js'
 
 const timeoutMs = 10_000
 const ONE = 'queue-one'
@@ -13,8 +14,6 @@ const MISSING = 'queue-missing'
 const GROUP_RESOURCE = 32
 /** The order of topics depends on their random ids. */
 const sort = ['topicPartitions', 'topics']
-
-const until = (pointer: string, value: unknown): Step => ({ retry: { pointer, until: value } })
 
 /** Clients choose their member ids, so these are compared too. */
 function beat(groupId: string, memberId: string, memberEpoch: number, fields: object = {}, more: Step = {}): Step {
@@ -41,7 +40,7 @@ function untilInitialized(groupId: string, topicCount = 1, partitionCount = 1): 
   return offsets(
     groupId,
     null,
-    until(`/groups/0/topics/${topicCount - 1}/partitions/${partitionCount - 1}/errorCode`, 0),
+    retryUntil(`/groups/0/topics/${topicCount - 1}/partitions/${partitionCount - 1}/errorCode`, 0),
   )
 }
 
@@ -73,7 +72,7 @@ function configure(resourceName: string, name: string, value: string): Step[] {
       'DescribeConfigs',
       4,
       { resources: [{ ...resource, configurationKeys: [name] }] },
-      until('/results/0/configs/0/value', value),
+      retryUntil('/results/0/configs/0/value', value),
     ),
     BARRIER,
   ]
@@ -83,7 +82,7 @@ function configure(resourceName: string, name: string, value: string): Step[] {
 function prepare(groupId: string, assignmentIntervalMs = 0): Step[] {
   return [
     ...configure(groupId, 'share.assignment.interval.ms', String(assignmentIntervalMs)),
-    beat(groupId, 'a', 1, {}, until('/errorCode', 69)),
+    beat(groupId, 'a', 1, {}, retryUntil('/errorCode', 69)),
   ]
 }
 
@@ -93,7 +92,7 @@ function createTopic(name: string, numPartitions: number): Step[] {
 }
 
 function setUp(): Step[] {
-  const found = until('/coordinators/0/errorCode', 0)
+  const found = retryUntil('/coordinators/0/errorCode', 0)
   return [
     ask('FindCoordinator', 6, { keyType: 0, coordinatorKeys: ['queue'] }, found),
     ask('FindCoordinator', 6, { keyType: 2, coordinatorKeys: ['queue:AAAAAAAAAAAAAAAAAAAAAQ:0'] }, found),
@@ -215,7 +214,7 @@ function intervalSteps(): Step[] {
 
 function topicChangeSteps(): Step[] {
   const g = 'queue-topics'
-  const untilEpoch = (epoch: number) => beat(g, 'a', epoch - 1, {}, until('/memberEpoch', epoch))
+  const untilEpoch = (epoch: number) => beat(g, 'a', epoch - 1, {}, retryUntil('/memberEpoch', epoch))
   return [
     ...prepare(g),
     beat(g, 'a', 0, topics(LATE)),
@@ -230,7 +229,7 @@ function topicChangeSteps(): Step[] {
     untilEpoch(6),
     describe(g),
     ask('DeleteTopics', 5, { timeoutMs, topicNames: [LATE] }),
-    offsets(g, null, until('/groups/0/topics', [])),
+    offsets(g, null, retryUntil('/groups/0/topics', [])),
     { sleep: 300 },
     untilEpoch(7),
     describe(g),

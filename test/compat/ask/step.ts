@@ -66,3 +66,6 @@ export function untilLed(topic: string, partitions = 1): Step[] {
     ),
   )
 }
+
+/** The part of a step that repeats it until a field of its response has a value. */
+export const retryUntil = (pointer: string, value: unknown): Step => ({ retry: { pointer, until: value } })

@@ -7,13 +7,14 @@
  *
  * So at any moment, each partition of `ledger` has exactly the values before the committed offsets.
  */
+
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { batchPositions, lastOffset } from '#protocol/records/batch.js'
 import type { NewRecord } from '#protocol/records/build.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { committedOffset, readCommitted, TransactionalProducer } from '../../support/transactional-producer.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { PartitionClient, SETTLE_MS } from './partition-client.js'
 
 export const [INPUT, OUTPUT, GROUP] = ['payments', 'ledger', 'booking']

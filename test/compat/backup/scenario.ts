@@ -4,7 +4,7 @@ import type { ObjectStore } from '#src/object-store/object-store.js'
 import { listBackups, type Manifest, readManifest } from '#src/tools/backup/format/manifest.js'
 import { numberedSchema, registryJson } from '../../support/registry/registry-request.js'
 import { TransactionalProducer } from '../../support/transactional-producer.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { INPUT, INPUT_PARTITIONS, Ledger, OUTPUT, OUTPUT_PARTITIONS } from './ledger.js'
 import { SETTLE_MS } from './partition-client.js'
 

@@ -1,7 +1,8 @@
 /** What a cluster has beside its records must survive two rounds of backup and restore. */
+
 import assert from 'node:assert/strict'
 import { heartbeatMember } from '../../support/heartbeat-member.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import type { Drill } from './drill.js'
 import { PartitionClient, SETTLE_MS } from './partition-client.js'
 

@@ -4,15 +4,16 @@
  *
  *   events ──> counter-by-word-repartition ──> the store "totals", with its changelog ──> counts
  */
+
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { readCommitted } from '../../support/transactional-producer.js'
+import { eventually } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
 import { compileJava, kafkaClasspath, startJava } from '../java.js'
-import { eventually } from '../suite.js'
 import type { Drill } from './drill.js'
 import { PartitionClient, SETTLE_MS } from './partition-client.js'
 

@@ -4,10 +4,10 @@ import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../support/spawned-broker.js'
+import { eventually } from '../../support/wait.js'
 import { logDirectory } from '../cache.js'
 import { flags } from '../kubernetes/rig/daemon.js'
 import { runOrThrow } from '../process.js'
-import { eventually } from '../suite.js'
 
 export const apiServerLog = join(logDirectory, 'chart-api-server.log')
 

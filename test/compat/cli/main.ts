@@ -1,15 +1,17 @@
 /** npm run compat -- cli: the commands of docs/use/cli.md against Apache Kafka, and their completion in real shells. */
+
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { examples, prepareExamples, stable } from '../../src/cli/admin/manual.js'
 import { CASES } from '../../src/cli/admin/transactions/cases.js'
 import { UNVERIFIED } from '../../support/hanging-transaction.js'
 import { freePort } from '../../support/spawned-broker.js'
+import { eventually } from '../../support/wait.js'
 import { oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { PrintedResults } from '../printed-results.js'
 import { runOrThrow } from '../process.js'
-import { check, eventually } from '../suite.js'
+import { check } from '../suite.js'
 import { checkJavaClients } from './java-clients.js'
 import { checkShells } from './shells.js'
 import { checkElectionOnKafka } from './unclean-election.js'

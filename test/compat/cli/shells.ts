@@ -2,9 +2,10 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { page } from '../../src/cli/admin/manual.js'
+import { eventually } from '../../support/wait.js'
 import { succeeds, systemPackages } from '../cache.js'
 import { runOrThrow } from '../process.js'
-import { check, eventually, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext } from '../suite.js'
 
 interface Place {
   readonly cwd: string

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
+import { eventually } from '../../support/wait.js'
 import { describeEnd, run } from '../process.js'
-import { check, eventually, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext } from '../suite.js'
 import { kafkaToolsSuite } from '../suites/kafka-tools.js'
 import { copyClient, kafkajsPackages, kafkajsSuite } from '../suites/kafkajs.js'
 import { kcatSuite } from '../suites/kcat.js'

@@ -3,7 +3,7 @@ import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 
 /** Returns host:port of the coordinator of a group. */
 function coordinatorOf(bootstrap: string, group: string): Promise<string> {

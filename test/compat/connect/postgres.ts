@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '../../support/wait.js'
 import { systemPackages } from '../cache.js'
 import { freeBlock } from '../cluster/ports.js'
 import { runOrThrow } from '../process.js'
 import { Program } from '../program.js'
-import { eventually } from '../suite.js'
 
 const VERSIONS = '/usr/lib/postgresql'
 

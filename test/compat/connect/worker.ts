@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '../../support/wait.js'
 import { freeBlock } from '../cluster/ports.js'
 import { startJava } from '../java.js'
 import type { Program } from '../program.js'
-import { eventually } from '../suite.js'
 
 const START_TIMEOUT_MS = 120_000
 

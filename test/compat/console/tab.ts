@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 
 /** For names and values. Every check fails if this text becomes an element. */
 export const MARKUP = '"><img data-markup src=x><b data-markup>&amp;</b>'

@@ -2,11 +2,11 @@ import { join } from 'node:path'
 import { Client } from '#src/kafka-client/client.js'
 import { settingsOf } from '#src/kafka-client/settings.js'
 import { freePort } from '../../support/spawned-broker.js'
+import { eventually } from '../../support/wait.js'
 import { projectDirectory, startKafka, startOttla } from '../broker.js'
 import { AUTHORIZER } from '../node-group.js'
 import { runOrThrow } from '../process.js'
 import { Program } from '../program.js'
-import { eventually } from '../suite.js'
 
 export const OTTLA = join(projectDirectory, 'dist', 'bundle', 'main.cjs')
 /** ACLs can be stored, but do not restrict the checks. */

@@ -1,11 +1,12 @@
 /** Runs the fixtures for pytest and JUnit exactly as docs/testing/http-controls.md prints them, in a project that has Ottla. */
+
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '../../support/wait.js'
 import { pythonPackages } from '../cache.js'
 import { kafkaClasspath, mavenPackages } from '../java.js'
 import { describeEnd, run, runOrThrow } from '../process.js'
-import { eventually } from '../suite.js'
 import { versions } from '../versions.js'
 import { JAVA_FLAGS } from './faults.js'
 import { type Checks, OTTLA } from './started-node.js'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { join, resolve } from 'node:path'
 import { freePort } from '../../support/spawned-broker.js'
+import { eventually } from '../../support/wait.js'
 import { Program } from '../program.js'
-import { eventually } from '../suite.js'
 
 export const OTTLA = resolve('dist/bundle/main.js')
 

@@ -6,10 +6,11 @@ import { startBroker } from '#src/index.js'
 import type { Report } from '#src/tools/doctor/finding.js'
 import { diagnose, expectFindings, type Properties } from '../../src/cli/doctor/setups.js'
 import { freePort } from '../../support/spawned-broker.js'
+import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
 import { type Docker, startDocker } from '../docker/daemon.js'
 import { runOrThrow } from '../process.js'
-import { check, eventually, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext } from '../suite.js'
 
 /** Of the image, the network and the broker's container. */
 const NAME = `ottla-doctor-${process.pid}`

@@ -6,10 +6,11 @@ import { startBroker } from '#src/index.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { createTopic, diagnose, expectFindings, login, type Properties, trusting } from '../../src/cli/doctor/setups.js'
 import { freePort } from '../../support/spawned-broker.js'
+import { eventually } from '../../support/wait.js'
 import { oracleScript, stopKafka } from '../broker.js'
 import { javaPackages } from '../cache.js'
 import { runOrThrow } from '../process.js'
-import { check, eventually, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext } from '../suite.js'
 
 const PROTOCOLS = {
   PLAINTEXT: 'PLAINTEXT',

@@ -10,8 +10,8 @@ import { ListGroups } from '#protocol/messages/list-groups.js'
 import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { eventually } from '../../support/wait.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
-import { eventually } from '../suite.js'
 
 /** How long a check waits. Longer than a session timeout or the timeout of a client's call. */
 export const WAIT_MS = 120_000

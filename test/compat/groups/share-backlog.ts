@@ -6,9 +6,9 @@ import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-gro
 import { ShareAcknowledge } from '#protocol/messages/share-acknowledge.js'
 import { ShareFetch } from '#protocol/messages/share-fetch.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { eventually } from '../../support/wait.js'
 import { connect } from '../disk/content.js'
 import { kcat, type MixedCluster } from '../mixed/mixed-cluster.js'
-import { eventually } from '../suite.js'
 import { atCoordinator, createTopic, shareFromEarliest, succeeded, WAIT_MS } from './requests.js'
 
 /** The name of the topic and of the group. */

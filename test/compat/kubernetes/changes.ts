@@ -1,10 +1,11 @@
 /** The changes in the life of a release. Each begins and ends with a healthy cluster. */
+
 import assert from 'node:assert/strict'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { sum } from '#src/base/lists.js'
+import { eventually } from '../../support/wait.js'
 import { describeEnd, type Finished } from '../process.js'
-import { eventually } from '../suite.js'
 import { mostPodsDown } from './disruption.js'
 import { featureValues } from './features.js'
 import {

@@ -1,12 +1,13 @@
 /** Measures how much a change disturbs the cluster. Both measures come from complete histories, not from samples. */
+
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { batchPositions, isControl } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { decodeFrame } from '#src/metadata/record-frame.js'
+import { eventually } from '../../support/wait.js'
 import { Program } from '../program.js'
-import { eventually } from '../suite.js'
 import { isUp, NAMESPACE, NODE_SELECTOR, nodePods, type Pod } from './release.js'
 
 /** Runs a change that begins with all pods up. Returns the largest set of these pods that was down at one time. */

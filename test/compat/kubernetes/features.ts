@@ -1,10 +1,11 @@
 /** Checks of what an installed release offers. They change no pod. */
+
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '../../support/wait.js'
 import { kcat } from '../mixed/mixed-cluster.js'
 import { describeEnd } from '../process.js'
-import { eventually } from '../suite.js'
 import { AUTHORITY, adminKcat, BOOTSTRAP, inClientPod, login, settings } from './client-pod.js'
 import { describeCluster, inNamespace, NAME, NODE_SELECTOR, nodePods, podName, secret } from './release.js'
 import { CLIENT_IMAGE } from './rig/images.js'

@@ -10,7 +10,7 @@ import { type ChaosEvent, valueText } from '../../chaos/history.js'
 import { createTopic } from '../../chaos/scene.js'
 import { PROCESSING, Workload } from '../../chaos/workload.js'
 import { SeededRandom } from '../../support/random.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 
 /** A topic that is written once, so that moves have something to copy and its sizes are known. */
 export const BULK_TOPIC = 'bulk'

@@ -8,7 +8,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 
 const CONNECTIONS = 10
 const PAUSE_MS = 10

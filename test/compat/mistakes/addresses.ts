@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { freePort } from '../../support/spawned-broker.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { PATIENCE_MS, type Scenario, Site, type SiteNode } from './site.js'
 
 const VOTERS = 'controller.quorum.voters'

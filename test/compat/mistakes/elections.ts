@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { PATIENCE_MS, type Scenario, type Site, type SiteNode } from './site.js'
 
 const SHORT_SESSIONS = { 'broker.session.timeout.ms': '4000', 'broker.heartbeat.interval.ms': '500' }

@@ -1,10 +1,11 @@
 /** Files whose names are used again, and log directories that are damaged or missing at the start. */
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { addressOf, codecOfFirstBatch, fetchBody, frameOf } from '../wire.js'
 import { PATIENCE_MS, type Scenario, type Site } from './site.js'
 

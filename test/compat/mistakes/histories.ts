@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { responds } from '../wire.js'
 import { PATIENCE_MS, type Scenario, type Site, type SiteNode } from './site.js'
 

@@ -5,7 +5,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { freePort } from '../../support/spawned-broker.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { PATIENCE_MS, type Scenario, type Site } from './site.js'
 
 export const setAsideScenarios: readonly Scenario[] = [

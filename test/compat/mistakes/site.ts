@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '../../support/spawned-broker.js'
+import { eventually } from '../../support/wait.js'
 import { describeEnd, type Finished, type RunOptions, run } from '../process.js'
-import { eventually } from '../suite.js'
 import { responds } from '../wire.js'
 
 /** How long a test waits for something that must happen. Only a failing test waits this long. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
+import { eventually } from '../../support/wait.js'
 import { kafkajsLoad, kcatLoad, type Load } from '../cluster/load.js'
-import { check, eventually, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext } from '../suite.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
 import { makeTools, rows, type Tools } from '../suites/tools/tools.js'
 import { adminChecks } from './admin-checks.js'

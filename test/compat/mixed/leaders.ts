@@ -3,7 +3,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { type MixedCluster, SETTLE_MS } from './mixed-cluster.js'
 
 const PREFERRED = 0

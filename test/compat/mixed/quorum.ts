@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import type { Tools } from '../suites/tools/tools.js'
 import { type MixedCluster, SETTLE_MS } from './mixed-cluster.js'
 import { directoryIdOf, type MixedNode } from './node.js'

@@ -12,9 +12,9 @@ import {
   readCommitted,
   TransactionalProducer,
 } from '../../support/transactional-producer.js'
+import { eventually } from '../../support/wait.js'
 import type { Load } from '../cluster/load.js'
 import { readCommitted as readWithKcat } from '../committed-reader.js'
-import { eventually } from '../suite.js'
 import { moveLeaders } from './leaders.js'
 import { type MixedCluster, SETTLE_MS } from './mixed-cluster.js'
 import { TRANSACTION_PARTITIONS } from './node.js'

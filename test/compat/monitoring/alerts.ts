@@ -1,4 +1,5 @@
 /** Causes and repairs the problem of each alert. */
+
 import assert from 'node:assert/strict'
 import { closeSync, openSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
@@ -11,8 +12,9 @@ import { batchOf, commit, produce } from '../../src/services/metrics/requests.js
 import { scrape } from '../../src/services/metrics/scrape.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { breakStore, fillSegment, fillUntilRemote, markAt, TIERED } from '../../support/tiered-topic.js'
+import { eventually } from '../../support/wait.js'
 import { runOrThrow } from '../process.js'
-import { check, eventually, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext } from '../suite.js'
 import { type Nodes, startAll } from './nodes.js'
 import type { Prometheus } from './prometheus.js'
 

@@ -5,7 +5,7 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { commit } from '../../src/services/metrics/requests.js'
 import { scrape } from '../../src/services/metrics/scrape.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { type Nodes, WAIT_MS } from './nodes.js'
 
 const PARTITIONS = 10_000

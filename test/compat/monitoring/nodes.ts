@@ -7,8 +7,8 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { storeOptions } from '../../support/tiered-topic.js'
+import { eventually } from '../../support/wait.js'
 import { logDirectory } from '../cache.js'
-import { eventually } from '../suite.js'
 
 export const LOG = join(logDirectory, 'monitoring.log')
 export const WAIT_MS = 60_000

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { examples } from './manual.js'
 import { Child, type Nodes, WAIT_MS } from './nodes.js'
 

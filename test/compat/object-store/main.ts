@@ -1,4 +1,5 @@
 /** `npm run compat -- object-store [SERVER...]`: runs the contract of object stores on real S3 servers. */
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
@@ -9,8 +10,9 @@ import type { ObjectStore } from '#src/object-store/object-store.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { startForwardProxy } from '../../support/network/forward-proxy.js'
 import { allOf, failsAs, keysIn, STORE_CONTRACT } from '../../support/stores/store-contract.js'
+import { eventually } from '../../support/wait.js'
 import { PrintedResults } from '../printed-results.js'
-import { check, eventually, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext } from '../suite.js'
 import { PROTECTED_BUCKETS } from './protected-buckets.js'
 import { S3_SERVERS, type S3Server, type S3ServerName, startS3Server } from './servers.js'
 import { startStoreProxy } from './store-proxy.js'

@@ -1,4 +1,5 @@
 /** Three S3 servers from conda-forge, each on loopback with one bucket and dummy credentials. */
+
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { AwsClient } from 'aws4fetch'
@@ -7,10 +8,10 @@ import type { ObjectStore } from '#src/object-store/object-store.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { freePort } from '../../support/spawned-broker.js'
+import { eventually } from '../../support/wait.js'
 import { condaPackages } from '../cache.js'
 import { runOrThrow } from '../process.js'
 import { Program } from '../program.js'
-import { eventually } from '../suite.js'
 
 export const S3_SERVERS = ['seaweedfs', 'minio', 'garage'] as const
 export type S3ServerName = (typeof S3_SERVERS)[number]

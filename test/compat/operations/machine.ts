@@ -1,11 +1,12 @@
 /** A machine with a real systemd, in private namespaces. It needs root, user namespaces and a cgroup v2 hierarchy. */
+
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 
 const TARGETS = ['default', 'sysinit', 'basic', 'multi-user', 'shutdown']
 const FILES = {

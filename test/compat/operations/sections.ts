@@ -1,6 +1,7 @@
 /** For each section of docs/operate/operations.md: its situation, its commands, and what must hold afterwards. In this order. */
+
 import assert from 'node:assert/strict'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import type { Machine } from './machine.js'
 import { mountDisk, PRODUCTION, type Site, VERSIONS, WAIT_MS } from './site.js'
 

@@ -1,6 +1,7 @@
 /** What deploy/systemd/ottla.service promises. */
+
 import assert from 'node:assert/strict'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { type Site, WAIT_MS } from './site.js'
 
 const UNIT = '/etc/systemd/system/ottla.service'

@@ -4,8 +4,9 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync, wr
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { answers } from '../../support/spawned-broker.js'
+import { eventually } from '../../support/wait.js'
 import { describeEnd, run } from '../process.js'
-import { type CheckResult, check, eventually, type SuiteContext } from '../suite.js'
+import { type CheckResult, check, type SuiteContext } from '../suite.js'
 import { kafkajsPackages } from '../suites/kafkajs.js'
 import { kcatSuite } from '../suites/kcat.js'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { askRegistry, numberedSchema, registryJson } from '../../support/registry/registry-request.js'
+import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../mixed/mixed-cluster.js'
-import { eventually } from '../suite.js'
 
 const SUBJECTS = 5
 

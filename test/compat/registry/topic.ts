@@ -1,11 +1,13 @@
 /** Ottla and other registries take over each other's `_schemas` topic. */
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type EmbeddedBroker, type RecordToProduce, type StartBrokerOptions, startBroker } from '#src/index.js'
+import { eventually } from '../../support/wait.js'
 import { freeBlock } from '../cluster/ports.js'
 import { Program } from '../program.js'
-import { check, eventually, type SuiteContext } from '../suite.js'
+import { check, type SuiteContext } from '../suite.js'
 import { demand, runScript } from './exchange.js'
 import { readRecorded, writeRecorded } from './recorded.js'
 import { BASIC, type Chapters, STORED } from './script/chapters.js'

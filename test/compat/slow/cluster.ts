@@ -9,7 +9,7 @@ import { ClusterClient } from '../../chaos/cluster-client.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { SlowDisk } from '../../support/slow/disk.js'
 import { freePort } from '../../support/spawned-broker.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { SlowNode } from './node.js'
 
 export const SETTLE_MS = 120_000

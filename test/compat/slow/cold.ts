@@ -1,4 +1,5 @@
 /** Reads of 500 partitions that are not in the page cache, on a cloud volume that also has the metadata log. */
+
 import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
@@ -6,8 +7,8 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { baseOffset, batchPositions, lastOffset } from '#protocol/records/batch.js'
 import { connectTo } from '../../support/cluster-client.js'
 import { CLOUD_VOLUME } from '../../support/slow/disk.js'
+import { eventually } from '../../support/wait.js'
 import { installPrograms } from '../mixed/programs.js'
-import { eventually } from '../suite.js'
 import { observe, prepareBystanders } from './bystanders.js'
 import { SETTLE_MS, SlowCluster } from './cluster.js'
 import type { SlowNode } from './node.js'

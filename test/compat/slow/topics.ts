@@ -7,7 +7,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { eventually } from '../suite.js'
+import { eventually } from '../../support/wait.js'
 import { SETTLE_MS, type SlowCluster } from './cluster.js'
 
 export interface TopicPlan {

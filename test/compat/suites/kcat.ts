@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
+import { eventually } from '../../support/wait.js'
 import { succeeds, systemPackages } from '../cache.js'
 import { describeEnd, type Finished, run } from '../process.js'
-import { check, eventually, type Suite, type SuiteContext } from '../suite.js'
+import { check, type Suite, type SuiteContext } from '../suite.js'
 import { codecOfFirstBatch, createTopic } from '../wire.js'
 
 /** Checks of kcat from Debian, which uses an older librdkafka. It chooses features according to ApiVersions. */

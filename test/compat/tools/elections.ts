@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
+import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../mixed/mixed-cluster.js'
-import { check, eventually } from '../suite.js'
+import { check } from '../suite.js'
 import { TOPIC, type ToolCluster } from './checks.js'
 
 const LOSSY = 'lossy'

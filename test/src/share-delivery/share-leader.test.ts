@@ -12,7 +12,8 @@ import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { deny } from '../../support/acls.js'
-import { askAddress, until } from '../../support/cluster-client.js'
+import { askAddress } from '../../support/cluster-client.js'
+import { until } from '../../support/wait.js'
 import { FETCH, type Range, summaryOf, topicsOf } from './support.js'
 
 /** A whole node with the topics 't' and 'dlq.t', and the share group 'g' at offset 0. */

@@ -7,13 +7,13 @@ import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import { poll } from '#src/base/retry.js'
 import { storeOptionsOf } from '#src/config/tiering-settings.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { freePort, spawnBroker } from '../../support/spawned-broker.js'
+import { waitFor } from '../../support/wait.js'
 
 const EARLIEST_LOCAL = -4
 const TIERED = {
@@ -21,14 +21,10 @@ const TIERED = {
   records: { events: ['a', 'b'] },
 }
 
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  assert.ok(await poll(30_000, 10, holds), what)
-}
-
 function untilOnlyRemote({ brokers }: { readonly brokers: string[] }, endOffset: number): Promise<void> {
   const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: EARLIEST_LOCAL }]
   const request = { replicaId: -1, isolationLevel: 0, topics: [{ name: 'events', partitions }] }
-  return until(`the local log starts at ${endOffset}`, async () => {
+  return waitFor(`the local log starts at ${endOffset}`, async () => {
     const answers = await Promise.all(brokers.map(address => askAddress(address, ListOffsets, request, 8)))
     return answers.some(({ topics }) => topics[0]!.partitions[0]!.offset === endOffset)
   })
@@ -49,7 +45,7 @@ test('a temporary store gets the records, is part of snapshots and resets, and e
   await untilOnlyRemote(kafka, 3)
   const snapshot = await kafka.snapshot()
   await askAddress(kafka.bootstrapServers, DeleteTopics, { topicNames: ['events'], timeoutMs: 30_000 }, 5)
-  await until('the store is empty', () => readdirSync(folder).length === 0)
+  await waitFor('the store is empty', () => readdirSync(folder).length === 0)
   await kafka.restore(snapshot)
   assert.deepEqual(valuesOf(await kafka.records('events')), ['a', 'b', 'c'])
   await kafka.reset()
@@ -110,10 +106,10 @@ test('a node ends after SIGTERM although a read of its folder hangs', async cont
   context.after(() => node.stop('SIGKILL'))
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }]
   const fetch = { maxWaitMs: 0, minBytes: 0, topics: [{ topic: 'events', partitions }] }
-  await until('a remote read has begun', async () => {
+  await waitFor('a remote read has begun', async () => {
     const { responses } = await askAddress(`127.0.0.1:${node.port}`, Fetch, fetch, 11)
     return responses[0]!.partitions[0]!.errorCode === 0
   })
   assert.equal(await node.stop(), null)
-  await until('the node says why', () => /the folder of the object store does not answer/.test(node.output()))
+  await waitFor('the node says why', () => /the folder of the object store does not answer/.test(node.output()))
 })

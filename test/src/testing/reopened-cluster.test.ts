@@ -8,7 +8,8 @@ import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { type ClusterNode, type StartClusterOptions, startCluster } from '#src/testing/start-cluster.js'
-import { askAddress, until } from '../../support/cluster-client.js'
+import { askAddress } from '../../support/cluster-client.js'
+import { until } from '../../support/wait.js'
 
 function temporaryDirectory(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'ottla-test-'))

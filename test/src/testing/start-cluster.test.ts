@@ -12,8 +12,9 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { RemoveRaftVoter } from '#protocol/messages/remove-raft-voter.js'
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { type ClusterNode, type EmbeddedCluster, startCluster } from '#src/testing/start-cluster.js'
-import { askAddress, until } from '../../support/cluster-client.js'
+import { askAddress } from '../../support/cluster-client.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
+import { until } from '../../support/wait.js'
 
 async function create(node: ClusterNode, name: string, replicationFactor = 3) {
   const topic = { name, numPartitions: 3, replicationFactor, assignments: [], configs: [] }

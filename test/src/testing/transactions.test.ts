@@ -7,7 +7,7 @@ import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { ListTransactions } from '#protocol/messages/list-transactions.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { type ClusterNode, type EmbeddedCluster, startCluster } from '#src/testing/start-cluster.js'
-import { askAddress, until } from '../../support/cluster-client.js'
+import { askAddress } from '../../support/cluster-client.js'
 import { setTransactionVersion, transactionVersionOf } from '../../support/transaction-version.js'
 import {
   type Addresses,
@@ -15,6 +15,7 @@ import {
   readCommitted,
   TransactionalProducer,
 } from '../../support/transactional-producer.js'
+import { until } from '../../support/wait.js'
 
 const PARTITIONS = [0, 1, 2]
 

@@ -10,8 +10,8 @@ import { type RegistryBroker, SchemasTopic } from '#src/services/registry/store/
 import { TopicLog } from '#src/services/registry/store/topic-log.js'
 import type { EmbeddedNode } from '#src/testing/embedded-node.js'
 import { type StartClusterOptions, startCluster } from '#src/testing/start-cluster.js'
-import { until } from '../cluster-client.js'
 import { keepingLogger } from '../quiet-logger.js'
+import { until } from '../wait.js'
 
 export function schemaRecord(subject: string, id: number, schema = `"${subject}"`, version = 1): SchemaRecord {
   return { type: 'SCHEMA', subject, version, value: { id, schemaType: 'AVRO', references: [], schema, deleted: false } }

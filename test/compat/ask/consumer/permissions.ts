@@ -1,7 +1,7 @@
 import { allow } from '../../../support/acls.js'
 import { setAcls, untilCoordinated } from '../security/acls.js'
-import { ask, type Step } from '../step.js'
-import { createTopic, group, until } from './requests.js'
+import { ask, retryUntil, type Step } from '../step.js'
+import { createTopic, group } from './requests.js'
 
 /** For the secured brokers: subscriptions and descriptions reveal only topics that the client may describe. */
 export function consumerPermissionSteps(): Step[] {
@@ -22,7 +22,7 @@ export function consumerPermissionSteps(): Step[] {
     g.join('', { groupId: 'other' }, alice),
     g.join('a', { subscribedTopicNames: topicNames }, alice),
     g.join('a', { subscribedTopicNames: [], subscribedTopicRegex: 'cg-.*' }, alice),
-    ...[g.describe(until('/groups/0/groupEpoch', 2)), g.beat('a', 1, {}, alice), describe],
+    ...[g.describe(retryUntil('/groups/0/groupEpoch', 2)), g.beat('a', 1, {}, alice), describe],
     ...[g.join('b', { subscribedTopicNames: ['cg-secret'] }), describe],
     ...[g.beat('a', -1), g.beat('b', -1), g.delete()],
     ask('DeleteTopics', 5, { topicNames, timeoutMs: 10_000 }, { sort: ['responses'] }),

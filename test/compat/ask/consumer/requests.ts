@@ -1,13 +1,13 @@
 /** The requests of one consumer group. Member ids are chosen here, so both brokers compute the same assignments. */
+
 import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
 import { prefixedBytes } from '#src/coordinator/record-codec.js'
-import { ask, type Step, untilLed } from '../step.js'
+import { ask, retryUntil, type Step, untilLed } from '../step.js'
 
 /** Six partitions. Kafka's order of several topics depends on their ids, which differ between the brokers. */
 export const TOPIC = 'consumed'
 export const ALL = [0, 1, 2, 3, 4, 5]
 
-export const until = (pointer: string, value: unknown): Step => ({ retry: { pointer, until: value } })
 export const owning = (partitions: readonly number[]) => ({ topicPartitions: [{ topicId: `$${TOPIC}`, partitions }] })
 
 export function createTopic(name: string, numPartitions: number): Step[] {
@@ -50,7 +50,7 @@ export function group(groupId: string) {
         'DescribeConfigs',
         4,
         { resources: [{ ...resource, configurationKeys: [name] }] },
-        until('/results/0/configs/0/value', value),
+        retryUntil('/results/0/configs/0/value', value),
       ),
     ]
   }
@@ -61,7 +61,10 @@ export function group(groupId: string) {
     describe,
     configure,
     /** Waits for the coordinator. Without an assignment interval, responses do not depend on timing. */
-    prepare: () => [...configure('consumer.assignment.interval.ms', '0'), describe(until('/groups/0/errorCode', 69))],
+    prepare: () => [
+      ...configure('consumer.assignment.interval.ms', '0'),
+      describe(retryUntil('/groups/0/errorCode', 69)),
+    ],
     join: (memberId: string, more: object = {}, step: Step = {}) => full(memberId, 0, more, step),
     commit: (memberId: string, generationIdOrMemberEpoch: number | string, indexes: readonly number[], version = 9) => {
       const partitions = indexes.map(partitionIndex => ({ partitionIndex, committedOffset: 7 }))

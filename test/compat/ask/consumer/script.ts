@@ -1,12 +1,12 @@
 /** Consumer groups (KIP-848). */
-import { ask, inVersions, type Step } from '../step.js'
+import { ask, inVersions, retryUntil, type Step } from '../step.js'
 import { migrationSteps } from './migration.js'
 import { randomSteps } from './random.js'
-import { ALL, createTopic, group, owning, TOPIC, until } from './requests.js'
+import { ALL, createTopic, group, owning, TOPIC } from './requests.js'
 
 export function consumerGroupSteps(): Step[] {
   return [
-    ask('FindCoordinator', 0, { key: 'consumers' }, { ...until('/errorCode', 0), ignore: ['nodeId'] }),
+    ask('FindCoordinator', 0, { key: 'consumers' }, { ...retryUntil('/errorCode', 0), ignore: ['nodeId'] }),
     ...createTopic(TOPIC, 6),
     ...invalidSteps(),
     ...reconciliationSteps(),
@@ -94,13 +94,13 @@ function subscriptionSteps(): Step[] {
     ...[g.beat('a', 2, { rackId: 'r', rebalanceTimeoutMs: 50_000 }, { client: 'other' }), g.describe()],
     ...[g.beat('a', 2, { serverAssignor: 'uniform' }), g.beat('a', 2, { serverAssignor: 'range' })],
     ...createTopic(later, 2),
-    g.beat('a', 3, {}, until('/memberEpoch', 4)),
+    g.beat('a', 3, {}, retryUntil('/memberEpoch', 4)),
     ask('CreatePartitions', 3, { topics: [{ name: later, count: 40, assignments: null }], timeoutMs }),
-    g.beat('a', 4, {}, until('/memberEpoch', 5)),
+    g.beat('a', 4, {}, retryUntil('/memberEpoch', 5)),
     ...[g.join('b', { subscribedTopicNames: [later] }), g.beat('a', 5), g.describe()],
     ...[g.beat('a', 5, none), g.beat('b', 6), g.describe()],
     ask('DeleteTopics', 5, { topicNames: [later], timeoutMs }),
-    ...[g.beat('a', 6, none, until('/memberEpoch', 7)), g.describe()],
+    ...[g.beat('a', 6, none, retryUntil('/memberEpoch', 7)), g.describe()],
     ...[g.classicLeave({ memberId: 'a' }, { memberId: 'b' }, { memberId: 'a' }), g.describe(), g.delete()],
   ]
 }
@@ -126,7 +126,7 @@ function regexSteps(): Step[] {
   const regex = { subscribedTopicNames: null, subscribedTopicRegex: '(?i)CONS[[:alpha:]]+D|consum' }
   return [
     ...g.prepare(),
-    ...[g.join('a', regex), g.describe(until('/groups/0/groupEpoch', 2)), g.beat('a', 1)],
+    ...[g.join('a', regex), g.describe(retryUntil('/groups/0/groupEpoch', 2)), g.beat('a', 1)],
     ...[g.join('b', regex), g.beat('a', 2, { subscribedTopicRegex: '(' }), g.describe()],
     ...[g.beat('a', 2, { subscribedTopicRegex: '' }), g.beat('a', 2, owning([])), g.beat('b', 3), g.describe()],
     ...[g.beat('b', -1), g.describe(), g.beat('a', -1), g.delete()],
@@ -139,11 +139,11 @@ function timingSteps(): Step[] {
     ...g.configure('consumer.heartbeat.interval.ms', '7000'),
     ...g.prepare(),
     ...[g.join('a', { rebalanceTimeoutMs: 100 }), g.join('b'), g.beat('a', 2)],
-    ...[g.describe(until('/groups/0/groupEpoch', 4)), g.beat('a', 2), g.beat('b', 3)],
+    ...[g.describe(retryUntil('/groups/0/groupEpoch', 4)), g.beat('a', 2), g.beat('b', 3)],
     ...g.configure('consumer.assignment.interval.ms', '15000'),
     // Kafka describes a new value before its coordinator uses it.
     ...g.configure('consumer.heartbeat.interval.ms', '8000'),
-    g.beat('b', 4, {}, until('/heartbeatIntervalMs', 8000)),
+    g.beat('b', 4, {}, retryUntil('/heartbeatIntervalMs', 8000)),
     ...[g.join('c'), g.describe(), g.beat('b', 4, { subscribedTopicNames: [] }), g.beat('b', 4, owning([]))],
     ...[g.describe(), g.beat('b', -1), g.beat('c', -1), g.join('d'), g.beat('d', -1), g.delete()],
   ]

@@ -1,6 +1,6 @@
 import { AcknowledgeType } from '#src/share-delivery/partition/acknowledge.js'
 import { ask, type Step } from '../step.js'
-import { COMMITTED, end, listOffsets, produce, start, until } from '../transactions/producer.js'
+import { COMMITTED, end, listOffsets, produce, start, untilState } from '../transactions/producer.js'
 import { Member, Queue, range, WAIT } from './queue.js'
 
 const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
@@ -134,10 +134,10 @@ function transactions(queue: Queue, member: Member, level: string): Step[] {
     start(id),
     send(0),
     end(5, id, 0, 'abort'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     send(1),
     end(5, id, 1, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
     send(2),
     listOffsets(5, queue.name, COMMITTED, -1),
     // The bytes contain producer ids and times.

@@ -1,5 +1,5 @@
 import { ask, inVersions, type Step, untilLed } from '../step.js'
-import { add, addOffsets, describe, end, init, of, start, topicsOf, until } from './producer.js'
+import { add, addOffsets, describe, end, init, of, start, topicsOf, untilState } from './producer.js'
 
 const TOPIC = 'txn-coordinator'
 const OTHER = 'txn-coordinator-too'
@@ -103,7 +103,7 @@ function addSteps(v: number): Step[] {
     add(v, '', 0, [of(TOPIC, 0)], { producerId: 7 }, { about: 'an empty transactional id' }),
     describe([id]),
     end(1, id, 0, 'abort'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     ...(v < 4 ? [] : [manySteps(v, id, other)]),
   ]
 }
@@ -137,7 +137,7 @@ function addOffsetsSteps(v: number): Step[] {
     addOffsets(v, id, 0, 'group', { transactionalId: 'nobody' }),
     addOffsets(v, id, 0, 'group', { transactionalId: '' }),
     end(Math.min(v, 4), id, 0, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
   ]
 }
 
@@ -155,12 +155,12 @@ function endSteps(v: number): Step[] {
     end(v, id, 0, 'commit', { transactionalId: 'nobody' }),
     end(v, id, 0, 'commit', { transactionalId: '' }),
     at('commit', 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
     at('commit', 'commit again'),
     at('abort', 'abort what was committed'),
     add(3, id, 0, [of(TOPIC, 0)]),
     at('abort', 'abort'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     at('abort', 'abort again'),
     at('commit', 'commit what was aborted'),
     start(id),
@@ -176,12 +176,12 @@ function endWithNewEpochSteps(): Step[] {
     start(id),
     at(0, 'commit', 'commit without a transaction'),
     at(0, 'abort', 'abort without a transaction'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     at(0, 'abort', 'abort without a transaction again'),
     at(0, 'commit', 'a commit that differs from the first request'),
     at(1, 'commit', 'commit without a transaction after an abort'),
     at(1, 'abort', 'abort without a transaction after an abort'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     add(3, id, 2, [of(TOPIC, 0, 1)]),
     at(1, 'abort', 'abort again when the next transaction has begun'),
     end(5, id, 2, 'commit', { producerId: 999_999 }, { about: 'another producer id' }),
@@ -189,13 +189,13 @@ function endWithNewEpochSteps(): Step[] {
     end(5, id, 2, 'commit', { transactionalId: '' }),
     at(9, 'commit', 'a later epoch'),
     at(2, 'commit', 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
     at(2, 'commit', 'commit again'),
     at(2, 'abort', 'an abort that differs from the first request'),
     at(3, 'commit', 'commit without a transaction after a commit'),
     at(1, 'commit', 'an earlier epoch'),
     at(3, 'abort', 'abort without a transaction after a commit'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     add(3, id, 3, [of(TOPIC, 0)], {}, { about: 'the epoch before the abort' }),
     init(5, id, { producerId: `$${id}`, producerEpoch: 3 }, { about: 'continues with the epoch before the abort' }),
     init(5, id, { producerId: `$${id}`, producerEpoch: 4 }, { about: 'continues with the current epoch' }),
@@ -222,7 +222,7 @@ function preparedSteps(v: number): Step[] {
     add(3, id, 0, [of(TOPIC, 0), of(OTHER, 0)]),
     ask('WriteTxnMarkers', 1, { markers: [marker] }),
     end(v, id, 0, 'commit'),
-    until(id, 'PrepareCommit'),
+    untilState(id, 'PrepareCommit'),
     end(v, id, 0, 'commit', {}, { about: 'commit again while prepared' }),
     end(v, id, 0, 'abort', {}, { about: 'abort while prepared' }),
     end(v, id, next, 'commit', {}, { about: 'commit with the next epoch while prepared' }),
@@ -252,6 +252,6 @@ function deletedTopicSteps(): Step[] {
     ask('DeleteTopics', 6, { timeoutMs: 10_000, topics: [{ name: topic }] }),
     describe([id]),
     end(3, id, 0, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
   ]
 }

@@ -1,5 +1,5 @@
 import { ask, inVersions, type Step, untilLed } from '../step.js'
-import { addOffsets, end, start, topicsOf, until } from './producer.js'
+import { addOffsets, end, start, topicsOf, untilState } from './producer.js'
 
 const TOPIC = 'txn-offsets'
 const PROTOCOL = { name: 'range', metadata: { hex: '000100000001000673747265616d00000000' } }
@@ -73,7 +73,7 @@ function lifeSteps(v: number): Step[] {
     read(id, true),
     read(id, false),
     end(endVersion, id, 0, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
     read(id, true),
     commit(v, id, 'after the end', { offset: 13 }),
     ...(adds ? [] : [addOffsets(3, id, 0, id)]),
@@ -81,7 +81,7 @@ function lifeSteps(v: number): Step[] {
     read(id, true),
     read(id, false),
     end(endVersion, id, next, 'abort'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     read(id, true),
   ]
 }
@@ -112,7 +112,7 @@ function invalidSteps(v: number): Step[] {
     commit(v, id, 'an empty group id', { more: { groupId: '' } }),
     read(id, true, [0, 1, 2]),
     end(3, id, 0, 'abort'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     read(id, true, [0, 1, 2]),
   ]
 }
@@ -164,7 +164,7 @@ function memberSteps(v: number): Step[] {
     commit(v, id, 'neither member nor generation'),
     read(id, true),
     end(3, id, 0, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
     read(id, true),
   ]
 }
@@ -204,11 +204,11 @@ function pendingSteps(): Step[] {
     ask('DeleteGroups', 2, { groupsNames: [id] }),
     read(id, true),
     end(5, 'pending-too', 0, 'commit'),
-    until('pending-too', 'CompleteCommit'),
+    untilState('pending-too', 'CompleteCommit'),
     read(id, true),
     read(id, false),
     end(5, id, 0, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
     read(id, true),
   ]
 }

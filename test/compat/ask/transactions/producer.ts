@@ -80,7 +80,7 @@ export const describe = (ids: readonly string[], step: Step = {}): Step =>
   )
 
 /** Waits until a transaction is in a state. Markers are written after the response to EndTxn. */
-export const until = (id: string, state: string): Step =>
+export const untilState = (id: string, state: string): Step =>
   describe([id], {
     retry: { pointer: '/transactionStates/0/transactionState', until: state },
     // Partitions leave a prepared transaction one by one.

@@ -12,7 +12,7 @@ import type { ProducerIdentity } from '#src/coordinator/transaction/transaction-
 import { TransactionMachine } from '#src/coordinator/transaction/transaction-machine.js'
 import { SeededRandom } from '../../../support/random.js'
 import type { Step } from '../step.js'
-import { add, end, init, of, topicsOf, until } from './producer.js'
+import { add, end, init, of, topicsOf, untilState } from './producer.js'
 
 const TOPIC = 'txn-random'
 const IDS = ['random-0', 'random-1', 'random-2', 'random-3']
@@ -108,7 +108,7 @@ class RandomProducers {
 
   #complete({ order: { transactionalId }, offset }: Decision): void {
     this.#submit({ type: 'complete', transactionalId, decisionOffset: offset })
-    this.steps.push(until(transactionalId, this.#machine.transactions.get(transactionalId)!.metadata.state))
+    this.steps.push(untilState(transactionalId, this.#machine.transactions.get(transactionalId)!.metadata.state))
   }
 
   #submit(command: TransactionCommand): TransactionResponse {

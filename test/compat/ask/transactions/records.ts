@@ -15,7 +15,7 @@ import {
   start,
   topicsOf,
   UNCOMMITTED,
-  until,
+  untilState,
 } from './producer.js'
 
 const TOPIC = 'txn-records'
@@ -58,7 +58,7 @@ function addedFirstSteps(v: number): Step[] {
     fetch(Math.max(4, v), TOPIC, COMMITTED),
     producersOf(TOPIC, 0),
     end(3, id, 0, v % 2 === 0 ? 'commit' : 'abort'),
-    until(id, v % 2 === 0 ? 'CompleteCommit' : 'CompleteAbort'),
+    untilState(id, v % 2 === 0 ? 'CompleteCommit' : 'CompleteAbort'),
     send(2, 'after the end'),
     producersOf(TOPIC, 0),
   ]
@@ -76,18 +76,18 @@ function addedByProduceSteps(v: number): Step[] {
     describe([id]),
     producersOf(TOPIC, 0, 1),
     end(5, id, 0, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
     send(0, 2, 'the epoch of the last transaction'),
     send(1, 2, 'a sequence of the last transaction'),
     describe([id]),
     send(1, 0, 'the next transaction'),
     end(5, id, 1, 'abort'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     producersOf(TOPIC, 0, 1),
     send(2, 5, 'not the first sequence in a new partition', { index: 2 }),
     send(2, 0, 'the first sequence in a new partition', { index: 2 }),
     end(5, id, 2, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
   ]
 }
 
@@ -126,15 +126,15 @@ function interleavedSteps(): Step[] {
     send('second', 0, 0, 'second'),
     ...look(),
     end(5, 'second', 0, 'abort'),
-    until('second', 'CompleteAbort'),
+    untilState('second', 'CompleteAbort'),
     ...look(),
     send('second', 1, 0, 'second again'),
     end(5, 'first', 0, 'commit'),
-    until('first', 'CompleteCommit'),
+    untilState('first', 'CompleteCommit'),
     ...look(),
     fetch(12, MIXED, COMMITTED, 0, 4),
     end(5, 'second', 1, 'abort'),
-    until('second', 'CompleteAbort'),
+    untilState('second', 'CompleteAbort'),
     ...look(),
     ...[1, 3, 5, 6, 7].map(offset => fetch(12, MIXED, COMMITTED, 0, offset)),
     ask('DeleteRecords', 2, {
@@ -203,7 +203,7 @@ function invalidSteps(): Step[] {
       { about: 'one of two partitions is added', ignore, sort: ['partitionResponses'] },
     ),
     end(5, id, 0, 'abort'),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     produce(12, id, 1, 0, ['plain'], {
       topic: MARKED,
       isTransactional: false,
@@ -211,7 +211,7 @@ function invalidSteps(): Step[] {
     }),
     produce(12, id, 1, 1, ['open'], { topic: MARKED }),
     init(4, id, {}, { about: 'fences an open transaction' }),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     produce(12, id, 1, 2, ['fenced'], { topic: MARKED, step: { about: 'fenced' } }),
     produce(11, id, 1, 2, ['fenced'], { topic: MARKED, step: { about: 'fenced' } }),
     start(id),
@@ -234,13 +234,13 @@ function sequenceSteps(): Step[] {
     send(12, 9, 'the next'),
     send(12, 7, 'an open transaction may begin with any sequence'),
     end(3, id, 0, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
     send(11, 9, 'the next'),
     add(3, id, 0, [of(MARKED, 1)]),
     send(11, 12, 'a gap'),
     send(11, 10, 'the next'),
     end(3, id, 0, 'commit'),
-    until(id, 'CompleteCommit'),
+    untilState(id, 'CompleteCommit'),
     fetch(12, MARKED, COMMITTED, 1),
   ]
 }

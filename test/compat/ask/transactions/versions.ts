@@ -1,6 +1,6 @@
 import { BARRIER } from '../barriers.js'
 import { ask, inVersions, type Step, untilLed } from '../step.js'
-import { add, describe, end, init, of, produce, producersOf, start, topicsOf, until } from './producer.js'
+import { add, describe, end, init, of, produce, producersOf, start, topicsOf, untilState } from './producer.js'
 
 const TOPIC = 'txn-versions'
 const UPGRADE = 1
@@ -63,7 +63,7 @@ function fenceSteps(level: number, endVersion: number): Step[] {
     start(id),
     ...open(id),
     init(5, id, {}, { about: 'another instance' }),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     producersOf(TOPIC, 0),
     end(endVersion, id, 0, 'commit', {}, { about: 'commit of a fenced producer' }),
     end(endVersion, id, 0, 'abort', {}, { about: 'abort of a fenced producer' }),
@@ -83,7 +83,7 @@ function timeoutSteps(level: number, endVersion: number): Step[] {
   return [
     start(id, { transactionTimeoutMs: 300 }),
     ...open(id),
-    until(id, 'CompleteAbort'),
+    untilState(id, 'CompleteAbort'),
     producersOf(TOPIC, 0),
     produce(11, id, 0, 1, ['late'], { topic: TOPIC, step: { about: 'after the timeout' } }),
     end(endVersion, id, 0, 'commit', {}, { about: 'commit after the timeout' }),
@@ -119,6 +119,6 @@ function listSteps(): Step[] {
       list(2, { transactionalIdPattern }, 'a pattern'),
     ),
     end(3, open, 0, 'abort'),
-    until(open, 'CompleteAbort'),
+    untilState(open, 'CompleteAbort'),
   ]
 }

@@ -3,7 +3,7 @@ import { startBroker } from '#src/index.js'
 import { findAcls, inWords } from '#src/kafka-client/admin/acls.js'
 import { allQuotas } from '#src/kafka-client/admin/quotas.js'
 import { credentials } from '#src/kafka-client/admin/users.js'
-import { eventually } from '../../suite.js'
+import { eventually } from '../../../support/wait.js'
 import type { ConsoleSuite } from '../suite.js'
 import { MARKUP } from '../tab.js'
 

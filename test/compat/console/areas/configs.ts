@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type ConfigType, configResource } from '#src/kafka-client/admin/configs.js'
-import { eventually } from '../../suite.js'
+import { eventually } from '../../../support/wait.js'
 import type { ConsoleSuite } from '../suite.js'
 import { MARKUP } from '../tab.js'
 

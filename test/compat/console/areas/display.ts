@@ -1,7 +1,8 @@
 /** How the message view looks: its room, times, colours, decodings and invisible characters. */
+
 import assert from 'node:assert/strict'
 import type { Locator } from 'playwright-core'
-import { eventually } from '../../suite.js'
+import { eventually } from '../../../support/wait.js'
 import { createPayments } from '../payments.js'
 import type { ConsoleSuite } from '../suite.js'
 import { LAPTOP, type Tab, TOUCH_PHONE } from '../tab.js'

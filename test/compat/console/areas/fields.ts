@@ -1,6 +1,7 @@
 /** Columns and filters of the message view. */
+
 import assert from 'node:assert/strict'
-import { eventually } from '../../suite.js'
+import { eventually } from '../../../support/wait.js'
 import { createPayments, keyOfPayment } from '../payments.js'
 import type { ConsoleSuite } from '../suite.js'
 import { PHONE, type Tab } from '../tab.js'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { eventually } from '../../suite.js'
+import { eventually } from '../../../support/wait.js'
 import type { ConsoleSuite } from '../suite.js'
 import { MARKUP } from '../tab.js'
 

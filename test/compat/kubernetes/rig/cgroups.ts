@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { eventually } from '../../suite.js'
+import { eventually } from '../../../support/wait.js'
 import { type Worker, workers } from './layout.js'
 
 const ROOT = '/sys/fs/cgroup'

@@ -1,7 +1,7 @@
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { eventually } from '../../suite.js'
+import { eventually } from '../../../support/wait.js'
 import { flags, startDaemon } from './daemon.js'
 import { kubectl } from './kubectl.js'
 import { API_SERVER, CONTROL_ADDRESS, filesOf, SERVICE_RANGE } from './layout.js'

@@ -4,8 +4,9 @@
  * Applications write after each step. The operator goes on until a step fails, and then brings the cluster back as the
  * manual says. At the end, the ledger must find each acknowledged record, unless a question has stated its loss.
  */
+
 import assert from 'node:assert/strict'
-import { eventually } from '../../suite.js'
+import { eventually } from '../../../support/wait.js'
 import { PATIENCE_MS, type Scenario, type Site } from '../site.js'
 import { Operator, Refusal } from './operator.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { ObjectStore } from '#src/object-store/object-store.js'
+import { eventually } from '../../../support/wait.js'
 import type { S3Server } from '../../object-store/servers.js'
-import { eventually } from '../../suite.js'
 
 export const PREFIX = 'cluster/'
 const EMPTY_MS_MAX = 120_000

@@ -26,8 +26,11 @@ interface Scene extends Site {
   readonly readers: readonly Reader[]
 }
 
-/** Three clients read a topic from its start while nodes and the store fail, and a fourth one keeps writing. */
-export async function failureChecks(context: SuiteContext, site: Site): Promise<void> {
+/**
+ * Three clients read a topic from its start while nodes and the store fail, and a fourth one keeps writing. The short
+ * form has one failure: a node loses its disk.
+ */
+export async function failureChecks(context: SuiteContext, site: Site, isShort: boolean): Promise<void> {
   const { cluster, bucket } = site
   const starts = await installReaders()
   const topic = await TieredTopic.create(cluster, 'history', PARTITIONS)
@@ -39,8 +42,10 @@ export async function failureChecks(context: SuiteContext, site: Site): Promise<
     for (const client of CLIENTS) {
       readers.push(new Reader(client, starts[client], cluster.allAddresses, topic.name, PARTITIONS))
     }
-    await check(context, 'clients read remote records while each node is killed', () => killNodes(scene))
-    await check(context, 'produce and local reads go on while the store is down for a minute', () => outage(scene))
+    if (!isShort) {
+      await check(context, 'clients read remote records while each node is killed', () => killNodes(scene))
+      await check(context, 'produce and local reads go on while the store is down for a minute', () => outage(scene))
+    }
     await check(context, 'the clients continue, and the disks shrink again', async () => {
       await Promise.all(readers.map(reader => reader.readUntil(FIRST_RECORDS)))
       await topic.untilTiered(REMOTE_RECORDS)

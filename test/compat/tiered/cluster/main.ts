@@ -21,6 +21,7 @@ const usage = `npm run compat -- tiered-cluster [options]
 Three nodes keep a topic in an S3 server, and real clients write and read it while nodes and the store fail.
 
   --server NAME  ${S3_SERVERS.join(', ')} (default: the first)
+  --short        leave out the kills of all nodes in turn and the outage of the store, which take two minutes
   --only A,B     only run these parts: ${Object.keys(PARTS).join(', ')}
   --match TEXT   only run checks whose name contains TEXT (some need earlier ones)
 ${clusterUsage}`
@@ -43,6 +44,7 @@ function planOf(url: string): MixedPlan {
 export async function tieredClusterMain(args: readonly string[]): Promise<number> {
   const flags = {
     server: { type: 'string', default: S3_SERVERS[0] },
+    short: { type: 'boolean', default: false },
     only: { type: 'string', default: Object.keys(PARTS).join() },
   } as const
   const { values } = parseArgs({ args: [...args], options: { ...clusterOptions, ...flags } })
@@ -65,7 +67,7 @@ export async function tieredClusterMain(args: readonly string[]): Promise<number
       await bucket.addForeign()
       await cluster.startAll()
       for (const [part, run] of Object.entries(PARTS)) {
-        if (values.only.split(',').includes(part)) await run(context, { cluster, bucket, proxy })
+        if (values.only.split(',').includes(part)) await run(context, { cluster, bucket, proxy }, values.short)
       }
       await check(context, 'no node has logged an error', async () => {
         assert.deepEqual(cluster.nodes.flatMap(complaintsOf), [])

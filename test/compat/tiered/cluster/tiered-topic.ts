@@ -10,11 +10,11 @@ import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { askAddress, connectTo } from '../../../support/cluster-client.js'
+import { eventually } from '../../../support/wait.js'
 import { pause } from '../../cluster/started.js'
 import { succeeded } from '../../groups/requests.js'
 import { type MixedCluster, SETTLE_MS } from '../../mixed/mixed-cluster.js'
 import type { MixedNode } from '../../mixed/node.js'
-import { eventually } from '../../suite.js'
 import { Time, TOPIC } from '../script/topic.js'
 
 export const MIB = 1024 * 1024

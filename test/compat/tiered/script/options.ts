@@ -1,5 +1,5 @@
 import { ask, type Step } from '../../ask/step.js'
-import { alter, BROKER, configsOf, type Options, TOPIC, Topic, until } from './topic.js'
+import { alter, BROKER, configsOf, type Options, repeatStep, TOPIC, Topic } from './topic.js'
 
 export const METADATA_TOPIC = '__remote_log_metadata'
 
@@ -89,7 +89,7 @@ export function optionSteps(): Step[] {
   const brokerOptions = [...new Set(BROKER_CASES.flatMap(Object.keys))]
   const resources = [{ resourceType: TOPIC, resourceName: topic.name, configs: [] }]
   return [
-    until(metadata, '/topics/0/partitions/2/leaderId', 1),
+    repeatStep(metadata, '/topics/0/partitions/2/leaderId', 1),
     ask('DescribeTopicPartitions', 0, { topics: [{ name: METADATA_TOPIC }] }),
     ...['cleanup.policy', 'retention.ms', 'remote.storage.enable', 'min.insync.replicas'].map(name =>
       describe(TOPIC, METADATA_TOPIC, [name]),

@@ -1,5 +1,5 @@
 import { ask, inVersions, type Step } from '../../ask/step.js'
-import { FOLLOWER, MINUTE_MS, NOW, QUIET, Time, type Topic, timeOf, until } from './topic.js'
+import { FOLLOWER, MINUTE_MS, NOW, QUIET, repeatStep, Time, type Topic, timeOf } from './topic.js'
 
 const COMMITTED = { request: { isolationLevel: 1 } }
 const WHOLE_BATCHES: Step = { batches: true }
@@ -189,7 +189,7 @@ export function combinedSteps(first: Topic, second: Topic): Step[] {
   }
   // Ottla does not let one partition wait for another, so the request is repeated until its remote records are there.
   const untilRemote = (step: Step, index: number) =>
-    until(step, `/responses/${index}/partitions/0/records/0/baseOffset`, 0)
+    repeatStep(step, `/responses/${index}/partitions/0/records/0/baseOffset`, 0)
   const ignore = ['sessionId']
   const times = [first, second].map(({ name }) => ({ name, partitions: [{ partitionIndex: 0, timestamp: timeOf(7) }] }))
   return [

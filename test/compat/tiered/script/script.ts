@@ -12,7 +12,7 @@ import {
 import { optionSteps } from './options.js'
 import { combinedSteps, epochSteps, followerSteps, plainSteps, transactionSteps } from './reads.js'
 import { shareGroupSteps } from './share-groups.js'
-import { FOLLOWER, QUIET, Time, Topic, timeOf, until } from './topic.js'
+import { FOLLOWER, QUIET, repeatStep, Time, Topic, timeOf } from './topic.js'
 
 const FEATURES = ['metadata', 'kraft', 'transaction', 'group', 'eligible.leader.replicas', 'share', 'streams']
 
@@ -29,8 +29,12 @@ function registerFollower(): Step[] {
   }
   const save = { cluster: '/clusterId', port: '/brokers/0/port' }
   return [
-    until(ask('DescribeCluster', 0, {}, { save }), '/brokers/0/brokerId', 1),
-    until(ask('BrokerRegistration', 4, registration, { controller: true, ignore: ['brokerEpoch'] }), '/errorCode', 0),
+    repeatStep(ask('DescribeCluster', 0, {}, { save }), '/brokers/0/brokerId', 1),
+    repeatStep(
+      ask('BrokerRegistration', 4, registration, { controller: true, ignore: ['brokerEpoch'] }),
+      '/errorCode',
+      0,
+    ),
   ]
 }
 

@@ -1,7 +1,7 @@
 import { Member, Queue, range, WAIT } from '../../ask/share-fetch/queue.js'
 import { findShareCoordinator } from '../../ask/share-state.js'
 import { ask, type Step } from '../../ask/step.js'
-import { alter, configsOf, GROUP, Topic, until } from './topic.js'
+import { alter, configsOf, GROUP, repeatStep, Topic } from './topic.js'
 
 const [ACCEPT, RELEASE, REJECT] = [1, 2, 3]
 
@@ -33,7 +33,7 @@ export function shareGroupSteps(): Step[] {
     member.acknowledge([range(4, 8, RELEASE), range(9, last(0), ACCEPT)]),
     member.fetch({ ...WAIT, maxRecords: 5, batchSize: 5 }),
     member.acknowledge([range(4, 4, REJECT), range(5, 8, ACCEPT)]),
-    until({ ...letters.fetch(0), batches: true }, '/responses/0/partitions/0/highWatermark', 1),
+    repeatStep({ ...letters.fetch(0), batches: true }, '/responses/0/partitions/0/highWatermark', 1),
     ...[1, 2].flatMap(index => [
       member.fetch(WAIT),
       member.acknowledge([range(topic.base(index), last(index), ACCEPT)]),

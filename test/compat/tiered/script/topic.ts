@@ -38,7 +38,7 @@ export function configsOf(options: Options): object[] {
 }
 
 /** Repeats a step until a field of its response has a value. Not reaching the value is a failure. */
-export function until(step: Step, pointer: string, value: unknown): Step {
+export function repeatStep(step: Step, pointer: string, value: unknown): Step {
   return { ...step, retry: { pointer, until: value, within: WITHIN_MS } }
 }
 
@@ -103,7 +103,7 @@ export class Topic {
   find(): Step[] {
     const request = { topics: [{ name: this.name }], allowAutoTopicCreation: false }
     const metadata = ask('Metadata', 12, request, { save: { [this.name]: '/topics/0/topicId' } })
-    return [until(metadata, '/topics/0/partitions/0/leaderId', 1), ...untilLed(this.name)]
+    return [repeatStep(metadata, '/topics/0/partitions/0/leaderId', 1), ...untilLed(this.name)]
   }
 
   alter(options: Options): Step[] {
@@ -165,7 +165,7 @@ export class Topic {
   }
 
   untilOffset(timestamp: number, offset: number): Step {
-    return until(this.listOffsets(timestamp), '/topics/0/partitions/0/offset', offset)
+    return repeatStep(this.listOffsets(timestamp), '/topics/0/partitions/0/offset', offset)
   }
 
   listOffsets(timestamp: number, { version = 11, about = '', replicaId = -1, ...more }: FetchOptions = {}): Step {

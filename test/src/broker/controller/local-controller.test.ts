@@ -11,6 +11,7 @@ import { embeddedPorts } from '#src/testing/node-ports.js'
 import { FakeNetwork } from '../../../support/network/fake-network.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
+import { until } from '../../../support/wait.js'
 
 const SLICE_MS = 100
 
@@ -52,15 +53,15 @@ test('a single node starts although its logs take longer to load than the regist
     error => (outcome = error),
   )
   /** Moves the clock by `ms` in small steps. Then waits for the disk, which takes real time. */
-  const until = async (isDone: () => boolean, ms: number) => {
-    const [end, deadline] = [time.now() + ms, Date.now() + 30_000]
-    while (!isDone() && Date.now() < deadline) await time.advance(time.now() < end ? SLICE_MS : 0)
+  const runUntil = async (isDone: () => boolean, ms: number) => {
+    const end = time.now() + ms
+    await until(isDone, Boolean, { pause: () => time.advance(time.now() < end ? SLICE_MS : 0) })
   }
-  await until(() => resume !== null, 0)
-  await until(() => ports.logger.lines.some(({ message }) => message === 'broker registered'), 30_000)
+  await runUntil(() => resume !== null, 0)
+  await runUntil(() => ports.logger.lines.some(({ message }) => message === 'broker registered'), 30_000)
   await time.advance(120_000)
   assert.equal(outcome, null)
   resume!()
-  await until(() => outcome !== null, Infinity)
+  await runUntil(() => outcome !== null, Infinity)
   assert.equal(outcome, 'started')
 })

@@ -1,24 +1,21 @@
 /** Automatic balancing with real nodes. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { type EmbeddedCluster, startCluster } from '#src/index.js'
-import { askAddress, until } from '../../../support/cluster-client.js'
+import { askAddress } from '../../../support/cluster-client.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
+import { until } from '../../../support/wait.js'
 import { scrape } from '../../services/metrics/scrape.js'
 
 const FAST = { 'auto.balance.check.interval.ms': 100, 'auto.balance.node.timeout.ms': 1000 }
 
-function eventually<T>(read: () => T | Promise<T>, isDone: (value: T) => boolean): Promise<T> {
-  return until(() => nextTurn().then(read), isDone)
-}
-
 /** The first line with this text. */
 async function lineWith({ lines }: ReturnType<typeof keepingLogger>, text: string) {
   const own = () => lines.filter(({ message }) => message.startsWith('automatic balancing'))
-  const found = await eventually(own, all => all.some(({ message }) => message.includes(text)))
+  const found = await until(own, all => all.some(({ message }) => message.includes(text)))
   return found.find(({ message }) => message.includes(text))!
 }
 
@@ -45,17 +42,17 @@ test('switched on while the cluster runs, it fills a new node and replaces a dea
     return topics[0]!.partitions.flatMap(({ replicaNodes }) => replicaNodes)
   }
   await lineWith(logger, 'has filled node 4')
-  await eventually(replicas, all => all.length === 16 && all.filter(id => id === 4).length === 4)
+  await until(replicas, all => all.length === 16 && all.filter(id => id === 4).length === 4)
   const series = await Promise.all(cluster.nodes.map(node => scrape(node)))
   assert.ok(series.some(one => one.get('ottla_auto_balance_moves_total{reason="fill",result="completed"}')! > 0))
 
-  const activeId = await eventually(
+  const activeId = await until(
     () => cluster.activeControllerId,
     id => id > 0,
   )
   const active = cluster.nodes[activeId - 1]!
   active.kill()
-  await eventually(replicas, all => all.length === 16 && !all.includes(active.nodeId))
+  await until(replicas, all => all.length === 16 && !all.includes(active.nodeId))
   const records = await cluster.records('orders', { count: values.length })
   assert.deepEqual(records.map(({ value }) => value).sort(), values.toSorted())
 })
@@ -70,10 +67,10 @@ async function growUnderControllers(cluster: EmbeddedCluster, options: Record<st
   for (let count = 0; count < 2; count++) {
     const { httpUrl } = await cluster.addNode({ roles: 'controller', options: { ...joining, ...options } })
     // A controller that joins is ready when it is a voter.
-    await eventually(async () => (await fetch(`${httpUrl}/readyz?in-sync`)).ok, Boolean)
+    await until(async () => (await fetch(`${httpUrl}/readyz?in-sync`)).ok, Boolean)
   }
   await cluster.nodes[0]!.stop()
-  await eventually(
+  await until(
     () => cluster.activeControllerId,
     id => id > 1,
   )

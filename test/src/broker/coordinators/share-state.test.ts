@@ -8,7 +8,8 @@ import { startCluster } from '#src/index.js'
 import { ResourceType } from '#src/metadata/image.js'
 import type { EmbeddedNode } from '#src/testing/embedded-node.js'
 import type { ClusterNode } from '#src/testing/start-cluster.js'
-import { askAddress, until } from '../../../support/cluster-client.js'
+import { askAddress } from '../../../support/cluster-client.js'
+import { until } from '../../../support/wait.js'
 import { batch, change } from '../../coordinator/share/support.js'
 
 const partsOf = (node: ClusterNode) => (node as EmbeddedNode).running!.parts!

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { startCluster } from '#src/index.js'
-import { eventually } from '../../../compat/suite.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { eventually } from '../../../support/wait.js'
 import { commandsFor, numbered } from './run.js'
 
 test('the commands show how a cluster loses a node and recovers', async context => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { until } from '../../../support/cluster-client.js'
+import { until } from '../../../support/wait.js'
 import { commandsFor } from './run.js'
 
 const kafka = await startBroker()

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { eventually } from '../../../compat/suite.js'
 import {
   breakStore,
   fillSegment,
@@ -10,6 +9,7 @@ import {
   storeOptions,
   temporaryStore,
 } from '../../../support/tiered-topic.js'
+import { eventually } from '../../../support/wait.js'
 import { commandsFor } from './run.js'
 
 const store = temporaryStore()

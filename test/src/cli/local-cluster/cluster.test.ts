@@ -1,4 +1,5 @@
 /** Runs the examples of docs/operate/scaling.md, on free ports. Its machines are addresses of the loopback interface. */
+
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,9 +9,9 @@ import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Metadata } from '#protocol/messages/metadata.js'
-import { eventually } from '../../../compat/suite.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { freePort } from '../../../support/spawned-broker.js'
+import { eventually } from '../../../support/wait.js'
 import { createTopic, diagnose, expectFindings, trusting } from '../doctor/setups.js'
 
 const WAIT_MS = 60_000

@@ -1,4 +1,5 @@
 /** How `ottla start` and the image find the id of their cluster, with real processes. */
+
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -11,8 +12,8 @@ import { clusterIdOfVoters } from '#src/cli/node/first-format.js'
 import type { NodeConfig } from '#src/config/broker-config.js'
 import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { until } from '../../../support/cluster-client.js'
 import { freePort } from '../../../support/spawned-broker.js'
+import { until } from '../../../support/wait.js'
 
 const OWN_ID = 'eS0PFeKVQqyUm5wZqnI2Ug'
 const OTHER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'

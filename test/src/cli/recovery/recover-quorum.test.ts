@@ -5,7 +5,7 @@ import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
 import { type RecoverOptions, recoverQuorum } from '#src/cli/recovery/recover-quorum.js'
 import { type ClusterNode, startCluster } from '#src/index.js'
-import { eventually } from '../../../compat/suite.js'
+import { eventually } from '../../../support/wait.js'
 import { commandsFor, numbered } from '../admin/run.js'
 
 async function recover(node: ClusterNode, options: Partial<RecoverOptions> = {}) {

@@ -1,4 +1,5 @@
 /** A directory that Apache Kafka 4.4 wrote, with transactions in every state: see make-kafka-directory.ts. */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -16,7 +17,8 @@ import { batchPositions, isControl, producerId } from '#protocol/records/batch.j
 import { readRecords } from '#protocol/records/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { startBroker } from '#src/index.js'
-import { askAddress, until } from '../../../support/cluster-client.js'
+import { askAddress } from '../../../support/cluster-client.js'
+import { until } from '../../../support/wait.js'
 
 const archive = resolve('test/src/coordinator/transaction/testdata/kafka-directory.tar.gz')
 const options = { 'transaction.abort.timed.out.transaction.cleanup.interval.ms': '100' }

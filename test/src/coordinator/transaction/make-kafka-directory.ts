@@ -10,6 +10,7 @@
  * | old | like `late`, written with transaction.version 0 | orders-1 |
  * | commits, aborts | prepared, because the only replica of `blocked` is on broker 2, which was killed | orders-0, blocked-0 |
  */
+
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -29,8 +30,8 @@ import { TxnOffsetCommit } from '#protocol/messages/txn-offset-commit.js'
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { freeBlock } from '../../../compat/cluster/ports.js'
-import { eventually } from '../../../compat/suite.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { until } from '../../../support/wait.js'
 
 const oracle = resolve('test/compat/oracle/kafka')
 const port = await freeBlock(3)
@@ -48,12 +49,8 @@ const OPTIONS = [
 ]
 
 /** Asks again until the response is as expected. Brokers start slowly on a busy machine. */
-async function until<T>(ask: () => Promise<T>, isDone: (response: T) => boolean): Promise<T> {
-  return eventually(async () => {
-    const response = await ask()
-    assert.ok(isDone(response), JSON.stringify(response))
-    return response
-  }, MS_MAX)
+async function askAgain<T>(ask: () => Promise<T>, isDone: (response: T) => boolean): Promise<T> {
+  return until(ask, isDone, { timeoutMs: MS_MAX, pause: 100, isTemporary: () => true })
 }
 
 interface Producer {
@@ -63,7 +60,7 @@ interface Producer {
 }
 
 async function start(transactionalId: string, transactionTimeoutMs = 1000): Promise<Producer> {
-  const { producerId, producerEpoch } = await until(
+  const { producerId, producerEpoch } = await askAgain(
     () => askAddress(address, InitProducerId, { transactionalId, transactionTimeoutMs }, 5),
     ({ errorCode }) => errorCode === ErrorCode.NONE,
   )
@@ -77,7 +74,7 @@ async function write(name: string, index: number, value: string, producer?: Prod
   const identity = producer && { ...producer, baseSequence: 0, isTransactional: true }
   const topicData = [{ name, partitionData: [{ index, records: buildBatch({ records, ...identity }) }] }]
   const request = { transactionalId: producer?.transactionalId ?? null, acks: 1, timeoutMs: 10_000, topicData }
-  await until(
+  await askAgain(
     () => askAddress(leader, Produce, request, version),
     ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode === ErrorCode.NONE,
   )
@@ -90,7 +87,7 @@ async function end(producer: Producer, committed: boolean, state: string): Promi
 }
 
 async function untilIn(transactionalId: string, state: string): Promise<void> {
-  await until(
+  await askAgain(
     () => askAddress(address, DescribeTransactions, { transactionalIds: [transactionalId] }),
     ({ transactionStates }) => transactionStates[0]!.transactionState === state,
   )
@@ -179,7 +176,7 @@ async function startSecond(folder: string): Promise<ChildProcess> {
   execFileSync('bash', [oracle, 'tool', 'storage', 'format', '-t', CLUSTER_ID, '-c', file])
   const env = { ...process.env, KAFKA: 'core' }
   const second = spawn('bash', [oracle, 'java', 'kafka.Kafka', file], { env, stdio: 'ignore' })
-  await until(
+  await askAgain(
     () => askAddress(address, Metadata, { topics: [], allowAutoTopicCreation: false }),
     ({ brokers }) => brokers.length === 2,
   )
@@ -193,7 +190,7 @@ let second: ChildProcess | null = null
 try {
   // The internal topics are created while there is only one broker.
   for (const keyType of [0, 1]) {
-    await until(
+    await askAgain(
       () => askAddress(address, FindCoordinator, { keyType, coordinatorKeys: ['readers'] }, 4),
       ({ coordinators }) => coordinators[0]!.errorCode === ErrorCode.NONE,
     )

@@ -8,8 +8,8 @@ import { folderCallsEnded } from '#src/runtime/node/folder-calls.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { offLoop } from '#storage/system/node-calls.js'
-import { eventually } from '../../../compat/suite.js'
 import { failsAs, keysIn } from '../../../support/stores/store-contract.js'
+import { eventually } from '../../../support/wait.js'
 
 const ONE = Buffer.from('1')
 

@@ -1,11 +1,13 @@
 /** Followers of tiered topics, in real clusters. */
+
 import assert from 'node:assert/strict'
 import { readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
-import { askAddress, until } from '../../../support/cluster-client.js'
+import { askAddress } from '../../../support/cluster-client.js'
 import { TieredCluster } from '../../../support/tiered-cluster.js'
+import { until } from '../../../support/wait.js'
 
 const [EARLIEST, LOCAL, TIERED] = [-2, -4, -5]
 const RESTARTED = /the log continues behind the records in tiered storage/

@@ -2,6 +2,7 @@
  * A data directory of Apache Kafka 4.4 and the bucket that Aiven's plugin wrote for it. The topic `orders` has offsets 0
  * to 3101 in the bucket and those up to 4007 on the disk. Of its 4,000 records, 3,000 are committed.
  */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
@@ -11,8 +12,9 @@ import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { startBroker } from '#src/index.js'
-import { askAddress, until } from '../../../support/cluster-client.js'
+import { askAddress } from '../../../support/cluster-client.js'
 import { readCommitted, TransactionalProducer } from '../../../support/transactional-producer.js'
+import { until } from '../../../support/wait.js'
 
 const [LATEST, EARLIEST, EARLIEST_LOCAL, LATEST_TIERED] = [-1, -2, -4, -5]
 const FOLDER = 'bucket/pre/orders-T8FXcMFISOCu4ZB45IkDCg/0'

@@ -9,9 +9,9 @@ import { brokerHandlers } from '#src/handlers/broker.js'
 import { controllerHandlers } from '#src/handlers/controller.js'
 import { versionMaxOf } from '#src/request/api-table.js'
 import { allow } from '../../../support/acls.js'
-import { until } from '../../../support/cluster-client.js'
 import { guardedRequests, servedAs } from '../../../support/guarded-requests.js'
 import { securedOptions } from '../../../support/secured-options.js'
+import { until } from '../../../support/wait.js'
 import { errorsOf, startSecured } from './support.js'
 
 /** A client has no principal before these. */

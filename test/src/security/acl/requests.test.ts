@@ -13,8 +13,8 @@ import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { encodePrincipal, userPrincipal } from '#src/security/principal.js'
 import { ALL_ACLS, allow, deny } from '../../../support/acls.js'
-import { until } from '../../../support/cluster-client.js'
 import { securedOptions } from '../../../support/secured-options.js'
+import { until } from '../../../support/wait.js'
 import { type Ask, errorsOf, startSecured } from './support.js'
 
 const DENIED = ['TOPIC_AUTHORIZATION_FAILED']

@@ -1,9 +1,11 @@
 /** Requests that change metrics. */
+
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { askAddress, until } from '../../../support/cluster-client.js'
+import { askAddress } from '../../../support/cluster-client.js'
+import { until } from '../../../support/wait.js'
 
 export function batchOf(count: number, valueBytes = 10): Buffer {
   const record = { timestamp: Date.now(), key: null, value: Buffer.alloc(valueBytes) }

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startCluster } from '#src/index.js'
 import { METRICS } from '#src/services/metrics/catalog.js'
-import { eventually } from '../../../compat/suite.js'
 import {
   breakStore,
   fillSegment,
@@ -12,6 +11,7 @@ import {
   TIERED,
   temporaryStore,
 } from '../../../support/tiered-topic.js'
+import { eventually } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
 import { createTopic } from '../../cli/doctor/setups.js'
 import { scrape } from './scrape.js'

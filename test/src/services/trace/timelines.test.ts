@@ -9,9 +9,9 @@ import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { REQUESTS_PER_SECOND, TIMELINE_ENTRIES_MAX } from '#src/services/trace/client-timeline.js'
 import { Timelines, WATCH_MS, WATCHED_CLIENTS_MAX } from '#src/services/trace/timelines.js'
-import { until } from '../../../support/cluster-client.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
+import { until } from '../../../support/wait.js'
 
 const produce = (acks: number, name = 'a') => {
   const records = buildBatch({ records: [{ timestamp: 1, key: null, value: Buffer.from('secret') }] })

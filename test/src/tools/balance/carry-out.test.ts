@@ -5,7 +5,7 @@ import type { Client } from '#src/kafka-client/client.js'
 import { Failure, Status } from '#src/kafka-client/failure.js'
 import { cancelAll } from '#src/tools/balance/cancel.js'
 import { type CarryOptions, carryOut, type PlanOf } from '#src/tools/balance/carry-out.js'
-import { eventually } from '../../../compat/suite.js'
+import { eventually } from '../../../support/wait.js'
 import { CRAWL, gate, intercept, movingCluster, towards, WAIT_MS } from './support.js'
 
 const CHANGES = /^(Alter|Incremental|Elect)/

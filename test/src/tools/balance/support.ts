@@ -12,7 +12,7 @@ import { LIST_OPTIONS, RATE_OPTIONS } from '#src/planner/throttles.js'
 import type { PlanOf } from '#src/tools/balance/carry-out.js'
 import { readOptions } from '#src/tools/balance/options.js'
 import { readLayout } from '#src/tools/balance/read-layout.js'
-import { eventually } from '../../../compat/suite.js'
+import { eventually } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
 
 export const WAIT_MS = 60_000

@@ -4,7 +4,8 @@ import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { diskFindings } from '#src/tools/doctor/disks.js'
 import { voterFindings } from '#src/tools/doctor/quorum.js'
-import { askAddress, until } from '../../../support/cluster-client.js'
+import { askAddress } from '../../../support/cluster-client.js'
+import { until } from '../../../support/wait.js'
 import { expectParses } from '../../cli/admin/dry-program.js'
 import { commandsFor } from '../../cli/admin/run.js'
 import {

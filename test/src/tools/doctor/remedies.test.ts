@@ -1,11 +1,12 @@
 /** The doctor finds a problem, and the commands that it names remove it. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { claimValue } from '#src/planner/throttles.js'
 import { voterFindings } from '#src/tools/doctor/quorum.js'
 import { run } from '../../../compat/process.js'
-import { eventually } from '../../../compat/suite.js'
 import { hangTransaction, UNVERIFIED } from '../../../support/hanging-transaction.js'
+import { eventually } from '../../../support/wait.js'
 import { expectParses } from '../../cli/admin/dry-program.js'
 import { commandsFor } from '../../cli/admin/run.js'
 import { broker, cluster, createTopic, diagnose, expectFindings } from '../../cli/doctor/setups.js'

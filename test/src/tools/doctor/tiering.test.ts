@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { eventually } from '../../../compat/suite.js'
 import {
   breakStore,
   fillSegment,
@@ -10,6 +9,7 @@ import {
   temporaryStore,
   untilLocalStart,
 } from '../../../support/tiered-topic.js'
+import { eventually } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
 import { broker, cluster, createTopic, diagnose, expectFindings, namesOf } from '../../cli/doctor/setups.js'
 

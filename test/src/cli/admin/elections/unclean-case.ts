@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { reassign } from '#src/kafka-client/admin/reassignments.js'
 import { Client } from '#src/kafka-client/client.js'
 import { settingsOf } from '#src/kafka-client/settings.js'
-import { eventually } from '../../../../compat/suite.js'
+import { eventually } from '../../../../support/wait.js'
 import { commandsFor, numbered } from '../run.js'
 
 export interface Brokers {

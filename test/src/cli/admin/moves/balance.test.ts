@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { renameSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { reassign } from '#src/kafka-client/admin/reassignments.js'
-import { eventually } from '../../../../compat/suite.js'
+import { eventually } from '../../../../support/wait.js'
 import { CRAWL, movingCluster, WAIT_MS } from '../../../tools/balance/support.js'
 import { numbered } from '../run.js'
 

@@ -1,9 +1,10 @@
 /** What the commands for transactions and quotas do with Ottla and with Apache Kafka. The broker needs UNVERIFIED. */
+
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
-import { eventually } from '../../../../compat/suite.js'
 import { hangTransaction } from '../../../../support/hanging-transaction.js'
 import { readCommitted, TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { eventually } from '../../../../support/wait.js'
 import { commandsFor } from '../run.js'
 
 /** The options of a command whose user answers yes, but only after `meanwhile` has happened. */

@@ -3,7 +3,8 @@ import { test } from 'node:test'
 import { CreatePartitions } from '#protocol/messages/create-partitions.js'
 import { folderOf } from '#src/replication/tiered/segment-objects.js'
 import { idOf } from '#src/replication/tiered/tasks/replica-view.js'
-import { eventually, METADATA_PARTITIONS, TieredNode } from './tiered-node.js'
+import { waitFor } from '../../../../support/wait.js'
+import { METADATA_PARTITIONS, TieredNode } from './tiered-node.js'
 
 const HOUR_MS = 3_600_000
 const SWEEPING = { 'remote.log.sweep.interval.ms': 5, 'remote.log.sweep.min.age.ms': HOUR_MS }
@@ -22,7 +23,7 @@ function plant({ bucket }: TieredNode, key: string, ageMs: number): void {
 function swept({ bucket }: TieredNode): Promise<void> {
   const count = () => bucket.calls.filter(({ name }) => name === 'list').length
   const before = count()
-  return eventually('two sweeps', () => count() >= before + 2)
+  return waitFor('two sweeps', () => count() >= before + 2)
 }
 
 test('the sweep removes old orphans and uploads, and nothing that is live, young or foreign', async t => {
@@ -49,7 +50,7 @@ test('the sweep reports a listed segment that the store lacks', async t => {
   await swept(node)
   assert.doesNotMatch(node.messages('warn'), /missing in the store/)
   node.bucket.objects.delete(node.bucket.keys()[4]!)
-  await eventually('the warning', () => /-0 are missing in the store/.test(node.messages('warn')))
+  await waitFor('the warning', () => /-0 are missing in the store/.test(node.messages('warn')))
 })
 
 test('the sweep does not miss segments that expire during its listing', async t => {
@@ -61,9 +62,9 @@ test('the sweep does not miss segments that expire during its listing', async t 
     if (name !== 'list' || isHeld) return
     isHeld = true
     node.partition.deleteRecords(1)
-    await eventually('the expiry', () => node.storedOffsets.length === 1)
+    await waitFor('the expiry', () => node.storedOffsets.length === 1)
   }
-  await eventually('the listing', () => isHeld)
+  await waitFor('the listing', () => isHeld)
   await swept(node)
   assert.doesNotMatch(node.messages('warn'), /missing in the store/)
 })
@@ -95,12 +96,12 @@ test('objects stay if their records were deleted from the metadata topic before 
   await node.broker.stop()
   await node.start(SWEEPING)
   const failure = () => node.tier.statusOf(node.partition)?.failure
-  await eventually('the advice', () => /ottla topics truncate orders --partition 0 --before 2$/.test(failure() ?? ''))
+  await waitFor('the advice', () => /ottla topics truncate orders --partition 0 --before 2$/.test(failure() ?? ''))
   await swept(node)
   assert.deepEqual([node.storedOffsets, node.partition.log.logStartOffset], [[0, 1, 2], 0])
   assert.match(node.messages('warn'), /were deleted: remote segments may be missing/)
   node.partition.deleteRecords(2)
-  await eventually('the advice is withdrawn', () => failure() === null)
+  await waitFor('the advice is withdrawn', () => failure() === null)
 })
 
 test('the log start moves over records that neither the metadata nor the store has', async t => {
@@ -109,7 +110,7 @@ test('the log start moves over records that neither the metadata nor the store h
   await node.moved()
   node.bucket.objects.clear()
   await node.deleteTopic('__remote_log_metadata')
-  await eventually('the new start', () => node.partition.log.logStartOffset === 2)
+  await waitFor('the new start', () => node.partition.log.logStartOffset === 2)
   assert.match(node.messages('warn'), /records that neither tier has/)
 })
 
@@ -120,7 +121,7 @@ test('a complete segment that was never listed stays, even if a listed one has i
   await node.moved()
   const key = keyOf(node, 1, 'C')
   for (const each of [key, key.replace('.log', '.rsm-manifest')]) plant(node, each, 2 * HOUR_MS)
-  await eventually('the warning', () => /they may be the only copy/.test(node.messages('warn')))
+  await waitFor('the warning', () => /they may be the only copy/.test(node.messages('warn')))
   await swept(node)
   assert.deepEqual(node.storedOffsets, [0, 1, 1])
 })
@@ -128,10 +129,10 @@ test('a complete segment that was never listed stays, even if a listed one has i
 test('the segments of a topic that nobody was seen to delete stay for the safe age', async t => {
   const node = await TieredNode.start(t, SWEEPING)
   await node.listForeignSegment({ topic: 'lost', topicId: 'lZ6vvmajTWKDBUTV6SQAtQ', partition: 0 })
-  await eventually('the warning', () => /unknown topic lost/.test(node.messages('warn')))
+  await waitFor('the warning', () => /unknown topic lost/.test(node.messages('warn')))
   assert.deepEqual(node.storedOffsets, [0])
   await node.crashAndStart({ 'remote.log.sweep.min.age.ms': 1 })
-  await eventually('the deletion', () => node.bucket.objects.size === 0)
+  await waitFor('the deletion', () => node.bucket.objects.size === 0)
 })
 
 test('a deleted topic leaves nothing, although the node crashes and an upload completes late', async t => {
@@ -145,9 +146,9 @@ test('a deleted topic leaves nothing, although the node crashes and an upload co
   node.broker.abandon()
   node.bucket.before = () => {}
   await node.start({ 'remote.log.sweep.min.age.ms': 1 })
-  await eventually('the deletion', () => node.bucket.objects.size === 1)
+  await waitFor('the deletion', () => node.bucket.objects.size === 1)
   plant(node, late, 0)
-  await eventually('the late upload', () => node.bucket.objects.size + node.bucket.unfinished.size === 2)
+  await waitFor('the late upload', () => node.bucket.objects.size + node.bucket.unfinished.size === 2)
   assert.deepEqual([node.bucket.keys(), node.tier.counts.size], [[FOREIGN], 0])
 })
 
@@ -157,11 +158,11 @@ test('the folder of a deleted topic is watched for longer than a short safe age'
   await node.moved()
   const late = keyOf(node, 1, 'L')
   await node.deleteTopic()
-  await eventually('the deletion', () => node.bucket.objects.size === 0)
+  await waitFor('the deletion', () => node.bucket.objects.size === 0)
   await swept(node)
   await swept(node)
   plant(node, late, 0)
-  await eventually('the late upload', () => node.bucket.objects.size + node.bucket.unfinished.size === 0)
+  await waitFor('the late upload', () => node.bucket.objects.size + node.bucket.unfinished.size === 0)
 })
 
 test('segments are still found after partitions were added to the metadata topic', async t => {

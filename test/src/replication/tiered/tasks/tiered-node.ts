@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
@@ -22,16 +21,13 @@ import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import { keepingLogger } from '../../../../support/quiet-logger.js'
 import { MemoryBucket, MemoryStore } from '../../../../support/stores/memory-store.js'
+import { waitFor } from '../../../../support/wait.js'
 import { segmentOf } from '../segments.js'
 
 type Options = Readonly<Record<string, string | number | boolean>>
 
 export const METADATA_PARTITIONS = 'rlmm.config.remote.log.metadata.topic.num.partitions'
 export const RECORD_BYTES = 1000
-
-export async function eventually(what: string, isTrue: () => boolean): Promise<void> {
-  for (const deadline = Date.now() + 60_000; !isTrue(); await pause(2)) assert.ok(Date.now() < deadline, what)
-}
 
 /** One node with a store in memory and the topic `orders`. Its tasks run every few milliseconds. */
 export class TieredNode {
@@ -124,7 +120,7 @@ export class TieredNode {
   /** Waits until all records are only remote. */
   moved(): Promise<void> {
     const isMoved = () => this.partition.log.localStartOffset === this.partition.log.logEndOffset
-    return eventually('the records are moved to the store', isMoved)
+    return waitFor('the records are moved to the store', isMoved)
   }
 
   async alter(options: Options): Promise<void> {

@@ -6,7 +6,6 @@ import { type HttpRequest, json } from '#src/services/http/route.js'
 import { withConfirmedAbsence } from '#src/services/registry/confirmed-absence.js'
 import { encodeRecord } from '#src/services/registry/store/encode.js'
 import { SchemasTopic } from '#src/services/registry/store/schemas-topic.js'
-import { until } from '../../../../support/cluster-client.js'
 import {
   add,
   alterTopic,
@@ -17,6 +16,7 @@ import {
   schemaRecord,
   startNodes,
 } from '../../../../support/registry/schemas-topic.js'
+import { until } from '../../../../support/wait.js'
 
 test('the topic waits for enough brokers instead of getting fewer replicas', async t => {
   const { cluster, broker } = await startNodes(t, { options: { 'registry.topic.replication.factor': 2 } })

@@ -12,7 +12,6 @@ import { StoreError } from '#src/services/registry/store/log.js'
 import { SchemasTopic } from '#src/services/registry/store/schemas-topic.js'
 import { TopicLog } from '#src/services/registry/store/topic-log.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
-import { eventually } from '../../../../compat/suite.js'
 import { SimDisk } from '../../../../support/disks/sim-disk.js'
 import { keepingLogger } from '../../../../support/quiet-logger.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
@@ -24,6 +23,7 @@ import {
   schemaRecord,
   startNodes,
 } from '../../../../support/registry/schemas-topic.js'
+import { eventually } from '../../../../support/wait.js'
 
 test('a refused write changes nothing and does not block the next one', async t => {
   const log = await openLog(t, (await startNodes(t)).broker)

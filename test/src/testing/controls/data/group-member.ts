@@ -6,7 +6,8 @@ import { JoinGroup } from '#protocol/messages/join-group.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
 import { Writer } from '#protocol/writer.js'
-import { askAddress, until } from '../../../../support/cluster-client.js'
+import { askAddress } from '../../../../support/cluster-client.js'
+import { until } from '../../../../support/wait.js'
 
 /** Becomes the only member of a group, with partition 0 of a topic. A static member needs no open connection. */
 export async function joinAlone(address: string, groupId: string, topic: string) {

@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
@@ -9,7 +8,6 @@ import { createDialer } from '#src/peers/dialer.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
-import { pauseUntil } from '#src/runtime/pause.js'
 import { plainClient } from '#src/security/sasl/plain.js'
 
 const network = createNodeNetwork()
@@ -32,12 +30,6 @@ export async function connect(
   const peer = await Peer.connect(createDialer({ network, clock, security }), clock, options)
   t.after(() => peer.close())
   return peer
-}
-
-export async function eventually(isDone: () => boolean | Promise<boolean>): Promise<void> {
-  for (const deadline = clock.now() + 60_000; !(await isDone()); await pauseUntil(clock, clock.now() + 5)) {
-    assert.ok(clock.now() < deadline, `this did not happen: ${isDone}`)
-  }
 }
 
 /** One record for each of these partitions of the topic 'a'. */

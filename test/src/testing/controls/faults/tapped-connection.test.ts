@@ -9,7 +9,8 @@ import { Produce } from '#protocol/messages/produce.js'
 import { startBroker } from '#src/index.js'
 import { kafkaTimingProfile } from '../../../../support/kafka-timing.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
-import { connect, eventually, fetchFrom, fetchRequest, produce, produceRequest, SECURED, valuesOf } from './support.js'
+import { until } from '../../../../support/wait.js'
+import { connect, fetchFrom, fetchRequest, produce, produceRequest, SECURED, valuesOf } from './support.js'
 
 const CLOSED = /closed the connection/
 
@@ -42,7 +43,7 @@ for (const [listener, security] of Object.entries({ PLAINTEXT: {}, SASL_SSL: SEC
     const fault = kafka.fault({ noResponse: true, times: 1 })
     const peer = await connect(t, kafka)
     const silent = ['1', '2'].map(value => assert.rejects(produce(peer, value), CLOSED))
-    await eventually(() => kafka.trace({ api: 'Produce' }).requests.length === 2)
+    await until(() => kafka.trace({ api: 'Produce' }).requests.length === 2)
     assert.equal(await produce(await connect(t, kafka), '3'), 'NONE')
     assert.equal(peer.isClosed, false)
     fault.remove()
@@ -55,7 +56,7 @@ for (const [listener, security] of Object.entries({ PLAINTEXT: {}, SASL_SSL: SEC
     const fault = kafka.fault({ delay: '30d', times: 1 })
     const peer = await connect(t, kafka)
     const delayed = Promise.all(['1', '2'].map(value => produce(peer, value)))
-    await eventually(() => fault.hits === 1)
+    await until(() => fault.hits === 1)
     await produce(await connect(t, kafka), '3')
     fault.remove()
     assert.deepEqual(await delayed, ['NONE', 'NONE'])
@@ -90,7 +91,7 @@ test('with acks=0, an error closes the connection after the rest is written', as
 test('records do not pass a new fault in a Fetch that was already waiting', async t => {
   await using kafka = await startBroker({ topics: ['a'], options: kafkaTimingProfile })
   const waiting = fetchFrom(await connect(t, kafka), [0], { maxWaitMs: 30_000 })
-  await eventually(() => kafka.trace().requests.length === 1)
+  await until(() => kafka.trace().requests.length === 1)
   kafka.fault({ api: 'Fetch', disconnect: true })
   await kafka.produce('a', 'x')
   assert.equal((await waiting).responses[0]!.partitions[0]!.records!.length, 0)
@@ -100,7 +101,7 @@ test('reset removes faults, and a delayed request does not reach the next test',
   await using kafka = await startBroker({ topics: ['a'] })
   const fault = kafka.fault({ delay: '1h' })
   const delayed = Promise.allSettled([produce(await connect(t, kafka), 'old')])
-  await eventually(() => fault.hits === 1)
+  await until(() => fault.hits === 1)
   await kafka.reset()
   await delayed
   assert.equal(kafka.trace().text, '')

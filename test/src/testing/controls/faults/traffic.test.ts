@@ -5,7 +5,8 @@ import { Produce } from '#protocol/messages/produce.js'
 import { startCluster } from '#src/index.js'
 import { CLIENT_APIS } from '#src/testing/controls/faults/client-apis.js'
 import { TransactionalProducer } from '../../../../support/transactional-producer.js'
-import { connect, eventually, produceRequest, SECURED, valuesOf } from './support.js'
+import { until } from '../../../../support/wait.js'
+import { connect, produceRequest, SECURED, valuesOf } from './support.js'
 
 test('faults and the trace leave out nodes and test controls, and outlast a restart', async t => {
   await using kafka = await startCluster()
@@ -49,10 +50,10 @@ test('a leader that is cut off is replaced, and drops what only it has when the 
   kafka.partition([leaderId], others)
   const lost = await peers[leaderId - 1]!.send(Produce, 9, produceRequest('lost', [0], 1))
   assert.equal(lost.responses[0]!.partitionResponses[0]!.baseOffset, 1)
-  await eventually(async () => others.includes((await viewOf(others[0]!)).leaderId))
+  await until(async () => others.includes((await viewOf(others[0]!)).leaderId))
   assert.equal((await viewOf(leaderId)).leaderId, leaderId)
   await kafka.produce('a', 'during', { timeout: '1m' })
   kafka.heal()
-  await eventually(async () => (await viewOf(others[0]!)).isrNodes.length === 3)
+  await until(async () => (await viewOf(others[0]!)).isrNodes.length === 3)
   assert.deepEqual(await valuesOf(kafka), ['before', 'during'])
 })

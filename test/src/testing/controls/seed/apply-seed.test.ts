@@ -8,8 +8,9 @@ import type { Broker } from '#src/broker/create-broker.js'
 import { startBroker } from '#src/index.js'
 import { applySeed, type SeedTimeouts } from '#src/testing/controls/seed/apply-seed.js'
 import { parseSeedFile } from '#src/testing/controls/seed/seed-file.js'
-import { askAddress, until } from '../../../../support/cluster-client.js'
+import { askAddress } from '../../../../support/cluster-client.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { until } from '../../../../support/wait.js'
 import { numbered, type OwnNodes, ownNodes, PATIENT, valuesOf } from '../data/own-nodes.js'
 
 const VALUES = numbered(60, 100)

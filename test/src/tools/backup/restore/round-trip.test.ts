@@ -1,4 +1,5 @@
 /** Saves embedded brokers, restores them, and asks the new ones. */
+
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -7,9 +8,10 @@ import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-co
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker } from '#src/index.js'
 import { ResourceType } from '#src/metadata/image.js'
-import { askAddress, until } from '../../../../support/cluster-client.js'
+import { askAddress } from '../../../../support/cluster-client.js'
 import { heartbeatMember } from '../../../../support/heartbeat-member.js'
 import { keepingLogger } from '../../../../support/quiet-logger.js'
+import { until } from '../../../../support/wait.js'
 import { testFolder } from '../../../cli/admin/folder.js'
 import { commandsFor, numbered } from '../../../cli/admin/run.js'
 import { restoreWith } from './restoring.js'

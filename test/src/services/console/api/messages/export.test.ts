@@ -18,14 +18,8 @@ async function start(topic: string, request: Partial<ExportRequest> = {}, user =
   const { ticket } = await user.ok(`POST /messages/exports?topic=${topic}`, { format: 'jsonl', ...request })
   const path = `/messages/exports?ticket=${ticket}`
   const progress = (): Promise<ExportProgress> => user.ok(`GET ${path}`)
-  const until = async (isReached: (now: ExportProgress) => boolean) => {
-    for (;;) {
-      const now = await progress()
-      if (isReached(now)) return now
-    }
-  }
   const download = (init?: RequestInit) => fetch(`${url}/api/messages/download?ticket=${ticket}`, init)
-  return { path, progress, until, download }
+  return { path, progress, download }
 }
 
 async function exported(topic: string, request: Partial<ExportRequest> = {}) {
@@ -93,13 +87,13 @@ test('an export that cannot succeed is refused before its download', async () =>
 
 test('a download that is not read holds the export back, and a cancelled one does not look complete', async () => {
   await fill('slow')
-  const { download, until, path } = await start('slow')
+  const { download, progress, path } = await start('slow')
   const response = await download()
-  const early = await until(({ written }) => written > 0)
+  const early = await until(progress, ({ written }) => written > 0)
   assert.equal(early.scanned, early.written)
   assert.equal((await exported('slow', { search: 'absent' })).progress.scanned, 600)
   await ok(`DELETE ${path}`)
-  const { written, error } = await until(({ state }) => state === 'failed')
+  const { written, error } = await until(progress, ({ state }) => state === 'failed')
   assert.ok(written < 400, `${written} messages were read ahead`)
   assert.match(error!, /cancelled/)
   await assert.rejects(response.text())
@@ -107,11 +101,11 @@ test('a download that is not read holds the export back, and a cancelled one doe
 
 test('an export ends when the browser stops the download', async () => {
   await fill('left')
-  const { download, until } = await start('left')
+  const { download, progress } = await start('left')
   const end = new AbortController()
   await download({ signal: end.signal })
   end.abort()
-  assert.match((await until(({ state }) => state === 'failed')).error!, /stopped/)
+  assert.match((await until(progress, ({ state }) => state === 'failed')).error!, /stopped/)
 })
 
 test('offsets that expire during an export are counted, and a deleted topic fails it', async () => {

@@ -4,7 +4,7 @@ import { startCluster } from '#src/index.js'
 import type { ConfigListing } from '#src/services/console/api/configs/types.js'
 import type { GroupListing } from '#src/services/console/api/groups/types.js'
 import type { BrokerListing, MoveListing, MovePlan, Quorum } from '#src/services/console/api/nodes/types.js'
-import { eventually } from '../../../../../compat/suite.js'
+import { eventually } from '../../../../../support/wait.js'
 import { callerOf, logIn, startGuarded } from '../callers.js'
 
 const guarded = await startGuarded([{ allow: 'describe', topic: 'jobs' }])

@@ -14,7 +14,7 @@ import type {
   TaskPreview,
 } from '#src/services/console/api/nodes/types.js'
 import { CLIENT, startConsole } from '#src/services/console/server.js'
-import { eventually } from '../../../../../compat/suite.js'
+import { eventually } from '../../../../../support/wait.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
 import { callerOf, logIn } from '../callers.js'
 

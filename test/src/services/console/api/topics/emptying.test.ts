@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
 import { deleteRecords } from '#src/kafka-client/admin/delete-records.js'
 import type { EmptyingPreview, TopicDetail } from '#src/services/console/api/topics/types.js'
-import { until } from '../../../../../support/cluster-client.js'
 import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
+import { until } from '../../../../../support/wait.js'
 import { callerOf, startGuarded } from '../callers.js'
 
 const { kafka, client, admin, guest } = await startGuarded([

@@ -4,7 +4,6 @@ import { startBroker } from '#src/index.js'
 import type { ConfigOutcome } from '#src/services/console/api/configs/types.js'
 import type { Overview } from '#src/services/console/api/health/types.js'
 import type { TopicDetail, TopicRow } from '#src/services/console/api/topics/types.js'
-import { eventually } from '../../../../../compat/suite.js'
 import {
   fillUntilRemote,
   markAt,
@@ -12,6 +11,7 @@ import {
   storeOptions,
   temporaryStore,
 } from '../../../../../support/tiered-topic.js'
+import { eventually } from '../../../../../support/wait.js'
 import { webCall } from '../../../../../support/web-call.js'
 import { commit } from '../../../metrics/requests.js'
 import { callerOf } from '../callers.js'
