@@ -3,24 +3,41 @@ import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { test } from 'node:test'
+import { RELEASE_COMMITS } from './releases/commits.js'
 
 const PATH = /`((?:protocol|storage|src|test|config|docs|web)\/[\w./-]*)`/g
-/** Paths are relative to docs/. */
-const pages = [
-  ...readdirSync('docs', { recursive: true, encoding: 'utf8' }),
-  ...readdirSync('.').map(name => `../${name}`),
-].filter(name => name.endsWith('.md'))
+const FOLDERS = ['config', 'deploy', 'docker', 'docs', 'examples', 'protocol', 'src', 'storage', 'test', 'web']
 
-function textOf(page: string): string {
-  return readFileSync(`docs/${page}`, 'utf8')
+function listFiles(folder: string): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap(entry => {
+    const path = posix.join(folder, entry.name)
+    if (entry.isFile()) return [path]
+    const isOurs = folder === '.' ? FOLDERS.includes(path) : !/^(node_modules|\.?venv)$/.test(entry.name)
+    return isOurs ? listFiles(path) : []
+  })
 }
 
-test('files and folders named in docs/ exist', () => {
-  const missing = pages.flatMap(page =>
-    [...textOf(page).matchAll(PATH)]
-      .filter(([, path]) => !existsSync(path!))
-      .map(([, path]) => `docs/${page}: ${path}`),
+const files = listFiles('.')
+const pages = files.filter(path => path.endsWith('.md'))
+const textOf = (path: string) => readFileSync(path, 'utf8')
+
+/** Returns "path: match" for each match of a pattern that `isWrong` accepts. */
+function findAll(
+  paths: string[],
+  pattern: RegExp,
+  isWrong = (_match: RegExpExecArray, _path: string) => true,
+): string[] {
+  return paths.flatMap(path =>
+    [...textOf(path).matchAll(pattern)].filter(match => isWrong(match, path)).map(([text]) => `${path}: ${text}`),
   )
+}
+
+function isDead(path: string, anchor?: string): boolean {
+  return !existsSync(path) || (anchor !== undefined && !anchorsOf(textOf(path)).includes(anchor))
+}
+
+test('files and folders that a page names exist', () => {
+  const missing = findAll(pages, PATH, ([, path], page) => isDead(path!) && isDead(posix.join(page, '..', path!)))
   assert.deepEqual(missing, [], 'Name the file that has the subject now.')
 })
 
@@ -29,7 +46,7 @@ const NAME = /^[A-Za-z]\w*(\.\w+)?(\(\w*\))?$/
 
 test('functions and classes named beside a file in docs/internals/architecture.md are in that file', () => {
   const missing: string[] = []
-  for (const [, path, description] of textOf('internals/architecture.md').matchAll(
+  for (const [, path, description] of textOf('docs/internals/architecture.md').matchAll(
     /^\| `([\w./-]+\.ts)` \| (.*) \|$/gm,
   )) {
     const source = readFileSync(path!, 'utf8')
@@ -43,22 +60,37 @@ test('functions and classes named beside a file in docs/internals/architecture.m
 })
 
 test('links between the pages lead somewhere', () => {
-  const broken: string[] = []
-  for (const page of pages) {
-    for (const [, file, anchor] of textOf(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)) {
-      const target = file === '' ? page : posix.join(page, '..', file!)
-      if (!existsSync(`docs/${target}`)) broken.push(`docs/${page}: ${target}`)
-      else if (anchor !== undefined && !anchorsOf(textOf(target)).includes(anchor)) {
-        broken.push(`docs/${page}: ${target}#${anchor}`)
-      }
-    }
-  }
+  const broken = findAll(pages, /\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g, ([, file, anchor], page) =>
+    isDead(file === '' ? page : posix.join(page, '..', file!), anchor),
+  )
   assert.deepEqual(broken, [])
+})
+
+test('the pages and sections that messages, comments and settings name exist', () => {
+  const texts = files.filter(path => !/\.(gz|png)$/.test(path))
+  const broken = findAll(texts, /\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g, ([, page, anchor]) => isDead(page!, anchor))
+  assert.deepEqual(broken, [])
+})
+
+test('pages for users name no test suites and no commits', () => {
+  const forUsers = pages.filter(path => /^docs\/(?!internals\/)|^(README|CHANGELOG)/.test(path))
+  const commits = Object.values(RELEASE_COMMITS).map(commit => commit.slice(0, 7))
+  const pattern = new RegExp(['npm run (-s )?(compat|sim|bench|chaos|crash|fuzz|vectors)', ...commits].join('|'), 'g')
+  assert.deepEqual(findAll(forUsers, pattern), [], 'Move it to docs/internals/, or name the version.')
+})
+
+test('each suite is in the manual and in .ci/run --long, and the nightly workflow runs its part', () => {
+  const namesIn = (path: string, pattern: RegExp) => new Set([...textOf(path).matchAll(pattern)].map(match => match[1]))
+  const suites = namesIn('test/compat/main.ts', /^ {2}'?([\w-]+)'?: \w+Main,$/gm)
+  assert.deepEqual(namesIn('.ci/run', /\b(?:both|long) compat (\w[\w-]*)/g), suites)
+  assert.deepEqual(namesIn('docs/internals/development.md', /npm run compat -- (\w[\w-]*)/g), suites)
+  const nightly = /part: \[(.*)\]/.exec(textOf('.github/workflows/nightly.yml'))![1]!.split(', ')
+  assert.deepEqual(new Set([...nightly, 'kubernetes']), namesIn('.ci/run', /^part_(\w+)\(\)/gm))
 })
 
 /** Headings as GitHub turns them into anchors. */
 function anchorsOf(text: string): string[] {
-  return [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
+  return [...text.replace(/^```[\s\S]*?^```/gm, '').matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
     heading!
       .toLowerCase()
       .replace(/[^\w\- ]/g, '')
