@@ -46,8 +46,13 @@ export interface Broker {
   readonly listeners: readonly BoundListener[]
 }
 
+export interface BrokerHooks {
+  /** Called when the node has started, and when it has stopped or was abandoned: see `isServing`. */
+  readonly onRun?: (broker: Broker) => void
+}
+
 /** Creates a node. `start` starts it. */
-export function createBroker(configured: BrokerConfig, ports: BrokerPorts): Broker {
+export function createBroker(configured: BrokerConfig, ports: BrokerPorts & BrokerHooks): Broker {
   const config = withinMemory(configured, ports)
   let fail: (error: Error) => void = () => {}
   const failed = new Promise<Error>(resolve => {

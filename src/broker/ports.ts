@@ -4,11 +4,8 @@ import type { SystemProperties } from '../config/system-properties.js'
 import type { RebalanceListener } from '../coordinator/group/group-turn.js'
 import type { BrokerLoggers } from '../handlers/support/broker-loggers.js'
 import type { ObjectStore } from '../object-store/object-store.js'
-import type { BatchThreads } from '../replication/batch-jobs.js'
-import type { Clock, Logger, Network, Random } from '../runtime/ports.js'
-import type { Web } from '../security/sasl/ports.js'
+import type { BatchThreads, Clock, Logger, Network, Random, Web } from '../runtime/ports.js'
 import type { RequestTap } from '../server/request-tap.js'
-import type { Broker } from './create-broker.js'
 
 /** Everything outside the broker that it uses. */
 export interface BrokerPorts {
@@ -30,8 +27,6 @@ export interface BrokerPorts {
   readonly tap?: RequestTap
   /** For the traces of test controls. */
   readonly onRebalance?: RebalanceListener
-  /** Called when the node has started, and when it has stopped or was abandoned: see `isServing`. */
-  readonly onRun?: (broker: Broker) => void
   /** Requests to an OAuth provider. Only nodes with SASL need it. */
   readonly web?: Web
   /** Opens the store of tiered storage that the options name, without a request to it. */

@@ -1,12 +1,6 @@
 import { type BatchJob, completeJob, type JobOutcome, jobSteps, type RunBatchJob } from '#protocol/records/jobs.js'
-import type { Logger } from '../runtime/ports.js'
+import type { BatchThreads, Logger } from '../runtime/ports.js'
 import type { WorkBudget } from '../runtime/work-budget.js'
-
-/** The port for the threads that run jobs on batches. */
-export interface BatchThreads {
-  /** Runs the steps of a job on a copy of its bytes. Rejects if the thread cannot start or has failed. */
-  attempt(job: BatchJob, isHuge: boolean): Promise<JobOutcome>
-}
 
 /**
  * Returns the function that runs jobs on the threads. Without threads, as in the simulator, or if they fail, the steps

@@ -1,5 +1,5 @@
 import { OWN_SESSION, type Session } from '../security/session.js'
-import type { Login } from '../server/login.js'
+import type { Login } from './login.js'
 
 /** The connection id of requests that a node sends to itself. */
 export const OWN_PROCESS = -1

@@ -3,6 +3,8 @@
  * own. The storage layer declares `Disk` (storage/disk.ts).
  */
 
+import type { BatchJob, JobOutcome } from '#protocol/records/jobs.js'
+
 export type { Logger } from './logger.js'
 
 /** A duration or a point in time, in milliseconds. */
@@ -172,3 +174,36 @@ export interface Network {
 }
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal'
+
+export interface WebRequest {
+  readonly url: URL
+  readonly headers: Readonly<Record<string, string>>
+  /** By default POST with a body, and GET without. */
+  readonly method?: string
+  readonly body: string | null
+  /** Null for the defaults of Node.js. */
+  readonly tls: TlsSettings | null
+  readonly connectTimeoutMs: Millis
+  /** From the connection to the end of the response. */
+  readonly readTimeoutMs: Millis
+  readonly bytesMax: number
+  readonly signal: AbortSignal
+}
+
+export interface WebResponse {
+  readonly status: number
+  readonly body: Buffer
+}
+
+/** The port for requests to an OAuth provider. It does not follow redirects. */
+export interface Web {
+  request(request: WebRequest): Promise<WebResponse>
+  /** Waits before a retry, or until `signal`. Unlike a timer of `Clock`, it keeps a starting process alive. */
+  pause(ms: Millis, signal: AbortSignal): Promise<void>
+}
+
+/** The port for the threads that run jobs on batches. */
+export interface BatchThreads {
+  /** Runs the steps of a job on a copy of its bytes. Rejects if the thread cannot start or has failed. */
+  attempt(job: BatchJob, isHuge: boolean): Promise<JobOutcome>
+}

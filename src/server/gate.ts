@@ -1,4 +1,5 @@
 import type { SecurityProtocol } from '../config/listeners.js'
+import { Login } from '../request/login.js'
 import type { OnceLog } from '../runtime/once-log.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Connection, Millis } from '../runtime/ports.js'
@@ -6,7 +7,6 @@ import type { Principal } from '../security/principal.js'
 import type { ListenerMechanisms } from '../security/sasl/mechanism.js'
 import { anonymousSession } from '../security/session.js'
 import type { ServerConnection } from './connection.js'
-import { Login } from './login.js'
 import { PendingLogins, pendingBytesMax } from './pending-logins.js'
 
 export interface ListenerTls {

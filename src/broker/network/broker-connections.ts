@@ -16,7 +16,7 @@ export interface BrokerConnectionParts {
 }
 
 /** Creates connections to the other brokers for one purpose. The caller must subscribe the result to the metadata. */
-export function connectBrokers(parts: BrokerConnectionParts, clientId: string): ConnectedBrokers {
+export function connectBrokers(parts: BrokerConnectionParts, clientId: string, callsMax = CALLS_MAX): ConnectedBrokers {
   const { image, ports, ownRequests } = parts
   const config = parts.config()
   const { nodeId, interBrokerListenerName } = config.node
@@ -32,6 +32,6 @@ export function connectBrokers(parts: BrokerConnectionParts, clientId: string): 
     connectTimeoutMs: config.get('socket.connection.setup.timeout.ms'),
     requestTimeoutMs: config.get('request.timeout.ms'),
     idleMs: idleMs < 0 ? Infinity : idleMs,
-    callsMax: CALLS_MAX,
+    callsMax,
   })
 }

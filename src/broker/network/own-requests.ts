@@ -5,49 +5,46 @@ import { Reader } from '#protocol/reader.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import { brokerHandlers } from '../../handlers/broker.js'
-import { type BrokerClients, ConnectedBrokers, OWN_CLIENT_ID } from '../../peers/broker-clients.js'
+import { type BrokerClients, OWN_CLIENT_ID } from '../../peers/broker-clients.js'
+import type { LocalRequests } from '../../peers/controller-channel.js'
 import { type ServedApi, servedApis } from '../../request/api-table.js'
 import { ownRequestContext } from '../../request/request-context.js'
 import { RequestRunner } from '../../request/request-runner.js'
-import type { NodeParts } from '../node-parts.js'
+import type { Network } from '../../runtime/ports.js'
+import type { Turn } from '../../runtime/turn.js'
+import { type BrokerConnectionParts, connectBrokers } from './broker-connections.js'
 import { OwnChannel } from './own-channel.js'
 import type { NodeServices } from './serving.js'
 
 /** The maximum number of requests in progress to one other broker. */
 const CALLS_MAX = 10_000
 
+export interface OwnRequestsParts extends Omit<BrokerConnectionParts, 'ownRequests'> {
+  readonly toBrokers: Network
+  readonly turn: Turn
+}
+
 /**
  * Sends requests with the permissions of this node: to other brokers on the listener for brokers, and to this broker
  * without a connection. Those pass no dispatcher, so quotas, faults, traces and request metrics do not see them.
  */
 export class OwnRequests {
-  readonly #parts: NodeParts
+  readonly #parts: OwnRequestsParts
   readonly #services: NodeServices
   readonly #served: readonly (ServedApi<NodeServices> | undefined)[]
   readonly #runner: RequestRunner
   readonly #brokers: BrokerClients
   readonly #inProgress = new Set<OwnChannel>()
 
-  constructor(parts: NodeParts, services: NodeServices) {
-    const config = parts.config()
-    const idleMs = config.get('connections.max.idle.ms')
+  constructor(parts: OwnRequestsParts, services: NodeServices) {
     this.#parts = parts
     this.#services = services
-    this.#served = servedApis<NodeServices>(parts.broker === null ? [] : brokerHandlers, 'broker', false)
+    const handlers = parts.config().node.roles.broker ? brokerHandlers : []
+    this.#served = servedApis<NodeServices>(handlers, 'broker', false)
     this.#runner = new RequestRunner(parts.ports.logger.child({ component: 'server' }))
-    this.#brokers = new ConnectedBrokers({
-      nodeId: config.node.nodeId,
-      local: { call: (api, request) => this.#callHere(api, request) },
-      image: parts.image,
-      interBrokerListener: config.node.interBrokerListenerName.toUpperCase(),
-      network: parts.toBrokers,
-      clock: parts.ports.clock,
-      clientId: OWN_CLIENT_ID,
-      connectTimeoutMs: config.get('socket.connection.setup.timeout.ms'),
-      requestTimeoutMs: config.get('request.timeout.ms'),
-      idleMs: idleMs < 0 ? Infinity : idleMs,
-      callsMax: CALLS_MAX,
-    })
+    const ports = { ...parts.ports, network: parts.toBrokers }
+    const ownRequests: LocalRequests = { call: (api, request) => this.#callHere(api, request) }
+    this.#brokers = connectBrokers({ ...parts, ports, ownRequests }, OWN_CLIENT_ID, CALLS_MAX)
   }
 
   call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {

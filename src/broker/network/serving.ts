@@ -9,7 +9,6 @@ import type { ConnectionRates } from '../../security/quota/connection-rates.js'
 import { Dispatcher } from '../../server/dispatcher.js'
 import { Server, type ServerLimits } from '../../server/server.js'
 import type { NodeIdentity } from '../directories/identity.js'
-import type { NodeParts } from '../node-parts.js'
 import type { BrokerPorts } from '../ports.js'
 import type { AddressOverrides } from './address-overrides.js'
 import type { NodeSecurity } from './security.js'
@@ -51,7 +50,7 @@ export function withinMemory(config: BrokerConfig, { requestBytesMax, logger }: 
 }
 
 /** Creates the server and its dispatcher. New connections wait until `updateLimits(limitsOf(config, overrides))`. */
-export function openServer(parts: ServingParts): Pick<NodeParts, 'server' | 'dispatcher'> {
+export function openServer(parts: ServingParts): { server: Server; dispatcher: Dispatcher<NodeServices> } {
   const { ports, turn, pool, budget, services, config } = parts
   const { clock, logger, network } = ports
   const { roles } = config.node

@@ -1,5 +1,3 @@
-import type { FetchRequestData } from '../../replication/fetch/fetch-request.js'
-import type { TopicIndex } from '../../replication/topic-index.js'
 import type { RequestContext } from '../../request/request-context.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import { type Group, rulesOf } from './group-types.js'
@@ -15,6 +13,18 @@ export interface MemberConnectionsParts {
   readonly groupOf: (groupId: string) => Group | undefined
   readonly topics: TopicView
   readonly remove: (groupId: string, memberId: string) => void
+}
+
+/** The fields of a Fetch request that tell which partitions a consumer reads. */
+interface SeenFetch {
+  readonly replicaId: number
+  readonly sessionEpoch: number
+  readonly partitions: readonly { readonly topic: { readonly name: string } | undefined; readonly index: number }[]
+  readonly forgotten: readonly { readonly topicName: string; readonly topicId: string; readonly index: number }[]
+}
+
+interface TopicNames {
+  byId(topicId: string): { readonly name: string } | undefined
 }
 
 interface Watched {
@@ -107,7 +117,7 @@ export class MemberConnections {
     this.onRequest(groupId, memberId, connection, !this.#members.has(memberKey(groupId, memberId)))
   }
 
-  onFetch(request: FetchRequestData, connection: ClientConnection, topics: TopicIndex): void {
+  onFetch(request: SeenFetch, connection: ClientConnection, topics: TopicNames): void {
     if (request.replicaId >= 0) return
     const fetching = this.#fetching.get(connection.connectionId) ?? this.#watchFetching(connection)
     const { partitions } = fetching

@@ -1,5 +1,5 @@
 import type { BatchJob, JobOutcome } from '#protocol/records/jobs.js'
-import type { BatchThreads } from '../../replication/batch-jobs.js'
+import type { BatchThreads } from '../ports.js'
 import { JobThread, type Pack, scriptBeside } from './job-thread.js'
 
 export type SizedJob = BatchJob & { readonly isHuge: boolean }

@@ -1,7 +1,6 @@
 import type { ClientRequest } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Web, WebRequest, WebResponse } from '../../security/sasl/ports.js'
-import type { TlsSettings } from '../ports.js'
+import type { TlsSettings, Web, WebRequest, WebResponse } from '../ports.js'
 import { connectionLookup } from './name-lookups.js'
 import { pause } from './pause.js'
 import { startTimer } from './real-time.js'

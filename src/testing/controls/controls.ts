@@ -1,5 +1,5 @@
 import { RefusedError } from '../../base/errors.js'
-import { type Broker, createBroker } from '../../broker/create-broker.js'
+import { type Broker, type BrokerHooks, createBroker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { keepProcessAlive } from '../../runtime/node/real-time.js'
@@ -93,7 +93,7 @@ export class Controls {
   }
 
   /** Creates a node that the controls work on. Start it with `lifecycle.start`. */
-  createBroker(config: BrokerConfig, ports: BrokerPorts): Broker {
+  createBroker(config: BrokerConfig, ports: BrokerPorts & BrokerHooks): Broker {
     const { nodeId, quorumVoters } = config.node
     return createBroker(config, this.#traffic.portsOf(nodeId, this.lifecycle.portsOf(config, ports), quorumVoters))
   }

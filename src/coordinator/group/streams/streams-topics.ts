@@ -1,6 +1,6 @@
-import type { TopicClient, TopicMaker } from '../../controller/internal-topics.js'
-import type { InternalTopic } from '../../coordinator/group/streams/topology.js'
-import type { Clock, Millis } from '../../runtime/ports.js'
+import type { TopicClient, TopicMaker } from '../../../controller/internal-topics.js'
+import type { Clock, Millis } from '../../../runtime/ports.js'
+import type { InternalTopic } from './topology.js'
 
 /** Beyond this number, the oldest failure is forgotten, and its topic is tried again earlier. */
 const FAILURES_MAX = 1000
