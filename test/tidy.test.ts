@@ -1,10 +1,14 @@
 /** The rules of the house that a program can check. Every message names the remedy. */
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { posix } from 'node:path'
 import { test } from 'node:test'
 
 const LINE_LENGTH_MAX = 120
 const FUNCTION_LINES_MAX = 70
+const FOLDER_FILES_MAX = 40
+/** A subfolder with this many source files needs a README of its own. */
+const INTRODUCED_FILES_MIN = 8
 /** A message or an address may be as long as it is: the formatter does not break it either. */
 const LONG_TEXT = /https?:|'[^']{80,}'|`[^`]{80,}`/
 
@@ -22,7 +26,6 @@ const WORLD = [
   /^src\/services\/registry\/schema-worker\.ts$/,
   /^src\/testing\/(?!controls\/)/,
   /^src\/main\.ts$/,
-  /^test\//,
 ]
 const WORLD_WORDS =
   /\bDate\.(now|UTC|parse)\b|\bnew Date\b|\bperformance\b|\bMath\.random\b|\bset(Timeout|Interval|Immediate)\b|\bprocess\./
@@ -36,42 +39,41 @@ const MAY_IMPORT: Record<Layer, readonly RegExp[]> = {
   storage: [/^#protocol\/records\//],
   src: [/^#protocol\//, /^#storage\//],
 }
-/**
- * The folders of `src`, lowest first: a folder imports values only from those before it. Types may come from anywhere.
- * See docs/internals/architecture.md.
- */
+/** The folders of `src`, lowest first. A folder imports only from folders before it, even types: see src/README.md. */
 const FOLDERS = [
+  // The node.
   'config',
   'runtime',
   'base',
   'metadata',
   'security',
-  'coordinator',
   'planner',
-  'controller',
-  'peers',
-  'raft',
-  'request',
   'object-store',
+  'peers',
+  'request',
+  'raft',
+  'controller',
+  'coordinator',
   'replication',
   'share-delivery',
   'telemetry',
   'handlers',
   'server',
   'broker',
+  // Around the node.
   'kafka-client',
-  'services/metrics',
-  'services/http',
   'serde/formats',
-  'services/registry',
   'serde',
   'tools/balance',
-  'tools/backup',
   'tools/doctor',
+  'tools/backup',
+  'services/metrics',
+  'services/http',
+  'services/registry',
   'services/trace',
-  'testing/controls',
   'services/console',
   'services/node-servers.ts',
+  'testing/controls',
   'testing',
   'index.ts',
   'testing/runners',
@@ -110,6 +112,12 @@ const all = [...layers, ...page, ...tests]
 
 function importsOf(source: Source): string[] {
   return [...source.text.matchAll(/(?:from|import)\s*\(?\s*'([^']+)'/g)].map(match => match[1]!)
+}
+
+/** The file that an import names, without its extension. A package keeps its name. */
+function resolveImport(source: Source, path: string): string {
+  const target = path.startsWith('.') ? posix.join(source.path, '..', path) : path.replace(/^#/, '')
+  return target.replace(/\.[jt]sx?$/, '')
 }
 
 /** Relative paths from which a file imports or exports more than types. */
@@ -157,22 +165,34 @@ test('layers import only what lies below them, and say so in the path', () => {
   )
 })
 
-test('folders of src depend on each other in one direction, except for types', () => {
-  const problems: string[] = []
-  for (const source of layers.filter(candidate => candidate.path.startsWith('src/'))) {
-    const folder = folderOf(source.path)
-    if (!FOLDERS.includes(folder)) problems.push(`${source.path}: add ${folder} to FOLDERS`)
-    for (const path of valueImportsOf(source)) {
-      const target = new URL(path, `file:///${source.path}`).pathname.slice(1).replace(/\.js$/, '.ts')
-      const targetFolder = folderOf(target)
-      if (FOLDERS.indexOf(targetFolder) > FOLDERS.indexOf(folder)) problems.push(`${source.path} imports ${target}`)
-    }
+/** Finds the imports, of any kind, that name a later entry of FOLDERS. */
+function findUpwardImports(source: Source): string[] {
+  const rank = (path: string) => FOLDERS.indexOf(folderOf(path))
+  return importsOf(source)
+    .map(path => `${resolveImport(source, path)}.ts`)
+    .filter(target => target.startsWith('src/') && rank(target) > rank(source.path))
+    .map(target => `${source.path} imports ${target}`)
+}
+
+test('the search for upward imports sees types, exports and dynamic imports, also in subfolders', () => {
+  const find = (text: string) => findUpwardImports(sourceOf('src/kafka-client/admin/a.ts', text))
+  for (const start of ['import { b } from', 'import type { B } from', 'export { b } from', 'await import(']) {
+    assert.deepEqual(find(`${start} '../../cli/b.js'`), ['src/kafka-client/admin/a.ts imports src/cli/b.ts'])
+    assert.deepEqual(find(`${start} '../../base/b.js'`), [])
   }
-  expectNone(problems, 'Pass it to the constructor instead; src/broker connects the parts. Or import only its type.')
 })
 
-/** Cycles of value imports, each as the list of its files. Every knot of files has at least one in the result. */
-function importCycles(sources: readonly Source[]): string[][] {
+test('folders of src depend on each other in one direction, types included', () => {
+  const sources = layers.filter(({ path }) => path.startsWith('src/'))
+  assert.deepEqual(new Set(sources.map(({ path }) => folderOf(path))), new Set(FOLDERS))
+  expectNone(
+    sources.flatMap(findUpwardImports),
+    'Move what both need to the earlier folder, or declare an interface there and pass the object in.',
+  )
+})
+
+/** Cycles of imports, each as the list of its files. Every knot of files has at least one in the result. */
+function importCycles(sources: readonly Source[], listImports = valueImportsOf): string[][] {
   const byStem = new Map(sources.map(source => [source.path.replace(/\.tsx?$/, ''), source]))
   const cycles: string[][] = []
   const finished = new Set<Source>()
@@ -182,8 +202,8 @@ function importCycles(sources: readonly Source[]): string[][] {
       cycles.push([...importers.slice(importers.indexOf(source)), source].map(({ path }) => path))
       return
     }
-    for (const path of valueImportsOf(source)) {
-      const target = byStem.get(new URL(path, `file:///${source.path}`).pathname.slice(1).replace(/\.[jt]sx?$/, ''))
+    for (const path of listImports(source)) {
+      const target = byStem.get(resolveImport(source, path))
       if (target !== undefined) visit(target, [...importers, source])
     }
     finished.add(source)
@@ -209,6 +229,16 @@ test('no file imports values from itself through other files', () => {
   )
 })
 
+test('the files of src/broker form no cycle, not even by types or dynamic imports', () => {
+  const findCycles = (sources: Source[]) => importCycles(sources, importsOf).map(cycle => cycle.join(' -> '))
+  const tied = [sourceOf('a.ts', "import type { B } from './b.js'"), sourceOf('b.ts', "await import('./a.js')")]
+  assert.deepEqual(findCycles(tied), ['a.ts -> b.ts -> a.ts'])
+  expectNone(
+    findCycles(layers.filter(({ path }) => path.startsWith('src/broker/'))),
+    'Let the part declare what it needs, instead of importing the type of the whole node.',
+  )
+})
+
 /** Files whose exports are used although no import names them. */
 const ENTRIES = [
   // Entries of the package, and programs that use it.
@@ -226,8 +256,7 @@ function unusedExports(sources: readonly Source[]): string[] {
   for (const source of sources) {
     const names = new Set(source.text.replace(/^\s*(\/\/|\/?\*).*$/gm, '').match(/[\w$]+/g))
     for (const path of importsOf(source).filter(path => /^[.#]/.test(path))) {
-      const target = path.startsWith('#') ? path.slice(1) : new URL(path, `file:///${source.path}`).pathname.slice(1)
-      const stem = target.replace(/\.js$/, '')
+      const stem = resolveImport(source, path)
       if (!namesByStem.has(stem)) namesByStem.set(stem, [])
       namesByStem.get(stem)!.push(names)
     }
@@ -270,18 +299,18 @@ test('clients build Fetch, ListOffsets and Produce requests in one place', () =>
   expectNone(problems, 'Use src/kafka-client/leader-requests.ts.')
 })
 
-test('the client knows nothing of its users, not even their types', () => {
-  const users = FOLDERS.slice(FOLDERS.indexOf('kafka-client') + 1)
-  const problems = layers
-    .filter(({ path }) => path.startsWith('src/kafka-client/'))
-    .filter(source => importsOf(source).some(path => users.some(folder => path.startsWith(`../${folder}/`))))
-    .map(({ path }) => path)
-  expectNone(problems, 'Declare what the client needs in src/kafka-client, and let its users pass that in.')
-})
-
 test('the page of the console has no code of the server', () => {
   const problems = page.filter(({ text }) => /^import (?!type )[^']*'(#|node:)/m.test(text)).map(({ path }) => path)
   expectNone(problems, 'Import only types.')
+})
+
+test('every exception in this file still applies to some file', () => {
+  const unused = unusedExports(all)
+  const stale = [
+    ...WORLD.filter(pattern => !layers.some(({ path }) => pattern.test(path))),
+    ...ENTRIES.filter(pattern => !unused.some(problem => pattern.test(problem))),
+  ]
+  expectNone(stale.map(String), 'Correct the path, or remove the exception.')
 })
 
 test('the world is touched only through ports', () => {
@@ -391,4 +420,61 @@ test('every test stands where its subject stands', () => {
       return ![...subjects].some(known => known.startsWith(`${folder}/`))
     })
   expectNone(problems, 'test/<path of the subject>.test.ts')
+})
+
+/** Lists the folders that contain these sources, directly or in a subfolder. */
+function listFolders(sources: readonly Source[]): string[] {
+  const parents = (path: string) => [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index))
+  return [...new Set(sources.flatMap(({ path }) => parents(path)))]
+}
+
+function listFiles(folder: string): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap(entry => (entry.isFile() ? [entry.name] : []))
+}
+
+test('folders are small enough to see, except the tables of messages and handlers', () => {
+  const problems = listFolders(all)
+    .filter(folder => !/^(test\/)?(protocol\/messages|src\/handlers)$/.test(folder))
+    .filter(folder => listFiles(folder).length > FOLDER_FILES_MAX)
+    .map(folder => `${folder} has ${listFiles(folder).length} files (at most ${FOLDER_FILES_MAX})`)
+  expectNone(problems, 'Make subfolders by subject, or merge small files.')
+})
+
+const productFolders = listFolders([...layers, ...page])
+const introductions = new Map(
+  productFolders
+    .filter(folder => existsSync(`${folder}/README.md`))
+    .map(folder => [folder, readFileSync(`${folder}/README.md`, 'utf8')]),
+)
+
+test('every folder has an introduction', () => {
+  const problems: string[] = []
+  for (const folder of productFolders.filter(folder => !introductions.has(folder))) {
+    const isTop = /^(src\/)?[^/]+$/.test(folder)
+    const isLarge = listFiles(folder).filter(name => /\.tsx?$/.test(name)).length >= INTRODUCED_FILES_MIN
+    const above = [...introductions.keys()].filter(other => folder.startsWith(`${other}/`))
+    const nearest = above.sort().at(-1)
+    if (isTop || isLarge || nearest === undefined) problems.push(`${folder} has no README.md`)
+    else if (!new RegExp(`[\`/]${posix.basename(folder)}/\``).test(introductions.get(nearest)!)) {
+      problems.push(`${nearest}/README.md does not name \`${posix.relative(nearest, folder)}/\``)
+    }
+  }
+  expectNone(problems, 'Describe the problem, the terms, and the two or three types to know.')
+})
+
+test('the files, folders and types that an introduction names exist', () => {
+  const words = new Set(all.flatMap(({ text }) => text.replace(/^\s*(\/\/|\/?\*).*$/gm, '').match(/\b[A-Z]\w+/g) ?? []))
+  const paths = [...all.map(({ path }) => `/${path}`), ...listFolders(all).map(folder => `/${folder}/`)]
+  const problems: string[] = []
+  for (const [folder, text] of introductions) {
+    for (const [name] of text.matchAll(/(?<=`)[a-z\d./-]+(\.tsx?|\/)(?=`)/g)) {
+      const exists =
+        existsSync(`${folder}/${name}`) || existsSync(name) || paths.some(path => path.endsWith(`/${name}`))
+      if (!exists) problems.push(`${folder}/README.md: ${name}`)
+    }
+    for (const [name] of text.matchAll(/(?<=`)[A-Z][a-z]\w*(?=(\.#?\w+)?`)/g)) {
+      if (!words.has(name)) problems.push(`${folder}/README.md: ${name}`)
+    }
+  }
+  expectNone(problems, 'Use the current name.')
 })
