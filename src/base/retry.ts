@@ -3,6 +3,7 @@ import { pause } from '../runtime/node/pause.js'
 import { now } from '../runtime/node/real-time.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
+import { BackOff, type BackOffPolicy, steadily } from './back-off.js'
 
 /** The time that is left for some work. Several retries can share it. */
 export class Deadline {
@@ -30,15 +31,8 @@ export class Deadline {
   }
 }
 
-/** The pauses between attempts. Each is `factor` times as long as the one before, up to `maxMs`. */
-export interface BackOff {
-  readonly firstMs: Millis
-  readonly factor: number
-  readonly maxMs: Millis
-}
-
 export interface RetryPolicy {
-  readonly backOff: BackOff
+  readonly backOff: BackOffPolicy
   /** Whether another attempt may succeed after this error. */
   isTemporary(error: unknown): boolean
   /** By default, only the deadline limits the attempts. */
@@ -55,13 +49,13 @@ export interface RetryPolicy {
 export class Retry {
   readonly deadline: Deadline
   readonly #policy: RetryPolicy
+  readonly #backOff: BackOff
   #failures = 0
-  #pauseMs: Millis
 
   constructor(deadline: Deadline, policy: RetryPolicy) {
     this.deadline = deadline
     this.#policy = policy
-    this.#pauseMs = policy.backOff.firstMs
+    this.#backOff = new BackOff(policy.backOff)
   }
 
   /** Repeats `attempt` until it succeeds. It does not interrupt an attempt, so each must limit its own time. */
@@ -98,10 +92,9 @@ export class Retry {
 
   /** The next pause of the back-off. */
   async pause(): Promise<void> {
-    const { backOff, signal } = this.#policy
+    const { signal } = this.#policy
     const { clock } = this.deadline
-    const pauseMs = this.#pauseMs
-    this.#pauseMs = Math.min(pauseMs * backOff.factor, backOff.maxMs)
+    const pauseMs = this.#backOff.next()
     if (signal?.aborted) return
     if (clock === null) return await pause(pauseMs, signal)
     let wake = (): void => {}
@@ -112,10 +105,6 @@ export class Retry {
     await pauseUntil(clock, clock.now() + pauseMs, signal && aborted)
     signal?.removeEventListener('abort', wake)
   }
-}
-
-export function steadily(pauseMs: Millis): BackOff {
-  return { firstMs: pauseMs, factor: 1, maxMs: pauseMs }
 }
 
 const NOT_DONE = Symbol('not done')

@@ -7,6 +7,7 @@ import {
   loadCompression,
 } from '#protocol/records/compression/compression.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import { BackOff, doubling } from '../base/back-off.js'
 import type { Ticket } from '../runtime/machine.js'
 import { Mailbox } from '../runtime/mailbox.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
@@ -75,8 +76,7 @@ interface Held<Response> {
 
 /** The most commands that may wait for the shard to be loaded. */
 const AFTER_LOAD_MAX = 1000
-const RETRY_MS_MIN = 100
-const RETRY_MS_MAX = 10_000
+const BACK_OFF = doubling(100, 10_000)
 
 /** The driver of one shard. Only `#turn` and `#activate` call `step` of the machine, never while it is running. */
 export class Shard<Command, Response, Rec extends ShardRecord> {
@@ -89,7 +89,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   #machine: ShardMachine<Command, Response, Rec> | null = null
   /** Changes when the machine is dropped, so that callbacks for the old machine have no effect. */
   #life = 0
-  #retryMs = RETRY_MS_MIN
+  readonly #backOff = new BackOff(BACK_OFF)
 
   #lastTicket: Ticket = 0
   readonly #waiting = new Map<Ticket, Waiter<Response>>()
@@ -274,14 +274,14 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     this.#drop(code)
     this.#state = 'loading'
     const { clock } = this.#ports
+    const pauseMs = this.#backOff.next()
     this.#timer = {
-      at: clock.now() + this.#retryMs,
-      timer: clock.at(clock.now() + this.#retryMs, () => {
+      at: clock.now() + pauseMs,
+      timer: clock.at(clock.now() + pauseMs, () => {
         this.#timer = null
         this.#load()
       }),
     }
-    this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX)
   }
 
   #drop(code: ErrorCode): void {
@@ -485,7 +485,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     this.#log.whenCommitted(endOffset, () => {
       if (life !== this.#life || endOffset <= this.#committedOffset) return
       this.#committedOffset = endOffset
-      this.#retryMs = RETRY_MS_MIN
+      this.#backOff.reset()
       this.#release()
     })
   }

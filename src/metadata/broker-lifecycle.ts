@@ -1,6 +1,7 @@
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import type { BrokerRegistrationRequest, BrokerRegistrationResponse } from '#protocol/messages/broker-registration.js'
+import { BackOff, backOffMs, doubling } from '../base/back-off.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
 import { encodeLogEnds, type LogEnds } from './log-ends-tag.js'
 
@@ -46,10 +47,10 @@ export interface BrokerLifecycleParts {
  */
 export type LifecycleState = 'idle' | 'registering' | 'fenced' | 'running' | 'stopping' | 'stopped'
 
-const retryMsMin: Millis = 10
+const BACK_OFF = doubling(10)
 const registrationRetryMsMax: Millis = 1000
 /** Delay before the second heartbeat of a controlled shutdown. It doubles with each further one. */
-const stopRetryMs: Millis = 20
+const STOP_BACK_OFF = doubling(20)
 
 /**
  * The broker's side of registration, heartbeats and controlled shutdown. Only one request is in flight. After a change
@@ -73,7 +74,7 @@ export class BrokerLifecycle {
   #again = false
   #timer: Timer | null = null
   #stopTimer: Timer | null = null
-  #retryMs: Millis = retryMsMin
+  readonly #backOff = new BackOff(BACK_OFF)
   #stopAttempts = 0
   #giveUpAt: Millis = Number.POSITIVE_INFINITY
   #onRunning: (() => void)[] = []
@@ -165,7 +166,7 @@ export class BrokerLifecycle {
 
   /** The active controller changed: retry immediately. */
   controllerChanged(): void {
-    this.#retryMs = retryMsMin
+    this.#backOff.reset()
     this.#sendSoon()
   }
 
@@ -259,9 +260,9 @@ export class BrokerLifecycle {
     this.#epoch = brokerEpoch ?? -1
     this.#state = this.#wantsStop ? 'stopping' : 'fenced'
     this.#giveUpAt = Number.POSITIVE_INFINITY
-    this.#retryMs = retryMsMin
+    this.#backOff.reset()
     logger.info({ brokerEpoch, incarnationId: request.incarnationId }, 'broker registered')
-    if (this.#isReplaced()) return this.#backOff(registrationRetryMsMax)
+    if (this.#isReplaced()) return this.#backOff.next(registrationRetryMsMax)
     this.#again = true
     return 0
   }
@@ -285,7 +286,7 @@ export class BrokerLifecycle {
     logEnds?.confirm(logs)
     if (this.#state === 'stopping') {
       if (response.shouldShutDown) this.#end(true)
-      return Math.min(stopRetryMs * 2 ** this.#stopAttempts++, heartbeatIntervalMs)
+      return Math.min(backOffMs(STOP_BACK_OFF, this.#stopAttempts++), heartbeatIntervalMs)
     }
     if (this.#state !== 'fenced' && this.#state !== 'running') return heartbeatIntervalMs
     if (!response.isFenced) {
@@ -295,11 +296,11 @@ export class BrokerLifecycle {
     this.#state = 'fenced'
     if (logs.damaged.length > 0) return 0
     // The controller unfences the broker as soon as its metadata is up to date, so ask again soon.
-    return wantsUnfence ? this.#backOff(heartbeatIntervalMs) : heartbeatIntervalMs
+    return wantsUnfence ? this.#backOff.next(heartbeatIntervalMs) : heartbeatIntervalMs
   }
 
   #becomeRunning(): void {
-    this.#retryMs = retryMsMin
+    this.#backOff.reset()
     if (this.#state === 'running') return
     this.#state = 'running'
     this.#parts.logger.info({ brokerEpoch: this.#epoch }, 'broker unfenced')
@@ -323,13 +324,7 @@ export class BrokerLifecycle {
     const level = this.#lastFailure === reason ? 'debug' : isRefusal ? 'warn' : 'info'
     this.#lastFailure = reason
     logger[level]({ reason, detail }, `broker ${what} failed, retrying`)
-    return this.#backOff(this.#state === 'registering' ? registrationRetryMsMax : heartbeatIntervalMs)
-  }
-
-  #backOff(longest: Millis): Millis {
-    const pauseMs = Math.min(this.#retryMs, longest)
-    this.#retryMs = Math.min(this.#retryMs * 2, longest)
-    return pauseMs
+    return this.#backOff.next(this.#state === 'registering' ? registrationRetryMsMax : heartbeatIntervalMs)
   }
 
   #end(released: boolean): void {

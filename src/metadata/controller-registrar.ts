@@ -3,6 +3,7 @@ import type {
   ControllerRegistrationRequest,
   ControllerRegistrationResponse,
 } from '#protocol/messages/controller-registration.js'
+import { BackOff, doubling } from '../base/back-off.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
 import type { MetadataDelta, MetadataSubscriber } from './delta.js'
 import type { MetadataImage } from './image.js'
@@ -22,8 +23,7 @@ export interface ControllerRegistrarParts {
   readonly logger: Logger
 }
 
-const retryMsMin: Millis = 100
-const retryMsMax: Millis = 120_000
+const BACK_OFF = doubling(100, 120_000)
 /** How often a controller that was unregistered checks whether it has become a voter again. */
 const unregisteredCheckMs: Millis = 1000
 /** Two processes with one node id replace each other's registration. Without a pause, they would flood the log. */
@@ -41,7 +41,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
   #inFlight = false
   #wasRegistered = false
   #timer: Timer | null = null
-  #retryMs = retryMsMin
+  readonly #backOff = new BackOff(BACK_OFF)
   #nextContestAt: Millis = -Infinity
   #closed = false
 
@@ -58,7 +58,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
 
   /** The active controller changed. */
   controllerChanged(): void {
-    this.#retryMs = retryMsMin
+    this.#backOff.reset()
     this.#check()
   }
 
@@ -94,8 +94,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
       this.#inFlight = false
       if (this.#closed) return
       // The new registration should appear in the metadata soon. If it does not, register again.
-      this.#timer = clock.at(clock.now() + (registered ? retryMsMax : this.#retryMs), () => this.#check())
-      if (!registered) this.#retryMs = Math.min(this.#retryMs * 2, retryMsMax)
+      this.#timer = clock.at(clock.now() + (registered ? BACK_OFF.maxMs : this.#backOff.next()), () => this.#check())
     })
   }
 

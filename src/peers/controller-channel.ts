@@ -1,5 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import { backOffMs, doubling } from '../base/back-off.js'
 import type { Clock, Logger, Millis, Network, Timer } from '../runtime/ports.js'
 import { PeerError } from './peer.js'
 import { UnsupportedVersionError, VersionedPeer } from './versioned-peer.js'
@@ -48,8 +49,7 @@ export interface QuorumControllerChannelParts {
   readonly callsMax: number
 }
 
-const RETRY_MS_MIN: Millis = 10
-const RETRY_MS_MAX: Millis = 200
+const BACK_OFF = doubling(10, 200)
 /** How long the connection to a former controller stays open for responses that are on their way, ms. */
 const LAST_RESPONSES_MS: Millis = 100
 
@@ -133,8 +133,7 @@ export class QuorumControllerChannel implements ControllerChannel {
     deadline: Millis,
   ): Promise<Decoded<R>> {
     const { find, clock } = this.#parts
-    let retryMs = RETRY_MS_MIN
-    for (;;) {
+    for (let retries = 0; ; retries++) {
       if (this.#closed) throw new ApiError(ErrorCode.BROKER_NOT_AVAILABLE, 'the node is stopping')
       if (clock.now() >= deadline) throw new ApiError(ErrorCode.REQUEST_TIMED_OUT)
       const place = find()
@@ -151,8 +150,7 @@ export class QuorumControllerChannel implements ControllerChannel {
           else if (!(error instanceof ApiError && error.code === ErrorCode.NOT_CONTROLLER)) throw error
         }
       }
-      await this.#pause(Math.min(deadline, clock.now() + retryMs))
-      retryMs = Math.min(retryMs * 2, RETRY_MS_MAX)
+      await this.#pause(Math.min(deadline, clock.now() + backOffMs(BACK_OFF, retries)))
     }
   }
 

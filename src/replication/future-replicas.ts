@@ -6,6 +6,7 @@ import type { ReadResult } from '#storage/log/log-types.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import { readRecordsOf } from '#storage/log/unblocked-read.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
+import { backOffMs, doubling } from '../base/back-off.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import { alignCopy, alignLeftCopy, missesRemotePart } from './copied-log.js'
 import { expectCompleteCopy, expectSpareLog } from './move-invariants.js'
@@ -16,8 +17,7 @@ import { guard } from './replica-placement.js'
 const CHUNK_BYTES = 1048576
 const SECOND_MS = 1000
 /** Pause before a failed copy continues. It doubles with each failure, up to the maximum. */
-const RETRY_MS_MIN: Millis = 1000
-const RETRY_MS_MAX: Millis = 60_000
+const BACK_OFF = doubling(1000, 60_000)
 
 export interface FutureReplicasOptions {
   readonly clock: Clock
@@ -253,7 +253,7 @@ export class FutureReplicas {
     const { logger, clock } = this.#options
     const failures = this.#failures.get(future) ?? 0
     this.#failures.set(future, failures + 1)
-    const retryMs = Math.min(RETRY_MS_MIN * 2 ** failures, RETRY_MS_MAX)
+    const retryMs = backOffMs(BACK_OFF, failures)
     const { name, directory } = partition
     const fields = { err: error, partition: name, from: directory.path, to: future.directory.path, retryMs }
     logger.error(fields, 'moving a replica to another log directory failed; retrying')

@@ -1,5 +1,6 @@
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { AlterPartition, type AlterPartitionRequest } from '#protocol/messages/alter-partition.js'
+import { backOffMs } from '../base/back-off.js'
 import type { ControllerChannel } from '../peers/controller-channel.js'
 import type { Clock, Logger, Timer } from '../runtime/ports.js'
 import type { IsrProposal, IsrResponse } from './partition/isr.js'
@@ -7,9 +8,8 @@ import type { Partition } from './partition/partition.js'
 import {
   type AlterPartitionEvent,
   AlterPartitionQueue,
+  BACK_OFF,
   type IsrChange,
-  RETRY_MS_MAX,
-  RETRY_MS_MIN,
 } from './reports/alter-partition-queue.js'
 
 export interface IsrManagerParts {
@@ -185,7 +185,7 @@ export class IsrManager {
   /** Sends a proposal again after a pause, which protects a controller that keeps failing. Kafka retries at once. */
   #retry({ partition, proposal, attempts }: Proposed): void {
     const { clock } = this.#parts
-    const pauseMs = Math.min(RETRY_MS_MIN * 2 ** attempts, RETRY_MS_MAX)
+    const pauseMs = backOffMs(BACK_OFF, attempts)
     const timer = clock.at(clock.now() + pauseMs, () => {
       this.#retries.delete(timer)
       if (partition.leader?.isr.pending === proposal) this.#submit(partition, proposal, attempts + 1)

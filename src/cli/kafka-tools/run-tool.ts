@@ -3,7 +3,8 @@
  * files use them (docs/operate/docker.md). As with those scripts, the exit status of any failure is 1.
  */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
-import { Deadline, Retry, steadily } from '../../base/retry.js'
+import { steadily } from '../../base/back-off.js'
+import { Deadline, Retry } from '../../base/retry.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
 import { now } from '../../runtime/node/real-time.js'

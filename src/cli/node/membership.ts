@@ -1,4 +1,5 @@
 import type { Disk } from '#storage/disk.js'
+import { BackOff, doubling, steadily } from '../../base/back-off.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { pauseUntil } from '../../runtime/pause.js'
@@ -14,9 +15,8 @@ import {
 import { clusterIdOfVoters, formatNewNode } from './first-format.js'
 import { ProvisionalFormat } from './provisional-format.js'
 
-/** The pause between two questions to the controllers doubles from the first of these values to the second, ms. */
-const PAUSE_MS_MIN = 50
-const PAUSE_MS_MAX = 1000
+/** The pauses between requests to the controllers. */
+const BACK_OFF = doubling(50, 1000)
 
 /** The cluster id for new log directories. */
 export interface ClusterIdChoice {
@@ -76,9 +76,9 @@ export class Membership {
     const closed = new Promise(resolve => signal.addEventListener('abort', resolve))
     let warned = ''
     // A formatted broker is usually ready before the first question.
-    let pauseMs = this.#isNew ? PAUSE_MS_MIN : PAUSE_MS_MAX
-    for (; this.#hasPeers; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-      await pauseUntil(clock, clock.now() + pauseMs, closed)
+    const backOff = new BackOff(this.#isNew ? BACK_OFF : steadily(BACK_OFF.maxMs))
+    while (this.#hasPeers) {
+      await pauseUntil(clock, clock.now() + backOff.next(), closed)
       const { parts, clusterId } = broker()
       if (signal.aborted) break
       if (parts === null) continue

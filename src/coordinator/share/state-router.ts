@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { backOffMs, doubling } from '../../base/back-off.js'
 import type { BrokerClients } from '../../peers/broker-clients.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import { coordinatorKeyOf } from './coordinator-key.js'
@@ -8,8 +9,7 @@ import type { ShareKey, ShareStateClient } from './share-state.js'
 import { failure, type StateOperation, type StateOutcome } from './state-operation.js'
 
 const CALLS_MAX = 500_000
-const PAUSE_MS_MIN: Millis = 10
-const PAUSE_MS_MAX: Millis = 500
+const BACK_OFF = doubling(10, 500)
 
 export interface StateRouterParts {
   readonly nodeId: number
@@ -85,7 +85,7 @@ export class StateRouter {
         this.#finishFirst(queue, outcome)
         continue
       }
-      const retryAt = clock.now() + Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** queue.failures++)
+      const retryAt = clock.now() + backOffMs(BACK_OFF, queue.failures++)
       while (calls.length > 0 && calls[0]!.deadline < retryAt) this.#finishFirst(queue, outcome)
       if (calls.length === 0) break
       queue.pause = clock.at(retryAt, () => void this.#serve(queue))

@@ -1,11 +1,11 @@
+import { backOffMs, doubling } from '../../base/back-off.js'
 import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { MarkerOrder } from './marker-order.js'
 
 /** The most partitions in one request. The leader appends the markers of all of them at once. */
 const PARTITIONS_MAX = 1000
-const PAUSE_MS_MIN: Millis = 10
-const PAUSE_MS_MAX: Millis = 1000
+const BACK_OFF = doubling(10, 1000)
 /** When at least this many parts are ready, the parts of finished orders are removed from the queue. */
 const SWEPT = 1024
 
@@ -84,7 +84,7 @@ export class LeaderQueue implements Parkable {
 
   /** Sends the part again after a pause, which grows with each retry. */
   addRefused(part: MarkerPart, now: Millis): void {
-    part.deadline = now + pauseMs(part.retries)
+    part.deadline = now + backOffMs(BACK_OFF, part.retries - 1)
     this.#refused.add(part)
     this.#parking.park(part)
   }
@@ -98,7 +98,7 @@ export class LeaderQueue implements Parkable {
   /** The broker did not respond. Sends nothing for a while. */
   pause(now: Millis): void {
     this.failures++
-    this.deadline = now + pauseMs(this.failures)
+    this.deadline = now + backOffMs(BACK_OFF, this.failures - 1)
     this.#parking.park(this)
   }
 
@@ -136,8 +136,4 @@ export class LeaderQueue implements Parkable {
     }
     return moved
   }
-}
-
-function pauseMs(failures: number): Millis {
-  return Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** (failures - 1))
 }

@@ -1,4 +1,5 @@
 import { ApiError } from '#protocol/errors.js'
+import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { MarkerSender } from './marker-order.js'
@@ -21,8 +22,7 @@ export interface FinisherParts {
   readonly logger: Logger
 }
 
-const RETRY_MS_MIN = 100
-const RETRY_MS_MAX = 10_000
+const BACK_OFF = doubling(100, 10_000)
 /** The most new producer ids that are requested for one command. */
 const PRODUCER_IDS_AT_ONCE_MAX = 100
 
@@ -105,7 +105,7 @@ export class TransactionFinisher {
   /** Repeats the command until it succeeds. That is safe: the shard ignores it when the transaction is complete. */
   async #complete(command: CompleteCommand): Promise<void> {
     const { clock, logger, submit } = this.#parts
-    for (let retryMs = RETRY_MS_MIN; !this.#isClosed; retryMs = Math.min(retryMs * 2, RETRY_MS_MAX)) {
+    for (let retries = 0; !this.#isClosed; retries++) {
       try {
         await submit(command)
         return
@@ -114,23 +114,23 @@ export class TransactionFinisher {
         if (this.#isClosed) return
         const fields = { transactionalId: command.transactionalId, error: (error as Error).message }
         logger.info(fields, 'cannot record that a transaction is complete; retrying')
-        await pauseUntil(clock, clock.now() + retryMs)
+        await pauseUntil(clock, clock.now() + backOffMs(BACK_OFF, retries))
       }
     }
   }
 
   async #run(): Promise<void> {
     const { clock, intervalMs } = this.#parts
-    let retryMs = RETRY_MS_MIN
+    const backOff = new BackOff(BACK_OFF)
     while (!this.#isClosed) {
       const hurried = new Promise<void>(resolve => {
         this.#sweepSoon = resolve
       })
       const isSwept = await this.#sweep()
-      const pauseMs = isSwept ? intervalMs() : retryMs
-      retryMs = isSwept ? RETRY_MS_MIN : Math.min(retryMs * 2, RETRY_MS_MAX)
+      const pauseMs = isSwept ? intervalMs() : backOff.next()
+      if (isSwept) backOff.reset()
       const deadline = clock.now() + pauseMs
-      await pauseUntil(clock, clock.now() + RETRY_MS_MIN)
+      await pauseUntil(clock, clock.now() + BACK_OFF.firstMs)
       await pauseUntil(clock, deadline, hurried)
     }
   }

@@ -1,3 +1,4 @@
+import { BackOff, doubling } from '../../base/back-off.js'
 import {
   type Address,
   addressOn,
@@ -12,8 +13,7 @@ import type { RaftConfig } from '../raft-config.js'
 import type { ProbeResult } from './voter-probe.js'
 
 /** The pause between two searches for a node doubles between these limits. */
-const PAUSE_MS_MIN: Millis = 100
-const PAUSE_MS_MAX: Millis = 4000
+const BACK_OFF = doubling(100, 4000)
 const ROUTES_MAX = 100
 
 export interface RouteParts {
@@ -30,7 +30,7 @@ interface Route {
   isDirect: boolean
   /** The earliest time of the next search; Infinity during a search. */
   searchAt: Millis
-  pauseMs: Millis
+  readonly backOff: BackOff
 }
 
 /**
@@ -72,14 +72,19 @@ export class VoterRoutes {
     if (route === undefined) return
     route.detour = null
     route.isDirect = true
-    route.pauseMs = PAUSE_MS_MIN
+    route.backOff.reset()
   }
 
   /** Probes all addresses of a node at once, so that one that hangs delays nothing. Does nothing during the pause. */
   async search(voter: ReplicaKey, named: Address): Promise<void> {
     const { clock, logger, probe } = this.#parts
     const key = routeKey(voter.id, named)
-    const route = this.#routes.get(key) ?? { detour: null, isDirect: false, searchAt: 0, pauseMs: PAUSE_MS_MIN }
+    const route = this.#routes.get(key) ?? {
+      detour: null,
+      isDirect: false,
+      searchAt: 0,
+      backOff: new BackOff(BACK_OFF),
+    }
     const alternatives = route.searchAt > clock.now() ? [] : this.alternatives(voter.id, named)
     if (route.searchAt > clock.now() || (alternatives.length === 0 && route.detour === null)) return
     this.#routes.set(key, route)
@@ -95,8 +100,7 @@ export class VoterRoutes {
       else if (!route.isDirect) route.detour ??= address
     }
     await Promise.all([named, ...alternatives].map(tryAddress))
-    route.searchAt = clock.now() + route.pauseMs
-    route.pauseMs = Math.min(2 * route.pauseMs, PAUSE_MS_MAX)
+    route.searchAt = clock.now() + route.backOff.next()
     if (route.detour === null || sameAddress(route.detour, before)) return
     const address = describeAddress(route.detour)
     logger.warn(

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { EpochEnd } from '#storage/log/log-types.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
+import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import { truncationTarget } from '../partition/truncation-target.js'
@@ -98,7 +99,7 @@ export interface FetcherOptions {
 }
 
 /** First pause after an error. It doubles with each error, up to `backoffMs`. */
-const BACKOFF_MS_MIN: Millis = 25
+const BACK_OFF = doubling(25)
 /** How long a pending fetch may take before a fetch with new partitions interrupts it. */
 const HELD_MS: Millis = 10
 /** Minimum time between two interrupted fetches. */
@@ -107,8 +108,7 @@ const INTERRUPT_MS: Millis = 100
  * Bounds for how long the leader may hold a fetch that omits a partition because its log is being synced. The wait
  * starts at the minimum and doubles with each fetch.
  */
-const SYNC_WAIT_MS_MIN: Millis = 1
-const SYNC_WAIT_MS_MAX: Millis = 16
+const SYNC_WAITS = doubling(1, 16)
 /**
  * How long the next fetch waits for queued writes. They usually take microseconds, and a fetch without their partitions
  * would be wasted.
@@ -136,13 +136,13 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   #touched: FollowerFetchState[] = []
   /** Replicas whose logs are being synced. Fetches do not contain them. */
   readonly #syncing = new Set<FollowerFetchState>()
-  #syncWaitMs: Millis = SYNC_WAIT_MS_MIN
+  readonly #syncWaits = new BackOff(SYNC_WAITS)
   /** Those of them for which the next fetch waits, and until when. */
   readonly #writing = new Set<FollowerFetchState>()
   #writingUntil: Millis = 0
   #link: 'none' | 'connecting' | 'open' = 'none'
   #connectAt: Millis = 0
-  #connectBackoffMs: Millis = BACKOFF_MS_MIN
+  readonly #connectBackOff = new BackOff(BACK_OFF)
   /** When the pending fetch was sent; NaN without one. */
   #sentAt: Millis = Number.NaN
   /** When the pending fetch will be interrupted, and when the last interruption happened. */
@@ -199,7 +199,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       case 'moved':
         this.#disconnect(effects)
         this.#connectAt = now
-        this.#connectBackoffMs = BACKOFF_MS_MIN
+        this.#connectBackOff.reset()
         break
       case 'connected':
         this.#link = 'open'
@@ -257,7 +257,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   #awaitSync(state: FollowerFetchState): void {
     state.stage = 'syncing'
     this.#syncing.add(state)
-    this.#syncWaitMs = SYNC_WAIT_MS_MIN
+    this.#syncWaits.reset()
   }
 
   #unfollow(replica: FollowerReplica): void {
@@ -317,8 +317,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
 
   #lost(now: Millis): void {
     this.#forgetLink()
-    this.#connectAt = now + Math.min(this.#connectBackoffMs, this.#options.backoffMs())
-    this.#connectBackoffMs *= 2
+    this.#connectAt = now + this.#connectBackOff.next(this.#options.backoffMs())
   }
 
   #tick(effects: FetcherEffect[], now: Millis): void {
@@ -344,7 +343,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   #onResponse(response: FollowerFetchResponse, effects: FetcherEffect[], now: Millis): void {
     this.#sentAt = Number.NaN
     this.#interruptAt = Infinity
-    this.#connectBackoffMs = BACKOFF_MS_MIN
+    this.#connectBackOff.reset()
     if (response.errorCode !== ErrorCode.NONE) {
       const code = response.errorCode
       effects.push({ type: 'log', state: null, message: 'starting a new fetch session', code })
@@ -470,7 +469,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       this.#markDirty(state)
       // Batches of an epoch that the metadata here does not contain yet were skipped. Fetch them again later.
       if (state.expectsRecords && state.fetchOffset === before) this.#delay(state, now)
-      else if (state.expectsRecords) state.nextDelayMs = 0
+      else if (state.expectsRecords) state.delays = 0
       state.expectsRecords = false
     }
     this.#touched = []
@@ -512,9 +511,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   }
 
   #delay(state: FollowerFetchState, now: Millis): void {
-    const backoffMs = this.#options.backoffMs()
-    const delayMs = Math.min(backoffMs, Math.max(BACKOFF_MS_MIN, state.nextDelayMs))
-    state.nextDelayMs = Math.min(backoffMs, delayMs * 2)
+    const delayMs = Math.min(this.#options.backoffMs(), backOffMs(BACK_OFF, state.delays++))
     this.#pause(state, now + delayMs)
     this.#markDirty(state)
   }
@@ -571,10 +568,8 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
    */
   #waitMsMax(): Millis {
     // The next question of a reset waits behind this fetch.
-    if (this.#syncing.size === 0) return this.#lookups > 0 ? SYNC_WAIT_MS_MAX : Infinity
-    const waitMs = this.#syncWaitMs
-    this.#syncWaitMs = Math.min(2 * waitMs, SYNC_WAIT_MS_MAX)
-    return waitMs
+    if (this.#syncing.size === 0) return this.#lookups > 0 ? SYNC_WAITS.maxMs : Infinity
+    return this.#syncWaits.next()
   }
 }
 

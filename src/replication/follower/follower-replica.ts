@@ -45,9 +45,10 @@ export class FollowerFetchState {
   leaderHighWatermark = -1
   /** Records are being appended, after which the log end offset must be higher. */
   expectsRecords = false
-  /** The replica is not fetched before this time. The next field is the length of the next delay. */
+  /** The replica is not fetched before this time. */
   delayedUntil: Millis = 0
-  nextDelayMs: Millis = 0
+  /** How many times in a row the fetch of this partition was delayed. Each delay doubles the next. */
+  delays = 0
   /** The state changed since the last request. */
   isDirty = false
   /** The replica no longer follows this leader. */

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { AlterPartitionRequest, AlterPartitionResponse } from '#protocol/messages/alter-partition.js'
+import { BackOff, doubling } from '../../base/back-off.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { IsrResponse } from '../partition/isr.js'
@@ -33,8 +34,7 @@ export type AlterPartitionEffect =
   | { readonly type: 'missing'; readonly change: IsrChange }
 
 /** Pause before a failed request is sent again, as in Kafka. It doubles with each failure, up to the maximum. */
-export const RETRY_MS_MIN: Millis = 50
-export const RETRY_MS_MAX: Millis = 1000
+export const BACK_OFF = doubling(50, 1000)
 
 /** The most changes in one request. */
 const BATCH_MAX = 10_000
@@ -46,7 +46,7 @@ const BATCH_MAX = 10_000
  */
 export class AlterPartitionQueue implements Machine<AlterPartitionEvent, AlterPartitionEffect> {
   readonly #outbox = new ControllerOutbox<IsrChange>(BATCH_MAX)
-  #retryMs = RETRY_MS_MIN
+  readonly #backOff = new BackOff(BACK_OFF)
 
   get deadline(): Millis {
     return this.#outbox.deadline
@@ -85,8 +85,7 @@ export class AlterPartitionQueue implements Machine<AlterPartitionEvent, AlterPa
   }
 
   #later(now: Millis): void {
-    this.#outbox.retryAt(now + this.#retryMs)
-    this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX)
+    this.#outbox.retryAt(now + this.#backOff.next())
   }
 
   #onResponse(response: AlterPartitionResponse, effects: AlterPartitionEffect[], now: Millis): void {
@@ -112,7 +111,7 @@ export class AlterPartitionQueue implements Machine<AlterPartitionEvent, AlterPa
       this.#outbox.remove(change)
       effects.push({ type: 'settle', change, response: partition })
     }
-    if (isComplete) this.#retryMs = RETRY_MS_MIN
+    if (isComplete) this.#backOff.reset()
     else this.#later(now)
   }
 }

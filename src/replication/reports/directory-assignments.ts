@@ -3,6 +3,7 @@ import type {
   AssignReplicasToDirsRequest,
   AssignReplicasToDirsResponse,
 } from '#protocol/messages/assign-replicas-to-dirs.js'
+import { BackOff, doubling } from '../../base/back-off.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import { ControllerOutbox, partitionKey } from './controller-outbox.js'
@@ -33,8 +34,7 @@ export type AssignmentEffect =
 
 /** The most assignments in one request. */
 const BATCH_MAX = 2250
-const RETRY_MS_MIN: Millis = 100
-const RETRY_MS_MAX: Millis = 10_000
+const BACK_OFF = doubling(100, 10_000)
 
 /**
  * Tells the controller which log directories the replicas are in (KIP-858). One request is in flight at a time. Only
@@ -42,7 +42,7 @@ const RETRY_MS_MAX: Millis = 10_000
  */
 export class DirectoryAssignments implements Machine<AssignmentEvent, AssignmentEffect> {
   readonly #outbox = new ControllerOutbox<DirectoryAssignment>(BATCH_MAX)
-  #retryMs: Millis = RETRY_MS_MIN
+  readonly #backOff = new BackOff(BACK_OFF)
 
   get deadline(): Millis {
     return this.#outbox.deadline
@@ -81,8 +81,7 @@ export class DirectoryAssignments implements Machine<AssignmentEvent, Assignment
   }
 
   #later(now: Millis): void {
-    this.#outbox.retryAt(now + this.#retryMs)
-    this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX)
+    this.#outbox.retryAt(now + this.#backOff.next())
   }
 
   #onResponse(response: AssignReplicasToDirsResponse, effects: AssignmentEffect[], now: Millis): void {
@@ -116,7 +115,7 @@ export class DirectoryAssignments implements Machine<AssignmentEvent, Assignment
         effects.push({ type: code === ErrorCode.NONE ? 'settled' : 'dropped', assignment })
       }
     }
-    if (isComplete) this.#retryMs = RETRY_MS_MIN
+    if (isComplete) this.#backOff.reset()
     else this.#later(now)
   }
 }

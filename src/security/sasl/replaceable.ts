@@ -1,11 +1,11 @@
-import type { Clock, Millis, Timer } from '../../runtime/ports.js'
+import { backOffMs, doubling } from '../../base/back-off.js'
+import type { Clock, Timer } from '../../runtime/ports.js'
 
 /**
  * The pause before a mechanism that failed to open is tried again. It doubles up to the limit. A retry may help,
  * because a file or an OAuth provider may be unavailable only for a while.
  */
-const RETRY_MS_MIN: Millis = 1000
-const RETRY_MS_MAX: Millis = 60_000
+const BACK_OFF = doubling(1000, 60_000)
 
 /** How to make one mechanism from one state of the options. */
 export interface Recipe<T> {
@@ -75,7 +75,7 @@ export class Replaceable<T> {
     this.#problem = null
     this.#stopOpening()
     if (!this.#parts.keepsPrevious) this.#drop()
-    this.#attempt = this.#open(recipe, RETRY_MS_MIN)
+    this.#attempt = this.#open(recipe, 0)
     return this.#attempt
   }
 
@@ -84,7 +84,7 @@ export class Replaceable<T> {
     this.#running?.abort()
   }
 
-  async #open(recipe: Recipe<T>, retryMs: Millis): Promise<void> {
+  async #open(recipe: Recipe<T>, retries: number): Promise<void> {
     const { clock, onOutcome } = this.#parts
     const opening = new AbortController()
     this.#opening = opening
@@ -103,8 +103,8 @@ export class Replaceable<T> {
       const { message } = error as Error
       if (message !== this.#problem) onOutcome(message)
       this.#problem = message
-      this.#retry = clock.at(clock.now() + retryMs, () => {
-        this.#attempt = this.#open(recipe, Math.min(2 * retryMs, RETRY_MS_MAX))
+      this.#retry = clock.at(clock.now() + backOffMs(BACK_OFF, retries), () => {
+        this.#attempt = this.#open(recipe, retries + 1)
       })
     }
   }

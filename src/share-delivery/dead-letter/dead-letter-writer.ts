@@ -1,4 +1,5 @@
 import { ApiError, ErrorCode, isRetriable } from '#protocol/errors.js'
+import { backOffMs, doubling } from '../../base/back-off.js'
 import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
 import type { ShareKey } from '../../coordinator/share/share-state.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
@@ -11,8 +12,7 @@ import { type ReadBatch, SourceReader } from './source-reader.js'
 const WRITES_MAX = 8
 /** A lasting failure is logged about once a minute. */
 const FAILURES_PER_WARNING = 30
-const PAUSE_MS_MIN: Millis = 20
-const PAUSE_MS_MAX: Millis = 2000
+const BACK_OFF = doubling(20, 2000)
 
 export interface DeadLetterWriterParts {
   readonly destinationOf: (key: ShareKey) => Promise<Destination>
@@ -90,7 +90,7 @@ export class DeadLetterWriter {
       if (queue.ranges.length === 0) this.#queues.delete(coordinatorKeyOf(queue.key))
       else if (queue.failures === 0) clock.soon(() => this.#schedule(queue))
       else {
-        const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** (queue.failures - 1))
+        const pauseMs = backOffMs(BACK_OFF, queue.failures - 1)
         queue.pause = clock.at(clock.now() + pauseMs, () => this.#schedule(queue))
       }
     }

@@ -1,5 +1,6 @@
 /** Starts the moves of one plan after the other, and follows them until they have ended. */
 import { ErrorCode } from '#protocol/errors.js'
+import { backOffMs } from '../../base/back-off.js'
 import { groupBy, sum } from '../../base/lists.js'
 import { reassign } from '../../kafka-client/admin/reassignments.js'
 import type { Client } from '../../kafka-client/client.js'
@@ -42,8 +43,7 @@ interface Flight {
   blockedSince: Millis | null
 }
 
-const PAUSE_MS_MIN = 20
-const PAUSE_MS_MAX = 1000
+const BACK_OFF = { firstMs: 20, factor: 1.5, maxMs: 1000 }
 const TRENDS = {
   outrun: 'Producers write faster than the moves copy, so they will not end. Run this again with a higher --throttle.',
   stalled: 'Nothing was copied for half a minute. The throttle may be too low, or see `ottla doctor`.',
@@ -85,17 +85,17 @@ export class Mover {
     this.#queue = new MoveQueue(moves)
     this.#meter.restart()
     let respondedAt = now()
-    for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * 1.5, PAUSE_MS_MAX)) {
+    for (let idleSteps = 0; ; idleSteps++) {
       this.#options.signal?.throwIfAborted()
       try {
-        if (await this.#step()) pauseMs = PAUSE_MS_MIN
+        if (await this.#step()) idleSteps = 0
         respondedAt = now()
       } catch (error) {
         if (!mayPass(error) || now() - respondedAt > 2 * this.#client.timeoutMs) throw error
       }
       if (this.#flights.size === 0 && this.#failure !== null) throw this.#failure
       if (this.#flights.size === 0 && this.#queue.isStuck) return this.#queue.hindrances
-      await pause(pauseMs, this.#options.signal)
+      await pause(backOffMs(BACK_OFF, idleSteps), this.#options.signal)
     }
   }
 

@@ -4,7 +4,7 @@
  */
 
 import type * as messages from '#protocol/messages/streams-group-topology-description-update.js'
-import type { Millis } from '../../../runtime/ports.js'
+import { backOffMs, doubling } from '../../../base/back-off.js'
 import type { ClusterView } from '../cluster-view.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
@@ -25,8 +25,7 @@ const NodeType = { SOURCE: 1, PROCESSOR: 2, SINK: 3 }
  * The pause between two requests for the description doubles each time, because clients may have turned descriptions
  * off.
  */
-const PAUSE_MS_MIN: Millis = 30_000
-const PAUSE_MS_MAX: Millis = 3_600_000
+const BACK_OFF = doubling(30_000, 3_600_000)
 
 export function keepsDescriptions(cluster: ClusterView): boolean {
   return cluster.broker['group.streams.topology.description.plugin.class'] === IN_MEMORY_PLUGIN
@@ -36,7 +35,7 @@ export function keepsDescriptions(cluster: ClusterView): boolean {
 export function requestDescription(turn: GroupTurn, group: StreamsGroup): boolean {
   if (group.description !== null || turn.now < group.nextDescriptionRequestAt) return false
   if (!keepsDescriptions(turn.cluster)) return false
-  group.nextDescriptionRequestAt = turn.now + Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** group.descriptionRequests++)
+  group.nextDescriptionRequestAt = turn.now + backOffMs(BACK_OFF, group.descriptionRequests++)
   return true
 }
 

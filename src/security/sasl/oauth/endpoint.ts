@@ -1,3 +1,4 @@
+import { BackOff, doubling } from '../../../base/back-off.js'
 import { decodeText } from '../../../config/text-file.js'
 import type { Millis, TlsSettings, WebRequest } from '../../../runtime/ports.js'
 import { clientTlsSettings } from '../../tls/client-settings.js'
@@ -76,7 +77,8 @@ export class Endpoint {
     if (this.path !== null) return readSmallFile(disk, this.option, this.path)
     const { url, signal } = this.#request
     const deadline = clock.now() + this.#backoffMsMax
-    for (let pauseMs = this.#backoffMs; ; pauseMs *= 2) {
+    const backOff = new BackOff(doubling(this.#backoffMs))
+    for (;;) {
       const attempt = await this.#attempt(await form())
       if ('text' in attempt) return attempt.text
       const leftMs = deadline - clock.now()
@@ -84,7 +86,7 @@ export class Endpoint {
         // The other parts of the URL may contain secrets.
         throw new Error(`${this.option}: the request to ${url.origin}${url.pathname} failed: ${attempt.problem}`)
       }
-      await web.pause(Math.min(pauseMs, leftMs), signal)
+      await web.pause(Math.min(backOff.next(), leftMs), signal)
     }
   }
 

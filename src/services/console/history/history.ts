@@ -1,3 +1,4 @@
+import { backOffMs, doubling } from '../../../base/back-off.js'
 import { entryOf, sum } from '../../../base/lists.js'
 import { Pace } from '../../../base/pace.js'
 import type { Broker } from '../../../broker/create-broker.js'
@@ -6,8 +7,7 @@ import { Measurement } from './measure.js'
 import { HISTORY_MS, type Moment } from './moment.js'
 
 /** The first pauses are short, so that a node that has just started has something to show. */
-const FIRST_PAUSE_MS: Millis = 1000
-const PAUSE_MS: Millis = 10_000
+const PAUSES = doubling(1000, 10_000)
 const PAUSE_MS_MAX: Millis = 40_000
 /** A pause is at least this many times as long as the measurement before it, up to PAUSE_MS_MAX. */
 const PAUSE_FACTOR = 100
@@ -30,7 +30,7 @@ export class History {
   readonly #options: HistoryOptions
   readonly #end = new AbortController()
   #timer: Timer | null = null
-  #pauseMs = FIRST_PAUSE_MS
+  #rounds = 0
   /** The run of the node to which the fields below belong. After a reset, the earlier offsets mean nothing. */
   #node: Broker | null = null
   #moments: readonly Moment[] = []
@@ -50,7 +50,7 @@ export class History {
 
   /** Measures from now on, until `close`. */
   start(): void {
-    this.#schedule(FIRST_PAUSE_MS)
+    this.#schedule(PAUSES.firstMs)
   }
 
   close(): void {
@@ -101,7 +101,7 @@ export class History {
     this.#node = node
     this.#moments = []
     this.#last = null
-    this.#pauseMs = FIRST_PAUSE_MS
+    this.#rounds = 0
   }
 
   #add(moment: Moment): void {
@@ -123,8 +123,9 @@ export class History {
       // The node may stop during the measurement.
       await this.measure().catch(error => logger.debug({ err: error }, 'cannot measure rates and lags for the console'))
       if (this.#end.signal.aborted) return
-      this.#schedule(Math.max(this.#pauseMs, Math.min(PAUSE_FACTOR * (clock.now() - since), PAUSE_MS_MAX)))
-      if (this.#last !== null) this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS)
+      const usualMs = backOffMs(PAUSES, this.#rounds)
+      this.#schedule(Math.max(usualMs, Math.min(PAUSE_FACTOR * (clock.now() - since), PAUSE_MS_MAX)))
+      if (this.#last !== null) this.#rounds++
     })
   }
 }

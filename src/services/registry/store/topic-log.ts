@@ -1,3 +1,4 @@
+import { BackOff, doubling } from '../../../base/back-off.js'
 import { LATE } from '../../../base/waits.js'
 import type { Millis, Timer } from '../../../runtime/ports.js'
 import { Attempts } from './attempts.js'
@@ -9,8 +10,7 @@ import { TopicWriter, type WriterOptions } from './topic-writer.js'
 /**
  * Each request catches up by itself. Polling keeps the state in memory fresh in case the partition loses its leader.
  */
-const POLL_MS: Millis = 250
-const FIRST_POLL_MS: Millis = 10
+const POLL_PAUSES = doubling(10, 250)
 /** How long a read waits for the leader. The second, shorter time applies if the last read has waited in vain. */
 const READ_WAIT_MS: Millis = 2000
 const REPEATED_READ_WAIT_MS: Millis = 100
@@ -54,7 +54,7 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
     this.ready = new Promise(resolve => {
       this.#markReady = resolve
     })
-    void this.#poll(FIRST_POLL_MS)
+    void this.#poll(new BackOff(POLL_PAUSES))
   }
 
   get state(): S {
@@ -98,7 +98,7 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
     this.#isCutOff = false
   }
 
-  async #poll(pauseMs: Millis): Promise<void> {
+  async #poll(pauses: BackOff): Promise<void> {
     const { clock } = this.#options
     try {
       await this.#follow()
@@ -109,7 +109,7 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
       if (error instanceof StoreError || clock.now() - this.#workedAt > WARN_AFTER_MS) this.#report(error as Error)
     }
     if (this.#reader.isClosed) return
-    this.#timer = clock.at(clock.now() + pauseMs, () => void this.#poll(Math.min(2 * pauseMs, POLL_MS)))
+    this.#timer = clock.at(clock.now() + pauses.next(), () => void this.#poll(pauses))
   }
 
   async #follow(): Promise<void> {
