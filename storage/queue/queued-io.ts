@@ -3,7 +3,7 @@ import { metaPropertiesName } from '../directory/meta-properties.js'
 import type { BufferSource, DirectoryIo, IoKind, IoLoad } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import { type FileCalls, runJobOnThreads, type Steps } from '../file-job.js'
-import { Permits } from './permits.js'
+import { Limiter } from './limiter.js'
 import { type QueueContext, systemError } from './queue-context.js'
 import { QueuedDisk } from './queued-disk.js'
 import { ReadCache } from './read-cache.js'
@@ -64,11 +64,11 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   /** For the checkpoint files and the names of folders. */
   readonly #root: ThreadShares
   readonly #prober: ThreadShare
-  readonly #readers = new Permits(readersMax)
+  readonly #readers = new Limiter(readersMax)
   /** Readers of the metadata log do not wait behind those of partitions. */
-  readonly #metadataReaders = new Permits(metadataReadersMax)
+  readonly #metadataReaders = new Limiter(metadataReadersMax)
   /** Background jobs may take long on a healthy device, so their times are not reported. */
-  readonly #background = new Permits(1)
+  readonly #background = new Limiter(1)
   readonly #metadataPath: string
   #probe: Promise<void> | null = null
   #completedAt = -Infinity

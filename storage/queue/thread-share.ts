@@ -1,15 +1,15 @@
-import { Permits } from './permits.js'
+import { Limiter } from './limiter.js'
 
 /** Runs operations of one kind off the event loop, a limited number at a time, and knows how long they take. */
 export class ThreadShare {
-  readonly #permits: Permits
+  readonly #limiter: Limiter
   readonly #now: () => number
   readonly #onDone: (startedAt: number) => void
   /** When each running operation began, in ascending order. */
   readonly #starts: number[] = []
 
   constructor(threads: number, now: () => number, onDone: (startedAt: number) => void) {
-    this.#permits = new Permits(threads)
+    this.#limiter = new Limiter(threads)
     this.#now = now
     this.#onDone = onDone
   }
@@ -21,12 +21,12 @@ export class ThreadShare {
 
   /** Operations that wait or run. */
   get size(): number {
-    return this.#permits.demand
+    return this.#limiter.waiting + this.#limiter.running
   }
 
-  /** `work` may use one thread at a time. For `isUrgent`, see Permits. */
+  /** `work` may use one thread at a time. For `isUrgent`, see Limiter. */
   run<T>(work: () => Promise<T>, isUrgent = false): Promise<T> {
-    return this.#permits.run(async () => {
+    return this.#limiter.run(async () => {
       const startedAt = this.#now()
       this.#starts.push(startedAt)
       try {

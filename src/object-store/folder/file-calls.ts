@@ -1,3 +1,4 @@
+import { Limiter } from '#storage/queue/limiter.js'
 import { offLoop } from '#storage/system/node-calls.js'
 import { isWindows } from '#storage/system/node-descriptors.js'
 import { poolShares } from '#storage/system/node-pool-shares.js'
@@ -5,19 +6,18 @@ import { Deadline, Retry, type RetryPolicy } from '../../base/retry.js'
 import { trackFolderCall } from '../../runtime/node/folder-calls.js'
 import { startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import { Slots } from '../slots.js'
 import { StoreFailure } from '../store-failure.js'
 
 /*
  * A call to a mount that hangs keeps its thread and cannot be cancelled. So all folder stores of the process together
  * get only half of the threads for files. If that is more than one, reads and changes each get their own part.
  */
-let threads: { readonly read: Slots; readonly change: Slots } | undefined
+let threads: { readonly read: Limiter; readonly change: Limiter } | undefined
 
 function shareOfThreads(): NonNullable<typeof threads> {
   const count = Math.max(1, Math.floor(poolShares().files / 2))
-  const change = new Slots(Math.max(1, Math.floor(count / 2)))
-  return { read: count === 1 ? change : new Slots(Math.ceil(count / 2)), change }
+  const change = new Limiter(Math.max(1, Math.floor(count / 2)))
+  return { read: count === 1 ? change : new Limiter(Math.ceil(count / 2)), change }
 }
 
 /** Errors that may pass. On Windows, a virus scanner or an indexer blocks a file for a moment. */
@@ -28,7 +28,7 @@ const RETRY_MS: Millis = 2000
 export class FileCalls {
   readonly signal: AbortSignal
   readonly #call: AbortController
-  readonly #slots: Slots
+  readonly #slots: Limiter
   readonly #subject: string
   readonly #timeoutMs: Millis
 
@@ -50,14 +50,14 @@ export class FileCalls {
     }
     return this.#timed(() =>
       new Retry(new Deadline(RETRY_MS), policy).run(() =>
-        this.#slots.run(this.signal, () => trackFolderCall(offLoop(name, ...parameters))),
+        this.#slots.runUnlessAborted(this.signal, () => trackFolderCall(offLoop(name, ...parameters))),
       ),
     )
   }
 
   /** For releasing what the call holds. It also runs after an abort. */
   readonly cleanUp: typeof offLoop = (name, ...parameters) =>
-    this.#timed(() => this.#slots.run(undefined, () => trackFolderCall(offLoop(name, ...parameters))))
+    this.#timed(() => this.#slots.run(() => trackFolderCall(offLoop(name, ...parameters))))
 
   /** Opens a file for the time of `use`. */
   async withFile<T>(path: string, flags: number, use: (descriptor: number) => Promise<T>): Promise<T> {

@@ -1,9 +1,9 @@
 import { AwsV4Signer } from 'aws4fetch'
+import { Limiter } from '#storage/queue/limiter.js'
 import { Deadline, Retry } from '../../base/retry.js'
 import type { BucketLocation } from '../../config/store-url.js'
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import { Slots } from '../slots.js'
 import { type AwsSettings, domainOf, readAwsSettings, type Variables } from './aws-settings.js'
 import { contentMd5 } from './content-md5.js'
 import { CredentialCache } from './credential-cache.js'
@@ -57,8 +57,8 @@ export class BucketClient {
   readonly #variables: Variables
   readonly #limits: S3Limits
   /** Reads and changes have their own connections, so that neither waits for the other. */
-  readonly #reads = new Slots(READS_MAX)
-  readonly #changes = new Slots(CHANGES_MAX)
+  readonly #reads = new Limiter(READS_MAX)
+  readonly #changes = new Limiter(CHANGES_MAX)
   readonly #signingKeys = new Map<string, ArrayBuffer>()
   #connection: Promise<Connection> | null = null
   /** The region that the server has named. */
@@ -90,7 +90,7 @@ export class BucketClient {
     const slots = method === 'GET' ? this.#reads : this.#changes
     return retry.run(isRepeated =>
       slots
-        .run(signal, () => this.#attempt(checked, signal))
+        .runUnlessAborted(signal, () => this.#attempt(checked, signal))
         .catch(error => {
           signal.throwIfAborted()
           // On a slow network, sending the content once may take all the time for repetitions.

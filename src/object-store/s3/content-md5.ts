@@ -1,17 +1,17 @@
 import { createHash } from 'node:crypto'
+import { Limiter } from '#storage/queue/limiter.js'
 import { yieldToOthers } from '../../base/concurrency.js'
-import { Slots } from '../slots.js'
 
 /** Hashing this many bytes takes about 0.2 ms. */
 const SLICE_BYTES = 128 * 1024
 /** Only one large body is hashed at a time, so a turn of the event loop has one slice however many uploads run. */
-const turns = new Slots(1)
+const turns = new Limiter(1)
 
 /** The header Content-MD5, with which the server checks an upload. It is the one checksum that all servers know. */
 export async function contentMd5(body: Buffer, signal: AbortSignal): Promise<string> {
   const hash = createHash('md5')
   if (body.length <= SLICE_BYTES) return hash.update(body).digest('base64')
-  return turns.run(signal, async () => {
+  return turns.runUnlessAborted(signal, async () => {
     for (let at = 0; at < body.length; at += SLICE_BYTES) {
       signal.throwIfAborted()
       hash.update(body.subarray(at, at + SLICE_BYTES))

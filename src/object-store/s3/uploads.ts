@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
+import { Limiter } from '#storage/queue/limiter.js'
 import { allFinished } from '../../base/concurrency.js'
 import type { BucketLocation } from '../../config/store-url.js'
 import type { Content } from '../object-store.js'
-import { Slots } from '../slots.js'
 import { type BucketClient, documentOf, type S3Request } from './bucket-client.js'
 import { Encryption } from './encryption.js'
 import type { HttpAnswer } from './http-client.js'
@@ -34,7 +34,7 @@ export class Uploads {
   readonly #partBytes: number
   readonly #encryption: Encryption
   readonly #abandon: (key: string, id: string) => Promise<void>
-  readonly #memory = new Slots(PARTS_IN_MEMORY)
+  readonly #memory = new Limiter(PARTS_IN_MEMORY)
   /** The buffers of parts are used again for as long as any upload runs. */
   #spare: Buffer[] = []
   #running = 0
@@ -163,7 +163,7 @@ export class Uploads {
     use: (bytes: Buffer) => Promise<T>,
   ): Promise<T> {
     if (Buffer.isBuffer(content)) return use(content.subarray(position, position + length))
-    return this.#memory.run(signal, async () => {
+    return this.#memory.runUnlessAborted(signal, async () => {
       const spare = this.#spare.pop()
       const buffer = spare !== undefined && spare.length >= length ? spare : Buffer.allocUnsafeSlow(length)
       const bytes = buffer.subarray(0, length)

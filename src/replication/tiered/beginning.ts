@@ -16,7 +16,7 @@ import { type EpochEntry, EpochHistory } from '#storage/log/epoch-history.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
 import { decodeSnapshot, encodeSnapshot } from '#storage/producers/snapshot.js'
-import { Permits } from '#storage/queue/permits.js'
+import { Limiter } from '#storage/queue/limiter.js'
 import { baseOffsetAt, completeSizeAt, headerBytesMax, isIntactAt } from '#storage/segment/any-batch.js'
 import type { RemoteTarget } from '../follower/reset.js'
 import type { Lineage } from './catalog.js'
@@ -43,7 +43,7 @@ interface Replica {
 /** Closing the store ends all its work. */
 export class Beginnings {
   readonly #parts: BeginningParts
-  readonly #permits = new Permits(CONCURRENT_MAX)
+  readonly #limiter = new Limiter(CONCURRENT_MAX)
 
   constructor(parts: BeginningParts) {
     this.#parts = parts
@@ -62,7 +62,7 @@ export class Beginnings {
       }
       // The leader may have read the record of the segment before this broker.
       if (!parts.catalog.isReady(of) || lookUp() === undefined) await parts.catalog.catchUp(of)
-      return await this.#permits.run(async () => {
+      return await this.#limiter.run(async () => {
         if (isOver()) return null
         const segment = lookUp()
         if (segment === undefined) {

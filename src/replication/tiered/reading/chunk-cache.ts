@@ -1,9 +1,9 @@
+import type { LimitedTask, Limiter } from '#storage/queue/limiter.js'
 import { sum } from '../../../base/lists.js'
 import { type BufferPool, pooledBytes } from '../../../runtime/buffer-pool.js'
 import type { Clock, Millis } from '../../../runtime/ports.js'
 import type { LogObject } from '../objects/log-object.js'
 import type { RemoteSegment } from '../remote-segment.js'
-import type { ReadSlots, SlotTask } from './read-slots.js'
 import type { ReadCounts, ReaderMemory } from './reader-parts.js'
 
 /** A remote segment whose manifest was read. */
@@ -13,7 +13,7 @@ export interface OpenSegment {
 }
 
 /** The bytes `[start, end)` of a segment, which are read with one call. The chunks of a segment do not overlap. */
-export class Chunk implements SlotTask {
+export class Chunk implements LimitedTask {
   readonly of: OpenSegment
   readonly start: number
   readonly end: number
@@ -59,7 +59,7 @@ export interface ChunkWaiter {
 }
 
 export interface ChunkCacheParts {
-  readonly slots: ReadSlots
+  readonly slots: Limiter
   readonly clock: Clock
   readonly pool: BufferPool
   readonly budget: ReaderMemory

@@ -1,5 +1,5 @@
+import type { LimitedTask, Limiter } from '#storage/queue/limiter.js'
 import type { Clock, Millis } from '../../../runtime/ports.js'
-import type { ReadSlots, SlotTask } from './read-slots.js'
 import type { ReadCounts, ReaderMemory } from './reader-parts.js'
 
 /** The estimated memory of an entry without its buffers. */
@@ -15,7 +15,7 @@ interface Kept extends Sized<unknown> {
 }
 
 export interface IndexCacheParts {
-  readonly slots: ReadSlots
+  readonly slots: Limiter
   readonly clock: Clock
   readonly budget: ReaderMemory
   readonly counts: ReadCounts
@@ -30,7 +30,7 @@ export class IndexCache {
   readonly #parts: IndexCacheParts
   /** The least recently used entry is the first. */
   readonly #kept = new Map<string, Kept>()
-  readonly #reading = new Map<string, SlotTask & { readonly result: Promise<unknown> }>()
+  readonly #reading = new Map<string, LimitedTask & { readonly result: Promise<unknown> }>()
   #bytes = 0
   #isClosed = false
 
@@ -63,7 +63,7 @@ export class IndexCache {
       if (isNeeded) slots.promote(known)
       return known.result as Promise<T>
     }
-    let run!: SlotTask['run']
+    let run!: LimitedTask['run']
     const result = new Promise<T>((resolve, reject) => {
       run = () => this.#read(key, read).then(resolve, reject)
     })

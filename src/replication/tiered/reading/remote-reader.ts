@@ -2,11 +2,12 @@
  * Reads the records that are only in the store, for consumers, share groups and lookups by time:
  *
  *   RemoteLoad or TimeSearch -> SegmentSpans (which segment) -> SegmentFiles (manifest, indexes) -> IndexCache
- *                            -> BatchCursor -> ChunkLease -> ChunkCache -> ReadSlots -> the store
+ *                            -> BatchCursor -> ChunkLease -> ChunkCache -> Limiter -> the store
  */
 import { setMaxListeners } from 'node:events'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { TimestampOffset } from '#storage/log/log-types.js'
+import { Limiter } from '#storage/queue/limiter.js'
 import { LATE, within } from '../../../base/waits.js'
 import { StoreFailure } from '../../../object-store/store-failure.js'
 import { OnceLog } from '../../../runtime/once-log.js'
@@ -17,7 +18,6 @@ import { ReplicationQuota } from '../../replication-quota.js'
 import { ChunkCache, type Loan } from './chunk-cache.js'
 import { ChunkLease } from './chunk-lease.js'
 import { IndexCache } from './index-cache.js'
-import { ReadSlots } from './read-slots.js'
 import type { ReadTools } from './read-tools.js'
 import type { ReadCounts, RemoteReaderParts } from './reader-parts.js'
 import { NO_HERITAGE, RemoteLoad, type RemoteRequest } from './remote-load.js'
@@ -51,7 +51,7 @@ export class RemoteReader {
   }
   readonly #parts: RemoteReaderParts
   readonly #closing = new AbortController()
-  readonly #slots: ReadSlots
+  readonly #slots: Limiter
   readonly #indexes: IndexCache
   readonly #chunks: ChunkCache
   readonly #loads: RemoteLoads
@@ -69,7 +69,8 @@ export class RemoteReader {
     setMaxListeners(0, signal)
     this.#parts = parts
     const slotsMax = (): number => config().get('remote.log.reader.threads')
-    const slots = (this.#slots = new ReadSlots(slotsMax))
+    // Reads for which a client waits are urgent, so read-ahead gets only the remaining slots.
+    const slots = (this.#slots = new Limiter(slotsMax, 'strict'))
     this.#indexes = new IndexCache({ slots, clock, budget, counts, bytesMax: () => this.#indexBytesMax })
     const bytesMax = Math.ceil(budget.bytesMax * CHUNKS_SHARE)
     this.#chunks = new ChunkCache({ slots, clock, pool, budget, counts, signal, bytesMax })

@@ -1,4 +1,4 @@
-import type { Permits } from '#storage/queue/permits.js'
+import type { Limiter } from '#storage/queue/limiter.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { OnceLog } from '../../../runtime/once-log.js'
 import type { Clock, Logger, Millis, Random } from '../../../runtime/ports.js'
@@ -19,8 +19,8 @@ export interface TaskContext {
   readonly count: Tier['count']
   readonly quota: CopyQuota
   /** Limit the uploads, and the deletions, that are in progress. */
-  readonly copiers: Permits
-  readonly deleters: Permits
+  readonly copiers: Limiter
+  readonly deleters: Limiter
   /** `remote.log.manager.task.interval.ms`. */
   readonly intervalMs: Millis
   /** `remote.log.sweep.min.age.ms`. */

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { Permits } from '#storage/queue/permits.js'
+import { Limiter } from '#storage/queue/limiter.js'
 import { entryOf } from '../../../base/lists.js'
 import { sharedRuns } from '../../../base/waits.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
@@ -100,8 +100,8 @@ export class TieredStorage implements MetadataSubscriber {
       count: this.count,
       enforceRetention: partition => clock.soon(() => this.#enforceRetention(partition)),
       quota: new CopyQuota(() => config().get('remote.log.manager.copy.max.bytes.per.second'), windowMs, clock),
-      copiers: new Permits(() => config().get('remote.log.manager.copier.thread.pool.size')),
-      deleters: new Permits(() => config().get('remote.log.manager.expiration.thread.pool.size')),
+      copiers: new Limiter(() => config().get('remote.log.manager.copier.thread.pool.size')),
+      deleters: new Limiter(() => config().get('remote.log.manager.expiration.thread.pool.size')),
       intervalMs: config().get('remote.log.manager.task.interval.ms'),
       safeAgeMs: settings.sweepMinAgeMs,
       confirmMetadata: sharedRuns(confirmMetadata),
