@@ -1,14 +1,9 @@
 import { errorName } from '#protocol/errors.js'
 import { type FieldSpec, type Fields, inRange } from '#protocol/schema.js'
 import { brokerOptionOf, findOption } from '../../config/options.js'
-import {
-  type Body,
-  type ClientRequest,
-  requestBodyOf,
-  responseBodyOf,
-} from '../../testing/controls/faults/client-request.js'
-import { type Item, itemsOf, type TopicNames, visitItems } from '../../testing/controls/faults/items.js'
-import { layoutOf } from '../../testing/controls/faults/layouts.js'
+import { type Body, type ClientRequest, requestBodyOf, responseBodyOf } from './client-request.js'
+import { type Item, itemsOf, type TopicNames, visitItems } from './items.js'
+import { layoutOf } from './layouts.js'
 
 export type Side = 'request' | 'response'
 

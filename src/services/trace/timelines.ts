@@ -2,10 +2,10 @@ import { FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import type { Logger, Timer } from '../../runtime/ports.js'
 import type { FrameHandler, ServerConnection } from '../../server/connection.js'
 import { shortClientId } from '../../server/current-request.js'
-import { OPENING_APIS } from '../../testing/controls/faults/client-apis.js'
-import { clientRequestOf } from '../../testing/controls/faults/client-request.js'
-import type { TopicNames } from '../../testing/controls/faults/items.js'
+import { OPENING_APIS } from './client-apis.js'
+import { clientRequestOf } from './client-request.js'
 import { ClientTimeline, type Completion, type TimelineClock } from './client-timeline.js'
+import type { TopicNames } from './items.js'
 import type { TimelineSnapshot } from './timeline-types.js'
 
 export const WATCHED_CLIENTS_MAX = 16

@@ -1,5 +1,5 @@
+import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
 import type { Decide, RegistryLog, ReplayedState } from '#src/services/registry/store/log.js'
-import type { RegistryRecord } from '#src/services/registry/store/records.js'
 
 /** The log of a registry without a broker. */
 export class MemoryRegistryLog<S extends ReplayedState> implements RegistryLog<S> {

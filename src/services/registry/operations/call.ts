@@ -1,7 +1,7 @@
 import type { Pace } from '../../../base/pace.js'
+import type { CompatibilityLevel } from '../../../serde/registry/stored/records.js'
 import type { RegistryState } from '../state/registry-state.js'
 import type { Decision, RegistryLog } from '../store/log.js'
-import type { CompatibilityLevel } from '../store/records.js'
 import type { Access } from './access.js'
 import type { EquivalentSchemas } from './equivalent-schemas.js'
 import type { ParsedSchemas } from './parsed-schemas.js'

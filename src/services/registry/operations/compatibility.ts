@@ -1,7 +1,7 @@
 /** Chooses the versions that a schema is compared with, and the directions. The formats compare. */
 import { DIFFERENT_TYPE, FormatError } from '../../../serde/formats/format.js'
+import type { CompatibilityLevel } from '../../../serde/registry/stored/records.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
-import type { CompatibilityLevel } from '../store/records.js'
 import type { Call } from './call.js'
 import { type Candidate, candidateOf, QUOTED_LENGTH_MAX, type Submission } from './candidate.js'
 import { type Contract, propertyOf } from './contract.js'

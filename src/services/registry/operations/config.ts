@@ -1,4 +1,4 @@
-import type { ConfigValue } from '../store/records.js'
+import type { ConfigValue } from '../../../serde/registry/stored/records.js'
 import { type Call, write } from './call.js'
 import { checkRuleSet } from './contract.js'
 import { errors } from './errors.js'

@@ -1,6 +1,7 @@
 /** The metadata and rules of a schema, which Confluent calls a data contract. Clients run the rules. */
+
+import type { ConfigValue, Metadata, Rule, RuleSet } from '../../../serde/registry/stored/records.js'
 import { type Content, sortedEntries, sortedSet } from '../state/content.js'
-import type { ConfigValue, Metadata, Rule, RuleSet } from '../store/records.js'
 import { errors } from './errors.js'
 
 /** Holds the version number, if the client has asked for a certain version. Equal schemas then get different ids. */

@@ -1,7 +1,8 @@
 /** A soft deletion hides a version, but its id can still be read. A hard deletion removes a soft-deleted version. */
+
+import type { RegistryRecord, SchemaValue } from '../../../serde/registry/stored/records.js'
 import type { RegistryState } from '../state/registry-state.js'
 import type { SchemaVersion } from '../state/subject.js'
-import type { RegistryRecord, SchemaValue } from '../store/records.js'
 import { type Call, write } from './call.js'
 import { errors } from './errors.js'
 import { requireWritable } from './settings.js'

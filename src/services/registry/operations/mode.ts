@@ -1,5 +1,5 @@
+import type { Mode } from '../../../serde/registry/stored/records.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
-import type { Mode } from '../store/records.js'
 import { type Call, write } from './call.js'
 import { batchOfTombstones, requireUnreferenced } from './deletion.js'
 import { errors } from './errors.js'

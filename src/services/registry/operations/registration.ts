@@ -1,11 +1,11 @@
 /** Adds a version to a subject, or returns the version that already has the schema. */
 import type { TagChange } from '../../../serde/formats/format.js'
+import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 import { digestOf, isSameContent } from '../state/content.js'
 import type { RegistryState } from '../state/registry-state.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
 import { contextOf } from '../state/subject-name.js'
 import type { Decision } from '../store/log.js'
-import type { RegistryRecord } from '../store/records.js'
 import { type Call, write } from './call.js'
 import { ANY_ID, ANY_VERSION, type Candidate, candidateOf, isEmpty, type Submission } from './candidate.js'
 import { incompatibilities } from './compatibility.js'

@@ -2,9 +2,10 @@
  * The config and the mode that apply to a subject. As in Confluent's registry, the nearest entry applies as a whole:
  * that of the subject, or else that of its context. The global entry belongs to the default context.
  */
+
+import type { CompatibilityLevel, ConfigValue, Mode } from '../../../serde/registry/stored/records.js'
 import type { RegistryState } from '../state/registry-state.js'
 import { contextOf, qualify } from '../state/subject-name.js'
-import type { CompatibilityLevel, ConfigValue, Mode } from '../store/records.js'
 import type { Call } from './call.js'
 import { errors } from './errors.js'
 

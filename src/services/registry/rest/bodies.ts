@@ -2,6 +2,16 @@
 
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { TagChange } from '../../../serde/formats/format.js'
+import {
+  type CompatibilityLevel,
+  type ConfigValue,
+  type Metadata,
+  MODES,
+  type Mode,
+  type Rule,
+  type RuleSet,
+  type SchemaReference,
+} from '../../../serde/registry/stored/records.js'
 import { ANY_ID, ANY_VERSION } from '../operations/candidate.js'
 import {
   type Contract,
@@ -17,16 +27,6 @@ import type { Tagging } from '../operations/tagging.js'
 import { sortedSet } from '../state/content.js'
 import { LATEST } from '../state/subject.js'
 import { isTooLong } from '../state/subject-name.js'
-import {
-  type CompatibilityLevel,
-  type ConfigValue,
-  type Metadata,
-  MODES,
-  type Mode,
-  type Rule,
-  type RuleSet,
-  type SchemaReference,
-} from '../store/records.js'
 import type { Field } from './fields.js'
 
 const CONFIG_READERS: { readonly [Name in keyof ConfigValue]-?: (field: Field) => ConfigValue[Name] } = {

@@ -1,6 +1,6 @@
 /** What one id stands for, and the GUID that Confluent's registry derives from it. */
 import { createHash } from 'node:crypto'
-import type { Metadata, Rule, RuleSet, SchemaReference, SchemaValue } from '../store/records.js'
+import type { Metadata, Rule, RuleSet, SchemaReference, SchemaValue } from '../../../serde/registry/stored/records.js'
 
 export type Content = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
 

@@ -1,4 +1,10 @@
-import type { ConfigValue, Mode, RegistryRecord, SchemaRecord, SchemaReference } from '../store/records.js'
+import type {
+  ConfigValue,
+  Mode,
+  RegistryRecord,
+  SchemaRecord,
+  SchemaReference,
+} from '../../../serde/registry/stored/records.js'
 import { type Content, digestOf, isSameContent } from './content.js'
 import { MultiMap } from './multi-map.js'
 import { LATEST, type SchemaVersion, Subject } from './subject.js'

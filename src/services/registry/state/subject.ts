@@ -1,4 +1,4 @@
-import type { SchemaValue } from '../store/records.js'
+import type { SchemaValue } from '../../../serde/registry/stored/records.js'
 
 /** The version number that stands for the highest version that is not deleted. */
 export const LATEST = -1

@@ -1,5 +1,5 @@
 /** What the operations of the registry know of the schemas topic. */
-import type { RegistryRecord } from './records.js'
+import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 
 export interface ReplayedState {
   replay(record: RegistryRecord): void

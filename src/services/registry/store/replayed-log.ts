@@ -4,10 +4,10 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { Logger } from '../../../runtime/ports.js'
-import { decodeRecord } from './decode.js'
+import { decodeRecord } from '../../../serde/registry/stored/decode.js'
+import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 import { Inventory } from './inventory.js'
 import type { ReplayedState } from './log.js'
-import type { RegistryRecord } from './records.js'
 
 const WARNINGS_MAX = 20
 

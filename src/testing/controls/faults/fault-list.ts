@@ -1,4 +1,4 @@
-import type { ClientRequest } from './client-request.js'
+import type { ClientRequest } from '../../../services/trace/client-request.js'
 import type { FaultRule } from './fault-rule.js'
 import type { Fault } from './fault-types.js'
 import { matchesHeader } from './request-filter.js'

@@ -1,9 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { TopicsImage } from '../../../metadata/image.js'
 import { errorResponse } from '../../../request/error-response.js'
-import type { Body, ClientRequest } from './client-request.js'
-import type { ActiveFault } from './fault-list.js'
-import type { Effect, FaultRule } from './fault-rule.js'
+import type { Body, ClientRequest } from '../../../services/trace/client-request.js'
 import {
   addFailures,
   type Failures,
@@ -13,8 +11,10 @@ import {
   rootOf,
   type TopicNames,
   withoutItems,
-} from './items.js'
-import { hasLevel, type Layout, layoutOf } from './layouts.js'
+} from '../../../services/trace/items.js'
+import { hasLevel, type Layout, layoutOf } from '../../../services/trace/layouts.js'
+import type { ActiveFault } from './fault-list.js'
+import type { Effect, FaultRule } from './fault-rule.js'
 import { passes } from './request-filter.js'
 
 /** What faults do with one request. */

@@ -1,8 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { parseDuration } from '../../../runtime/duration.js'
 import type { Millis } from '../../../runtime/ports.js'
-import { CLIENT_APIS, OPENING_APIS } from './client-apis.js'
-import { canFilter } from './layouts.js'
+import { CLIENT_APIS, OPENING_APIS } from '../../../services/trace/client-apis.js'
+import { canFilter } from '../../../services/trace/layouts.js'
 import { FILTER_OPTIONS, filterOf, optionsOf, type RequestFilter, shown, unknownName } from './request-filter.js'
 
 const SWITCHES = ['disconnect', 'noResponse', 'loseResponse'] as const

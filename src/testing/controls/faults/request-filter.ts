@@ -1,7 +1,7 @@
 import { closestName } from '../../../config/closest-name.js'
 import { printable } from '../../../runtime/printable.js'
-import { CLIENT_APIS } from './client-apis.js'
-import type { ClientRequest } from './client-request.js'
+import { CLIENT_APIS } from '../../../services/trace/client-apis.js'
+import type { ClientRequest } from '../../../services/trace/client-request.js'
 
 /** The filters that faults and traces share. Undefined matches everything. */
 export interface RequestFilter {

@@ -1,4 +1,10 @@
-import { type Body, type ClientRequest, requestBodyOf, SESSIONLESS, sessionEpochOf } from './client-request.js'
+import {
+  type Body,
+  type ClientRequest,
+  requestBodyOf,
+  SESSIONLESS,
+  sessionEpochOf,
+} from '../../../services/trace/client-request.js'
 
 /** The limit of a broker for all of its fetch sessions. */
 const PARTITIONS_MAX = 500_000

@@ -4,8 +4,14 @@ import type { Clock, Millis } from '../../../runtime/ports.js'
 import type { ServerConnection } from '../../../server/connection.js'
 import type { TappedNode } from '../../../server/request-tap.js'
 import type { ResponseOutput } from '../../../server/response-queue.js'
+import {
+  type Body,
+  type ClientRequest,
+  expectsResponse,
+  requestBodyOf,
+  responseBodyOf,
+} from '../../../services/trace/client-request.js'
 import type { RequestEntry, TraceLog } from '../../../services/trace/trace-log.js'
-import { type Body, type ClientRequest, expectsResponse, requestBodyOf, responseBodyOf } from './client-request.js'
 import type { ActiveFault, FaultList } from './fault-list.js'
 import { type FaultPlan, NEW_SESSION, planFaults } from './fault-plan.js'
 import { SessionPartitions } from './session-partitions.js'

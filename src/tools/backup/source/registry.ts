@@ -13,10 +13,10 @@ import {
   segment,
   unexpected,
 } from '../../../serde/registry/registry-calls.js'
+import { decodeRecord } from '../../../serde/registry/stored/decode.js'
+import { encodeRecord } from '../../../serde/registry/stored/encode.js'
+import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 import { configPath, mapInGroups, versionsOf } from '../../../serde/registry/subjects.js'
-import { decodeRecord } from '../../../services/registry/store/decode.js'
-import { encodeRecord } from '../../../services/registry/store/encode.js'
-import type { RegistryRecord } from '../../../services/registry/store/records.js'
 import { checksumOf } from '../format/index-pages.js'
 import type { SavedTopic } from '../format/manifest.js'
 import { newLogId } from '../log-copy.js'

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { encodeRecord } from '#src/serde/registry/stored/encode.js'
 import { type HttpRequest, json } from '#src/services/http/route.js'
 import { withConfirmedAbsence } from '#src/services/registry/confirmed-absence.js'
-import { encodeRecord } from '#src/services/registry/store/encode.js'
 import { SchemasTopic } from '#src/services/registry/store/schemas-topic.js'
 import {
   add,

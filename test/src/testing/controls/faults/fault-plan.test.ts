@@ -7,9 +7,9 @@ import { Produce } from '#protocol/messages/produce.js'
 import type { Api, FieldSpec, Fields } from '#protocol/schema.js'
 import { startBroker } from '#src/index.js'
 import { versionMaxOf } from '#src/request/api-table.js'
-import { CLIENT_APIS } from '#src/testing/controls/faults/client-apis.js'
-import type { Body } from '#src/testing/controls/faults/client-request.js'
-import { canFilter } from '#src/testing/controls/faults/layouts.js'
+import { CLIENT_APIS } from '#src/services/trace/client-apis.js'
+import type { Body } from '#src/services/trace/client-request.js'
+import { canFilter } from '#src/services/trace/layouts.js'
 import { connect, fetchFrom, produceRequest, valuesOf } from './support.js'
 
 /** No handler returns this error. */

@@ -1,6 +1,6 @@
 import type { Api } from '#protocol/schema.js'
-import { brokerHandlers } from '../../../handlers/broker.js'
-import { OWN_CLIENT_ID } from '../../../peers/broker-clients.js'
+import { brokerHandlers } from '../../handlers/broker.js'
+import { OWN_CLIENT_ID } from '../../peers/broker-clients.js'
 
 const ONLY_FOR_NODES = /^WriteTxnMarkers$|ShareGroupState/
 
