@@ -14,7 +14,7 @@ export type {
   TraceOptions,
 } from './services/trace/trace-types.js'
 export type { RestoreArgument } from './testing/control-options.js'
-export type { TestControls } from './testing/controls/control-types.js'
+export type { AclOperationName, AclRule, TestControls } from './testing/controls/control-types.js'
 export type {
   ConsumedOptions,
   GroupStableOptions,
@@ -44,13 +44,7 @@ export type {
 } from './testing/controls/schemas/schema-types.js'
 export type { ConsoleLogger } from './testing/logger-of.js'
 export type { BrokerOptions, OptionValue } from './testing/option-texts.js'
-export type {
-  AclOperationName,
-  AclRule,
-  ClientCertificate,
-  EmbeddedTls,
-  SecurityOptions,
-} from './testing/security-options.js'
+export type { ClientCertificate, EmbeddedTls, SecurityOptions } from './testing/security-options.js'
 export type { EmbeddedBroker, StartBrokerOptions } from './testing/start-broker.js'
 export { startBroker } from './testing/start-broker.js'
 export type { AddNodeOptions, ClusterNode, EmbeddedCluster, StartClusterOptions } from './testing/start-cluster.js'

@@ -1,4 +1,4 @@
-import { HttpError } from '../services/http/route.js'
+import { HttpError } from '../base/http.js'
 import { type DecodedPayload, FormatError, type ParsedSchema } from './formats/format.js'
 import type { Value } from './formats/values.js'
 import { framed, ID_HEADERS, prefixBytesOf, type SchemaId, schemaIdOf } from './framing.js'

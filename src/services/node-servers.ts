@@ -2,12 +2,14 @@ import type { Broker } from '../broker/create-broker.js'
 import { ALL_PERMISSIONS } from '../security/acl/authorizer.js'
 import { ANONYMOUS } from '../security/principal.js'
 import type { RegistryAccess } from '../serde/registry/access.js'
-import type { ServerUrls } from '../testing/control-options.js'
-import type { HttpControls } from '../testing/controls/control-types.js'
 import type { Monitoring } from './http/monitoring.js'
+import type { Route } from './http/route.js'
 import type { HttpServer } from './http/server.js'
 import type { ServiceOptions } from './http/service.js'
 import type { RegistryServer } from './registry/server.js'
+
+/** Loads the routes of the test controls. It is called only if `http.controls.enable` is set. */
+export type LoadRoutes = () => Promise<readonly Route[]>
 
 /**
  * The HTTP servers of a node: monitoring, schema registry and console. They start before the node and end after it.
@@ -22,7 +24,7 @@ export class NodeServers {
   /** The port `onRun` of the node. */
   readonly onRun = (broker: Broker): void => this.#registry?.onRun(broker)
 
-  get urls(): ServerUrls {
+  get urls() {
     const httpUrl = this.#monitoring?.url ?? null
     return { httpUrl, registryUrl: this.#registryUrl, consoleUrl: this.#console?.url ?? null }
   }
@@ -35,9 +37,9 @@ export class NodeServers {
   }
 
   /** Rejects with a message for the user, and then leaves nothing open. */
-  async start(options: ServiceOptions, controls: HttpControls | null): Promise<void> {
+  async start(options: ServiceOptions, loadControls: LoadRoutes | null): Promise<void> {
     try {
-      await this.#startMonitoring(options, controls)
+      await this.#startMonitoring(options, loadControls)
       await this.#startServices(options)
     } catch (error) {
       await this.close()
@@ -54,12 +56,12 @@ export class NodeServers {
     await Promise.all([this.#console?.close(), this.#registry?.close(), this.#monitoring?.close()])
   }
 
-  async #startMonitoring(options: ServiceOptions, controls: HttpControls | null): Promise<void> {
+  async #startMonitoring(options: ServiceOptions, loadControls: LoadRoutes | null): Promise<void> {
     const { config, isImage } = options
-    const hasControls = controls !== null && config.get('http.controls.enable')
+    const hasControls = loadControls !== null && config.get('http.controls.enable')
     if (!(isImage || hasControls || config.get('http.listener') || config.get('metrics.otlp.endpoint'))) return
     const { startMonitoring } = await import('./http/monitoring.js')
-    const routes = hasControls ? (await import('../testing/controls/http/routes.js')).controlRoutes(controls) : []
+    const routes = hasControls ? await loadControls() : []
     this.#monitoring = await startMonitoring({ ...options, routes })
   }
 

@@ -1,34 +1,4 @@
-/** An operation in an ACL. */
-export type AclOperationName =
-  | 'all'
-  | 'read'
-  | 'write'
-  | 'create'
-  | 'delete'
-  | 'alter'
-  | 'describe'
-  | 'clusterAction'
-  | 'describeConfigs'
-  | 'alterConfigs'
-  | 'idempotentWrite'
-
-/**
- * Allows or denies operations on each resource that the rule names. A name that ends with `*` is a prefix.
- *
- *     { user: 'alice', allow: ['read', 'write'], topic: 'orders-*', group: 'billing' }
- */
-export interface AclRule {
-  /** `*` for everybody, `ANONYMOUS` for clients without login and certificate. */
-  readonly user: string
-  readonly allow?: AclOperationName | readonly AclOperationName[]
-  readonly deny?: AclOperationName | readonly AclOperationName[]
-  readonly topic?: string
-  readonly group?: string
-  readonly transactionalId?: string
-  readonly cluster?: boolean
-  /** The client's address, or a range such as 127.0.0.0/8. By default any. */
-  readonly host?: string
-}
+import type { AclRule } from './controls/control-types.js'
 
 export interface SecurityOptions {
   /** Encrypts all connections, with a new certificate authority. Clients must trust `ca`. */

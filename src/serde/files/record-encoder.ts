@@ -1,4 +1,4 @@
-import { HttpError } from '../../services/http/route.js'
+import { HttpError } from '../../base/http.js'
 import { FormatError, type ParsedSchema } from '../formats/format.js'
 import { ID_HEADERS, type SchemaId, schemaIdOf } from '../framing.js'
 import { plainBytes } from '../plain.js'

@@ -1,4 +1,4 @@
-import type { Method } from '../../services/http/route.js'
+import type { Method } from '../../base/http.js'
 
 /** Confluent's REST API of a schema registry, in this process or elsewhere, with the permissions of one user. */
 export interface RegistryAccess {

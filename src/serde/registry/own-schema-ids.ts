@@ -1,6 +1,6 @@
+import { HttpError } from '../../base/http.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import { HttpError } from '../../services/http/route.js'
 import { FormatError } from '../formats/format.js'
 import type { SchemaLookup } from './schema-lookup.js'
 

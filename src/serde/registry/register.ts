@@ -1,5 +1,5 @@
 /** Registers schemas with calls that all Confluent-compatible registries have. */
-import { HttpError } from '../../services/http/route.js'
+import { HttpError } from '../../base/http.js'
 import type { ResolvedReference, SchemaType } from '../formats/format.js'
 import type { RegistryAccess } from './access.js'
 import { callRegistry, inContextOf, nullFor, segment } from './registry-calls.js'

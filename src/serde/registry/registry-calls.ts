@@ -1,4 +1,4 @@
-import { HttpError, type Method } from '../../services/http/route.js'
+import { HttpError, type Method } from '../../base/http.js'
 import type { RegistryAccess } from './access.js'
 import type { Reference } from './types.js'
 

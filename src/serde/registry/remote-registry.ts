@@ -1,7 +1,6 @@
+import { authorizationHeader, type Credentials, HttpError } from '../../base/http.js'
 import { createNodeWeb } from '../../runtime/node/web.js'
 import type { TlsSettings } from '../../runtime/ports.js'
-import { type Credentials, headerOf } from '../../services/http/credentials.js'
-import { HttpError } from '../../services/http/route.js'
 import type { RegistryAccess } from './access.js'
 
 const CONNECT_TIMEOUT_MS = 3000
@@ -24,7 +23,10 @@ export function remoteRegistry(
   timeoutMs = TIMEOUT_MS,
 ): RegistryAccess {
   const web = createNodeWeb()
-  const headers = { 'content-type': CONTENT_TYPE, ...(credentials && { authorization: headerOf(credentials) }) }
+  const headers = {
+    'content-type': CONTENT_TYPE,
+    ...(credentials && { authorization: authorizationHeader(credentials) }),
+  }
   const limits = {
     connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS, timeoutMs),
     readTimeoutMs: timeoutMs,

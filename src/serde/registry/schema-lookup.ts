@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { HttpError } from '../../services/http/route.js'
+import { HttpError } from '../../base/http.js'
 import {
   FormatError,
   isSchemaType,

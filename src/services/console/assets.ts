@@ -2,7 +2,8 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { HttpError, type HttpRequest, type HttpResponse, type Route } from '../http/route.js'
+import { HttpError } from '../../base/http.js'
+import type { HttpRequest, HttpResponse, Route } from '../http/route.js'
 
 /** The areas of web/frame/areas.tsx. */
 const PAGE_PATHS = ['/', '/topics', '/messages', '/groups', '/schemas', '/configs', '/access', '/nodes', '/timeline']

@@ -1,8 +1,9 @@
+import { type Credentials, HttpError } from '../../base/http.js'
 import { pause } from '../../runtime/node/pause.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import { isSameToken } from '../http/access.js'
-import { type Credentials, credentialsOf } from '../http/credentials.js'
-import { HttpError, type HttpRequest } from '../http/route.js'
+import { credentialsOf } from '../http/credentials.js'
+import type { HttpRequest } from '../http/route.js'
 import { Sessions } from './sessions.js'
 import { type Identity, User } from './user.js'
 

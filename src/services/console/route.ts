@@ -1,10 +1,11 @@
 /** What the server of the console and its routes know of each other. */
 
+import type { Method } from '../../base/http.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { Client } from '../../kafka-client/client.js'
 import type { ClientSettings } from '../../kafka-client/settings.js'
 import type { RegistryAccess } from '../../serde/registry/access.js'
-import type { HttpRequest, Method, Route } from '../http/route.js'
+import type { HttpRequest, Route } from '../http/route.js'
 import type { History } from './history/history.js'
 
 export interface ConsoleRoute {

@@ -1,6 +1,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
+import { HttpError } from '../../base/http.js'
 import { isLoopback } from './address.js'
-import { HttpError, type HttpRequest } from './route.js'
+import type { HttpRequest } from './route.js'
 
 /** Hosts that the owner of a web site cannot point at another machine: addresses, and localhost. */
 const FIXED_HOST = /^(localhost|\d+(\.\d+){3}|\[[\da-f:.]+\])(:\d+)?$/i

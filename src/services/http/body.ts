@@ -1,9 +1,9 @@
 import type { Readable } from 'node:stream'
 import { DocumentError } from '../../base/document.js'
+import { HttpError } from '../../base/http.js'
 import { type IsVerbatim, parseJsonDocument } from '../../base/json-document.js'
 import { decodeText } from '../../config/text-file.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
-import { HttpError } from './route.js'
 
 /** Parsing millions of values would block the node for seconds. The console's largest offset reset has 600,000. */
 const VALUES_MAX = 1_000_000

@@ -1,11 +1,10 @@
 import { isUtf8 } from 'node:buffer'
+import type { Credentials } from '../../base/http.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import type { ClientMechanism } from '../../security/sasl/mechanism.js'
 import { oauthClient } from '../../security/sasl/oauth/exchange.js'
 import { plainClient } from '../../security/sasl/plain.js'
 import { scramClient } from '../../security/sasl/scram/client.js'
-
-export type Credentials = { readonly username: string; readonly password: string } | { readonly token: string }
 
 /** Reads the header Authorization. Null unless it is Basic or Bearer. */
 export function credentialsOf(header = ''): Credentials | null {
@@ -17,11 +16,6 @@ export function credentialsOf(header = ''): Credentials | null {
   const pair = bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1')
   const at = pair.indexOf(':')
   return at === -1 ? null : { username: pair.slice(0, at), password: pair.slice(at + 1) }
-}
-
-export function headerOf(credentials: Credentials): string {
-  if ('token' in credentials) return `Bearer ${credentials.token}`
-  return `Basic ${Buffer.from(`${credentials.username}:${credentials.password}`).toString('base64')}`
 }
 
 /** The SASL login with these credentials; null if the mechanism takes the other kind. */

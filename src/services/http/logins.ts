@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { type Credentials, HttpError } from '../../base/http.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
@@ -10,9 +11,9 @@ import { ALL_PERMISSIONS } from '../../security/acl/authorizer.js'
 import { ANONYMOUS, type Principal } from '../../security/principal.js'
 import type { ClientMechanism, ListenerMechanisms } from '../../security/sasl/mechanism.js'
 import type { Caller } from './caller.js'
-import { type Credentials, credentialsOf, mechanismOf } from './credentials.js'
+import { credentialsOf, mechanismOf } from './credentials.js'
 import type { LoginListener } from './login-listener.js'
-import { HttpError, type HttpRequest } from './route.js'
+import type { HttpRequest } from './route.js'
 
 /** Accepted credentials are checked again after this time, and whenever users or options change. */
 const ACCEPTED_MS: Millis = 60_000

@@ -1,3 +1,4 @@
+import { HttpError } from '../../base/http.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
@@ -6,7 +7,7 @@ import { Collector } from '../metrics/collector.js'
 import { isLoopback } from './address.js'
 import { Health } from './health.js'
 import { healthRoutes, metricsRoute } from './monitoring-routes.js'
-import { HttpError, type Route } from './route.js'
+import type { Route } from './route.js'
 import { type HttpServer, startHttpServer } from './server.js'
 import { type HttpSettings, httpSettingsOf, nodeTagOf, otlpUrlOf } from './settings.js'
 

@@ -1,7 +1,6 @@
 /** What the HTTP server and its routes know of each other. */
+import type { Method } from '../../base/http.js'
 import { printable } from '../../runtime/printable.js'
-
-export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
 export interface Route {
   /** GET routes also answer HEAD. */
@@ -45,19 +44,6 @@ export interface HttpResponse {
 
 /** Resolves when there is room for more. Rejects if `signal` aborts before that. */
 export type WriteBody = (bytes: Uint8Array, signal: AbortSignal) => Promise<void>
-
-/** A request that cannot be served. The client gets `{ "error": message }`. */
-export class HttpError extends Error {
-  override readonly name = 'HttpError'
-  readonly status: number
-  readonly headers: Readonly<Record<string, string>>
-
-  constructor(status: number, message: string, headers: Readonly<Record<string, string>> = {}) {
-    super(message)
-    this.status = status
-    this.headers = headers
-  }
-}
 
 export function json(value: unknown, status = 200): HttpResponse {
   // JSON leaves some characters as they are that a terminal interprets.

@@ -1,6 +1,7 @@
 import findMyWay from 'find-my-way'
+import { HttpError, type Method } from '../../base/http.js'
 import { closestName } from '../../config/closest-name.js'
-import { HttpError, type HttpRequest, type Method, type Route } from './route.js'
+import type { HttpRequest, Route } from './route.js'
 
 const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE']
 /** Errors quote this much of a path. */

@@ -90,3 +90,21 @@ function unlessMalformed<T>(read: () => T): T | null {
     throw error
   }
 }
+
+/** The filters that faults and traces share. Undefined matches everything. */
+export interface RequestFilter {
+  readonly apis: ReadonlySet<string> | undefined
+  readonly topic: string | undefined
+  readonly group: string | undefined
+  readonly clientId: string | undefined
+  readonly nodeId: number | undefined
+}
+
+/** Whether a request passes the filters that need only its header. */
+export function matchesHeader({ apis, clientId, nodeId }: RequestFilter, request: ClientRequest): boolean {
+  return (apis?.has(request.api.name) ?? true) && passes(clientId, request.clientId) && passes(nodeId, request.nodeId)
+}
+
+export function passes(wanted: string | number | undefined, actual: unknown): boolean {
+  return wanted === undefined || wanted === actual
+}

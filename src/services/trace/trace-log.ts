@@ -1,6 +1,6 @@
 import type { Clock, Millis } from '../../runtime/ports.js'
-import { matchesHeader, passes, type RequestFilter } from '../../testing/controls/faults/request-filter.js'
 import type { ClientRequest } from './client-request.js'
+import { matchesHeader, passes, type RequestFilter } from './client-request.js'
 import { type MessageSummary, NO_MESSAGE, type Side, summarize, WITH_CREDENTIALS } from './message-summary.js'
 import { TracedTopicNames } from './topic-names.js'
 import { traceText } from './trace-text.js'

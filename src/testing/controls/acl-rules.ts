@@ -6,7 +6,7 @@ import {
   PatternType,
   PermissionType,
 } from '../../metadata/acl/acl-codes.js'
-import type { AclOperationName, AclRule } from '../security-options.js'
+import type { AclOperationName, AclRule } from './control-types.js'
 
 type Creation = CreateAclsRequest['creations'][number]
 

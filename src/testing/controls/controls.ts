@@ -4,6 +4,7 @@ import type { BrokerPorts } from '../../broker/ports.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { keepProcessAlive } from '../../runtime/node/real-time.js'
 import { whileAlive } from '../../runtime/node/while-alive.js'
+import type { LoadRoutes } from '../../services/node-servers.js'
 import type { HttpControls, TestControls } from './control-types.js'
 import { createDataControls } from './data/data-controls.js'
 import type { DataControls } from './data/data-types.js'
@@ -78,8 +79,8 @@ export class Controls {
     }
   }
 
-  /** Adds `stop` and `start` to `forTests` or `forClusters`. */
-  forHttp(controls: TestControls): HttpControls {
+  /** Returns a loader of the HTTP routes for `forTests` or `forClusters`, and for stopping and starting nodes. */
+  forHttp(controls: TestControls): LoadRoutes {
     const node: HttpControls['node'] = nodeId => {
       const found = this.#nodes.node(nodeId)
       const stop = (): Promise<void> => {
@@ -89,7 +90,7 @@ export class Controls {
       }
       return { stop, start: () => found.start() }
     }
-    return { ...controls, node }
+    return async () => (await import('./http/routes.js')).controlRoutes({ ...controls, node })
   }
 
   /** Creates a node that the controls work on. Start it with `lifecycle.start`. */

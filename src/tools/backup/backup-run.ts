@@ -1,9 +1,9 @@
 /** Copies a cluster under one lease, and publishes the result at its place in the chain. */
 
+import { HttpError } from '../../base/http.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
-import { HttpError } from '../../services/http/route.js'
 import type { BackupOptions } from './back-up.js'
 import type { Chain, Rival } from './chain.js'
 import { findOmissions, omissionsText, selectionText } from './coverage.js'

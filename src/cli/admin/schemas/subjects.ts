@@ -1,11 +1,11 @@
 /** Lists, prints and deletes subjects and their versions. */
 
+import { HttpError } from '../../../base/http.js'
 import { Failure, usage } from '../../../kafka-client/failure.js'
 import type { RegistryAccess } from '../../../serde/registry/access.js'
 import { callRegistry, getSchema, nullFor, segment } from '../../../serde/registry/registry-calls.js'
 import { listSubjects, mapInGroups, readUsage, readVersion, versionsWithId } from '../../../serde/registry/subjects.js'
 import type { Reference } from '../../../serde/registry/types.js'
-import { HttpError } from '../../../services/http/route.js'
 import type { Session } from '../session.js'
 import { type Columns, counted, table } from '../table.js'
 import { existingVersions, numberOf, registryIn, type Versions } from './arguments.js'

@@ -1,8 +1,9 @@
 /** Checks of the fields of a request. They throw TypeError, and never quote a value. */
 
+import { HttpError } from '../../../base/http.js'
 import { Place } from '../../../base/place.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
-import { HttpError, type HttpRequest } from '../../http/route.js'
+import type { HttpRequest } from '../../http/route.js'
 
 export type Check<T> = (value: unknown, place: Place) => T
 type Shape = Readonly<Record<string, Check<unknown>>>

@@ -1,5 +1,5 @@
 import { Limiter } from '#storage/queue/limiter.js'
-import { HttpError } from '../../http/route.js'
+import { HttpError } from '../../../base/http.js'
 
 const WAITING_MAX = 200
 

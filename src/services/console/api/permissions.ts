@@ -1,7 +1,7 @@
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
+import { HttpError } from '../../../base/http.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { AclOperation } from '../../../metadata/acl/acl-codes.js'
-import { HttpError } from '../../http/route.js'
 
 const OPERATIONS = {
   Describe: AclOperation.DESCRIBE,

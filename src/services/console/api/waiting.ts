@@ -1,9 +1,9 @@
 /** How long routes wait for the cluster. */
 
+import { HttpError } from '../../../base/http.js'
 import { poll } from '../../../base/retry.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { HttpError } from '../../http/route.js'
 
 const VISIBLE_WITHIN_MS = 1000
 const POLL_MS = 50

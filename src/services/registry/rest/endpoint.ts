@@ -1,4 +1,4 @@
-import type { Method } from '../../http/route.js'
+import type { Method } from '../../../base/http.js'
 import type { Call } from '../operations/call.js'
 import type { Input } from './input.js'
 

@@ -1,11 +1,12 @@
 /** The REST API of Confluent's schema registry. */
 import { ApiError } from '#protocol/errors.js'
+import { HttpError, type Method } from '../../../base/http.js'
 import { Pace } from '../../../base/pace.js'
 import type { Clock } from '../../../runtime/ports.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import type { CompatibilityLevel } from '../../../serde/registry/stored/records.js'
 import type { Identify } from '../../http/caller.js'
-import { HttpError, type HttpRequest, type HttpResponse, type Method, type Route } from '../../http/route.js'
+import type { HttpRequest, HttpResponse, Route } from '../../http/route.js'
 import { Access } from '../operations/access.js'
 import { EquivalentSchemas } from '../operations/equivalent-schemas.js'
 import { errors, RegistryError } from '../operations/errors.js'

@@ -1,7 +1,7 @@
 import type { ClientRequest } from '../../../services/trace/client-request.js'
+import { matchesHeader } from '../../../services/trace/client-request.js'
 import type { FaultRule } from './fault-rule.js'
 import type { Fault } from './fault-types.js'
-import { matchesHeader } from './request-filter.js'
 
 /** Faults that are neither removed nor used up. */
 export const FAULTS_MAX = 1000

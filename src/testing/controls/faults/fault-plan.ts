@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { TopicsImage } from '../../../metadata/image.js'
 import { errorResponse } from '../../../request/error-response.js'
 import type { Body, ClientRequest } from '../../../services/trace/client-request.js'
+import { passes } from '../../../services/trace/client-request.js'
 import {
   addFailures,
   type Failures,
@@ -15,7 +16,6 @@ import {
 import { hasLevel, type Layout, layoutOf } from '../../../services/trace/layouts.js'
 import type { ActiveFault } from './fault-list.js'
 import type { Effect, FaultRule } from './fault-rule.js'
-import { passes } from './request-filter.js'
 
 /** What faults do with one request. */
 export interface FaultPlan {

@@ -2,8 +2,9 @@ import { ErrorCode } from '#protocol/errors.js'
 import { parseDuration } from '../../../runtime/duration.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { CLIENT_APIS, OPENING_APIS } from '../../../services/trace/client-apis.js'
+import type { RequestFilter } from '../../../services/trace/client-request.js'
 import { canFilter } from '../../../services/trace/layouts.js'
-import { FILTER_OPTIONS, filterOf, optionsOf, type RequestFilter, shown, unknownName } from './request-filter.js'
+import { FILTER_OPTIONS, filterOf, optionsOf, shown, unknownName } from './request-filter.js'
 
 const SWITCHES = ['disconnect', 'noResponse', 'loseResponse'] as const
 const OPTIONS = [...FILTER_OPTIONS, 'partition', 'error', ...SWITCHES, 'delay', 'times', 'probability', 'seed']

@@ -1,16 +1,7 @@
 import { closestName } from '../../../config/closest-name.js'
 import { printable } from '../../../runtime/printable.js'
 import { CLIENT_APIS } from '../../../services/trace/client-apis.js'
-import type { ClientRequest } from '../../../services/trace/client-request.js'
-
-/** The filters that faults and traces share. Undefined matches everything. */
-export interface RequestFilter {
-  readonly apis: ReadonlySet<string> | undefined
-  readonly topic: string | undefined
-  readonly group: string | undefined
-  readonly clientId: string | undefined
-  readonly nodeId: number | undefined
-}
+import type { RequestFilter } from '../../../services/trace/client-request.js'
 
 export const FILTER_OPTIONS = ['api', 'topic', 'group', 'clientId', 'nodeId']
 
@@ -68,13 +59,4 @@ function apisOf(call: string, given: unknown): ReadonlySet<string> {
     throw unknownName(`${call}: unknown API`, name, CLIENT_APIS.keys(), advice)
   }
   return names
-}
-
-/** Whether a request passes the filters that need only its header. */
-export function matchesHeader({ apis, clientId, nodeId }: RequestFilter, request: ClientRequest): boolean {
-  return (apis?.has(request.api.name) ?? true) && passes(clientId, request.clientId) && passes(nodeId, request.nodeId)
-}
-
-export function passes(wanted: string | number | undefined, actual: unknown): boolean {
-  return wanted === undefined || wanted === actual
 }

@@ -1,7 +1,8 @@
 import { OperationError, RefusedError, StartError, TimeoutError } from '../../../base/errors.js'
+import { HttpError } from '../../../base/http.js'
 import { Place } from '../../../base/place.js'
 import { recordsBodyOf } from '../../../services/http/body.js'
-import { HttpError, type HttpRequest, type HttpResponse, json, type Route } from '../../../services/http/route.js'
+import { type HttpRequest, type HttpResponse, json, type Route } from '../../../services/http/route.js'
 import { isContent, withContents } from '../data/json-records.js'
 
 /** The properties of the body. The controls check their types, as they do for callers in JavaScript. */

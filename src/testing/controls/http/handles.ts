@@ -1,4 +1,4 @@
-import { HttpError } from '../../../services/http/route.js'
+import { HttpError } from '../../../base/http.js'
 import { BODY } from './control-route.js'
 
 /** Objects that HTTP clients refer to by number. A number is never used again. */

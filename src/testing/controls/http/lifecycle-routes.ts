@@ -1,4 +1,5 @@
-import { HttpError, json, type Route } from '../../../services/http/route.js'
+import { HttpError } from '../../../base/http.js'
+import { json, type Route } from '../../../services/http/route.js'
 import type { HttpControls } from '../control-types.js'
 import type { Snapshot } from '../lifecycle/lifecycle-types.js'
 import { BODY, controlRoute } from './control-route.js'

@@ -1,6 +1,6 @@
+import { HttpError } from '../../../base/http.js'
 import type { RegistryAccess } from '../../../serde/registry/access.js'
 import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup.js'
-import { HttpError } from '../../../services/http/route.js'
 import type { SchemaSupport } from '../data/encoding-input.js'
 import { NotYet, type Operation } from '../data/operation.js'
 

@@ -1,9 +1,10 @@
 /** Encodes the records of one call of `produce`, with the schemas that the registry has now. */
+
+import { HttpError } from '../../../base/http.js'
 import { Place } from '../../../base/place.js'
 import type { PartChoice } from '../../../serde/record-codec.js'
 import type { SchemaLookup } from '../../../serde/registry/schema-lookup.js'
 import type { Part } from '../../../serde/types.js'
-import { HttpError } from '../../../services/http/route.js'
 import { type GivenOptions, OVER_HTTP, type SchemaSupport } from '../data/encoding-input.js'
 import type { Operation } from '../data/operation.js'
 import type { TopicRecords } from '../data/record-input.js'

@@ -1,4 +1,6 @@
 /** The section `schemas` of a seed. */
+
+import { HttpError } from '../../../base/http.js'
 import { listed, type Place, suggestion } from '../../../base/place.js'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { ResolvedReference } from '../../../serde/formats/format.js'
@@ -8,7 +10,6 @@ import { callRegistry } from '../../../serde/registry/registry-calls.js'
 import { configPath, readLevel } from '../../../serde/registry/subjects.js'
 import type { Registered } from '../../../serde/registry/types.js'
 import type { SchemaFile } from '../../../serde/schema-files.js'
-import { HttpError } from '../../../services/http/route.js'
 import { unwrapped } from './js-values.js'
 import { detailsOf, readSchema, SCHEMA_FIELDS, type SchemaFields } from './schema-input.js'
 

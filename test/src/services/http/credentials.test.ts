@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { credentialsOf, headerOf } from '#src/services/http/credentials.js'
+import { authorizationHeader } from '#src/base/http.js'
+import { credentialsOf } from '#src/services/http/credentials.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 test('Basic credentials are UTF-8 or Latin-1, and a password may contain colons', () => {
@@ -18,6 +19,7 @@ test('any header gives null, or credentials that can be sent again', () => {
   for (let count = 0; count < 5000; count++) {
     const value = random.bytes(random.below(100)).toString(random.below(2) ? 'base64' : 'latin1')
     const credentials = credentialsOf(`${random.below(2) ? 'Basic' : 'Bearer'} ${value}`)
-    if (credentials !== null) assert.deepEqual(credentialsOf(headerOf(credentials)), credentials, `seed ${seed}`)
+    if (credentials !== null)
+      assert.deepEqual(credentialsOf(authorizationHeader(credentials)), credentials, `seed ${seed}`)
   }
 })

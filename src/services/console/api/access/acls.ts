@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode } from '#protocol/errors.js'
+import { HttpError } from '../../../../base/http.js'
 import {
   type Acl,
   createAcls,
@@ -13,7 +14,7 @@ import {
 import type { Client } from '../../../../kafka-client/client.js'
 import { Failure, hasCode } from '../../../../kafka-client/failure.js'
 import { AclOperation, AclResourceType, PatternType, PermissionType } from '../../../../metadata/acl/acl-codes.js'
-import { HttpError, type HttpRequest } from '../../../http/route.js'
+import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
 import { bodyOf, type Check, nonEmpty, object, oneOf, optional, setOf, text } from '../fields.js'
 import { untilVisible } from '../waiting.js'

@@ -1,10 +1,10 @@
+import { HttpError } from '../../../../base/http.js'
 import { sortedBy } from '../../../../base/lists.js'
 import { findOption } from '../../../../config/options.js'
 import { configResource } from '../../../../kafka-client/admin/configs.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { findTopics } from '../../../../kafka-client/partitions.js'
-import { HttpError } from '../../../http/route.js'
 import { promptly } from '../waiting.js'
 import type { ConfigListing, ConfigOption, ConfigType } from './types.js'
 

@@ -1,10 +1,10 @@
+import { HttpError } from '../../../../base/http.js'
 import { consumedPartitions, surveyEnds, withLag } from '../../../../kafka-client/admin/group-lag.js'
 import { groupLags, memberCounts } from '../../../../kafka-client/admin/group-list.js'
 import { groupOffsets } from '../../../../kafka-client/admin/group-offsets.js'
 import { findGroup, type Group } from '../../../../kafka-client/admin/groups.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
-import { HttpError } from '../../../http/route.js'
 import { promptly } from '../waiting.js'
 import type { GroupDetail, GroupListing } from './types.js'
 

@@ -1,7 +1,7 @@
+import { HttpError } from '../../../../base/http.js'
 import { Deadline } from '../../../../base/retry.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import type { TopicPartition } from '../../../../kafka-client/partitions.js'
-import { HttpError } from '../../../http/route.js'
 import { type Batch, batchRecords, unreadable } from '../messages/batch-records.js'
 import { BrowsedTopic, existingTopic } from '../messages/browsed-topic.js'
 import type { NextMessage, Skipped } from './types.js'

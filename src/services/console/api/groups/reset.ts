@@ -1,3 +1,4 @@
+import { HttpError } from '../../../../base/http.js'
 import { consumedPartitions } from '../../../../kafka-client/admin/group-lag.js'
 import { type GroupOffsets, groupOffsets } from '../../../../kafka-client/admin/group-offsets.js'
 import { expectNoMembers } from '../../../../kafka-client/admin/groups.js'
@@ -6,7 +7,6 @@ import type { Client } from '../../../../kafka-client/client.js'
 import { Failure } from '../../../../kafka-client/failure.js'
 import { rangesOf, within } from '../../../../kafka-client/offsets.js'
 import { getPartitions, nameOf } from '../../../../kafka-client/partitions.js'
-import { HttpError } from '../../../http/route.js'
 import { getGroup } from './describe.js'
 import type { ResetKind, ResetPlan, ResetRow } from './types.js'
 

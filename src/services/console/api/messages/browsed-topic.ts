@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { allFinished } from '../../../../base/concurrency.js'
+import { HttpError } from '../../../../base/http.js'
 import { Deadline, Retry, type RetryPolicy } from '../../../../base/retry.js'
 import { checked, hasCode, isTemporary, refusal } from '../../../../kafka-client/failure.js'
 import { fetchedBatches } from '../../../../kafka-client/fetched-batches.js'
@@ -17,7 +18,6 @@ import {
 import { byLeader, findTopics, nameOf, type Topic } from '../../../../kafka-client/partitions.js'
 import type { LedPartition, Transport } from '../../../../kafka-client/transport.js'
 import { bufferOf } from '../../../../serde/plain.js'
-import { HttpError } from '../../../http/route.js'
 import type { Batch } from './batch-records.js'
 
 /** Some partitions are unavailable although they have a leader. */

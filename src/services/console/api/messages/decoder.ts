@@ -1,9 +1,9 @@
+import { HttpError } from '../../../../base/http.js'
 import { type FieldPath, fieldText, parseFieldPath, pathsOf } from '../../../../serde/fields.js'
 import { FormatError } from '../../../../serde/formats/format.js'
 import { bufferOf, plainContent } from '../../../../serde/plain.js'
 import { RecordCodec } from '../../../../serde/record-codec.js'
 import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
-import { HttpError } from '../../../http/route.js'
 import type { Batch, BatchRecord } from './batch-records.js'
 import type { Message, MessageDetails, ScanRequest } from './types.js'
 

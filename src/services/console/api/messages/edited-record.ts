@@ -1,12 +1,12 @@
 /** The key, value and headers of a message that is produced, or that is sent again with changes. */
 import type { RecordHeader } from '#protocol/records/record.js'
+import { HttpError } from '../../../../base/http.js'
 import { idHeaderOf, storedBytes } from '../../../../serde/files/stored-schema.js'
 import { FormatError } from '../../../../serde/formats/format.js'
 import { ID_HEADERS, prefixBytesOf, schemaIdOf } from '../../../../serde/framing.js'
 import { bufferOf, plainContent } from '../../../../serde/plain.js'
 import type { RecordCodec } from '../../../../serde/record-codec.js'
 import type { RecordBytes } from '../../../../serde/types.js'
-import { HttpError } from '../../../http/route.js'
 import type { ContentInput, Part, ProduceRequest } from './types.js'
 
 const NOTHING: RecordBytes = { key: null, value: null, headers: [] }

@@ -1,4 +1,6 @@
 /** Writes the results of a search as a file: one partition after the other, each in the order of its offsets. */
+
+import { HttpError } from '../../../../base/http.js'
 import { sortedBy, sum, unique } from '../../../../base/lists.js'
 import { Pace } from '../../../../base/pace.js'
 import type { Transport } from '../../../../kafka-client/transport.js'
@@ -7,7 +9,6 @@ import { CsvWriter } from '../../../../serde/files/csv-writer.js'
 import { recordToJson } from '../../../../serde/files/json-writer.js'
 import type { RecordCodec } from '../../../../serde/record-codec.js'
 import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
-import { HttpError } from '../../../http/route.js'
 import { type Batch, type BatchRecord, batchRecords, unreadable } from './batch-records.js'
 import { type Bounds, BrowsedTopic, existingTopic, sameTopic } from './browsed-topic.js'
 import { Decoder } from './decoder.js'

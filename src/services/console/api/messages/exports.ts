@@ -3,10 +3,11 @@
  * page first gets a ticket, which is valid for one download. With the same ticket it asks for the progress.
  */
 import { randomBytes } from 'node:crypto'
+import { HttpError } from '../../../../base/http.js'
 import { Failure } from '../../../../kafka-client/failure.js'
 import { startTimer } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
-import { HttpError, type HttpResponse, type WriteBody } from '../../../http/route.js'
+import type { HttpResponse, WriteBody } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
 import type { ExportPlan } from './export.js'
 import type { MessageThread } from './thread/message-thread.js'

@@ -1,8 +1,8 @@
+import { HttpError } from '../../../../base/http.js'
 import { LATE, within } from '../../../../base/waits.js'
 import { createNodeClock } from '../../../../runtime/node/clock.js'
 import type { Millis } from '../../../../runtime/ports.js'
 import type { RegistryAccess } from '../../../../serde/registry/access.js'
-import { HttpError } from '../../../http/route.js'
 
 const WAIT_MS: Millis = 5000
 

@@ -1,5 +1,5 @@
+import { HttpError } from '../../../../base/http.js'
 import type { Transport } from '../../../../kafka-client/transport.js'
-import { HttpError } from '../../../http/route.js'
 import { type Batch, type BatchRecord, batchRecords, unreadable } from './batch-records.js'
 import { BrowsedTopic, existingTopic } from './browsed-topic.js'
 import type { Position } from './types.js'

@@ -1,7 +1,7 @@
+import { HttpError } from '../../../../base/http.js'
 import type { RecordFilter } from '../../../../serde/filter/filter.js'
 import { FormatError } from '../../../../serde/formats/format.js'
 import type { RecordCodec } from '../../../../serde/record-codec.js'
-import { HttpError } from '../../../http/route.js'
 import type { BatchRecord } from './batch-records.js'
 import { Search } from './search.js'
 import type { ScanRequest } from './types.js'

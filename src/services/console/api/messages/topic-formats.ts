@@ -1,12 +1,12 @@
 /** What a new message of a topic should look like, judged by the topic's subjects and by its newest messages. */
 
+import { HttpError } from '../../../../base/http.js'
 import { Failure } from '../../../../kafka-client/failure.js'
 import type { Transport } from '../../../../kafka-client/transport.js'
 import { unlessUnfit } from '../../../../serde/files/stored-schema.js'
 import { FormatError, type ParsedSchema } from '../../../../serde/formats/format.js'
 import { nullFor } from '../../../../serde/registry/registry-calls.js'
 import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
-import { HttpError } from '../../../http/route.js'
 import { Decoder } from './decoder.js'
 import type { InputChoice, SchemaTemplate, TemplateRequest, TopicFormats } from './produce-types.js'
 import { scan } from './scan.js'

@@ -1,5 +1,6 @@
 /** The one run of a console. It outlives the request that starts it, so that a page may be closed and reloaded. */
 
+import { HttpError } from '../../../../base/http.js'
 import { sum } from '../../../../base/lists.js'
 import { Client } from '../../../../kafka-client/client.js'
 import type { Plan } from '../../../../planner/goal.js'
@@ -11,7 +12,6 @@ import { allowedBytes } from '../../../../tools/balance/carry-out.js'
 import { isClaimed } from '../../../../tools/balance/claim.js'
 import type { Progress } from '../../../../tools/balance/progress.js'
 import { partitionsText } from '../../../../tools/balance/texts.js'
-import { HttpError } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
 import { limiter } from '../limiter.js'
 import { expectOnCluster } from '../permissions.js'

@@ -1,5 +1,6 @@
 /** Each change has its own path, so that a missing parameter cannot widen it to a whole subject or registry. */
 
+import { HttpError, type Method } from '../../../../base/http.js'
 import { SCHEMA_TYPES } from '../../../../serde/formats/format.js'
 import type { RegistryAccess } from '../../../../serde/registry/access.js'
 import { check } from '../../../../serde/registry/compatibility.js'
@@ -15,7 +16,7 @@ import {
   subjectNames,
   versionsWithId,
 } from '../../../../serde/registry/subjects.js'
-import { HttpError, type HttpRequest, type Method } from '../../../http/route.js'
+import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleRoute } from '../../route.js'
 import { bodyOf, flag, index, integer, nonEmpty, object, oneOf, optional, queryOf, text } from '../fields.js'
 import { listOf, literal, longText } from '../messages/content-fields.js'

@@ -1,9 +1,9 @@
 /** The clients of this node and their requests. Kafka's protocol has no API for that, so these routes use the node. */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
+import { HttpError } from '../../../../base/http.js'
 import type { NodeParts } from '../../../../broker/node-parts.js'
 import { now, startTimer, wallTime } from '../../../../runtime/node/real-time.js'
 import type { ServerConnection } from '../../../../server/connection.js'
-import { HttpError } from '../../../http/route.js'
 import { isFromNode } from '../../../trace/client-apis.js'
 import type { TimelineClock } from '../../../trace/client-timeline.js'
 import { Timelines, WATCHED_CLIENTS_MAX } from '../../../trace/timelines.js'

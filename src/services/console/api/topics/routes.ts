@@ -1,3 +1,4 @@
+import { HttpError } from '../../../../base/http.js'
 import { parseProperties } from '../../../../config/properties.js'
 import { configResource, plainValueOf, withOptionHint } from '../../../../kafka-client/admin/configs.js'
 import { deletedBy, deleteRecords, keptBy, planEmptying } from '../../../../kafka-client/admin/delete-records.js'
@@ -10,7 +11,7 @@ import {
   untilLed,
 } from '../../../../kafka-client/admin/topics.js'
 import { findTopics, type Topic, topicNames } from '../../../../kafka-client/partitions.js'
-import { HttpError, type HttpRequest } from '../../../http/route.js'
+import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
 import { bodyOf, index, integer, nonEmpty, object, optional, queryOf, setOf, text } from '../fields.js'
 import { untilVisible } from '../waiting.js'

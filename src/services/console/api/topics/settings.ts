@@ -1,12 +1,12 @@
 /** How a topic keeps its messages, and which schemas they have. */
 import { ErrorCode } from '#protocol/errors.js'
+import { HttpError } from '../../../../base/http.js'
 import { configResource, limitOf } from '../../../../kafka-client/admin/configs.js'
 import { tieringOf } from '../../../../kafka-client/admin/tier-options.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { hasCode } from '../../../../kafka-client/failure.js'
 import type { RegistryAccess } from '../../../../serde/registry/access.js'
 import { getSchema, segment } from '../../../../serde/registry/registry-calls.js'
-import { HttpError } from '../../../http/route.js'
 import type { TopicRetention, TopicSchema, TopicSchemas } from './types.js'
 
 /** Null if the user may not read the options of the topic. */

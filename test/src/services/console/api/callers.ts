@@ -4,7 +4,7 @@ import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
 import { settingsOf } from '#src/kafka-client/settings.js'
-import type { AclRule } from '#src/testing/security-options.js'
+import type { AclRule } from '#src/testing/controls/control-types.js'
 
 /** Calls the routes below /api/: with POST if there is a body. */
 export function callerOf(consoleUrl: string, key?: string) {

@@ -1,9 +1,9 @@
 /** What the two ends of the channel offer each other. `task` is the number of a task in progress. */
 
+import type { Method } from '../../../../../base/http.js'
 import type { Topic } from '../../../../../kafka-client/partitions.js'
 import type { LedPartition } from '../../../../../kafka-client/transport.js'
 import type { RegistryResponse } from '../../../../../serde/registry/access.js'
-import type { Method } from '../../../../http/route.js'
 import type { TaskName } from '../tasks.js'
 import type { ExportPiece } from '../types.js'
 

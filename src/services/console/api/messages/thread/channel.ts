@@ -1,7 +1,7 @@
 /** Calls between the event loop and the thread of the messages, in both directions. */
 
+import { HttpError } from '../../../../../base/http.js'
 import { Failure } from '../../../../../kafka-client/failure.js'
-import { HttpError } from '../../../../http/route.js'
 
 interface Port {
   postMessage(message: unknown): void
