@@ -6,6 +6,7 @@ import { settingsOf } from '#src/kafka-client/settings.js'
 import { Tasks } from '#src/services/console/api/messages/tasks.js'
 import type { ExportProgress, ExportRequest } from '#src/services/console/api/messages/types.js'
 import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
+import { until } from '../../../../../support/wait.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
 import { callsTo } from './console-calls.js'
 
