@@ -42,10 +42,10 @@ const brokerModules =
 const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|say|signals)\.js/
 
 /** Small modules that each start needs, but that other scripts use too. */
-const startModules = /dist\/src\/(cli\/node\/first-format|kafka-client\/exposure|services\/node-servers)\.js/
+const startModules = /dist\/src\/(cli\/node\/(exposure|first-format)|kafka-client\/address|services\/node-servers)\.js/
 /** The same for each embedded broker. */
 const dataModules =
-  /dist\/src\/(kafka-client\/(fetched-batches|leader-requests|partitioner)|testing\/controls\/data\/(encoding-input|json-input|operation|record-input|topic-input)|testing\/warnings)\.js/
+  /dist\/src\/(kafka-client\/(leader-requests|partitions)|testing\/controls\/data\/(encoding-input|json-input|operation|record-input|topic-input)|testing\/warnings)\.js/
 
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {

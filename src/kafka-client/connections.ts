@@ -1,14 +1,14 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
-import { createDialer } from '../peers/dialer.js'
+import { createDialer, type DialSecurity } from '../peers/dialer.js'
 import { Peer, PeerError } from '../peers/peer.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
 import type { Network, Timer } from '../runtime/ports.js'
-import { addressText } from './address-text.js'
+import type { Address } from './address.js'
+import { addressText } from './address.js'
 import { checked, Failure, Status } from './failure.js'
-import type { Address, ClientSettings } from './settings.js'
 
 /**
  * The lowest and highest version to use for these APIs. Later versions name topics by id or have another shape. Earlier
@@ -34,6 +34,15 @@ const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
 const CHANGES =
   /^(Create|Delete|Alter|Incremental|Elect|Update|Unregister|AddRaft|RemoveRaft|Produce|InitProducerId|OffsetCommit)/
 const FORWARDED_READS = ['DescribeQuorum', 'ListPartitionReassignments', 'DescribeShareGroupOffsets']
+
+export interface ClientSettings {
+  readonly bootstrap: readonly Address[]
+  readonly security: DialSecurity
+  readonly clientId: string
+  readonly timeoutMs: number
+  /** By default the network of Node.js. */
+  readonly network?: Network
+}
 
 interface Link {
   readonly peer: Peer

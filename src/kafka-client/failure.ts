@@ -72,3 +72,8 @@ export function suggestion(name: string, names: Iterable<string>): string {
 export function missing(kind: string, name: string, names: Iterable<string>): Failure {
   return new Failure(`${kind} '${name}' does not exist${suggestion(name, names)}`)
 }
+
+/** A name as one word of a command that the user may paste. Anyone can choose the name of a group or a transaction. */
+export function shellWord(name: string): string {
+  return /^[\w.:@/+=,-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`
+}

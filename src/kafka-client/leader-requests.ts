@@ -10,10 +10,12 @@ import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
+import { batchPositions } from '#protocol/records/batch.js'
+import { readControlMarker } from '#protocol/records/control.js'
+import { describeBatch } from '#protocol/records/reader.js'
 import type { UnknownTaggedField } from '#protocol/schema.js'
 import { ASK_FOR_LAST_EPOCH } from '../replication/last-epoch-tag.js'
 import type { Outcome } from './failure.js'
-import type { AbortedTransaction } from './fetched-batches.js'
 import { byTopic, nameOf, type TopicPartition } from './partitions.js'
 import type { LedPartition, Transport } from './transport.js'
 
@@ -206,5 +208,23 @@ class TopicIds {
   /** A response has either the name of a topic or its id. */
   partitionName(name: string, topicId: string, partition: number): string {
     return nameOf({ topic: name || (this.#names.get(topicId) ?? ''), partition })
+  }
+}
+
+export interface AbortedTransaction {
+  readonly producerId: number
+  readonly firstOffset: number
+}
+
+/** The batches of a fetched partition. Markers and batches of aborted transactions are not visible to consumers. */
+export function* fetchedBatches(bytes: Uint8Array, aborted: readonly AbortedTransaction[] | null) {
+  const upcoming = (aborted ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset)
+  const aborting = new Set<number>()
+  for (const position of batchPositions(bytes)) {
+    const batch = describeBatch(bytes, position)
+    const { lastOffset, producerId, isControl, isTransactional } = batch
+    while ((upcoming.at(-1)?.firstOffset ?? Infinity) <= lastOffset) aborting.add(upcoming.pop()!.producerId)
+    yield { position, batch, isVisible: !isControl && !(isTransactional && aborting.has(producerId)) }
+    if (isControl && readControlMarker(bytes, position)?.type === 'ABORT') aborting.delete(producerId)
   }
 }

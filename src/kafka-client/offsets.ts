@@ -2,12 +2,14 @@ import { checked } from './failure.js'
 import { EARLIEST, LATEST, listFromLeader } from './leader-requests.js'
 import { nameOf, type TopicPartition, toLeaders } from './partitions.js'
 import type { Transport } from './transport.js'
-import type { Position } from './values.js'
 
 export { EARLIEST, LATEST }
 
 /** Offsets by `nameOf` their partitions. */
 export type Offsets = ReadonlyMap<string, number>
+
+/** A position in a partition: an offset, a distance from the end, or a time. */
+export type Position = { readonly offset: number } | { readonly beforeEnd: number } | { readonly timeMs: number }
 
 export interface Range extends TopicPartition {
   readonly start: number

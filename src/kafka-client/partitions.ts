@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../base/concurrency.js'
 import { groupBy, sortedBy, unique } from '../base/lists.js'
+import { murmur2 } from '../base/murmur2.js'
 import { Failure, missing, refusal, usage } from './failure.js'
 import type { LedPartition, Transport } from './transport.js'
 
@@ -102,4 +103,9 @@ export function toLeaders<T extends TopicPartition, R>(
 /** The partitions of each leader, and those that have none. */
 export function byLeader<T extends LedPartition>(partitions: Iterable<T>): T[][] {
   return [...groupBy(partitions, ({ leader }) => leader).values()]
+}
+
+/** The partition that Kafka's Java client and kafkajs choose for a key. */
+export function partitionOfKey(key: Buffer, partitionCount: number): number {
+  return (murmur2(key) & 0x7fffffff) % partitionCount
 }

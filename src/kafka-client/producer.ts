@@ -8,8 +8,7 @@ import { allFinished } from '../base/concurrency.js'
 import { sum } from '../base/lists.js'
 import { checked, refusal } from './failure.js'
 import { type PartitionBatch, produceToLeader } from './leader-requests.js'
-import { partitionOfKey } from './partitioner.js'
-import { byLeader, findTopics, nameOf, partitionOf, type Topic } from './partitions.js'
+import { byLeader, findTopics, nameOf, partitionOf, partitionOfKey, type Topic } from './partitions.js'
 import { brokerTimeoutOf, type Transport } from './transport.js'
 
 /** Half of the default max.message.bytes, before compression. A larger record gets its own batch. */

@@ -1,4 +1,4 @@
-import { StoreFailure } from './store-failure.js'
+import { StoreFailure } from './object-store.js'
 
 /** S3's limit, which includes the prefix. */
 const KEY_BYTES_MAX = 1024

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { StoreFailure } from './store-failure.js'
+import { StoreFailure } from './object-store.js'
 
 /** The calls of a store that are in progress. */
 export class StoreCalls {

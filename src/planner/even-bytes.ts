@@ -3,11 +3,11 @@
  * takes a small one for it. Each trade lowers the sum of squares, so this ends.
  */
 import { sortedBy, sum } from '../base/lists.js'
+import type { Steps } from '../base/slices.js'
 import { allCandidates, type Cost, placeFor } from './candidates.js'
 import { marginOf } from './even-counts.js'
-import { bestTrade, byHome, byRole, type Market } from './market.js'
 import type { Holder, Placement } from './placement.js'
-import type { Steps } from './steps.js'
+import { bestTrade, byHome, byRole, type Market } from './swap-candidates.js'
 
 /** Two holders are uneven if one has more than this times the bytes of the other. */
 const UNEVEN = 1.1

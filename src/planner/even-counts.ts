@@ -7,8 +7,8 @@
  * Each step lowers the sum of squares, so this ends. If no chain is left, no other placement has a lower sum.
  */
 import { entryOf, sortedBy } from '../base/lists.js'
+import type { Steps } from '../base/slices.js'
 import type { Holder, Placement } from './placement.js'
-import type { Steps } from './steps.js'
 
 export interface Counted {
   readonly holders: readonly Holder[]

@@ -1,10 +1,10 @@
+import { isPause, type Steps } from '../base/slices.js'
 import { evenBytes, haveEvenBytes } from './even-bytes.js'
 import { marginOf } from './even-counts.js'
 import { evenReplicas } from './even-replicas.js'
+import { placementOf } from './initial-placement.js'
 import type { NodeLayout, PartitionLayout } from './layout.js'
 import { type Directory, directoryOf, type Holder, type Item, type Placement } from './placement.js'
-import { placementOf } from './placement-of.js'
-import { isPause, type Steps } from './steps.js'
 
 /**
  * Evens out the directories of each node. They are planned like a cluster of their own, in which each directory is a

@@ -1,8 +1,8 @@
 import { entryOf } from '../base/lists.js'
+import { isPause, type Steps } from '../base/slices.js'
 import { findCandidate, placeFor } from './candidates.js'
 import { evenCounts, positionOf, SAMPLES, spreadGain } from './even-counts.js'
 import { type Holder, type Item, isReassigned, type Placement, willBeInSync } from './placement.js'
-import { isPause, type Steps } from './steps.js'
 
 /**
  * Evens out the preferred leaders by reordering replicas. It first uses the partitions that are reassigned anyway.

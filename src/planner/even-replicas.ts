@@ -1,7 +1,7 @@
+import type { Steps } from '../base/slices.js'
 import { type Cost, findCandidate, placeFor, type Way } from './candidates.js'
 import { evenCounts, positionOf, SAMPLES, spreadGain } from './even-counts.js'
 import { type Directory, directoryOf, type Holder, type Item, type Placement } from './placement.js'
-import type { Steps } from './steps.js'
 
 /** Evens out the number of replicas. Unless `mayCopy`, it only redirects what the plan copies anyway. */
 export function* evenReplicas(placement: Placement, mayCopy: boolean): Steps {

@@ -1,8 +1,8 @@
 /** What a plan does to a layout. */
 import { entryOf, sortedBy } from '../base/lists.js'
+import { finished, isPause, type Steps } from '../base/slices.js'
 import type { Move } from './goal.js'
 import type { Layout, NodeLayout, PartitionLayout } from './layout.js'
-import { finished, isPause, type Steps } from './steps.js'
 
 export interface DirectoryLoad {
   readonly path: string

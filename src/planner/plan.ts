@@ -1,18 +1,18 @@
 /** The planner: a pure function from a layout and a goal to moves. docs/operate/balancing.md has its rules. */
 import { sum } from '../base/lists.js'
+import { finished, isPause, type Steps } from '../base/slices.js'
 import { evenBytes } from './even-bytes.js'
 import { evenDirectories } from './even-directories.js'
 import { evenLeaders, tradeLeaders } from './even-leaders.js'
 import { evenReplicas } from './even-replicas.js'
 import type { Goal, Move, Obstacle, Plan } from './goal.js'
+import { placementOf } from './initial-placement.js'
 import { expectSafeMove } from './invariants.js'
 import type { Layout, PartitionLayout } from './layout.js'
+import { endsBelowMinIsr } from './layout.js'
 import { applying } from './outcome.js'
 import { directoryOf, type Item, type Placement } from './placement.js'
-import { placementOf } from './placement-of.js'
 import { meetDemands, relieve, repairRacks } from './required-moves.js'
-import { endsBelowMinIsr } from './safety.js'
-import { finished, isPause, type Steps } from './steps.js'
 
 /** Only a bound: the second pass is empty unless the first has made room on nearly full disks. */
 const PASSES_MAX = 20

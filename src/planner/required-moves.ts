@@ -1,7 +1,9 @@
 /** The moves that a goal demands, whatever they do to the balance. Each picks the emptiest place allowed. */
 import { sortedBy, sum, unique } from '../base/lists.js'
+import { isPause, type Steps } from '../base/slices.js'
 import { keepsRacks, type Limit, openDirectory, placeFor } from './candidates.js'
 import type { Goal, Obstacle } from './goal.js'
+import { endsBelowMinIsr } from './layout.js'
 import {
   type Directory,
   directoryOf,
@@ -12,8 +14,6 @@ import {
   type Placement,
   willBeInSync,
 } from './placement.js'
-import { endsBelowMinIsr } from './safety.js'
-import { isPause, type Steps } from './steps.js'
 
 const ALL_LIMITS: readonly Limit[] = ['fillBytesMax', 'fullBytes']
 

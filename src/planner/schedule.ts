@@ -1,7 +1,7 @@
 /** Decides which moves of a plan may start now. The cluster may have changed since the plan was made. */
 import { type Move, PARALLEL_MAX } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
-import { endsBelowMinIsr } from './safety.js'
+import { endsBelowMinIsr } from './layout.js'
 
 /**
  * Why a move must not start now.

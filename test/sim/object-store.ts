@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { expectKey } from '#src/object-store/keys.js'
 import type { Content, ObjectStore, StoredObject, UnfinishedUpload } from '#src/object-store/object-store.js'
-import { StoreFailure } from '#src/object-store/store-failure.js'
+import { StoreFailure } from '#src/object-store/object-store.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { SimBucket, StoreMood } from './bucket.js'
 import type { SimProcess } from './process.js'

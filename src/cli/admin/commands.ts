@@ -2,9 +2,9 @@
 
 import { type Command, Option } from 'commander'
 import { Status, suggestion } from '../../kafka-client/failure.js'
-import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from '../../kafka-client/values.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { printable } from '../../runtime/printable.js'
+import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from '../flag-values.js'
 import { Profiles } from '../profile-store.js'
 import type { Environment } from '../target.js'
 import * as acls from './acls.js'

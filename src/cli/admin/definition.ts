@@ -1,6 +1,6 @@
 /** What the definitions of the commands share. */
 import { type Command, Option } from 'commander'
-import { integer, listed, nonEmpty, once, repeated } from '../../kafka-client/values.js'
+import { integer, listed, nonEmpty, once, repeated } from '../flag-values.js'
 import type { Session } from './session.js'
 
 /** Commander gives options and arguments no types, so each task declares those that it reads. */

@@ -1,9 +1,9 @@
 /** `ottla profiles`. These commands connect to nothing, and work also if the profile in use is broken. */
 import { resolve } from 'node:path'
 import type { ConfigMap } from '../../config/layers.js'
-import { addressText } from '../../kafka-client/address-text.js'
+import { addressText } from '../../kafka-client/address.js'
 import { Failure, usage } from '../../kafka-client/failure.js'
-import { settingsOf } from '../../kafka-client/settings.js'
+import { settingsOf } from '../client-settings.js'
 import type { Profiles } from '../profile-store.js'
 import { registryOf } from '../registry-settings.js'
 import { table } from './table.js'

@@ -11,7 +11,7 @@ import {
   planEmptying,
   type Truncation,
 } from '../../kafka-client/admin/delete-records.js'
-import { healthOf, worstHealth } from '../../kafka-client/admin/partition-health.js'
+import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
 import { tierOptions } from '../../kafka-client/admin/tier-options.js'
 import { totalOfTiers } from '../../kafka-client/admin/tiers.js'
 import {
@@ -19,13 +19,15 @@ import {
   createTopic,
   deleteTopic,
   expectNotInternal,
+  healthOf,
   SCHEMAS_TOPIC,
   type TopicOptions,
   untilLed,
+  worstHealth,
 } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
-import { listKnownOffsets } from '../../kafka-client/known-offsets.js'
+import type { Position } from '../../kafka-client/offsets.js'
 import { EARLIEST, LATEST, offsetsAt, rangesOf } from '../../kafka-client/offsets.js'
 import {
   findTopics,
@@ -35,7 +37,6 @@ import {
   type Topic,
   type TopicPartition,
 } from '../../kafka-client/partitions.js'
-import type { Position } from '../../kafka-client/values.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
 import { readTiers, SIZE_COLUMNS, type TierFlags, tieringText, uploadProblems } from './tiering.js'

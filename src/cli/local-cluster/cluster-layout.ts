@@ -2,7 +2,7 @@
 
 import { isIPv6 } from 'node:net'
 import { closestName } from '../../config/closest-name.js'
-import { isLocal } from '../../kafka-client/exposure.js'
+import { isLocal } from '../../kafka-client/address.js'
 import { usage } from '../../kafka-client/failure.js'
 import type { ServiceFlags } from './cluster-services.js'
 

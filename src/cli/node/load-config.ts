@@ -7,7 +7,7 @@ import { type ConfigSource, fileSource, mergeSources } from '../../config/source
 import { brokerConfigFrom, type StartInput } from '../../config/start.js'
 import { decodeText } from '../../config/text-file.js'
 import { storeOptionsOf } from '../../config/tiering-settings.js'
-import { isLocal } from '../../kafka-client/exposure.js'
+import { isLocal } from '../../kafka-client/address.js'
 import { nodeProviderSources } from '../../runtime/node/provider-sources.js'
 
 /** The default data directory of `ottla start`, relative to the working directory. */

@@ -1,6 +1,6 @@
 /** Looks for nodes that a recovery takes for stopped, but that run. */
 import type { NodeConfig } from '../../config/broker-config.js'
-import { addressText } from '../../kafka-client/address-text.js'
+import { addressText } from '../../kafka-client/address.js'
 import type { Address } from '../../metadata/voters.js'
 import type { Network } from '../../runtime/ports.js'
 import type { StoredMetadata } from './stored-metadata.js'

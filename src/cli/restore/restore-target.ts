@@ -2,8 +2,7 @@
 
 import { unique } from '../../base/lists.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { Failure, usage } from '../../kafka-client/failure.js'
-import { shellWord } from '../../kafka-client/shell-word.js'
+import { Failure, shellWord, usage } from '../../kafka-client/failure.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import type { PlannedBroker } from '../../tools/backup/restore/plan-types.js'
 import type { RestoreOptions } from '../../tools/backup/restore/restore.js'

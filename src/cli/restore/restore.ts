@@ -2,7 +2,6 @@
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { sum } from '../../base/lists.js'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
-import { integer, listed, nonEmpty, position, refusal } from '../../kafka-client/values.js'
 import { isDamage } from '../../tools/backup/format/document.js'
 import { Restore } from '../../tools/backup/restore/restore.js'
 import { textOfTime } from '../../tools/backup/restore/source.js'
@@ -10,6 +9,7 @@ import { withDestination } from '../admin/backup/destination.js'
 import { reportFailure } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
+import { integer, listed, nonEmpty, position, refusal } from '../flag-values.js'
 import { type RestoreTarget, type TargetFlags, targetOf } from './restore-target.js'
 
 /** A shell often has a lower limit than the service of a node. */

@@ -1,5 +1,5 @@
+import { isPause, type Steps } from '../../base/slices.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
-import { isPause, type Steps } from '../../planner/steps.js'
 import { throttledPartitions } from '../../planner/throttles.js'
 import { isReassigning, keyOf } from './state.js'
 

@@ -1,6 +1,6 @@
 /** What the balancer asks of its driver. A round is a generator that yields a request and goes on with its result. */
 import type { DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
-import type { Steps } from '../../planner/steps.js'
+import type { Steps } from '../../base/slices.js'
 import type { Command } from '../command.js'
 import type { Reports } from './survey.js'
 

@@ -1,11 +1,11 @@
 /** Combines the controller's metadata with what the brokers report of their log directories. */
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
+import { isPause, type Steps } from '../../base/slices.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { topicConfigOf } from '../../config/topic-config.js'
 import { type MetadataImage, NO_LEADER, type PartitionImage, ResourceType } from '../../metadata/image.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
-import { isPause, type Steps } from '../../planner/steps.js'
 import { isActiveBroker, isCordoned } from '../cluster-view.js'
 import { isReassigning, keyOf, targetOf } from './state.js'
 

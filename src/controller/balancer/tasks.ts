@@ -1,9 +1,9 @@
 /** Turns what there is to do into moves. The planner places the replicas; this file narrows its plans. */
 import { groupBy, sortedBy, sum } from '../../base/lists.js'
+import { isPause, type Steps } from '../../base/slices.js'
 import type { Goal, Move, Obstacle } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { planning } from '../../planner/plan.js'
-import { isPause, type Steps } from '../../planner/steps.js'
 import type { Reason } from './state.js'
 
 export interface Task {

@@ -5,9 +5,8 @@
  */
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import { Failure } from '../failure.js'
-import type { Range } from '../offsets.js'
+import type { Position, Range } from '../offsets.js'
 import { nameOf } from '../partitions.js'
-import type { Position } from '../values.js'
 
 /** The smallest number with eight digits, like a date. */
 const LARGE_OFFSET_MIN = 10_000_000

@@ -1,9 +1,9 @@
 /** Deletes the dynamic options of a node that leaves, so that a later node with its id is not cordoned. */
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterConfigs } from '#protocol/messages/alter-configs.js'
+import type { Address } from '../address.js'
 import type { Client } from '../client.js'
 import { checked, hasCode } from '../failure.js'
-import type { Address } from '../settings.js'
 import { toActiveController } from './controllers.js'
 import { currentQuorum } from './quorum.js'
 

@@ -1,7 +1,7 @@
 import type { Client } from '../client.js'
+import type { Position } from '../offsets.js'
 import { offsetsAt, type Range, rangesOf, within } from '../offsets.js'
 import { nameOf, type TopicPartition } from '../partitions.js'
-import type { Position } from '../values.js'
 import { checkStart, warnBeyondEnd } from './beyond-end.js'
 import type { Committed } from './group-offsets.js'
 

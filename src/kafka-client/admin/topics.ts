@@ -1,4 +1,5 @@
 /** Creates, enlarges and deletes topics. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { CreatePartitions } from '#protocol/messages/create-partitions.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
@@ -6,8 +7,8 @@ import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import type { Client } from '../client.js'
 import { Failure, hasCode } from '../failure.js'
 import { LATEST, listOffsets } from '../offsets.js'
-import type { Topic } from '../partitions.js'
-import type { Pair } from '../values.js'
+import type { Partition, Topic } from '../partitions.js'
+import type { ConfigEntry } from './configs.js'
 import { withOptionHint } from './configs.js'
 
 /** The usual topic of a schema registry, whether it is Ottla's, Confluent's or Karapace. */
@@ -17,7 +18,7 @@ export const SCHEMAS_TOPIC = '_schemas'
 export interface TopicOptions {
   readonly partitions?: number | undefined
   readonly replicationFactor?: number | undefined
-  readonly config?: readonly Pair[]
+  readonly config?: readonly (readonly [name: string, value: string])[]
 }
 
 /** Resolves with the number of partitions, as far as the broker tells it. */
@@ -66,4 +67,23 @@ export async function untilLed(client: Client, topic: string, count: number): Pr
 export function expectNotInternal(topics: readonly Topic[]): void {
   const internal = topics.find(({ isInternal }) => isInternal)
   if (internal) throw new Failure(`topic '${internal.name}' is internal, and the cluster needs it as it is`)
+}
+
+/** The worst comes first. */
+export const HEALTHS = ['offline', 'under-min-isr', 'under-replicated', 'ok'] as const
+export type Health = (typeof HEALTHS)[number]
+
+/** `configs`: by topic. */
+export function healthOf(
+  { topic, leader, replicas, isr }: Partition,
+  configs: ReadonlyMap<string, readonly ConfigEntry[]>,
+): Health {
+  if (leader === null) return 'offline'
+  if (isr.length >= replicas.length) return 'ok'
+  const minIsr = configs.get(topic)?.find(({ name }) => name === 'min.insync.replicas')?.value
+  return isr.length < Number(minIsr ?? 1) ? 'under-min-isr' : 'under-replicated'
+}
+
+export function worstHealth(healths: readonly Health[]): Health {
+  return HEALTHS.find(health => healths.includes(health)) ?? 'ok'
 }

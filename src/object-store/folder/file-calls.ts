@@ -6,7 +6,7 @@ import { Deadline, Retry, type RetryPolicy } from '../../base/retry.js'
 import { trackFolderCall } from '../../runtime/node/folder-calls.js'
 import { startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import { StoreFailure } from '../store-failure.js'
+import { StoreFailure } from '../object-store.js'
 
 /*
  * A call to a mount that hangs keeps its thread and cannot be cancelled. So all folder stores of the process together

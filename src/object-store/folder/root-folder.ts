@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { isWindows } from '#storage/system/node-descriptors.js'
-import { StoreFailure } from '../store-failure.js'
+import { StoreFailure } from '../object-store.js'
 import { codeOf, type FileCalls, unlessAbsent } from './file-calls.js'
 
 /** The errors of file systems that cannot sync a folder, and of a parent that we may not open. */

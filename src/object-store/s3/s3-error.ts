@@ -1,5 +1,5 @@
 import { printable } from '../../runtime/printable.js'
-import type { StoreFailureKind } from '../store-failure.js'
+import type { StoreFailureKind } from '../object-store.js'
 import type { HttpAnswer } from './http-client.js'
 import { parseXml, textAt } from './xml.js'
 

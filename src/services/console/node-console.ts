@@ -1,7 +1,7 @@
 /** The console of a node. */
 
 import type { Broker } from '../../broker/create-broker.js'
-import type { ClientSettings } from '../../kafka-client/settings.js'
+import type { ClientSettings } from '../../kafka-client/connections.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { wallTime } from '../../runtime/node/real-time.js'

@@ -11,7 +11,7 @@
  */
 import { sortedBy } from '../../base/lists.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
-import { StoreFailure } from '../../object-store/store-failure.js'
+import { StoreFailure } from '../../object-store/object-store.js'
 import { covers, selectionOf } from './coverage.js'
 import { isDamage } from './format/document.js'
 import { type BackupName, sequenceOf } from './format/keys.js'

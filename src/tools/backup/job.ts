@@ -2,12 +2,12 @@
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
-import { StoreFailure } from '../../object-store/store-failure.js'
+import { StoreFailure } from '../../object-store/object-store.js'
 import { type BackupOptions, backUp } from './back-up.js'
 import { FULL_REMEDY, isDamage } from './format/document.js'
 import type { Manifest } from './format/manifest.js'
+import { dropUnfinishedFull } from './interrupted-runs.js'
 import { expectMeant, type Keep } from './keep.js'
-import { dropUnfinishedFull } from './progress.js'
 import { isEmptyPlan, type PrunePlan, planPrune, prune } from './prune.js'
 
 /** A prune reads all manifests that it keeps, so a job prunes only this often within the time of `--keep`. */

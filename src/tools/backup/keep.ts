@@ -1,7 +1,6 @@
 /** The value of `--keep`. It deletes backups, so a spelling that probably means a much longer time deletes nothing. */
 import { calendarAdvice, parseTerms, TIME_UNITS } from '../../config/amounts.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
-import { duration } from '../../kafka-client/values.js'
 import type { BackupName } from './format/keys.js'
 
 const HOUR_MS = 3_600_000
@@ -14,10 +13,6 @@ export interface Keep {
   readonly ms: number
   /** As the user has written it. */
   readonly text: string
-}
-
-export function parseKeep(text: string): Keep {
-  return { ms: duration(text), text: text.trim() }
 }
 
 /** Throws if `keep` is probably a mistake. `expired` are the backups that it would delete. */

@@ -20,10 +20,10 @@ import { type BackupName, DATA, INDEX, MANIFESTS, PROGRESS, RUNNING, sequenceOf,
 import { chunkEnd, listOwn } from './format/listing.js'
 import { listBackups, readManifest } from './format/manifest.js'
 import { ahead, neededObjects, startOffsetsOf } from './format/read-batches.js'
+import { listReceipts } from './interrupted-runs.js'
 import { expectPrunable, type InUse } from './invariants.js'
 import { LastCopies } from './last-copies.js'
 import { LEASE_MS, readNeeds } from './lease.js'
-import { listReceipts } from './progress.js'
 
 const KEYS_PER_CALL = 1000
 /** Receipts are deleted when no run has written one for so long. The next prune then deletes their objects. */

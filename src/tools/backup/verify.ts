@@ -1,7 +1,7 @@
 /** Reads backups as a restore would, but goes on after a missing or damaged object. */
 import { unique } from '../../base/lists.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
-import { StoreFailure } from '../../object-store/store-failure.js'
+import { StoreFailure } from '../../object-store/object-store.js'
 import { type DataObject, type IndexReference, neededPart, objectsOf, readPage } from './format/index-pages.js'
 import type { BackupName } from './format/keys.js'
 import { type Manifest, readManifest } from './format/manifest.js'

@@ -5,7 +5,7 @@ import { listed, type Path, shown, suggestion } from '../../base/place.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import type { Move, Obstacle, Plan } from '../../planner/goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
-import { endsBelowMinIsr } from '../../planner/safety.js'
+import { endsBelowMinIsr } from '../../planner/layout.js'
 import { counted } from '../../runtime/counted.js'
 import { UNKNOWN_MIN_ISR } from './read-layout.js'
 

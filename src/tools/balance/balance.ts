@@ -6,11 +6,11 @@ import { Failure, Status } from '../../kafka-client/failure.js'
 import type { Partition } from '../../kafka-client/partitions.js'
 import type { Goal, Plan } from '../../planner/goal.js'
 import type { AnyPlanOf, CarryOptions } from './carry-out.js'
+import { planInSlices, sliced } from './carry-out.js'
 import { isAnyHidden } from './drain.js'
 import { countingFreedSpace } from './freed-space.js'
+import { shortfalls } from './imbalance.js'
 import type { ClusterLayout } from './read-layout.js'
-import { shortfalls } from './shortfalls.js'
-import { planInSlices, sliced } from './sliced-planning.js'
 
 const HIDDEN = 'Topics that this user may not describe are left out, so the cluster may stay uneven.'
 

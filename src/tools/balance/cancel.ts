@@ -5,11 +5,11 @@ import type { Client } from '../../kafka-client/client.js'
 import { Failure, refusal, Status } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import { expectSafeCancellation } from '../../planner/invariants.js'
-import { endsBelowMinIsr } from '../../planner/safety.js'
+import { endsBelowMinIsr } from '../../planner/layout.js'
 import { INSTANT_MOVES_MAX } from '../../planner/schedule.js'
 import { removeThrottles, settleClaim, unlessDenied } from './claim.js'
 import { sendToDirectories } from './directories.js'
-import { isReassigning, moveOf } from './flight.js'
+import { isReassigning, moveOf } from './move-state.js'
 import { type ClusterPartition, readLayout } from './read-layout.js'
 
 export interface Cancellation extends TopicPartition {

@@ -3,21 +3,26 @@
  *
  *   claim -> wait for what is moving -> plan -> move -> ... -> plan is empty -> elect leaders -> remove throttles
  */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { sum } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
+import { inSlices } from '../../base/slices.js'
 import { electPreferred } from '../../kafka-client/admin/elections.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode } from '../../kafka-client/failure.js'
 import { findTopics, nameOf, type Partition } from '../../kafka-client/partitions.js'
-import type { Move, Place, Plan } from '../../planner/goal.js'
+import type { Goal, Move, Place, Plan } from '../../planner/goal.js'
+import type { Layout } from '../../planner/layout.js'
 import { copiedBytes } from '../../planner/outcome.js'
+import { planning } from '../../planner/plan.js'
+import { createNodeClock } from '../../runtime/node/clock.js'
 import { pause } from '../../runtime/node/pause.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { asRepeatable, cancelMoves, needsItsMove } from './cancel.js'
 import { Claim } from './claim.js'
-import { awaitedNodes } from './flight.js'
+import { awaitedNodes } from './move-state.js'
 import { Mover } from './mover.js'
 import type { Progress } from './progress.js'
 import { type ClusterLayout, type ClusterPartition, readLayout } from './read-layout.js'
@@ -232,4 +237,19 @@ async function elect(client: Client, done: readonly Move[], elects: CarryOptions
   const elected = new Set(wanted.map(nameOf).filter(name => !failures.has(name)))
   await poll(graceMs, 100, async () => (await find(one => elected.has(nameOf(one)))).length === 0)
   return elected.size
+}
+
+/** Planning runs in slices of this length, because the console may plan inside a node that must keep serving. */
+const SLICE_MS = 5
+
+/** Lets the event loop run between the steps of `work`. Rejects with the reason of the signal. */
+export async function sliced<T>(work: Iterator<void, T>, signal: AbortSignal | undefined): Promise<T> {
+  const isOver = () => signal?.aborted === true
+  const result = await inSlices(work, { clock: createNodeClock(), sliceMs: SLICE_MS, isOver })
+  signal?.throwIfAborted()
+  return result!
+}
+
+export function planInSlices(layout: Layout, goal: Goal, signal: AbortSignal | undefined): Promise<Plan> {
+  return sliced(planning(layout, goal), signal)
 }

@@ -14,10 +14,10 @@ import {
   carryOut,
   expectNoObstacles,
   type PlanOf,
+  planInSlices,
 } from './carry-out.js'
 import { cordon, directoriesToChange, knownPlaces, placeText } from './cordon.js'
 import { type ClusterLayout, readLayout } from './read-layout.js'
-import { planInSlices } from './sliced-planning.js'
 import { partitionsText } from './texts.js'
 
 /** No topic has this name. A user who may describe all topics learns that, and any other is refused. */

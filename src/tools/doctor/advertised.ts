@@ -1,8 +1,7 @@
 /** After its first request, a client uses only the addresses that the brokers advertise. This check follows them. */
 import type { MetadataResponse } from '#protocol/messages/metadata.js'
 import type { ConfigMap } from '../../config/layers.js'
-import { addressText } from '../../kafka-client/address-text.js'
-import { isLocal } from '../../kafka-client/exposure.js'
+import { addressText, isLocal } from '../../kafka-client/address.js'
 import { datesFinding } from './certificate.js'
 import type { Visit } from './client.js'
 import { brokerOptions } from './configs.js'

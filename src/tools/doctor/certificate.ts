@@ -1,8 +1,8 @@
 import type { X509Certificate } from 'node:crypto'
-import { addressText } from '../../kafka-client/address-text.js'
+import type { Address } from '../../kafka-client/address.js'
+import { addressText } from '../../kafka-client/address.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { Address } from './address.js'
 import type { Finding } from './finding.js'
 
 /** A certificate is reported this long before it expires, but a short-lived one only in the last part of its life. */

@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
-import { shellWord } from '../../kafka-client/shell-word.js'
+import { shellWord } from '../../kafka-client/failure.js'
 import { healthOf, type ToldHealth } from '../../replication/health/health-tag.js'
+import { readSummaries } from '../../replication/set-aside/summary-tag.js'
 import { counted } from '../../runtime/counted.js'
 import { type Finding, Skipped } from './finding.js'
-import { setAsideFindings } from './set-aside.js'
 
 const MIB = 1048576
 /** A disk is nearly full if its free space is below both of these limits. */
@@ -63,5 +63,28 @@ function* healthFindings(subject: string, { state, handedOver }: ToldHealth, dra
       fix: 'If this lasts, give the volume more throughput and IOPS, or move its replicas to other disks:',
       commands: [drain],
     }
+  }
+}
+
+export function* setAsideFindings(nodeId: number, response: DescribeLogDirsResponse): Generator<Finding> {
+  for (const { directory, kind, bytes, partitionCount, partitions } of readSummaries(response)) {
+    const more = partitionCount - partitions.length
+    const what = `${partitions.join(', ')}${more > 0 ? ` and ${more} more` : ''} (${bytes} bytes)`
+    // The command is not among `commands`, because those get the address of the cluster and run anywhere.
+    const look = `On the machine of that broker, run \`ottla set-aside list ${shellWord(directory)}\`.`
+    const fix = `${look} Export what you need, and then delete it there (docs/operate/set-aside.md).`
+    yield kind === 'loss'
+      ? {
+          id: 'records-set-aside',
+          severity: 'warning',
+          problem: `Broker ${nodeId} has set records of ${what} aside. This may be their last copy, and it expires.`,
+          fix,
+        }
+      : {
+          id: 'stray-logs',
+          severity: 'warning',
+          problem: `Broker ${nodeId} has logs of ${what} that the cluster does not use. They stay until you delete them.`,
+          fix,
+        }
   }
 }

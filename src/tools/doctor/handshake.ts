@@ -1,6 +1,6 @@
 /** Explains why a client failed at an address that accepts TCP connections. */
 import type { SecurityProtocol } from '../../config/listeners.js'
-import { addressText } from '../../kafka-client/address-text.js'
+import { addressText } from '../../kafka-client/address.js'
 import { datesFinding, rejectionFinding } from './certificate.js'
 import type { Visit } from './client.js'
 import type { Finding } from './finding.js'

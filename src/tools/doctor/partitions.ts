@@ -1,6 +1,9 @@
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { ListPartitionReassignments } from '#protocol/messages/list-partition-reassignments.js'
 import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
+import { abortCommandOf, findHanging } from '../../kafka-client/admin/hanging-transactions.js'
+import type { Client } from '../../kafka-client/client.js'
+import { choosePartitions, nameOf } from '../../kafka-client/partitions.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import { counted } from '../../runtime/counted.js'
 import { minIsrOfTopics } from './configs.js'
@@ -172,4 +175,21 @@ function brokersText(ids: readonly number[]): string {
 
 function sorted(ids: Iterable<number>): number[] {
   return [...new Set(ids)].sort((left, right) => left - right)
+}
+
+/** Examines the partitions that have a leader. The check of the partitions reports the others. */
+export async function transactionFindings(client: Client): Promise<Finding[]> {
+  const led = (await choosePartitions(client, [])).filter(({ leader }) => leader !== null)
+  const hanging = await findHanging(client, led)
+  if (hanging.length === 0) return []
+  const places = listed(hanging.map(one => `${nameOf(one)} at offset ${one.startOffset}`))
+  return [
+    {
+      id: 'hanging-transaction',
+      severity: 'error',
+      problem: `Consumers with read_committed stop at transactions that no coordinator will end: ${places}.`,
+      fix: 'Abort them. Each command shows what it will do:',
+      commands: firstFew(hanging).map(abortCommandOf),
+    },
+  ]
 }

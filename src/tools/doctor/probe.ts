@@ -7,7 +7,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
 import { ProtocolError } from '#protocol/protocol-error.js'
-import type { Address } from './address.js'
+import type { Address } from '../../kafka-client/address.js'
 import { CLIENT_ID, type Visit, within } from './client.js'
 
 /** An address, and the IP address at which it accepts connections. */

@@ -1,4 +1,3 @@
-/** The state of the controllers, and the only clock that a cluster shows without a write: the active controller's. */
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { DescribeQuorum, type DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
 import type { ConfigMap } from '../../config/layers.js'
@@ -161,5 +160,20 @@ export function* clockFindings({ leaderId, aheadMs }: Quorum, broker: ConfigMap)
     problem: `The clock of this machine is ${difference} that of node ${leaderId}. ${effect}`,
     fix: "Synchronize both clocks (timedatectl set-ntp true). To use the broker's time instead, set on topics:",
     settings: { 'message.timestamp.type': 'LogAppendTime' },
+  }
+}
+
+/** `foreignNodes` are those that the active controller has turned away in the last hour. */
+export function* historyFindings(foreignNodes: readonly number[]): Generator<Finding> {
+  if (foreignNodes.length === 0) return
+  yield {
+    id: 'other-history',
+    severity: 'error',
+    problem:
+      `These nodes have another history of the metadata than the active controller: ${listed(foreignNodes)}. ` +
+      'They may have topics and records that the running cluster lacks.',
+    fix:
+      'Delete no data yet. Check that each voter runs with its own, current volume, and read the logs of these ' +
+      'nodes. See "Another history" in docs/operate/quorum.md.',
   }
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
+import { settingsOf } from '#src/cli/client-settings.js'
 import { Client } from '#src/kafka-client/client.js'
-import { settingsOf } from '#src/kafka-client/settings.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory, startKafka, startOttla } from '../broker.js'

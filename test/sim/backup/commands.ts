@@ -1,14 +1,15 @@
 /** Runs `ottla backup` and `ottla backup prune` as processes that can be killed. */
 
 import { sum } from '#src/base/lists.js'
+import { parseKeep } from '#src/cli/flag-values.js'
 import { backupNameOf } from '#src/kafka-client/admin/backup-groups.js'
 import { Failure } from '#src/kafka-client/failure.js'
-import { StoreFailure } from '#src/object-store/store-failure.js'
+import { StoreFailure } from '#src/object-store/object-store.js'
 import { pause } from '#src/runtime/node/pause.js'
 import { wallTime } from '#src/runtime/node/real-time.js'
 import type { Manifest } from '#src/tools/backup/format/manifest.js'
 import { BackupJob, PruneError } from '#src/tools/backup/job.js'
-import { expectMeant, parseKeep } from '#src/tools/backup/keep.js'
+import { expectMeant } from '#src/tools/backup/keep.js'
 import { commitMark } from '#src/tools/backup/mark.js'
 import { planPrune, prune } from '#src/tools/backup/prune.js'
 import type { SeededRandom } from '../../support/random.js'

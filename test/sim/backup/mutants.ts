@@ -173,7 +173,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'continuation',
     episode: 'interruption',
     seed: 1,
-    edits: [{ file: 'src/tools/backup/progress.js', find: 'usable.size === 0', put: 'true' }],
+    edits: [{ file: 'src/tools/backup/interrupted-runs.js', find: 'usable.size === 0', put: 'true' }],
   },
   {
     name: 'makes no room in a full store',

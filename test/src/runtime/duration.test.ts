@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { duration, position } from '#src/cli/flag-values.js'
 import { withoutUnit } from '#src/config/units.js'
-import { duration, position } from '#src/kafka-client/values.js'
 import { parseDuration } from '#src/runtime/duration.js'
 import { durationOfText } from '#src/serde/filter/times.js'
 import { SeededRandom, testSeed } from '../../support/random.js'

@@ -1,7 +1,7 @@
 import { compareKeys, expectKey } from '#src/object-store/keys.js'
 import type { Content, ObjectStore, StoredObject, UnfinishedUpload } from '#src/object-store/object-store.js'
+import { StoreFailure } from '#src/object-store/object-store.js'
 import { StoreCalls } from '#src/object-store/store-calls.js'
-import { StoreFailure } from '#src/object-store/store-failure.js'
 
 export interface StoreCall {
   readonly name: 'put' | 'get' | 'read' | 'list' | 'delete' | 'listUnfinished' | 'abortUnfinished'

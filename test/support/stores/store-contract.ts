@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import type { Content, ObjectStore } from '#src/object-store/object-store.js'
-import { StoreFailure, type StoreFailureKind } from '#src/object-store/store-failure.js'
+import { StoreFailure, type StoreFailureKind } from '#src/object-store/object-store.js'
 
 /** An empty store with the prefix `own/`. */
 export interface StoreUnderTest {

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { nonEmpty, once } from '../../../kafka-client/values.js'
+import { nonEmpty, once } from '../../flag-values.js'
 import { lazy, type Run } from '../definition.js'
 
 const CONNECTION_FLAGS = ['--bootstrap-server', '--command-config', '--profile', '--msk-iam', '--timeout']

@@ -1,7 +1,6 @@
 /** The definitions of `ottla backup` and its subcommands. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { duration, listed, nonEmpty, once } from '../../../kafka-client/values.js'
-import { parseKeep } from '../../../tools/backup/keep.js'
+import { duration, listed, nonEmpty, once, parseKeep } from '../../flag-values.js'
 import { careful, lazy, type Run, registryOption } from '../definition.js'
 import { addAgainst } from './against-command.js'
 

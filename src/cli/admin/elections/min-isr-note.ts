@@ -1,7 +1,7 @@
 import { unique } from '../../../base/lists.js'
 import { topicConfigs } from '../../../kafka-client/admin/configs.js'
-import { healthOf } from '../../../kafka-client/admin/partition-health.js'
 import { firstOf } from '../../../kafka-client/admin/stop-risks.js'
+import { healthOf } from '../../../kafka-client/admin/topics.js'
 import { findTopics } from '../../../kafka-client/partitions.js'
 import type { Session } from '../session.js'
 

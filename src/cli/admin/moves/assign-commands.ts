@@ -1,6 +1,6 @@
 /** The definitions of `ottla cluster assignment`, `reassign` and `move`, and of `ottla topics alter`. */
 import { type Command, Option } from 'commander'
-import { integer, nonEmpty, once } from '../../../kafka-client/values.js'
+import { integer, nonEmpty, once } from '../../flag-values.js'
 import { lazy, numbers, type Run, tiering } from '../definition.js'
 import { alterTiering } from '../tiering.js'
 import * as topics from '../topics.js'

@@ -1,7 +1,7 @@
 /** The definitions of `ottla cluster balance`, `drain`, `uncordon` and `cancel`. */
 import { type Command, Option } from 'commander'
-import { integer, nonEmpty, once, repeated } from '../../../kafka-client/values.js'
 import { FULL_PERCENT, HEADROOM_PERCENT } from '../../../planner/goal.js'
+import { integer, nonEmpty, once, repeated } from '../../flag-values.js'
 import { careful, lazy, type Run } from '../definition.js'
 import { moving } from './flags.js'
 

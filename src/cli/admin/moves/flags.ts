@@ -1,9 +1,9 @@
 /** The options of all commands that move replicas. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { withoutUnit } from '../../../config/units.js'
-import { integer, nonEmpty, once } from '../../../kafka-client/values.js'
 import { PARALLEL_MAX } from '../../../planner/goal.js'
 import { DEFAULT_PARALLEL, DEFAULT_THROTTLE, THROTTLE_MIN } from '../../../tools/balance/settings.js'
+import { integer, nonEmpty, once } from '../../flag-values.js'
 import { careful } from '../definition.js'
 import { sizeText } from '../table.js'
 

@@ -1,7 +1,7 @@
 /** The subcommands of `ottla cluster` that change its voters and nodes. docs/operate/quorum.md explains them. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { endpointOf } from '../../../kafka-client/admin/controllers.js'
-import { integer, listed, nonEmpty, once, timeout } from '../../../kafka-client/values.js'
+import { integer, listed, nonEmpty, once, timeout } from '../../flag-values.js'
 import { careful, lazy, numbers, type Run } from '../definition.js'
 import { moving } from '../moves/flags.js'
 

@@ -1,8 +1,8 @@
 /** The options with which `consume` and `produce` choose the formats and schemas of keys and values. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { nonEmpty, once } from '../../../kafka-client/values.js'
 import type { Decoding } from '../../../serde/types.js'
 import { PLAIN_FORMATS } from '../../../serde/types.js'
+import { nonEmpty, once } from '../../flag-values.js'
 import { protoPath, registryOption } from '../definition.js'
 
 const FORMATS: readonly Decoding[] = ['auto', 'schema', ...PLAIN_FORMATS]

@@ -1,5 +1,5 @@
 import { Option } from 'commander'
-import { integer, nonEmpty, once, pair, position, repeated } from '../../../kafka-client/values.js'
+import { integer, nonEmpty, once, pair, position, repeated } from '../../flag-values.js'
 import { type Add, keySeparator, lazy, numbers, POSITIONS, type Run } from '../definition.js'
 import { addCodecOptions } from './codec-flags.js'
 

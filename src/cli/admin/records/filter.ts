@@ -1,10 +1,10 @@
 import { usage } from '../../../kafka-client/failure.js'
-import type { Pair } from '../../../kafka-client/values.js'
 import { compact } from '../../../serde/files/json-parts.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { bufferOf, plainText } from '../../../serde/plain.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
 import type { PlacedRecord } from '../../../serde/types.js'
+import type { Pair } from '../../flag-values.js'
 
 export interface FilterOptions {
   readonly key?: string

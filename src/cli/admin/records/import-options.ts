@@ -1,9 +1,9 @@
 /** The options with which `produce` chooses how it reads its input. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { usage } from '../../../kafka-client/failure.js'
-import { integer, listed, nonEmpty, once } from '../../../kafka-client/values.js'
 import type { Note } from '../../../serde/files/entries.js'
 import { encodingNamed, formatOfFile, INPUT_FORMATS, type InputFormat } from '../../../serde/files/input-names.js'
+import { integer, listed, nonEmpty, once } from '../../flag-values.js'
 
 /** The place of a record in the input. `item` counts from 1 among the records that begin on the line. */
 export interface InputPlace {

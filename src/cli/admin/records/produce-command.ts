@@ -1,6 +1,6 @@
 import { Option } from 'commander'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
-import { integer, nonEmpty, once, pair, repeated } from '../../../kafka-client/values.js'
+import { integer, nonEmpty, once, pair, repeated } from '../../flag-values.js'
 import { type Add, keySeparator, lazy, type Run } from '../definition.js'
 import { addCodecOptions } from './codec-flags.js'
 import { addImportOptions } from './import-options.js'

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
-import { integer, once } from '../../../kafka-client/values.js'
 import { SCHEMA_TYPES } from '../../../serde/formats/format.js'
+import { integer, once } from '../../flag-values.js'
 import { careful, lazy, protoPath, type Run } from '../definition.js'
 
 export const listSubjects = lazy(async () => (await import('./subjects.js')).list)

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander'
 import { setAsideKinds } from '#storage/set-aside/entry.js'
 import { Status } from '../../../kafka-client/failure.js'
-import { nonEmpty, once, repeated } from '../../../kafka-client/values.js'
+import { nonEmpty, once, repeated } from '../../flag-values.js'
 import type { Host } from '../commands.js'
 import { careful, numbers } from '../definition.js'
 import { reportFailure } from '../session.js'

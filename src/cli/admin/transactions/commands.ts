@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { OPEN_STATES, TRANSACTION_STATES } from '../../../kafka-client/admin/transaction-states.js'
-import { duration, integer, listed, nonEmpty, once } from '../../../kafka-client/values.js'
+import { duration, integer, listed, nonEmpty, once } from '../../flag-values.js'
 import { careful, lazy, numbers, type Run } from '../definition.js'
 
 export const listTransactions = lazy(async () => (await import('./inspect.js')).list)

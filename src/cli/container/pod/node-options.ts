@@ -1,7 +1,7 @@
 /** The properties files of a pod: that of its node, and those of commands that connect to the cluster. */
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { renderProperties } from '../../../config/properties.js'
-import { addressText } from '../../../kafka-client/address-text.js'
+import { addressText } from '../../../kafka-client/address.js'
 import type { Placement } from './placement.js'
 import { CONTROLLERS, hostOf, idsBelow, PORTS, type Pod, type PodSettings } from './settings.js'
 

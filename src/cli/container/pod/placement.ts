@@ -5,8 +5,8 @@
 import { readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { json } from 'node:stream/consumers'
-import { addressText } from '../../../kafka-client/address-text.js'
-import type { Address } from '../../../kafka-client/settings.js'
+import type { Address } from '../../../kafka-client/address.js'
+import { addressText } from '../../../kafka-client/address.js'
 import type { Environment } from '../image-environment.js'
 import type { Pod, PodSettings } from './settings.js'
 

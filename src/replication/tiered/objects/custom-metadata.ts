@@ -1,6 +1,6 @@
 import { ProtocolError } from '#protocol/protocol-error.js'
 import { Reader } from '#protocol/reader.js'
-import { StoreFailure } from '../../../object-store/store-failure.js'
+import { StoreFailure } from '../../../object-store/object-store.js'
 import type { RemoteSegment } from '../remote-segment.js'
 
 const PREFIX_TAG = 1

@@ -1,5 +1,5 @@
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/store-failure.js'
+import { StoreFailure } from '../../../object-store/object-store.js'
 
 /** Names an object in messages. */
 export function objectName(store: ObjectStore, key: string): string {

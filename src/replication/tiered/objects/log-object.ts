@@ -9,7 +9,7 @@ import { zstdInflatedBytesMax } from '#protocol/records/compression/zstd.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/store-failure.js'
+import { StoreFailure } from '../../../object-store/object-store.js'
 import { damaged, objectName, readExactly } from './damage.js'
 import type { Compression, Manifest } from './manifest.js'
 

@@ -2,7 +2,7 @@
  * The `.rsm-manifest` of Aiven's plugin. The plugin refuses fields that it does not know, so nothing may be added.
  */
 import type { SegmentIndexes } from '#storage/log/tiering-types.js'
-import { StoreFailure } from '../../../object-store/store-failure.js'
+import { StoreFailure } from '../../../object-store/object-store.js'
 import type { RemoteSegment } from '../remote-segment.js'
 import { damaged } from './damage.js'
 

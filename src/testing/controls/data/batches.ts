@@ -1,7 +1,7 @@
 import { batchHeaderBytes } from '#protocol/records/batch.js'
 import { buildBatch, varintBytes } from '#protocol/records/build.js'
 import type { TopicConfig } from '../../../config/topic-config.js'
-import { partitionOfKey } from '../../../kafka-client/partitioner.js'
+import { partitionOfKey } from '../../../kafka-client/partitions.js'
 import { counted } from '../../../runtime/counted.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { InputRecord, TopicRecords } from './record-input.js'

@@ -2,7 +2,7 @@
 import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/store-failure.js'
+import { StoreFailure } from '../../../object-store/object-store.js'
 
 /** The limit for the text of a document. */
 export const DOCUMENT_BYTES_MAX = 256 * 1024 * 1024

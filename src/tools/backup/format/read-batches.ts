@@ -2,7 +2,7 @@
 import * as batch from '#protocol/records/batch.js'
 import { buildEndTransactionMarker, coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/store-failure.js'
+import { StoreFailure } from '../../../object-store/object-store.js'
 import { damaged } from './document.js'
 import { type Chunk, checksumOf, type DataObject, neededPart, objectsOf, readPage } from './index-pages.js'
 import type { Manifest, SavedPartition, SavedTopic } from './manifest.js'

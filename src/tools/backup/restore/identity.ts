@@ -6,13 +6,16 @@
  * the machines have in common: the label, the plan, and the addresses of the controllers. If two restores are equal in
  * all of that, only the objects that the first one has uploaded can show it.
  */
+import { createHash } from 'node:crypto'
 import { mapConcurrently } from '../../../base/concurrency.js'
+import { uuidOfHash } from '../../../base/hashed-uuid.js'
 import { unique } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { tieringSettingsOf } from '../../../config/tiering-settings.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { openStore } from '../../../object-store/open-store.js'
+import type { Random } from '../../../runtime/ports.js'
 import type { PlannedTopic, RestorePlan } from './plan-types.js'
 
 /**
@@ -57,4 +60,11 @@ export async function checkLabelIsNew(plan: RestorePlan, config: BrokerConfig, s
 async function hasObjects(store: ObjectStore, { name, id }: PlannedTopic, signal?: AbortSignal): Promise<boolean> {
   for await (const page of store.list(`${name}-${id}/`, signal)) if (page.length > 0) return true
   return false
+}
+
+/** Numbers and uuids that are the same wherever the seed is the same. */
+export function seededRandom(seed: string): Random {
+  let count = 0
+  const next = (): Buffer => createHash('sha256').update(`${count++} ${seed}`).digest()
+  return { below: bound => next().readUIntBE(0, 6) % bound, uuid: () => uuidOfHash(next()) }
 }

@@ -24,8 +24,7 @@ import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { LeaderRecovery } from '../../../metadata/state/partition-state.js'
 import type { Random } from '../../../runtime/ports.js'
 import type { Manifest, SavedAcl } from '../format/manifest.js'
-import type { Changes } from './changes.js'
-import type { PlannedBroker, PlannedTopic } from './plan-types.js'
+import type { Changes, PlannedBroker, PlannedTopic } from './plan-types.js'
 
 /** A broker that registers gets a higher one. */
 export const RESTORED_BROKER_EPOCH = 0

@@ -1,3 +1,4 @@
+import { entryOf } from '../../../base/lists.js'
 import type { ConfigMap } from '../../../config/layers.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
 
@@ -45,4 +46,21 @@ export interface RestorePlan {
   readonly topics: readonly PlannedTopic[]
   /** All metadata except the features. */
   readonly records: readonly MetadataRecord[]
+}
+
+/** The same change of many topics or groups makes one line, which names all of them. */
+export class Changes {
+  readonly #names = new Map<string, Map<string, string[]>>()
+
+  /** `kind` is a noun in the singular. */
+  add(kind: string, name: string, change: string): void {
+    const ofKind = entryOf(this.#names, kind, () => new Map<string, string[]>())
+    entryOf(ofKind, change, () => []).push(name)
+  }
+
+  get lines(): string[] {
+    return [...this.#names].flatMap(([kind, ofKind]) =>
+      [...ofKind].map(([change, names]) => `${kind}${names.length > 1 ? 's' : ''} ${names.join(', ')}: ${change}`),
+    )
+  }
 }

@@ -9,7 +9,7 @@ import {
 import { type TopicOptionName, topicConfigOf, topicDefaults } from '../../../config/topic-config.js'
 import { parseValue } from '../../../config/values.js'
 import type { SavedGroup, SavedTopic } from '../format/manifest.js'
-import type { Changes } from './changes.js'
+import type { Changes } from './plan-types.js'
 
 const THROTTLES = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
 const TIERED = 'remote.storage.enable'

@@ -28,7 +28,7 @@ import { LATEST, rangesOf } from '../../../kafka-client/offsets.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { InFlight } from '../../../share-delivery/partition/in-flight.js'
 import type { SavedGroup, SavedOffset } from '../format/manifest.js'
-import { mayRedeliver } from '../format/saved-offsets.js'
+import { mayRedeliver } from '../format/manifest.js'
 import type { Partitions } from './partitions.js'
 import type { Report } from './report.js'
 

@@ -4,9 +4,9 @@ import { encodeMessage } from '#protocol/codec.js'
 import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
+import { settingsOf } from '#src/cli/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
-import { settingsOf } from '#src/kafka-client/settings.js'
 import { commandsFor, numbered } from './run.js'
 
 const kafka = await startBroker()

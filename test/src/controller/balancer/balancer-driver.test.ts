@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Steps } from '#src/base/slices.js'
 import { censusOf } from '#src/controller/balancer/census.js'
 import { layoutOf } from '#src/controller/balancer/survey.js'
 import type { MetadataImage } from '#src/metadata/image.js'
-import type { Steps } from '#src/planner/steps.js'
 import { CHECK_MS, fileSystem, ModelCluster, TOPIC } from './model-cluster.js'
 
 const PARTITIONS = 3000

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
+import { settingsOf } from '#src/cli/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { groupLags } from '#src/kafka-client/admin/group-list.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { Survey } from '#src/kafka-client/admin/survey.js'
 import { Client } from '#src/kafka-client/client.js'
-import { settingsOf } from '#src/kafka-client/settings.js'
 
 const kafka = await startBroker()
 const client = new Client(await settingsOf({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 }), () => {})

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { SetAsideKeeper } from '#src/replication/set-aside/keeper.js'
 import { summaryFields } from '#src/replication/set-aside/summary-tag.js'
 import { silentLogger } from '#src/runtime/silent-logger.js'
-import { setAsideFindings } from '#src/tools/doctor/set-aside.js'
+import { setAsideFindings } from '#src/tools/doctor/disks.js'
 import { put, rig } from '../../../storage/support.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 

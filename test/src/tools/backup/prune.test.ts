@@ -1,7 +1,7 @@
 /** What happens to a destination: failures, backups and prunes at the same time, and the files of others. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { StoreFailure } from '#src/object-store/store-failure.js'
+import { StoreFailure } from '#src/object-store/object-store.js'
 import { encodeDocument } from '#src/tools/backup/format/document.js'
 import { manifestKey } from '#src/tools/backup/format/keys.js'
 import { readManifest } from '#src/tools/backup/format/manifest.js'

@@ -1,9 +1,9 @@
 /** snapshot.test.ts has the rare orders of events. This checks that real brokers behave as its model does. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { settingsOf } from '#src/cli/client-settings.js'
 import { startCluster } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
-import { settingsOf } from '#src/kafka-client/settings.js'
 import { backUp } from '#src/tools/backup/back-up.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { setTransactionVersion } from '../../../support/transaction-version.js'

@@ -4,13 +4,13 @@ import { allFinished } from '../../../../base/concurrency.js'
 import { HttpError } from '../../../../base/http.js'
 import { Deadline, Retry, type RetryPolicy } from '../../../../base/retry.js'
 import { checked, hasCode, isTemporary, refusal } from '../../../../kafka-client/failure.js'
-import { fetchedBatches } from '../../../../kafka-client/fetched-batches.js'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
   type Fetched,
   type FetchLimits,
   type FetchPosition,
+  fetchedBatches,
   fetchFromLeader,
   LATEST,
   listFromLeader,

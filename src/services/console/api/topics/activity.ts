@@ -4,8 +4,8 @@
  */
 import { sum } from '../../../../base/lists.js'
 import type { Pace } from '../../../../base/pace.js'
-import { worstHealth } from '../../../../kafka-client/admin/partition-health.js'
 import { totalOfTiers } from '../../../../kafka-client/admin/tiers.js'
+import { worstHealth } from '../../../../kafka-client/admin/topics.js'
 import type { Millis } from '../../../../runtime/ports.js'
 import { HISTORY_MS, type Moment, pointOf, ratesAt, roundedRate } from '../../history/moment.js'
 import type { Sample, SampledTopic } from './sample.js'

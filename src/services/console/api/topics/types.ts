@@ -1,7 +1,8 @@
 /** In all of these types, null stands for a number that is unknown. */
-import type { Health } from '../../../../kafka-client/admin/partition-health.js'
+
 import type { Retention } from '../../../../kafka-client/admin/tier-options.js'
 import type { Tiers, TierTotals } from '../../../../kafka-client/admin/tiers.js'
+import type { Health } from '../../../../kafka-client/admin/topics.js'
 
 export type { Retention, TierTotals }
 

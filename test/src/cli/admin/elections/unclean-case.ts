@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
+import { settingsOf } from '#src/cli/client-settings.js'
 import { reassign } from '#src/kafka-client/admin/reassignments.js'
 import { Client } from '#src/kafka-client/client.js'
-import { settingsOf } from '#src/kafka-client/settings.js'
 import { eventually } from '../../../../support/wait.js'
 import { commandsFor, numbered } from '../run.js'
 

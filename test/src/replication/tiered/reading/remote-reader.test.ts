@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
-import { StoreFailure } from '#src/object-store/store-failure.js'
+import { StoreFailure } from '#src/object-store/object-store.js'
 import { keysOf } from '#src/replication/tiered/segment-objects.js'
 import { SimDisk } from '../../../../support/disks/sim-disk.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { StoreFailure } from '#src/object-store/store-failure.js'
+import { StoreFailure } from '#src/object-store/object-store.js'
 import { TIME, tieredSetting, timedBatch } from './support.js'
 
 /** Two records in each batch and two batches in each segment. The epoch 1 begins at offset 4. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { StoreFailure } from '#src/object-store/store-failure.js'
+import { StoreFailure } from '#src/object-store/object-store.js'
 import { idOf } from '#src/replication/tiered/tasks/replica-view.js'
 import { waitFor } from '../../../../support/wait.js'
 import { RECORD_BYTES, TieredNode } from './tiered-node.js'

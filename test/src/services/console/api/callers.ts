@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { after } from 'node:test'
+import { settingsOf } from '#src/cli/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
-import { settingsOf } from '#src/kafka-client/settings.js'
 import type { AclRule } from '#src/testing/controls/control-types.js'
 
 /** Calls the routes below /api/: with POST if there is a body. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { settingsOf } from '#src/cli/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
-import { settingsOf } from '#src/kafka-client/settings.js'
 import { BrowsedTopic, existingTopic } from '#src/services/console/api/messages/browsed-topic.js'
 import { fillUntilRemote, storeOptions, TIERED, temporaryStore } from '../../../../../support/tiered-topic.js'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { type TestContext, test } from 'node:test'
+import { settingsOf } from '#src/cli/client-settings.js'
 import { startCluster } from '#src/index.js'
-import { settingsOf } from '#src/kafka-client/settings.js'
 import { silentLogger } from '#src/runtime/silent-logger.js'
 import type {
   BrokerListing,

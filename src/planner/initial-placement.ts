@@ -1,8 +1,8 @@
 import { entryOf } from '../base/lists.js'
+import { isPause, type Steps } from '../base/slices.js'
 import { FULL_PERCENT, type Goal, HEADROOM_PERCENT } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
 import { count, type Directory, type Holder, type Item, Placement, type Rack } from './placement.js'
-import { isPause, type Steps } from './steps.js'
 
 /** Directories count as equal if the smallest has this part of the size of the largest. */
 const EQUAL_SIZE_SHARE = 0.9

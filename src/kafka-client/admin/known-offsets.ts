@@ -1,10 +1,10 @@
-import { unique } from '../base/lists.js'
-import { poll } from '../base/retry.js'
-import { firstOf } from './admin/stop-risks.js'
-import { Survey } from './admin/survey.js'
-import type { Client } from './client.js'
-import type { Offsets } from './offsets.js'
-import { findTopics, nameOf, type TopicPartition } from './partitions.js'
+import { unique } from '../../base/lists.js'
+import { poll } from '../../base/retry.js'
+import type { Client } from '../client.js'
+import type { Offsets } from '../offsets.js'
+import { findTopics, nameOf, type TopicPartition } from '../partitions.js'
+import { firstOf } from './stop-risks.js'
+import { Survey } from './survey.js'
 
 /** An ordinary change of leaders ends within this time. */
 const RETRY_MS = 3000

@@ -1,8 +1,8 @@
 import type { ConfigMap } from '../config/layers.js'
-import type { DialSecurity } from '../peers/dialer.js'
-import type { Network } from '../runtime/ports.js'
-import { readCommandConfig } from './dial-security.js'
-import { usage } from './failure.js'
+import type { Address } from '../kafka-client/address.js'
+import type { ClientSettings } from '../kafka-client/connections.js'
+import { readCommandConfig } from '../kafka-client/dial-security.js'
+import { usage } from '../kafka-client/failure.js'
 
 export interface ConnectionOptions {
   readonly bootstrapServer?: string | undefined
@@ -11,20 +11,6 @@ export interface ConnectionOptions {
   readonly mskIam?: string | undefined
   /** In ms. */
   readonly timeout: number
-}
-
-export interface Address {
-  readonly host: string
-  readonly port: number
-}
-
-export interface ClientSettings {
-  readonly bootstrap: readonly Address[]
-  readonly security: DialSecurity
-  readonly clientId: string
-  readonly timeoutMs: number
-  /** By default the network of Node.js. */
-  readonly network?: Network
 }
 
 const PORT_MAX = 65535

@@ -1,8 +1,8 @@
-import type { BrokerConfig } from '../config/broker-config.js'
-import { type Endpoint, usesSasl } from '../config/listeners.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import { type Endpoint, usesSasl } from '../../config/listeners.js'
+import { isLocal } from '../../kafka-client/address.js'
 
 const EVERY_INTERFACE: readonly (string | null)[] = [null, '0.0.0.0', '::']
-const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i
 /** IPv4 ranges that the internet does not route: private, shared, link-local, and those for tests and documentation. */
 const UNROUTED = [
   /^(0|10|127|169\.254|172\.(1[6-9]|2\d|3[01])|192\.168)\./,
@@ -43,10 +43,6 @@ export async function exposureWarnings(config: BrokerConfig, addresses: Addresse
     )
   }
   return warnings
-}
-
-export function isLocal({ host }: Pick<Endpoint, 'host'>): boolean {
-  return host !== null && LOOPBACK.test(host)
 }
 
 function needsCredentials(config: BrokerConfig, { name, securityProtocol }: Endpoint): boolean {

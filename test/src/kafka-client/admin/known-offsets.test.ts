@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startCluster } from '#src/index.js'
-import { commandsFor } from '../cli/admin/run.js'
+import { commandsFor } from '../../cli/admin/run.js'
 
 test('topics are described while the metadata still names dead leaders', async context => {
   const kafka = await startCluster({ brokers: 3 })

@@ -2,11 +2,11 @@
 
 import { InvalidArgumentError } from 'commander'
 import { calendarAdvice } from '../config/amounts.js'
+import type { Position } from '../kafka-client/offsets.js'
 import { parseDuration } from '../runtime/duration.js'
 import { dateOf, wallTime } from '../runtime/node/real-time.js'
+import type { Keep } from '../tools/backup/keep.js'
 
-/** A place in a partition. */
-export type Position = { readonly offset: number } | { readonly beforeEnd: number } | { readonly timeMs: number }
 export type Pair = readonly [key: string, value: string]
 
 const INT32_MAX = 2 ** 31 - 1
@@ -96,4 +96,8 @@ function timeOf(text: string): number {
   // Date.parse takes February 30 for a day in March.
   const isDay = dateOf(day).getUTCDate() === Number(day.slice(-2))
   return isDay ? dateOf(`${day}T${time}${zone}`).getTime() : Number.NaN
+}
+
+export function parseKeep(text: string): Keep {
+  return { ms: duration(text), text: text.trim() }
 }

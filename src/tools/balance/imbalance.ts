@@ -2,12 +2,12 @@
 
 import { unique } from '../../base/lists.js'
 import { nodesText } from '../../base/nodes-text.js'
+import type { Steps } from '../../base/slices.js'
 import { FULL_PERCENT, type Goal, HEADROOM_PERCENT, type Plan } from '../../planner/goal.js'
 import type { DirectoryLayout, Layout, NodeLayout } from '../../planner/layout.js'
 import { applying } from '../../planner/outcome.js'
 import { planning } from '../../planner/plan.js'
 import { copiesOf } from '../../planner/schedule.js'
-import type { Steps } from '../../planner/steps.js'
 
 const NAMED_MAX = 3
 const REMEDY = 'Add a node or a disk, free some space, or shorten the (local) retention.'

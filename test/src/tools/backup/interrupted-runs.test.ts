@@ -1,7 +1,7 @@
 /** Backups that continue what interrupted ones have uploaded. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { StoreFailure } from '#src/object-store/store-failure.js'
+import { StoreFailure } from '#src/object-store/object-store.js'
 import type { BackupOptions } from '#src/tools/backup/back-up.js'
 import { planPrune, prune } from '#src/tools/backup/prune.js'
 import { MemoryStore, type StoreCall } from '../../../support/stores/memory-store.js'

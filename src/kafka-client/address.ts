@@ -5,6 +5,7 @@ export interface Address {
   readonly port: number
 }
 
+const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i
 const PORT_MAX = 65535
 /** Like Kafka's clients, ignores the name of a listener before the host. */
 const ADDRESS = /^(?:\w+:\/\/)?(?:([\w.-]+)|\[([^\]]+)\]):(\d{1,5})$/
@@ -15,4 +16,12 @@ export function parseAddress(text: string): Address | null {
   const port = Number(digits)
   if (!(port >= 1 && port <= PORT_MAX) || (ipv6 !== undefined && !isIPv6(ipv6))) return null
   return { host: name ?? ipv6!, port }
+}
+
+export function isLocal({ host }: { readonly host: string | null }): boolean {
+  return host !== null && LOOPBACK.test(host)
+}
+
+export function addressText({ host, port }: Address): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { InvalidArgumentError } from 'commander'
-import { integer, position, timeout } from '#src/kafka-client/values.js'
+import { integer, position, timeout } from '#src/cli/flag-values.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 
 test('times are UTC unless they have a zone, and must exist', () => {

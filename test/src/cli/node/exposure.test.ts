@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { exposureWarnings, whoCanConnect } from '#src/cli/node/exposure.js'
 import { type ConfigChoices, loadConfig } from '#src/cli/node/load-config.js'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
-import { exposureWarnings, whoCanConnect } from '#src/kafka-client/exposure.js'
 
 function configOf(choices: Partial<ConfigChoices> = {}) {
   const loaded = loadConfig(undefined, { override: {}, ...choices })
