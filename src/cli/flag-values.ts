@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError } from 'commander'
 import { calendarAdvice } from '../config/amounts.js'
-import type { Position } from '../kafka-client/offsets.js'
+import type { LogPosition } from '../kafka-client/offsets.js'
 import { parseDuration } from '../runtime/duration.js'
 import { dateOf, wallTime } from '../runtime/node/real-time.js'
 import type { Keep } from '../tools/backup/keep.js'
@@ -61,7 +61,7 @@ export function duration(text: string): number {
   return ms
 }
 
-export function position(text: string): Position {
+export function position(text: string): LogPosition {
   if (text === 'earliest') return { offset: 0 }
   if (text === 'latest') return { beforeEnd: 0 }
   if (/^\d{1,15}$/.test(text)) return { offset: Number(text) }

@@ -2,7 +2,7 @@
 
 import type { Credentials } from '../base/http.js'
 import type { ConfigMap } from '../config/layers.js'
-import { tlsSettingsOf } from '../kafka-client/dial-security.js'
+import { loadTlsSettings } from '../kafka-client/dial-security.js'
 import { usage } from '../kafka-client/failure.js'
 import type { RemoteRegistry } from '../serde/registry/remote-registry.js'
 
@@ -24,7 +24,7 @@ export async function registryOf(
   return {
     urls,
     credentials: credentialsIn(new Map([...properties, ...own])),
-    tls: hasTls ? await tlsSettingsOf(own).catch(refuse) : null,
+    tls: hasTls ? await loadTlsSettings(own).catch(refuse) : null,
   }
 }
 

@@ -8,9 +8,9 @@ import type { Address } from './address.js'
 import { addressText } from './address.js'
 import type { ClientSettings } from './connections.js'
 import { Connections } from './connections.js'
-import { checked, Failure, hasCode, type Outcome, refusal, Status } from './failure.js'
+import { checked, Failure, hasCode, type ResponseStatus, refusal, Status } from './failure.js'
 import { inOrder, leaderless, type Topic } from './partitions.js'
-import { brokerTimeoutOf, type LedPartition, REQUEST_RETRIES, type Transport } from './transport.js'
+import { brokerTimeoutOf, type PartitionWithLeader, REQUEST_RETRIES, type Transport } from './transport.js'
 
 export type ClusterMetadata = ResponseOutputOf<typeof Metadata>
 
@@ -100,7 +100,7 @@ export class Client implements Transport {
   }
 
   async toLeader<Q extends Fields, R extends Fields>(
-    [first]: readonly LedPartition[],
+    [first]: readonly PartitionWithLeader[],
     api: Api<Q, R>,
     request: Encodable<Q>,
   ): Promise<Decoded<R>> {
@@ -113,7 +113,7 @@ export class Client implements Transport {
     group: string,
     api: Api<Q, R>,
     request: Encodable<Q>,
-    outcomesOf: (response: Decoded<R>) => readonly Outcome[],
+    outcomesOf: (response: Decoded<R>) => readonly ResponseStatus[],
   ): Promise<Decoded<R>> {
     const subject = `group '${group}'`
     return this.retrying(async () => {
@@ -129,7 +129,7 @@ export class Client implements Transport {
     subject: string,
     api: Api<Q, R>,
     request: Encodable<Q>,
-    outcomesOf: (response: Decoded<R>) => readonly Outcome[],
+    outcomesOf: (response: Decoded<R>) => readonly ResponseStatus[],
   ): Promise<Decoded<R>> {
     return this.retrying(async () => {
       const { controllerId } = await this.metadata([])

@@ -5,8 +5,8 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { groupBy, sortedBy } from '../base/lists.js'
 import { Deadline, type Retry } from '../base/retry.js'
 import { Failure, refusal } from './failure.js'
-import { type Fetched, fetchedBatches, fetchFromLeader } from './leader-requests.js'
-import { rangesOf } from './offsets.js'
+import { type FetchOutcome, fetchedBatches, fetchFromLeader } from './leader-requests.js'
+import { listRanges } from './offsets.js'
 import { findTopics, nameOf, type Topic, type TopicPartition } from './partitions.js'
 import type { Transport } from './transport.js'
 
@@ -16,7 +16,7 @@ const PARTITION_BYTES = 1024 * 1024
 const METADATA_AGE_MS = 5000
 
 /** The part of a partition that is still to be read. */
-export interface Cursor extends TopicPartition {
+export interface PartitionCursor extends TopicPartition {
   offset: number
   readonly end: number
   /** As in the last response. An open transaction hides the offsets between the two. */
@@ -33,16 +33,16 @@ export interface ConsumerOptions {
 }
 
 /** Records of one partition. Taking a record moves the cursor past it. */
-export interface Portion {
-  readonly cursor: Cursor
+export interface ConsumedBatch {
+  readonly cursor: PartitionCursor
   readonly records: Iterable<StoredRecord>
 }
 
 interface Reply {
   readonly leader: number | null
-  readonly asked: readonly Cursor[]
+  readonly asked: readonly PartitionCursor[]
   /** In the order of `asked`. Empty if the request has failed. */
-  readonly results: readonly Fetched[]
+  readonly results: readonly FetchOutcome[]
 }
 
 /** Reads partitions without joining a group. Each leader has one request at a time, so an idle one delays no other. */
@@ -50,37 +50,38 @@ export class Consumer {
   readonly #transport: Transport
   readonly #options: ConsumerOptions
   /** Brokers fill a response in this order. A cursor that got records goes to the end, so that each has its turn. */
-  readonly #cursors: Map<string, Cursor>
-  readonly #busy = new Set<Cursor>()
-  readonly #failures = new Map<Cursor, { readonly retry: Retry; readonly error: unknown }>()
+  readonly #cursors: Map<string, PartitionCursor>
+  readonly #busy = new Set<PartitionCursor>()
+  readonly #failures = new Map<PartitionCursor, { readonly retry: Retry; readonly error: unknown }>()
   readonly #requests = new Map<number | null, Promise<Reply>>()
   readonly #topics = new Map<string, Topic>()
   /** When the leaders must be looked up again; null for at once. */
   #metadataAge: Deadline | null = null
 
-  constructor(transport: Transport, cursors: readonly Cursor[], options: ConsumerOptions) {
+  constructor(transport: Transport, cursors: readonly PartitionCursor[], options: ConsumerOptions) {
     this.#transport = transport
     this.#options = options
     this.#cursors = new Map(cursors.map(cursor => [nameOf(cursor), cursor]))
   }
 
-  get cursors(): Cursor[] {
+  get cursors(): PartitionCursor[] {
     return [...this.#cursors.values()]
   }
 
   /** Yields the batches of one response after the other, until all cursors are at their ends. */
-  async *responses(): AsyncGenerator<AsyncIterable<Portion>> {
+  async *responses(): AsyncGenerator<AsyncIterable<ConsumedBatch>> {
     while (!this.#options.signal.aborted) {
       if ((this.#metadataAge?.leftMs ?? 0) <= 0) await this.#refresh()
       const idle = this.cursors.filter(cursor => cursor.offset < cursor.end && !this.#busy.has(cursor))
-      const leaderOf = ({ topic, partition }: Cursor) => this.#topics.get(topic)?.partitions[partition]?.leader ?? null
+      const leaderOf = ({ topic, partition }: PartitionCursor) =>
+        this.#topics.get(topic)?.partitions[partition]?.leader ?? null
       for (const [leader, cursors] of groupBy(idle, leaderOf)) {
         if (!this.#requests.has(leader)) this.#requests.set(leader, this.#fetch(leader, cursors))
       }
       if (this.#requests.size === 0) return
       const reply = await Promise.race(this.#requests.values())
       this.#requests.delete(reply.leader)
-      yield this.#portionsOf(reply)
+      yield this.#readReply(reply)
       for (const cursor of reply.asked) this.#busy.delete(cursor)
       const failures = reply.asked.flatMap(cursor => this.#failures.get(cursor) ?? [])
       const [oldest] = sortedBy(failures, ({ retry }) => retry.deadline.leftMs)
@@ -105,7 +106,7 @@ export class Consumer {
   }
 
   /** Never rejects. */
-  async #fetch(leader: number | null, asked: readonly Cursor[]): Promise<Reply> {
+  async #fetch(leader: number | null, asked: readonly PartitionCursor[]): Promise<Reply> {
     for (const cursor of asked) this.#busy.add(cursor)
     const positions = asked.map(({ topic, partition, offset }) => {
       return { topic, topicId: this.#topics.get(topic)?.id ?? ZERO_UUID, partition, leader, offset }
@@ -125,12 +126,12 @@ export class Consumer {
   }
 
   /** The timeout of a cursor runs from its first failure in a row. */
-  #fail(cursor: Cursor, error: unknown): void {
+  #fail(cursor: PartitionCursor, error: unknown): void {
     const retry = this.#failures.get(cursor)?.retry ?? this.#transport.retry(this.#options.signal)
     this.#failures.set(cursor, { retry, error })
   }
 
-  async *#portionsOf({ asked, results }: Reply): AsyncGenerator<Portion> {
+  async *#readReply({ asked, results }: Reply): AsyncGenerator<ConsumedBatch> {
     const isEmpty = results.every(({ records }) => records.length === 0)
     for (const [at, fetched] of results.entries()) {
       const cursor = asked[at]!
@@ -146,12 +147,12 @@ export class Consumer {
       if (fetched.records.length === 0) continue
       this.#cursors.delete(name)
       this.#cursors.set(name, cursor)
-      yield* batchesOf(cursor, fetched.records, fetched.abortedTransactions)
+      yield* readVisibleBatches(cursor, fetched.records, fetched.abortedTransactions)
     }
   }
 
-  async #skipDeleted(cursor: Cursor): Promise<void> {
-    const { start, end } = (await rangesOf(this.#transport, [cursor]))[0]!
+  async #skipDeleted(cursor: PartitionCursor): Promise<void> {
+    const { start, end } = (await listRanges(this.#transport, [cursor]))[0]!
     if (cursor.offset >= start) throw new Failure(`${nameOf(cursor)} has no offset ${cursor.offset}; it ends at ${end}`)
     this.#options.warn(`${nameOf(cursor)}: offsets ${cursor.offset} to ${start - 1} were deleted before they were read`)
     cursor.offset = start
@@ -159,20 +160,24 @@ export class Consumer {
 }
 
 /** Leaves out markers and aborted transactions. */
-async function* batchesOf(cursor: Cursor, bytes: Uint8Array, aborted: Fetched['abortedTransactions']) {
+async function* readVisibleBatches(
+  cursor: PartitionCursor,
+  bytes: Uint8Array,
+  aborted: FetchOutcome['abortedTransactions'],
+) {
   for (const { position, batch, isVisible } of fetchedBatches(bytes, aborted)) {
     if (cursor.offset >= cursor.end) return
     if (!batch.isValid)
       throw new Failure(`${nameOf(cursor)}: the batch at offset ${batch.baseOffset} has a wrong checksum`)
     if (isVisible) {
       await loadCompression(batch.compressionType)
-      yield { cursor, records: recordsOf(cursor, bytes, position) }
+      yield { cursor, records: readFromCursor(cursor, bytes, position) }
     }
     cursor.offset = Math.max(cursor.offset, Math.min(batch.lastOffset + 1, cursor.end))
   }
 }
 
-function* recordsOf(cursor: Cursor, bytes: Uint8Array, position: number): Generator<StoredRecord> {
+function* readFromCursor(cursor: PartitionCursor, bytes: Uint8Array, position: number): Generator<StoredRecord> {
   for (const record of readRecords(bytes, position)) {
     if (record.offset >= cursor.end) return
     if (record.offset < cursor.offset) continue

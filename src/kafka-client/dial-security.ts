@@ -41,7 +41,7 @@ async function accessOfProperties(properties: ConfigMap): Promise<DialSecurity> 
   const name = properties.get('security.protocol')?.trim() ?? 'PLAINTEXT'
   const protocol = securityProtocolOf(name.toUpperCase())
   if (!protocol) throw new Error(`security.protocol=${name}: allowed are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL`)
-  const tls = usesTls(protocol) ? await contextOf(await tlsSettingsOf(properties)) : null
+  const tls = usesTls(protocol) ? await createTlsContext(await loadTlsSettings(properties)) : null
   if (!usesSasl(protocol)) return { tls, mechanism: null }
   if (usesIam(properties)) {
     const { iamMechanism } = await import('./msk/login.js')
@@ -67,11 +67,11 @@ async function ownTls({ effective }: BrokerConfig, listenerName: string): Promis
   options.set('ssl.endpoint.identification.algorithm', '')
   // This option does not limit the listener, and may have a value that no client can use.
   options.delete('ssl.protocol')
-  const settings = await tlsSettingsOf(options)
+  const settings = await loadTlsSettings(options)
   // A single node needs no trust store, so also trust the CA in its key store.
   const others = settings.trusted ?? (await import('node:tls')).rootCertificates
   const trusted = [...others, ...settings.identities.map(({ chain }) => chain)]
-  return contextOf({ ...settings, trusted })
+  return createTlsContext({ ...settings, trusted })
 }
 
 async function ownLogin(config: BrokerConfig, listenerName: string): Promise<ClientMechanism | null> {
@@ -92,12 +92,12 @@ async function ownLogin(config: BrokerConfig, listenerName: string): Promise<Cli
   return openClientMechanism(new SaslSettings(source, ports), ports, new AbortController().signal)
 }
 
-export async function tlsSettingsOf(options: ConfigMap): Promise<TlsSettings> {
+export async function loadTlsSettings(options: ConfigMap): Promise<TlsSettings> {
   const { clientTlsSettings } = await import('../security/tls/client-settings.js')
   return clientTlsSettings(options, path => readFileSync(path))
 }
 
-async function contextOf(settings: TlsSettings): Promise<TlsContext> {
+async function createTlsContext(settings: TlsSettings): Promise<TlsContext> {
   return (await createNodeNetwork().loadTls!()).createContext(settings)
 }
 

@@ -17,7 +17,7 @@ export class Failure extends Error {
   }
 }
 
-export interface Outcome {
+export interface ResponseStatus {
   readonly errorCode: number
   readonly errorMessage?: string | null
 }
@@ -38,14 +38,14 @@ const HINTS: Partial<Record<ErrorName, string>> = {
 }
 
 /** The failure for an error in a response. `subject` is what was refused, such as "topic 'orders'". */
-export function refusal({ errorCode, errorMessage }: Outcome, subject: string): Failure {
+export function refusal({ errorCode, errorMessage }: ResponseStatus, subject: string): Failure {
   const name = errorName(errorCode)
   const parts = [`${subject}: ${name}.`, errorMessage?.replace(/([^.])$/, '$1.'), HINTS[name]]
   return new Failure(parts.filter(Boolean).join(' '), Status.FAILED, errorCode)
 }
 
 /** Returns the outcome unless it has an error. */
-export function checked<T extends Outcome>(outcome: T, subject: string): T {
+export function checked<T extends ResponseStatus>(outcome: T, subject: string): T {
   if (outcome.errorCode !== ErrorCode.NONE) throw refusal(outcome, subject)
   return outcome
 }

@@ -15,9 +15,9 @@ import { readControlMarker } from '#protocol/records/control.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import type { UnknownTaggedField } from '#protocol/schema.js'
 import { ASK_FOR_LAST_EPOCH } from '../replication/last-epoch-tag.js'
-import type { Outcome } from './failure.js'
+import type { ResponseStatus } from './failure.js'
 import { byTopic, nameOf, type TopicPartition } from './partitions.js'
-import type { LedPartition, Transport } from './transport.js'
+import type { PartitionWithLeader, Transport } from './transport.js'
 
 /** The timestamps with which ListOffsets asks for the end and the start of a log. */
 export const LATEST = -1
@@ -34,11 +34,11 @@ const ALL_REPLICAS = -1
 /** Only brokers with tiered storage use the timeout of ListOffsets. */
 const LOOKUP_MS_MAX = 30_000
 /** The result for a partition that a response should have, but does not. */
-const LEFT_OUT: Outcome = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: 'The response lacks it' }
+const LEFT_OUT: ResponseStatus = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: 'The response lacks it' }
 
 export type LeaderTransport = Pick<Transport, 'toLeader'>
 
-export interface Listed extends Outcome {
+export interface ListedOffset extends ResponseStatus {
   /** -1 if no record is as new as the timestamp. */
   readonly offset: number
   /** Those of the record, if the offset was found by time. */
@@ -50,10 +50,10 @@ export interface Listed extends Outcome {
 /** `isCommitted`: a partition ends where its oldest open transaction begins. */
 export function listFromLeader(
   transport: LeaderTransport,
-  partitions: readonly LedPartition[],
+  partitions: readonly PartitionWithLeader[],
   timestamp: number,
   isCommitted = false,
-): Promise<Listed[]> {
+): Promise<ListedOffset[]> {
   return list(transport, partitions, timestamp, isCommitted, CONSUMER)
 }
 
@@ -63,18 +63,18 @@ export function listFromReplica(
   node: number,
   partitions: readonly TopicPartition[],
   timestamp: number,
-): Promise<Listed[]> {
+): Promise<ListedOffset[]> {
   const hosted = partitions.map(({ topic, partition }) => ({ topic, partition, leader: node }))
   return list(transport, hosted, timestamp, false, DEBUGGING_CONSUMER)
 }
 
 async function list(
   transport: LeaderTransport,
-  partitions: readonly LedPartition[],
+  partitions: readonly PartitionWithLeader[],
   timestamp: number,
   isCommitted: boolean,
   replicaId: number,
-): Promise<Listed[]> {
+): Promise<ListedOffset[]> {
   const { topics } = await transport.toLeader(partitions, ListOffsets, {
     replicaId,
     ...(replicaId === DEBUGGING_CONSUMER ? ASK_FOR_LAST_EPOCH : {}),
@@ -86,14 +86,14 @@ async function list(
       timestamp,
     })),
   })
-  const results = new Map<string, Listed>()
+  const results = new Map<string, ListedOffset>()
   for (const { name: topic, partitions: listed } of topics) {
     for (const result of listed) results.set(nameOf({ topic, partition: result.partitionIndex }), result)
   }
   return partitions.map(partition => results.get(nameOf(partition)) ?? { ...LEFT_OUT, offset: UNKNOWN })
 }
 
-export interface FetchPosition extends LedPartition {
+export interface FetchPosition extends PartitionWithLeader {
   readonly topicId: string
   readonly offset: number
   /** The leader epoch of the record before `offset`. With it, the leader checks that its log has that record. */
@@ -110,7 +110,7 @@ export interface FetchLimits {
   readonly responseBytes?: number
 }
 
-export interface Fetched extends Outcome {
+export interface FetchOutcome extends ResponseStatus {
   /** Batches, of which the last one may be cut off. */
   readonly records: Uint8Array
   readonly abortedTransactions: readonly AbortedTransaction[] | null
@@ -125,7 +125,7 @@ export async function fetchFromLeader(
   transport: LeaderTransport,
   positions: readonly FetchPosition[],
   { isCommitted, waitMs, partitionBytes, responseBytes = partitionBytes }: FetchLimits,
-): Promise<Fetched[]> {
+): Promise<FetchOutcome[]> {
   const ids = new TopicIds(positions)
   const topics = byTopic(positions, ({ partition, offset, leaderEpoch = UNKNOWN, lastFetchedEpoch = UNKNOWN }) => ({
     partition,
@@ -141,7 +141,7 @@ export async function fetchFromLeader(
     isolationLevel: Number(isCommitted),
     topics: topics.map(({ name, partitions }) => ({ topic: name, topicId: ids.of(name), partitions })),
   })
-  const results = new Map<string, Fetched>()
+  const results = new Map<string, FetchOutcome>()
   for (const { topic, topicId, partitions } of response.responses) {
     for (const { partitionIndex, records, divergingEpoch, ...rest } of partitions) {
       const fetched = { ...rest, records: records ?? new Uint8Array(), hasDiverged: divergingEpoch.endOffset >= 0 }
@@ -152,17 +152,17 @@ export async function fetchFromLeader(
   return positions.map(position => results.get(nameOf(position)) ?? nothingFetched(errorCode))
 }
 
-function nothingFetched(errorCode: number): Fetched {
+function nothingFetched(errorCode: number): FetchOutcome {
   const offsets = { highWatermark: UNKNOWN, lastStableOffset: UNKNOWN }
   return { errorCode, records: new Uint8Array(), abortedTransactions: null, ...offsets, hasDiverged: false }
 }
 
-export interface PartitionBatch extends LedPartition {
+export interface PartitionBatch extends PartitionWithLeader {
   readonly topicId: string
   readonly records: Buffer
 }
 
-export interface Produced extends Outcome {
+export interface Produced extends ResponseStatus {
   readonly baseOffset: number
 }
 

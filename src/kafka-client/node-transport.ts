@@ -9,7 +9,7 @@ import { PeerError } from '../peers/peer.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 import { Failure, Status } from './failure.js'
 import { nameOf, type Topic } from './partitions.js'
-import { type LedPartition, REQUEST_RETRIES, type Transport } from './transport.js'
+import { type PartitionWithLeader, REQUEST_RETRIES, type Transport } from './transport.js'
 
 /** How often a request that has no response yet checks whether it still makes sense. */
 const CHECK_MS: Millis = 25
@@ -68,7 +68,7 @@ export class NodeTransport implements Transport {
   }
 
   async toLeader<Q extends Fields, R extends Fields>(
-    partitions: readonly LedPartition[],
+    partitions: readonly PartitionWithLeader[],
     api: Api<Q, R>,
     request: Encodable<Q>,
   ): Promise<Decoded<R>> {
@@ -80,7 +80,7 @@ export class NodeTransport implements Transport {
     return await this.response(response, `broker ${first.leader}`, () => partitions.every(one => this.#isLed(one)))
   }
 
-  #isLed({ topic: name, topicId, partition, leader, leaderEpoch }: LedPartition): boolean {
+  #isLed({ topic: name, topicId, partition, leader, leaderEpoch }: PartitionWithLeader): boolean {
     const topic = this.#image.topics.byName(name)
     const current = topic?.partitions[partition]
     if (current === undefined || (topicId !== undefined && topicId !== topic!.id)) return false
@@ -114,7 +114,7 @@ export class NodeTransport implements Transport {
 }
 
 /** A partition of the node's metadata, with its leader. */
-export function ledIn(topic: TopicImage | undefined, name: string, partition: number): LedPartition {
+export function ledIn(topic: TopicImage | undefined, name: string, partition: number): PartitionWithLeader {
   const leader = topic?.partitions[partition]?.leader ?? NO_LEADER
   return { topic: name, partition, leader: leader === NO_LEADER ? null : leader }
 }

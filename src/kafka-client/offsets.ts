@@ -9,9 +9,9 @@ export { EARLIEST, LATEST }
 export type Offsets = ReadonlyMap<string, number>
 
 /** A position in a partition: an offset, a distance from the end, or a time. */
-export type Position = { readonly offset: number } | { readonly beforeEnd: number } | { readonly timeMs: number }
+export type LogPosition = { readonly offset: number } | { readonly beforeEnd: number } | { readonly timeMs: number }
 
-export interface Range extends TopicPartition {
+export interface LogRange extends TopicPartition {
   readonly start: number
   readonly end: number
 }
@@ -39,11 +39,11 @@ export async function listOffsets(
   return new Map(entries)
 }
 
-export async function rangesOf(
+export async function listRanges(
   transport: Transport,
   partitions: readonly TopicPartition[],
   lookup?: Lookup,
-): Promise<Range[]> {
+): Promise<LogRange[]> {
   const starts = await listOffsets(transport, partitions, EARLIEST, lookup)
   const ends = await listOffsets(transport, partitions, LATEST, lookup)
   return partitions.flatMap(({ topic, partition }) => {
@@ -53,7 +53,11 @@ export async function rangesOf(
 }
 
 /** The offset of a position in each of the ranges, in their order. */
-export async function offsetsAt(transport: Transport, ranges: readonly Range[], position: Position): Promise<number[]> {
+export async function offsetsAt(
+  transport: Transport,
+  ranges: readonly LogRange[],
+  position: LogPosition,
+): Promise<number[]> {
   if ('offset' in position) return ranges.map(range => within(range, position.offset))
   if ('beforeEnd' in position) return ranges.map(range => within(range, range.end - position.beforeEnd))
   const found = await listOffsets(transport, ranges, position.timeMs)
@@ -63,6 +67,6 @@ export async function offsetsAt(transport: Transport, ranges: readonly Range[], 
   })
 }
 
-export function within({ start, end }: Range, offset: number): number {
+export function within({ start, end }: LogRange, offset: number): number {
   return Math.max(start, Math.min(offset, end))
 }

@@ -3,7 +3,7 @@ import { allFinished } from '../base/concurrency.js'
 import { groupBy, sortedBy, unique } from '../base/lists.js'
 import { murmur2 } from '../base/murmur2.js'
 import { Failure, missing, refusal, usage } from './failure.js'
-import type { LedPartition, Transport } from './transport.js'
+import type { PartitionWithLeader, Transport } from './transport.js'
 
 export interface TopicPartition {
   readonly topic: string
@@ -87,7 +87,7 @@ export function leaderless(partition: TopicPartition): Failure {
 export function toLeaders<T extends TopicPartition, R>(
   transport: Transport,
   partitions: readonly T[],
-  send: (led: readonly (T & LedPartition)[]) => Promise<readonly R[]>,
+  send: (led: readonly (T & PartitionWithLeader)[]) => Promise<readonly R[]>,
 ): Promise<R[]> {
   const names = partitions.map(({ topic }) => topic)
   return transport.retry().run(async () => {
@@ -101,7 +101,7 @@ export function toLeaders<T extends TopicPartition, R>(
 }
 
 /** The partitions of each leader, and those that have none. */
-export function byLeader<T extends LedPartition>(partitions: Iterable<T>): T[][] {
+export function byLeader<T extends PartitionWithLeader>(partitions: Iterable<T>): T[][] {
   return [...groupBy(partitions, ({ leader }) => leader).values()]
 }
 

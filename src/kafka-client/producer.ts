@@ -23,7 +23,7 @@ interface BatchSettings {
   readonly compression: CompressionType
 }
 
-export interface Written {
+export interface WrittenRecord {
   readonly partition: number
   readonly offset: number
 }
@@ -52,7 +52,7 @@ export class Producer {
   #queuedBytes = 0
   #keylessBytes: number
   #acknowledged = 0
-  #lastWritten: Written | null = null
+  #lastWritten: WrittenRecord | null = null
   #refused: NewRecord | null = null
   #sending: Promise<void> | null = null
 
@@ -79,7 +79,7 @@ export class Producer {
   }
 
   /** The record that was confirmed last. Its offset is -1 if the broker reported only a duplicate. */
-  get lastWritten(): Written | null {
+  get lastWritten(): WrittenRecord | null {
     return this.#lastWritten
   }
 
@@ -136,7 +136,7 @@ export class Producer {
   }
 
   async #sendBatches(): Promise<void> {
-    const pending = new Map([...this.#queues].map(([index, queue]) => [index, this.#batchOf(index, queue)]))
+    const pending = new Map([...this.#queues].map(([index, queue]) => [index, this.#nextBatch(index, queue)]))
     const { name: topic, id: topicId } = this.#topic
     await this.#transport.retry().run(async isRepeated => {
       if (isRepeated) this.#current = (await findTopics(this.#transport, [topic]))[0] ?? this.#current
@@ -170,7 +170,7 @@ export class Producer {
     throw refusal(worst, nameOf({ topic: this.#topic.name, partition: worst.index }))
   }
 
-  #batchOf(index: number, queue: readonly NewRecord[]): Batch {
+  #nextBatch(index: number, queue: readonly NewRecord[]): Batch {
     let count = 1
     let bytes = bytesOf(queue[0]!)
     while (count < queue.length && bytes + bytesOf(queue[count]!) <= this.#batchBytes) bytes += bytesOf(queue[count++]!)

@@ -4,7 +4,7 @@ import { isTemporary } from './failure.js'
 import type { Topic, TopicPartition } from './partitions.js'
 
 /** A partition, with the leader that the caller knows. */
-export interface LedPartition extends TopicPartition {
+export interface PartitionWithLeader extends TopicPartition {
   readonly leader: number | null
   /** If it is given, a new topic of the same name counts as another leader. */
   readonly topicId?: string
@@ -26,7 +26,7 @@ export interface Transport {
   toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
   /** One attempt. The request is about `partitions`, which have the same leader. */
   toLeader<Q extends Fields, R extends Fields>(
-    partitions: readonly LedPartition[],
+    partitions: readonly PartitionWithLeader[],
     api: Api<Q, R>,
     request: Encodable<Q>,
   ): Promise<Decoded<R>>

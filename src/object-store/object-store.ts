@@ -1,5 +1,5 @@
 /** Bytes that are read piece by piece, so that a large object needs little memory. A piece may be read again. */
-export interface Content {
+export interface ObjectContent {
   readonly size: number
   /** Fills all of `target` with the bytes from `position` on, or rejects. */
   read(position: number, target: Buffer): Promise<void>
@@ -35,7 +35,7 @@ export interface ObjectStore {
    * Resolves when the object is durable. Readers see the old object or the whole new one. A `put` that has failed may
    * still take effect, even much later.
    */
-  put(key: string, content: Buffer | Content, signal?: AbortSignal): Promise<void>
+  put(key: string, content: Buffer | ObjectContent, signal?: AbortSignal): Promise<void>
   /** A whole object. It is a failure of the kind 'damaged' if it has more than `bytesMax`. */
   get(key: string, bytesMax: number, signal?: AbortSignal): Promise<Buffer>
   /** Fills `target` with the bytes from `position` on. Returns their number, which is smaller only at the end. */

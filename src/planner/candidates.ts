@@ -1,17 +1,25 @@
 /** The rules for moving a replica, and the search for replicas that may move. */
-import { type Directory, type Holder, hasBit, type Item, inRackOf, lowestRank, type Placement } from './placement.js'
+import {
+  hasBit,
+  inRackOf,
+  lowestRank,
+  type Placement,
+  type PlannedDirectory,
+  type PlannedNode,
+  type PlannedPartition,
+} from './placement.js'
 
 /** The rack rule: no move crowds the replicas of a partition into racks more than they are. */
-export function keepsRacks(item: Item, from: Holder, to: Holder): boolean {
-  return from.rack === to.rack || inRackOf(item, to) < inRackOf(item, from)
+export function keepsRacks(partition: PlannedPartition, from: PlannedNode, to: PlannedNode): boolean {
+  return from.rack === to.rack || inRackOf(partition, to) < inRackOf(partition, from)
 }
 
-export type Limit = 'fillBytesMax' | 'fullBytes'
+export type SpaceLimit = 'fillBytesMax' | 'fullBytes'
 
 /** The open directory with room that has the fewest replicas for its size. */
-export function openDirectory(holder: Holder, bytes: number, limit: Limit): Directory | null {
-  let best: Directory | null = null
-  for (const directory of holder.directories) {
+export function openDirectory(node: PlannedNode, bytes: number, limit: SpaceLimit): PlannedDirectory | null {
+  let best: PlannedDirectory | null = null
+  for (const directory of node.directories) {
     if (!directory.isOpen || directory.usedBytes + bytes > directory[limit]) continue
     if (best === null || (directory.count + 1) / directory.weight < (best.count + 1) / best.weight) best = directory
   }
@@ -19,34 +27,43 @@ export function openDirectory(holder: Holder, bytes: number, limit: Limit): Dire
 }
 
 /** Where a holder that has no replica of the item would put one; null if it cannot take one. */
-export function placeFor(item: Item, holder: Holder, limit: Limit = 'fillBytesMax'): Directory | null {
-  if (!hasBit(holder.original, item.rank)) return holder.receives ? openDirectory(holder, item.bytes, limit) : null
+export function placeFor(
+  partition: PlannedPartition,
+  node: PlannedNode,
+  limit: SpaceLimit = 'fillBytesMax',
+): PlannedDirectory | null {
+  if (!hasBit(node.original, partition.rank)) return node.receives ? openDirectory(node, partition.bytes, limit) : null
   // The replica would stay where it is. A reassignment does not wait for such a one, so it must be in sync.
-  const home = item.homes[item.source.replicas.indexOf(holder.id)]!
-  const mayStay = !home.isLeaving && item.source.isr.includes(holder.id)
-  return mayStay && home.usedBytes + item.bytes <= home.returnBytesMax ? home : null
+  const original = partition.originalDirectories[partition.source.replicas.indexOf(node.id)]!
+  const mayStay = !original.isLeaving && partition.source.isr.includes(node.id)
+  return mayStay && original.usedBytes + partition.bytes <= original.returnBytesMax ? original : null
 }
 
 /** By how many replicas a move raises those that the plan copies: 1, 0 if it redirects a copy, -1 if it saves one. */
-export type Cost = -1 | 0 | 1
+export type CopyCost = -1 | 0 | 1
 
 /** The replicas that one holder can give to another. */
-export interface Way {
-  readonly from: Holder
-  readonly to: Holder
-  readonly costMax: Cost
+export interface Transfer {
+  readonly from: PlannedNode
+  readonly to: PlannedNode
+  readonly costMax: CopyCost
 }
 
 /** The smallest first. */
-export function allCandidates(placement: Placement, way: Way): Item[] {
-  const items: Item[] = []
-  findCandidate(placement, way, 0, item => items.push(item) < 0)
-  return items
+export function allCandidates(placement: Placement, transfer: Transfer): PlannedPartition[] {
+  const partitions: PlannedPartition[] = []
+  findCandidate(placement, transfer, 0, partition => partitions.push(partition) < 0)
+  return partitions
 }
 
 /** The first one that passes the test, from a position on: 0 is the smallest item, 1 the largest. It wraps around. */
-export function findCandidate({ items }: Placement, way: Way, position = 0, test?: (item: Item) => boolean) {
-  const { from, to, costMax } = way
+export function findCandidate(
+  { partitions }: Placement,
+  transfer: Transfer,
+  position = 0,
+  test?: (partition: PlannedPartition) => boolean,
+) {
+  const { from, to, costMax } = transfer
   const mayArrive = to.receives && (costMax === 1 || (costMax === 0 && from.gained > 0))
   if (to.lost === 0 && !(mayArrive && openDirectory(to, 0, 'fillBytesMax') !== null)) return null
   if (costMax === -1 && from.gained === 0) return null
@@ -54,7 +71,7 @@ export function findCandidate({ items }: Placement, way: Way, position = 0, test
   const [, fromTwo, fromThree] = from.rack
   const [toOne, toTwo] = to.rack
   const isAcrossRacks = from.rack !== to.rack
-  const start = Math.floor(position * items.length)
+  const start = Math.floor(position * partitions.length)
   const firstBits = -1 << start
   // Most items fail for the same few reasons, which are checked for 32 of them at once.
   for (let step = 0, word = start >> 5; step <= held.length; step++, word = word + 1 < held.length ? word + 1 : 0) {
@@ -66,9 +83,10 @@ export function findCandidate({ items }: Placement, way: Way, position = 0, test
     if (step === 0) bits &= firstBits
     else if (step === held.length) bits &= ~firstBits
     for (; bits !== 0; bits &= bits - 1) {
-      const item = items[lowestRank(word, bits)]!
-      if (item.isFixed || (isAcrossRacks && hasBit(fromThree, item.rank) && !keepsRacks(item, from, to))) continue
-      if (placeFor(item, to) !== null && (test === undefined || test(item))) return item
+      const partition = partitions[lowestRank(word, bits)]!
+      if (partition.isFixed || (isAcrossRacks && hasBit(fromThree, partition.rank) && !keepsRacks(partition, from, to)))
+        continue
+      if (placeFor(partition, to) !== null && (test === undefined || test(partition))) return partition
     }
   }
   return null

@@ -4,10 +4,10 @@
  */
 import { sortedBy, sum } from '../base/lists.js'
 import type { Steps } from '../base/slices.js'
-import { allCandidates, type Cost, placeFor } from './candidates.js'
-import { marginOf } from './even-counts.js'
-import type { Holder, Placement } from './placement.js'
-import { bestTrade, byHome, byRole, type Market } from './swap-candidates.js'
+import { allCandidates, type CopyCost, placeFor } from './candidates.js'
+import { marginalCost } from './even-counts.js'
+import type { Placement, PlannedNode } from './placement.js'
+import { byOriginalDirectory, byRole, findBestSwap, type SwapCandidates } from './swap-candidates.js'
 
 /** Two holders are uneven if one has more than this times the bytes of the other. */
 const UNEVEN = 1.1
@@ -22,7 +22,7 @@ const DIFFERENCE_BYTES_MIN = 64 * 1024
 const GAIN_SHARE_MIN = 0.05
 
 /** The highest costs of the replica that the heavy holder gives, and of the one that it takes. */
-type Costs = readonly [given: Cost, taken: Cost]
+type Costs = readonly [given: CopyCost, taken: CopyCost]
 const FREE: readonly Costs[] = [
   [0, 0],
   [-1, 1],
@@ -42,23 +42,23 @@ export interface ByteRules {
 }
 
 export function* evenBytes(placement: Placement, { mayCopy, keepsLeaders }: ByteRules): Steps {
-  const trader = new Trader(placement, keepsLeaders)
+  const balancer = new ByteBalancer(placement, keepsLeaders)
   const all = [...FREE, ...PAID]
-  const isEven = () => haveEvenBytes(placement.members)
-  yield* trader.evenOut(FREE_AIM, FREE)
+  const isEven = () => haveEvenBytes(placement.openNodes)
+  yield* balancer.evenOut(FREE_AIM, FREE)
   if (!mayCopy || isEven()) return
-  if (yield* trader.evenOut(UNEVEN, all)) {
-    yield* trader.evenOut(FREE_AIM, FREE)
-    yield* trader.evenOut(AIM, all)
+  if (yield* balancer.evenOut(UNEVEN, all)) {
+    yield* balancer.evenOut(FREE_AIM, FREE)
+    yield* balancer.evenOut(AIM, all)
   }
-  if (isEven() || (placement.items.at(-1)?.bytes ?? 0) > UNEVEN * trader.meanLoad) return
+  if (isEven() || (placement.partitions.at(-1)?.bytes ?? 0) > UNEVEN * balancer.meanLoad) return
   // The heaviest and the lightest cannot trade, but trades among the others may open a way. Otherwise they are useless.
   const end = placement.trial()
-  for (const ratio of DETOUR_AIMS) yield* trader.evenOut(ratio, all, isEven)
+  for (const ratio of DETOUR_AIMS) yield* balancer.evenOut(ratio, all, isEven)
   end(isEven())
 }
 
-type Loaded = Pick<Holder, 'bytes' | 'weight'>
+type Loaded = Pick<PlannedNode, 'bytes' | 'weight'>
 
 export function haveEvenBytes(all: readonly Loaded[]): boolean {
   const lightestFirst = sortedBy(all, loadOf)
@@ -73,14 +73,14 @@ function isUneven(heavy: Loaded, light: Loaded, ratio: number): boolean {
   return loadOf(heavy) > ratio * loadOf(light) && loadOf(heavy) - loadOf(light) > DIFFERENCE_BYTES_MIN
 }
 
-class Trader {
+class ByteBalancer {
   readonly #placement: Placement
   readonly #keepsLeaders: boolean
   readonly meanLoad: number
   readonly #gainBytesMin: number
 
   constructor(placement: Placement, keepsLeaders: boolean) {
-    const total = (key: 'bytes' | 'count' | 'weight') => sum(placement.members.map(holder => holder[key]))
+    const total = (key: 'bytes' | 'count' | 'weight') => sum(placement.openNodes.map(node => node[key]))
     this.#placement = placement
     this.#keepsLeaders = keepsLeaders
     this.meanLoad = total('bytes') / total('weight')
@@ -90,16 +90,16 @@ class Trader {
   /** Trades until no uneven pair can. Returns whether anything changed. */
   *evenOut(ratio: number, costs: readonly Costs[], isDone = () => false): Steps<boolean> {
     const placement = this.#placement
-    const { members, version: first } = placement
-    const indexes = new Map(members.map((holder, at) => [holder, at]))
+    const { openNodes, version: first } = placement
+    const indexes = new Map(openNodes.map((node, at) => [node, at]))
     /** For each pair, the version at which it had nothing to trade. */
-    const failed = new Float64Array(members.length ** 2).fill(-1)
+    const failed = new Float64Array(openNodes.length ** 2).fill(-1)
     search: while (!isDone()) {
-      const lightestFirst = sortedBy(members, loadOf)
+      const lightestFirst = sortedBy(openNodes, loadOf)
       for (const heavy of lightestFirst.toReversed()) {
         for (const light of lightestFirst) {
           if (!isUneven(heavy, light, ratio)) break
-          const pair = indexes.get(heavy)! * members.length + indexes.get(light)!
+          const pair = indexes.get(heavy)! * openNodes.length + indexes.get(light)!
           if (failed[pair]! >= Math.max(heavy.version, light.version)) continue
           const { version } = placement
           yield* this.#tradeCheapest(heavy, light, ratio, costs)
@@ -112,7 +112,7 @@ class Trader {
     return placement.version !== first
   }
 
-  *#tradeCheapest(heavy: Holder, light: Holder, ratio: number, costs: readonly Costs[]): Steps {
+  *#tradeCheapest(heavy: PlannedNode, light: PlannedNode, ratio: number, costs: readonly Costs[]): Steps {
     const placement = this.#placement
     const { version } = placement
     for (const [givenCost, takenCost] of costs) {
@@ -124,19 +124,19 @@ class Trader {
       if (given.length === 0) continue
       const whole = { heavy, light, given, taken: cheap ?? listTaken(), mayGiveAlone: cheap === null }
       const giver = givenCost === -1 ? light : takenCost === -1 ? heavy : null
-      for (const market of this.#keepsLeaders ? byRole(whole) : [whole]) {
-        for (const part of byHome(market, giver)) yield* this.#trade(part, ratio)
+      for (const candidates of this.#keepsLeaders ? byRole(whole) : [whole]) {
+        for (const part of byOriginalDirectory(candidates, giver)) yield* this.#trade(part, ratio)
         // Replicas from different directories make those uneven, which is not worth a small gain.
         const isDivided = giver !== null && giver.directories.length > 2
         if (placement.version === version && (!isDivided || isUneven(heavy, light, AIM)))
-          yield* this.#trade(market, ratio)
+          yield* this.#trade(candidates, ratio)
         if (placement.version !== version) return
       }
     }
   }
 
-  *#trade(market: Market, ratio: number): Steps {
-    const { heavy, light, given, taken, mayGiveAlone } = market
+  *#trade(candidates: SwapCandidates, ratio: number): Steps {
+    const { heavy, light, given, taken, mayGiveAlone } = candidates
     const mean = this.meanLoad
     const toMean = () => Math.min(heavy.bytes - mean * heavy.weight, mean * light.weight - light.bytes)
     // A holder that passes the mean would have to pass on what it gets.
@@ -146,8 +146,9 @@ class Trader {
       const even = (heavy.bytes * light.weight - light.bytes * heavy.weight) / (heavy.weight + light.weight)
       const range = { min: this.#gainBytesMin, max: 2 * even - this.#gainBytesMin }
       const wanted = stopsAtMean ? Math.min(even, toMean() + (mean * light.weight * (ratio - 1)) / 3) : even
-      const isAlone = isFirst && mayGiveAlone && marginOf(light.count, light) <= marginOf(heavy.count - 1, heavy)
-      const trade = bestTrade(market, Math.max(wanted, range.min), range, isAlone)
+      const isAlone =
+        isFirst && mayGiveAlone && marginalCost(light.count, light) <= marginalCost(heavy.count - 1, heavy)
+      const trade = findBestSwap(candidates, Math.max(wanted, range.min), range, isAlone)
       if (trade === null) return
       const [large] = given.splice(trade.given, 1)
       const [small] = trade.taken < 0 ? [] : taken.splice(trade.taken, 1)

@@ -8,50 +8,50 @@
  */
 import { entryOf, sortedBy } from '../base/lists.js'
 import type { Steps } from '../base/slices.js'
-import type { Holder, Placement } from './placement.js'
+import type { Placement, PlannedNode } from './placement.js'
 
 export interface Counted {
-  readonly holders: readonly Holder[]
-  countOf(holder: Holder): number
-  canShift(from: Holder, to: Holder): boolean
+  readonly nodes: readonly PlannedNode[]
+  countOf(node: PlannedNode): number
+  canShift(from: PlannedNode, to: PlannedNode): boolean
   /** Returns false if no unit can go that way. */
-  shift(from: Holder, to: Holder): boolean
+  shift(from: PlannedNode, to: PlannedNode): boolean
 }
 
 export function* evenCounts(placement: Placement, counted: Counted): Steps {
   // Shifts of one chain can exclude each other, if they move replicas of the same partition.
-  const broken = new Map<Holder, Set<Holder>>()
+  const broken = new Map<PlannedNode, Set<PlannedNode>>()
   do yield* shiftDirectly(counted)
   while (yield* shiftAlongChains(placement, counted, broken))
 }
 
 /** What the sum of squares gains if a holder with this count takes one more, or loses if it then gives one. */
-export function marginOf(count: number, { weight }: Pick<Holder, 'weight'>): number {
+export function marginalCost(count: number, { weight }: Pick<PlannedNode, 'weight'>): number {
   return (2 * count + 1) / weight
 }
 
-function helps(counted: Counted, from: Holder, to: Holder): boolean {
-  return marginOf(counted.countOf(to), to) < marginOf(counted.countOf(from) - 1, from)
+function helps(counted: Counted, from: PlannedNode, to: PlannedNode): boolean {
+  return marginalCost(counted.countOf(to), to) < marginalCost(counted.countOf(from) - 1, from)
 }
 
 function* shiftDirectly(counted: Counted): Steps {
-  const givers = new Map(counted.holders.map(holder => [holder, new Set<Holder>()]))
-  const { holders, countOf } = counted
+  const givers = new Map(counted.nodes.map(node => [node, new Set<PlannedNode>()]))
+  const { nodes, countOf } = counted
   while (givers.size > 0) {
-    let from = holders[0]!
+    let from = nodes[0]!
     let margin = -Infinity
-    for (const holder of givers.keys()) {
-      const own = marginOf(countOf(holder) - 1, holder)
+    for (const node of givers.keys()) {
+      const own = marginalCost(countOf(node) - 1, node)
       if (own <= margin) continue
-      from = holder
+      from = node
       margin = own
     }
     const refusing = givers.get(from)!
-    let to: Holder | null = null
-    for (const holder of holders) {
-      const own = marginOf(countOf(holder), holder)
-      if (own >= margin || refusing.has(holder)) continue
-      to = holder
+    let to: PlannedNode | null = null
+    for (const node of nodes) {
+      const own = marginalCost(countOf(node), node)
+      if (own >= margin || refusing.has(node)) continue
+      to = node
       margin = own
     }
     if (to === null) givers.delete(from)
@@ -61,7 +61,11 @@ function* shiftDirectly(counted: Counted): Steps {
 }
 
 /** Returns whether it found a chain. */
-function* shiftAlongChains(placement: Placement, counted: Counted, broken: Map<Holder, Set<Holder>>): Steps<boolean> {
+function* shiftAlongChains(
+  placement: Placement,
+  counted: Counted,
+  broken: Map<PlannedNode, Set<PlannedNode>>,
+): Steps<boolean> {
   let hasFound = false
   for (;;) {
     const chain = yield* findChain(counted, broken)
@@ -84,11 +88,14 @@ function* shiftAlongChains(placement: Placement, counted: Counted, broken: Map<H
 }
 
 /** Searches breadth first, from the fullest holder down. What a fuller one has reached is of no use to the others. */
-function* findChain(counted: Counted, broken: ReadonlyMap<Holder, ReadonlySet<Holder>>): Steps<Holder[] | null> {
-  const { holders, countOf } = counted
-  const emptiestFirst = sortedBy(holders, holder => marginOf(countOf(holder), holder))
-  const reached = new Map<Holder, Holder | null>()
-  for (const first of sortedBy(holders, holder => -marginOf(countOf(holder) - 1, holder))) {
+function* findChain(
+  counted: Counted,
+  broken: ReadonlyMap<PlannedNode, ReadonlySet<PlannedNode>>,
+): Steps<PlannedNode[] | null> {
+  const { nodes, countOf } = counted
+  const emptiestFirst = sortedBy(nodes, node => marginalCost(countOf(node), node))
+  const reached = new Map<PlannedNode, PlannedNode | null>()
+  for (const first of sortedBy(nodes, node => -marginalCost(countOf(node) - 1, node))) {
     if (!helps(counted, first, emptiestFirst[0]!)) break
     if (reached.has(first)) continue
     reached.set(first, null)
@@ -102,7 +109,7 @@ function* findChain(counted: Counted, broken: ReadonlyMap<Holder, ReadonlySet<Ho
         queue.push(to)
         if (!helps(counted, first, to)) continue
         const chain = [to]
-        for (let one: Holder | null = from; one !== null; one = reached.get(one)!) chain.unshift(one)
+        for (let one: PlannedNode | null = from; one !== null; one = reached.get(one)!) chain.unshift(one)
         return chain
       }
     }
@@ -119,6 +126,6 @@ export function spreadGain(given: number, taken: number): number {
 }
 
 /** The n-th of a series of positions from 0 to 1 that cover that range evenly. */
-export function positionOf(n: number): number {
+export function samplePosition(n: number): number {
   return (n * 0.6180339887498949) % 1
 }

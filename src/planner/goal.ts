@@ -11,7 +11,7 @@ export interface Goal {
   /** Only the partitions of these topics count and move. */
   readonly topics?: readonly string[] | undefined
   /** Nodes, or single directories of nodes, that must lose all replicas. They may be down. */
-  readonly leaving?: readonly Place[] | undefined
+  readonly leaving?: readonly NodeOrDirectory[] | undefined
   /** New replication factors by topic. */
   readonly factors?: ReadonlyMap<string, number> | undefined
   /** Whether to move replicas out of full directories. */
@@ -20,7 +20,7 @@ export interface Goal {
   readonly fullPercent?: number | undefined
 }
 
-export interface Place {
+export interface NodeOrDirectory {
   readonly node: number
   readonly directory?: string | undefined
 }
@@ -37,7 +37,7 @@ export const PARALLEL_MAX = 200
 export interface Plan {
   readonly moves: readonly Move[]
   /** Partitions for which `leaving` or `factors` cannot be met. */
-  readonly obstacles: readonly Obstacle[]
+  readonly blockers: readonly MoveBlocker[]
 }
 
 /** The change of one partition: other nodes, another order of the same nodes, other directories, or all of that. */
@@ -52,15 +52,26 @@ export interface Move {
   readonly directories: readonly (string | null)[]
 }
 
-export interface Obstacle {
+/** A partition that cannot move, with the reason. */
+export interface MoveBlocker {
   readonly topic: string
   readonly partition: number
-  /**
-   * - `moving`: the partition is moving already.
-   * - `offline`: it has no leader to copy from.
-   * - `nodes`: too few nodes run and have a directory that is not cordoned.
-   * - `space`: no such node has room.
-   * - `min-isr`: it would have fewer replicas in sync than min.insync.replicas.
-   */
-  readonly reason: 'moving' | 'offline' | 'nodes' | 'space' | 'min-isr'
+  readonly reason: BlockReason
 }
+
+/**
+ * Why a partition cannot move. The planner and the schedule both report:
+ * - `offline`: the partition has no leader to copy from.
+ * - `space`: no target directory has room.
+ * - `min-isr`: fewer replicas than min.insync.replicas would be in sync after the move.
+ *
+ * Only the planner reports:
+ * - `moving`: the partition is moving already.
+ * - `nodes`: too few nodes are up and have a directory that is not cordoned.
+ *
+ * Only the schedule reports, when a planned move is about to start:
+ * - `changed`: the partition is gone, is moving, or has other replicas than the plan expects.
+ * - `down`: the move would wait for a node that is down.
+ * - `closed`: the target directory is unknown, offline or cordoned.
+ */
+export type BlockReason = 'offline' | 'space' | 'min-isr' | 'moving' | 'nodes' | 'changed' | 'down' | 'closed'

@@ -2,7 +2,14 @@ import { entryOf } from '../base/lists.js'
 import { isPause, type Steps } from '../base/slices.js'
 import { FULL_PERCENT, type Goal, HEADROOM_PERCENT } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
-import { count, type Directory, type Holder, type Item, Placement, type Rack } from './placement.js'
+import {
+  count,
+  Placement,
+  type PlannedDirectory,
+  type PlannedNode,
+  type PlannedPartition,
+  type Rack,
+} from './placement.js'
 
 /** Directories count as equal if the smallest has this part of the size of the largest. */
 const EQUAL_SIZE_SHARE = 0.9
@@ -10,17 +17,17 @@ const EQUAL_SIZE_SHARE = 0.9
 const TOPIC_NUMBERS = 16_384
 
 /** The placement before a plan. `weights`: by node; 1 by default. */
-export function* placementOf(layout: Layout, goal: Goal, weights?: ReadonlyMap<number, number>): Steps<Placement> {
+export function* buildPlacement(layout: Layout, goal: Goal, weights?: ReadonlyMap<number, number>): Steps<Placement> {
   const topics = goal.topics && new Set(goal.topics)
   const sources = yield* bySize(topics ? layout.partitions.filter(({ topic }) => topics.has(topic)) : layout.partitions)
   const words = Math.ceil(sources.length / 32)
   const bits = () => new Int32Array(words)
   const racks = new Map<string | null, Rack>()
-  const holderOf = (node: NodeLayout): Holder => ({
+  const createNode = (node: NodeLayout): PlannedNode => ({
     id: node.id,
     rack: entryOf(racks, node.rack, () => [bits(), bits(), bits()] as const),
     weight: weights?.get(node.id) ?? 1,
-    ...disksOf(node, goal),
+    ...createDirectories(node, goal),
     held: bits(),
     original: bits(),
     topics: new Int32Array(Math.min(sources.length, TOPIC_NUMBERS)),
@@ -31,20 +38,25 @@ export function* placementOf(layout: Layout, goal: Goal, weights?: ReadonlyMap<n
     lost: 0,
     version: 0,
   })
-  const holders = new Map(layout.nodes.map(node => [node.id, holderOf(node)]))
-  const holderWith = (id: number) =>
-    holders.get(id) ?? entryOf(holders, id, () => holderOf({ id, rack: null, isUp: false, directories: [] }))
+  const nodes = new Map(layout.nodes.map(node => [node.id, createNode(node)]))
+  const nodeWithId = (id: number) =>
+    nodes.get(id) ?? entryOf(nodes, id, () => createNode({ id, rack: null, isUp: false, directories: [] }))
   const numbers = new Map<string, number>()
   const nextNumber = () => numbers.size % TOPIC_NUMBERS
-  const items: Item[] = []
+  const partitions: PlannedPartition[] = []
   for (const source of sources) {
-    items.push(
-      itemOf(source, items.length, entryOf(numbers, source.topic, nextNumber), source.replicas.map(holderWith)),
+    partitions.push(
+      createPartition(
+        source,
+        partitions.length,
+        entryOf(numbers, source.topic, nextNumber),
+        source.replicas.map(nodeWithId),
+      ),
     )
-    if (isPause(items.length)) yield
+    if (isPause(partitions.length)) yield
   }
-  for (const { original, held } of holders.values()) original.set(held)
-  return new Placement([...holders.values()], items)
+  for (const { original, held } of nodes.values()) original.set(held)
+  return new Placement([...nodes.values()], partitions)
 }
 
 /** A stable sort that pauses. Only the numbers are sorted at once, which takes a fraction of the time. */
@@ -69,8 +81,13 @@ function* bySize(partitions: readonly PartitionLayout[]): Steps<PartitionLayout[
   return sorted
 }
 
-function itemOf(source: PartitionLayout, rank: number, topic: number, all: readonly Holder[]): Item {
-  const homes = all.map(({ directories }, at) => {
+function createPartition(
+  source: PartitionLayout,
+  rank: number,
+  topic: number,
+  all: readonly PlannedNode[],
+): PlannedPartition {
+  const originalDirectories = all.map(({ directories }, at) => {
     let index = 0
     while (index < directories.length - 1 && directories[index]!.path !== source.directories[at]) index++
     return directories[index]!
@@ -78,13 +95,23 @@ function itemOf(source: PartitionLayout, rank: number, topic: number, all: reado
   const leader = all[0] ?? null
   if (leader !== null) leader.leaders++
   const isFixed = source.isMoving || source.leader === null
-  const holders: Holder[] = []
-  const item = { rank, source, topic, bytes: source.bytes, homes, isFixed, holders, directories: homes.slice(), leader }
-  for (const holder of all) count(item, holder, homes[holders.push(holder) - 1]!, 1)
-  return item
+  const nodes: PlannedNode[] = []
+  const partition = {
+    rank,
+    source,
+    topic,
+    bytes: source.bytes,
+    originalDirectories,
+    isFixed,
+    nodes,
+    directories: originalDirectories.slice(),
+    leader,
+  }
+  for (const node of all) count(partition, node, originalDirectories[nodes.push(node) - 1]!, 1)
+  return partition
 }
 
-function disksOf(node: NodeLayout, goal: Goal): Pick<Holder, 'directories' | 'isActive' | 'receives'> {
+function createDirectories(node: NodeLayout, goal: Goal): Pick<PlannedNode, 'directories' | 'isActive' | 'receives'> {
   const { id } = node
   const leaving = goal.leaving?.filter(place => place.node === id).map(place => place.directory) ?? []
   const isLeaving = (path: string | null) => leaving.some(one => one === undefined || one === path)
@@ -92,22 +119,22 @@ function disksOf(node: NodeLayout, goal: Goal): Pick<Holder, 'directories' | 'is
   const largest = Math.max(...sizes)
   const areEqual = sizes.includes(0) || sizes.every(size => size >= EQUAL_SIZE_SHARE * largest)
   const known = node.directories.map(one =>
-    directoryFrom(one, isLeaving(one.path), areEqual ? 1 : (one.space?.totalBytes ?? largest) / largest, goal),
+    createDirectory(one, isLeaving(one.path), areEqual ? 1 : (one.space?.totalBytes ?? largest) / largest, goal),
   )
   // The last directory has the replicas whose place is not known.
   const unknown = { path: null, isOnline: true, isCordoned: known.length > 0, space: null }
   const isActive = node.isUp && !isLeaving(null)
-  const directories = [...known, directoryFrom(unknown, isLeaving(null), 1, goal)]
+  const directories = [...known, createDirectory(unknown, isLeaving(null), 1, goal)]
   const receives = isActive && directories.some(({ isOpen }) => isOpen) && (goal.onto?.includes(id) ?? true)
   return { directories, isActive, receives }
 }
 
-function directoryFrom(
-  { path, isOnline, isCordoned, space }: Omit<DirectoryLayout, 'path'> & Pick<Directory, 'path'>,
+function createDirectory(
+  { path, isOnline, isCordoned, space }: Omit<DirectoryLayout, 'path'> & Pick<PlannedDirectory, 'path'>,
   isLeaving: boolean,
   weight: number,
   { fullPercent = FULL_PERCENT }: Goal,
-): Directory {
+): PlannedDirectory {
   const usedBytes = space === null ? 0 : space.totalBytes - space.freeBytes
   const limitOf = (percent: number) => (space === null ? Infinity : (space.totalBytes * percent) / 100)
   const fillBytesMax = limitOf(fullPercent - HEADROOM_PERCENT)

@@ -20,7 +20,7 @@ export interface NodeLoad {
 }
 
 /** In the order of their ids. Nodes that have replicas but are not in the layout are included. */
-export function loadsOf({ nodes, partitions }: Layout): NodeLoad[] {
+export function computeLoads({ nodes, partitions }: Layout): NodeLoad[] {
   const loadOf = (node: number, directories: NodeLayout['directories']) => ({
     node,
     replicas: 0,

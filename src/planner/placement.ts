@@ -1,7 +1,7 @@
 import type { PartitionLayout } from './layout.js'
 
 /** A log directory, as a plan changes it. */
-export interface Directory {
+export interface PlannedDirectory {
   /** Null for replicas whose directory is not known. */
   readonly path: string | null
   readonly isOnline: boolean
@@ -25,11 +25,11 @@ export interface Directory {
 export type Rack = readonly [Int32Array, Int32Array, Int32Array]
 
 /** A node, as a plan changes it. To even out the directories of a node, each of them is a Holder too. */
-export interface Holder {
+export interface PlannedNode {
   readonly id: number
   readonly rack: Rack
   readonly weight: number
-  readonly directories: readonly Directory[]
+  readonly directories: readonly PlannedDirectory[]
   /** Whether it runs and stays. */
   readonly isActive: boolean
   /** Whether it may get replicas from other nodes. */
@@ -50,7 +50,7 @@ export interface Holder {
 }
 
 /** A partition, as a plan changes it. */
-export interface Item {
+export interface PlannedPartition {
   /** Its position among all items, from the smallest to the largest. */
   readonly rank: number
   readonly source: PartitionLayout
@@ -58,13 +58,13 @@ export interface Item {
   readonly topic: number
   readonly bytes: number
   /** Where the replicas were before the plan, in the order of `source.replicas`. */
-  readonly homes: readonly Directory[]
+  readonly originalDirectories: readonly PlannedDirectory[]
   readonly isFixed: boolean
   /** In any order. */
-  readonly holders: Holder[]
-  readonly directories: Directory[]
+  readonly nodes: PlannedNode[]
+  readonly directories: PlannedDirectory[]
   /** The preferred leader. */
-  leader: Holder | null
+  leader: PlannedNode | null
 }
 
 export function hasBit(bits: Int32Array, rank: number): boolean {
@@ -73,19 +73,19 @@ export function hasBit(bits: Int32Array, rank: number): boolean {
 
 /** Where all replicas are, while a plan is made. It keeps the sums up to date, and can undo changes. */
 export class Placement {
-  readonly holders: readonly Holder[]
+  readonly nodes: readonly PlannedNode[]
   /** By rank. */
-  readonly items: readonly Item[]
+  readonly partitions: readonly PlannedPartition[]
   /** The holders that are evened out. */
-  readonly members: readonly Holder[]
+  readonly openNodes: readonly PlannedNode[]
   #version = 0
   readonly #undo: (() => void)[] = []
   #trials = 0
 
-  constructor(holders: readonly Holder[], items: readonly Item[]) {
-    this.holders = holders
-    this.items = items
-    this.members = holders.filter(holder => holder.isActive && holder.directories.some(({ isOpen }) => isOpen))
+  constructor(nodes: readonly PlannedNode[], partitions: readonly PlannedPartition[]) {
+    this.nodes = nodes
+    this.partitions = partitions
+    this.openNodes = nodes.filter(node => node.isActive && node.directories.some(({ isOpen }) => isOpen))
   }
 
   /** Grows with each change of replicas. */
@@ -107,84 +107,94 @@ export class Placement {
   }
 
   /** If `from` is the preferred leader, `to` follows it. Both may be the same, to change the directory. */
-  move(item: Item, from: Holder, to: Holder, directory: Directory): void {
-    const leads = item.leader === from
-    this.remove(item, from)
-    this.add(item, to, directory)
-    if (leads) this.lead(item, to)
+  move(partition: PlannedPartition, from: PlannedNode, to: PlannedNode, directory: PlannedDirectory): void {
+    const leads = partition.leader === from
+    this.remove(partition, from)
+    this.add(partition, to, directory)
+    if (leads) this.lead(partition, to)
   }
 
-  add(item: Item, holder: Holder, directory: Directory): void {
-    item.holders.push(holder)
-    item.directories.push(directory)
-    this.#count(item, holder, directory, 1)
-    if (this.#trials > 0) this.#undo.push(() => this.remove(item, holder))
+  add(partition: PlannedPartition, node: PlannedNode, directory: PlannedDirectory): void {
+    partition.nodes.push(node)
+    partition.directories.push(directory)
+    this.#count(partition, node, directory, 1)
+    if (this.#trials > 0) this.#undo.push(() => this.remove(partition, node))
   }
 
-  remove(item: Item, holder: Holder): void {
-    if (item.leader === holder) this.lead(item, null)
-    const at = item.holders.indexOf(holder)
-    const directory = item.directories[at]!
-    item.holders.splice(at, 1)
-    item.directories.splice(at, 1)
-    this.#count(item, holder, directory, -1)
-    if (this.#trials > 0) this.#undo.push(() => this.add(item, holder, directory))
+  remove(partition: PlannedPartition, node: PlannedNode): void {
+    if (partition.leader === node) this.lead(partition, null)
+    const at = partition.nodes.indexOf(node)
+    const directory = partition.directories[at]!
+    partition.nodes.splice(at, 1)
+    partition.directories.splice(at, 1)
+    this.#count(partition, node, directory, -1)
+    if (this.#trials > 0) this.#undo.push(() => this.add(partition, node, directory))
   }
 
-  lead(item: Item, leader: Holder | null): void {
-    const previous = item.leader
+  lead(partition: PlannedPartition, leader: PlannedNode | null): void {
+    const previous = partition.leader
     if (previous !== null) previous.leaders--
     if (leader !== null) leader.leaders++
-    item.leader = leader
-    if (this.#trials > 0) this.#undo.push(() => this.lead(item, previous))
+    partition.leader = leader
+    if (this.#trials > 0) this.#undo.push(() => this.lead(partition, previous))
   }
 
   /** The items of which a holder has a replica, the smallest first. */
-  itemsOf({ held }: Holder): Item[] {
-    const items: Item[] = []
+  partitionsOn({ held }: PlannedNode): PlannedPartition[] {
+    const partitions: PlannedPartition[] = []
     for (let word = 0; word < held.length; word++) {
-      for (let bits = held[word]!; bits !== 0; bits &= bits - 1) items.push(this.items[lowestRank(word, bits)]!)
+      for (let bits = held[word]!; bits !== 0; bits &= bits - 1)
+        partitions.push(this.partitions[lowestRank(word, bits)]!)
     }
-    return items
+    return partitions
   }
 
   /** The smallest item that both holders have, and that passes the test. */
-  findShared(one: Holder, other: Holder, test: (item: Item) => boolean): Item | null {
+  findShared(
+    one: PlannedNode,
+    other: PlannedNode,
+    test: (partition: PlannedPartition) => boolean,
+  ): PlannedPartition | null {
     for (let word = 0; word < one.held.length; word++) {
       for (let bits = one.held[word]! & other.held[word]!; bits !== 0; bits &= bits - 1) {
-        const item = this.items[lowestRank(word, bits)]!
-        if (test(item)) return item
+        const partition = this.partitions[lowestRank(word, bits)]!
+        if (test(partition)) return partition
       }
     }
     return null
   }
 
-  #count(item: Item, holder: Holder, directory: Directory, change: 1 | -1): void {
-    count(item, holder, directory, change)
-    if (hasBit(holder.original, item.rank)) holder.lost -= change
-    else holder.gained += change
-    holder.version = ++this.#version
-    directory.usedBytes += change * item.bytes
+  #count(partition: PlannedPartition, node: PlannedNode, directory: PlannedDirectory, change: 1 | -1): void {
+    count(partition, node, directory, change)
+    if (hasBit(node.original, partition.rank)) node.lost -= change
+    else node.gained += change
+    node.version = ++this.#version
+    directory.usedBytes += change * partition.bytes
   }
 }
 
 /** Updates the sums after a replica was added to `item.holders`, or removed from it. */
-export function count(item: Item, holder: Holder, directory: Directory, change: 1 | -1): void {
-  const { rank } = item
-  const level = holder.rack[inRackOf(item, holder) - (change > 0 ? 1 : 0)]
+export function count(
+  partition: PlannedPartition,
+  node: PlannedNode,
+  directory: PlannedDirectory,
+  change: 1 | -1,
+): void {
+  const { rank } = partition
+  const level = node.rack[inRackOf(partition, node) - (change > 0 ? 1 : 0)]
   if (level !== undefined) level[rank >> 5]! ^= 1 << rank
-  holder.held[rank >> 5]! ^= 1 << rank
-  holder.count += change
-  holder.bytes += change * item.bytes
-  holder.topics[item.topic]! += change
+  node.held[rank >> 5]! ^= 1 << rank
+  node.count += change
+  node.bytes += change * partition.bytes
+  node.topics[partition.topic]! += change
   directory.count += change
-  directory.bytes += change * item.bytes
+  directory.bytes += change * partition.bytes
 }
 
 /** How many replicas of the item are in the holder's rack. */
-export function inRackOf(item: Item, { rack }: Holder): number {
+export function inRackOf(partition: PlannedPartition, { rack }: PlannedNode): number {
   let replicas = 0
-  for (const holder of item.holders) if (holder.rack === rack) replicas++
+  for (const node of partition.nodes) if (node.rack === rack) replicas++
   return replicas
 }
 
@@ -192,16 +202,16 @@ export function lowestRank(word: number, bits: number): number {
   return word * 32 + 31 - Math.clz32(bits & -bits)
 }
 
-export function directoryOf(item: Item, holder: Holder): Directory {
-  return item.directories[item.holders.indexOf(holder)]!
+export function directoryOf(partition: PlannedPartition, node: PlannedNode): PlannedDirectory {
+  return partition.directories[partition.nodes.indexOf(node)]!
 }
 
 /** Whether the holder's replica will be in sync when the plan has been carried out. */
-export function willBeInSync({ rank, source }: Item, { id, original }: Holder): boolean {
+export function willBeInSync({ rank, source }: PlannedPartition, { id, original }: PlannedNode): boolean {
   return !hasBit(original, rank) || source.isr.includes(id)
 }
 
 /** Whether the plan gives the item other nodes. */
-export function isReassigned({ holders, source, rank }: Item): boolean {
-  return holders.length !== source.replicas.length || holders.some(holder => !hasBit(holder.original, rank))
+export function isReassigned({ nodes, source, rank }: PlannedPartition): boolean {
+  return nodes.length !== source.replicas.length || nodes.some(node => !hasBit(node.original, rank))
 }

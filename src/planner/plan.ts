@@ -3,16 +3,16 @@ import { sum } from '../base/lists.js'
 import { finished, isPause, type Steps } from '../base/slices.js'
 import { evenBytes } from './even-bytes.js'
 import { evenDirectories } from './even-directories.js'
-import { evenLeaders, tradeLeaders } from './even-leaders.js'
+import { evenLeaders, swapLeaders } from './even-leaders.js'
 import { evenReplicas } from './even-replicas.js'
-import type { Goal, Move, Obstacle, Plan } from './goal.js'
-import { placementOf } from './initial-placement.js'
+import type { Goal, Move, MoveBlocker, Plan } from './goal.js'
+import { buildPlacement } from './initial-placement.js'
 import { expectSafeMove } from './invariants.js'
 import type { Layout, PartitionLayout } from './layout.js'
 import { endsBelowMinIsr } from './layout.js'
 import { applying } from './outcome.js'
-import { directoryOf, type Item, type Placement } from './placement.js'
-import { meetDemands, relieve, repairRacks } from './required-moves.js'
+import { directoryOf, type Placement, type PlannedPartition } from './placement.js'
+import { makeRequiredMoves, relieve, repairRacks } from './required-moves.js'
 
 /** Only a bound: the second pass is empty unless the first has made room on nearly full disks. */
 const PASSES_MAX = 20
@@ -25,19 +25,19 @@ export function plan(layout: Layout, goal: Goal): Plan {
 export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
   const haveChoice = new Set(layout.nodes.filter(node => node.directories.length > 1).map(({ id }) => id))
   let result = layout
-  let obstacles: readonly Obstacle[] = []
+  let blockers: readonly MoveBlocker[] = []
   for (let passes = 0; passes < PASSES_MAX; passes++) {
-    const placement = yield* placementOf(result, goal)
+    const placement = yield* buildPlacement(result, goal)
     const remaining = yield* pass(placement, goal)
     const moves: Move[] = []
-    for (const item of placement.items) {
-      const move = isChanged(item) ? moveBetween(item.source, arrangementOf(item), haveChoice) : null
+    for (const partition of placement.partitions) {
+      const move = isChanged(partition) ? moveBetween(partition.source, orderReplicas(partition), haveChoice) : null
       if (move !== null) moves.push(move)
-      if (isPause(item.rank)) yield
+      if (isPause(partition.rank)) yield
     }
     const next = moves.length === 0 ? result : yield* applying(result, moves)
     if (passes > 0 && next !== result && !(yield* isSafe(layout, next))) break
-    obstacles = remaining
+    blockers = remaining
     if (next === result) break
     result = next
   }
@@ -51,7 +51,7 @@ export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
     }
     if (isPause(at)) yield
   }
-  return { moves, obstacles }
+  return { moves, blockers }
 }
 
 /**
@@ -68,10 +68,10 @@ function* isSafe(before: Layout, after: Layout): Steps<boolean> {
 }
 
 /** Each step keeps what those before it have reached. */
-function* pass(placement: Placement, goal: Goal): Steps<Obstacle[]> {
+function* pass(placement: Placement, goal: Goal): Steps<MoveBlocker[]> {
   const { evens, onto } = goal
   const mayCopy = evens === 'all'
-  const obstacles = yield* meetDemands(placement, goal)
+  const blockers = yield* makeRequiredMoves(placement, goal)
   if (goal.relieves === true) yield* relieve(placement)
   if (mayCopy) yield* repairRacks(placement)
   yield* evenReplicas(placement, mayCopy)
@@ -82,18 +82,18 @@ function* pass(placement: Placement, goal: Goal): Steps<Obstacle[]> {
     yield* leaders()
   }
   yield* evenDirectories(placement, mayCopy && onto === undefined)
-  return obstacles
+  return blockers
 }
 
 /** With a single replication factor, even replica counts always allow even leaders. With several, they need not. */
-function hasSeveralFactors({ items }: Placement): boolean {
-  return items.some(({ holders }) => holders.length !== items[0]!.holders.length)
+function hasSeveralFactors({ partitions }: Placement): boolean {
+  return partitions.some(({ nodes }) => nodes.length !== partitions[0]!.nodes.length)
 }
 
 function* evenLeadersThenBytes(placement: Placement, leaders: () => Steps): Steps {
   yield* leaders()
-  yield* tradeLeaders(placement)
-  const unevenness = () => sum(placement.holders.map(holder => holder.leaders ** 2))
+  yield* swapLeaders(placement)
+  const unevenness = () => sum(placement.nodes.map(node => node.leaders ** 2))
   const reached = unevenness()
   const end = placement.trial()
   yield* evenBytes(placement, { mayCopy: true, keepsLeaders: false })
@@ -105,18 +105,20 @@ function* evenLeadersThenBytes(placement: Placement, leaders: () => Steps): Step
 
 type Arrangement = Pick<PartitionLayout, 'replicas' | 'directories'>
 
-function isChanged({ source, leader, directories, homes }: Item): boolean {
-  const isAtHome = directories.length === homes.length && directories.every(directory => homes.includes(directory))
-  return !isAtHome || leader?.id !== source.replicas[0]
+function isChanged({ source, leader, directories, originalDirectories }: PlannedPartition): boolean {
+  const isInOriginalDirectory =
+    directories.length === originalDirectories.length &&
+    directories.every(directory => originalDirectories.includes(directory))
+  return !isInOriginalDirectory || leader?.id !== source.replicas[0]
 }
 
 /** The leader comes first. Replicas that stay keep their order, and new ones take the places of those that go. */
-function arrangementOf(item: Item): Arrangement {
-  const { source, holders, leader } = item
-  const arriving = holders.filter(({ id }) => !source.replicas.includes(id))
-  const placed = source.replicas.flatMap(id => holders.find(holder => holder.id === id) ?? arriving.shift() ?? [])
-  const ordered = [leader!, ...[...placed, ...arriving].filter(holder => holder !== leader)]
-  return { replicas: ordered.map(({ id }) => id), directories: ordered.map(one => directoryOf(item, one).path) }
+function orderReplicas(partition: PlannedPartition): Arrangement {
+  const { source, nodes, leader } = partition
+  const arriving = nodes.filter(({ id }) => !source.replicas.includes(id))
+  const placed = source.replicas.flatMap(id => nodes.find(node => node.id === id) ?? arriving.shift() ?? [])
+  const ordered = [leader!, ...[...placed, ...arriving].filter(node => node !== leader)]
+  return { replicas: ordered.map(({ id }) => id), directories: ordered.map(one => directoryOf(partition, one).path) }
 }
 
 /** Null if nothing worth a reassignment changes, such as only the order of the followers. */

@@ -1,79 +1,83 @@
 /** The moves that a goal demands, whatever they do to the balance. Each picks the emptiest place allowed. */
 import { sortedBy, sum, unique } from '../base/lists.js'
 import { isPause, type Steps } from '../base/slices.js'
-import { keepsRacks, type Limit, openDirectory, placeFor } from './candidates.js'
-import type { Goal, Obstacle } from './goal.js'
+import { keepsRacks, openDirectory, placeFor, type SpaceLimit } from './candidates.js'
+import type { Goal, MoveBlocker } from './goal.js'
 import { endsBelowMinIsr } from './layout.js'
 import {
-  type Directory,
   directoryOf,
-  type Holder,
   hasBit,
-  type Item,
   inRackOf,
   type Placement,
+  type PlannedDirectory,
+  type PlannedNode,
+  type PlannedPartition,
   willBeInSync,
 } from './placement.js'
 
-const ALL_LIMITS: readonly Limit[] = ['fillBytesMax', 'fullBytes']
+const ALL_LIMITS: readonly SpaceLimit[] = ['fillBytesMax', 'fullBytes']
 
 /** Empties the places that leave, and changes replication factors. The largest partitions choose first. */
-export function* meetDemands(placement: Placement, { factors }: Goal): Steps<Obstacle[]> {
-  const obstacles: Obstacle[] = []
-  for (let rank = placement.items.length - 1; rank >= 0; rank--) {
+export function* makeRequiredMoves(placement: Placement, { factors }: Goal): Steps<MoveBlocker[]> {
+  const blockers: MoveBlocker[] = []
+  for (let rank = placement.partitions.length - 1; rank >= 0; rank--) {
     if (isPause(rank)) yield
-    const item = placement.items[rank]!
-    const { topic, partition } = item.source
-    const factor = factors?.get(topic) ?? item.holders.length
-    if (factor === item.holders.length && !item.directories.some(({ isLeaving }) => isLeaving)) continue
+    const partition = placement.partitions[rank]!
+    const { topic } = partition.source
+    const factor = factors?.get(topic) ?? partition.nodes.length
+    if (factor === partition.nodes.length && !partition.directories.some(({ isLeaving }) => isLeaving)) continue
     const end = placement.trial()
-    const reason = resettle(placement, item, factor)
+    const reason = replaceReplicas(placement, partition, factor)
     end(reason === null)
-    if (reason !== null) obstacles.push({ topic, partition, reason })
+    if (reason !== null) blockers.push({ topic, partition: partition.source.partition, reason })
     yield
   }
-  return obstacles
+  return blockers
 }
 
-function resettle(placement: Placement, item: Item, factor: number): Obstacle['reason'] | null {
-  const { source, holders } = item
-  if (item.isFixed) return source.isMoving ? 'moving' : 'offline'
-  if (factor < holders.length && factor < source.minIsr) return 'min-isr'
-  while (holders.length > factor) placement.remove(item, leastNeeded(item))
+function replaceReplicas(
+  placement: Placement,
+  partition: PlannedPartition,
+  factor: number,
+): MoveBlocker['reason'] | null {
+  const { source, nodes } = partition
+  if (partition.isFixed) return source.isMoving ? 'moving' : 'offline'
+  if (factor < nodes.length && factor < source.minIsr) return 'min-isr'
+  while (nodes.length > factor) placement.remove(partition, leastNeeded(partition))
   let lacksRoom = false
-  for (const holder of holders.filter(one => directoryOf(item, one).isLeaving)) {
-    const canCopy = holder.isActive && directoryOf(item, holder).isOnline
-    const sibling = canCopy ? openDirectory(holder, item.bytes, 'fullBytes') : null
-    lacksRoom ||= canCopy && sibling === null && holder.directories.some(({ isOpen }) => isOpen)
-    if (sibling === null) placement.remove(item, holder)
-    else placement.move(item, holder, holder, openDirectory(holder, item.bytes, 'fillBytesMax') ?? sibling)
+  for (const node of nodes.filter(one => directoryOf(partition, one).isLeaving)) {
+    const canCopy = node.isActive && directoryOf(partition, node).isOnline
+    const sibling = canCopy ? openDirectory(node, partition.bytes, 'fullBytes') : null
+    lacksRoom ||= canCopy && sibling === null && node.directories.some(({ isOpen }) => isOpen)
+    if (sibling === null) placement.remove(partition, node)
+    else placement.move(partition, node, node, openDirectory(node, partition.bytes, 'fillBytesMax') ?? sibling)
   }
-  while (holders.length < factor) {
-    const isNew = (holder: Holder) => holder.receives && !hasBit(holder.original, item.rank)
-    const place = bestPlace(placement, item, ALL_LIMITS, isNew)
+  while (nodes.length < factor) {
+    const isNew = (node: PlannedNode) => node.receives && !hasBit(node.original, partition.rank)
+    const place = bestPlace(placement, partition, ALL_LIMITS, isNew)
     if (place === null) {
-      return lacksRoom || placement.members.some(one => isNew(one) && !holders.includes(one)) ? 'space' : 'nodes'
+      return lacksRoom || placement.openNodes.some(one => isNew(one) && !nodes.includes(one)) ? 'space' : 'nodes'
     }
-    placement.add(item, place.holder, place.directory)
+    placement.add(partition, place.node, place.directory)
   }
-  if (item.leader === null) {
-    const inSync = holders.filter(holder => willBeInSync(item, holder))
-    placement.lead(item, sortedBy(inSync, ({ leaders }) => leaders)[0] ?? holders[0]!)
+  if (partition.leader === null) {
+    const inSync = nodes.filter(node => willBeInSync(partition, node))
+    placement.lead(partition, sortedBy(inSync, ({ leaders }) => leaders)[0] ?? nodes[0]!)
   }
-  const replicas = holders.map(({ id }) => id)
+  const replicas = nodes.map(({ id }) => id)
   return endsBelowMinIsr(source, replicas) ? 'min-isr' : null
 }
 
 /** The replica to drop when the replication factor is lowered. */
-function leastNeeded(item: Item): Holder {
-  const reasonsOf = (holder: Holder) => [
-    Number(directoryOf(item, holder).isLeaving),
-    Number(!item.source.isr.includes(holder.id)),
-    inRackOf(item, holder),
-    holder.count,
-    Number(holder !== item.leader),
+function leastNeeded(partition: PlannedPartition): PlannedNode {
+  const reasonsOf = (node: PlannedNode) => [
+    Number(directoryOf(partition, node).isLeaving),
+    Number(!partition.source.isr.includes(node.id)),
+    inRackOf(partition, node),
+    node.count,
+    Number(node !== partition.leader),
   ]
-  return item.holders.reduce((one, other) => {
+  return partition.nodes.reduce((one, other) => {
     const others = reasonsOf(other)
     const differences = reasonsOf(one).map((reason, at) => reason - others[at]!)
     return (differences.find(difference => difference !== 0) ?? 0) >= 0 ? one : other
@@ -81,16 +85,21 @@ function leastNeeded(item: Item): Holder {
 }
 
 /** The place for one more replica: in the least used rack, then with the most comfortable limit, then the emptiest. */
-function bestPlace(placement: Placement, item: Item, limits: readonly Limit[], isAllowed: (holder: Holder) => boolean) {
-  let best: { holder: Holder; directory: Directory } | null = null
+function bestPlace(
+  placement: Placement,
+  partition: PlannedPartition,
+  limits: readonly SpaceLimit[],
+  isAllowed: (node: PlannedNode) => boolean,
+) {
+  let best: { node: PlannedNode; directory: PlannedDirectory } | null = null
   let bestScore = Infinity
-  const countsMax = placement.items.length + 1
-  for (const holder of placement.members) {
-    if (hasBit(holder.held, item.rank)) continue
-    let score = inRackOf(item, holder) * limits.length * countsMax + holder.count
-    for (let at = 0; at < limits.length && score < bestScore && isAllowed(holder); at++, score += countsMax) {
-      const directory = placeFor(item, holder, limits[at])
-      if (directory !== null) [best, bestScore] = [{ holder, directory }, score]
+  const countsMax = placement.partitions.length + 1
+  for (const node of placement.openNodes) {
+    if (hasBit(node.held, partition.rank)) continue
+    let score = inRackOf(partition, node) * limits.length * countsMax + node.count
+    for (let at = 0; at < limits.length && score < bestScore && isAllowed(node); at++, score += countsMax) {
+      const directory = placeFor(partition, node, limits[at])
+      if (directory !== null) [best, bestScore] = [{ node, directory }, score]
     }
   }
   return best
@@ -98,45 +107,45 @@ function bestPlace(placement: Placement, item: Item, limits: readonly Limit[], i
 
 /** Spreads the replicas of each partition over the racks as evenly as their nodes allow. */
 export function* repairRacks(placement: Placement): Steps {
-  if (unique(placement.holders.map(({ rack }) => rack)).length < 2) return
-  for (const item of placement.items) {
-    if (isPause(item.rank)) yield
-    while (!item.isFixed && item.holders.some(holder => inRackOf(item, holder) > 1)) {
+  if (unique(placement.nodes.map(({ rack }) => rack)).length < 2) return
+  for (const partition of placement.partitions) {
+    if (isPause(partition.rank)) yield
+    while (!partition.isFixed && partition.nodes.some(node => inRackOf(partition, node) > 1)) {
       yield
-      const fullestFirst = sortedBy(item.holders, ({ count }) => -count)
-      const from = sortedBy(fullestFirst, holder => -inRackOf(item, holder))[0]!
-      const crowd = inRackOf(item, from)
-      const place = bestPlace(placement, item, ALL_LIMITS, holder => inRackOf(item, holder) <= crowd - 2)
+      const fullestFirst = sortedBy(partition.nodes, ({ count }) => -count)
+      const from = sortedBy(fullestFirst, node => -inRackOf(partition, node))[0]!
+      const crowd = inRackOf(partition, from)
+      const place = bestPlace(placement, partition, ALL_LIMITS, node => inRackOf(partition, node) <= crowd - 2)
       if (place === null) break
-      placement.move(item, from, place.holder, place.directory)
+      placement.move(partition, from, place.node, place.directory)
     }
   }
 }
 
 /** Moves replicas out of each full directory, to the other directories of its node or else to other nodes. */
 export function* relieve(placement: Placement): Steps {
-  for (const holder of placement.holders.filter(({ isActive }) => isActive)) {
-    for (const full of holder.directories.filter(one => one.isOnline && one.usedBytes > one.fullBytes)) {
+  for (const node of placement.nodes.filter(({ isActive }) => isActive)) {
+    for (const full of node.directories.filter(one => one.isOnline && one.usedBytes > one.fullBytes)) {
       full.returnBytesMax = full.fillBytesMax
       const excess = () => full.usedBytes - full.fillBytesMax
-      const items = placement.itemsOf(holder).filter(one => !one.isFixed && one.bytes > 0)
-      const moveOut = (item: Item) => {
-        if (!hasBit(holder.held, item.rank) || directoryOf(item, holder) !== full) return
-        const sibling = openDirectory(holder, item.bytes, 'fillBytesMax')
-        if (sibling !== null) return placement.move(item, holder, holder, sibling)
-        const place = bestPlace(placement, item, ['fillBytesMax'], other => keepsRacks(item, holder, other))
-        if (place !== null) placement.move(item, holder, place.holder, place.directory)
+      const partitions = placement.partitionsOn(node).filter(one => !one.isFixed && one.bytes > 0)
+      const moveOut = (partition: PlannedPartition) => {
+        if (!hasBit(node.held, partition.rank) || directoryOf(partition, node) !== full) return
+        const sibling = openDirectory(node, partition.bytes, 'fillBytesMax')
+        if (sibling !== null) return placement.move(partition, node, node, sibling)
+        const place = bestPlace(placement, partition, ['fillBytesMax'], other => keepsRacks(partition, node, other))
+        if (place !== null) placement.move(partition, node, place.node, place.directory)
       }
       // Few moves are best: the largest that are not too large, and then the smallest. But if the small ones are not
       // enough, a larger one must go anyway, and then they can stay.
-      const small = items.filter(item => item.bytes <= excess() && directoryOf(item, holder) === full)
+      const small = partitions.filter(partition => partition.bytes <= excess() && directoryOf(partition, node) === full)
       const areEnough = sum(small.map(({ bytes }) => bytes)) >= excess()
-      const large = items.filter(({ bytes }) => bytes > excess())
-      const rounds = areEnough ? [small.toReversed(), items] : [[], large, small.toReversed()]
+      const large = partitions.filter(({ bytes }) => bytes > excess())
+      const rounds = areEnough ? [small.toReversed(), partitions] : [[], large, small.toReversed()]
       for (const [round, candidates] of rounds.entries()) {
-        for (const item of candidates) {
+        for (const partition of candidates) {
           if (excess() <= 0) break
-          if (round > 0 || item.bytes <= excess()) moveOut(item)
+          if (round > 0 || partition.bytes <= excess()) moveOut(partition)
           yield
         }
       }

@@ -1,23 +1,12 @@
 /** Decides which moves of a plan may start now. The cluster may have changed since the plan was made. */
-import { type Move, PARALLEL_MAX } from './goal.js'
+import { type BlockReason, type Move, PARALLEL_MAX } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
 import { endsBelowMinIsr } from './layout.js'
-
-/**
- * Why a move must not start now.
- * - `changed`: the partition is gone, is moving, or has other replicas than the plan expects.
- * - `offline`: it has no leader to copy from.
- * - `down`: the move would wait for a node that is down.
- * - `closed`: the directory for a replica is unknown, offline or cordoned.
- * - `min-isr`: too few replicas would be in sync afterwards.
- * - `space`: the directory has no room yet.
- */
-export type Hold = 'changed' | 'offline' | 'down' | 'closed' | 'min-isr' | 'space'
 
 export interface Schedule {
   readonly start: readonly Move[]
   /** The moves that are in neither list only wait for their turn. */
-  readonly held: ReadonlyMap<Move, Hold>
+  readonly blocked: ReadonlyMap<Move, BlockReason>
 }
 
 /** Moves of empty partitions copy nothing, so they have their own limit. Each creates files on its new nodes. */
@@ -55,33 +44,33 @@ export function schedule(
   running: readonly Move[],
   parallel: number,
 ): Schedule {
-  const traffic = new Traffic(layout, parallel)
-  for (const move of running) traffic.add(move)
+  const inProgress = new MovesInProgress(layout, parallel)
+  for (const move of running) inProgress.add(move)
   const start: Move[] = []
-  const held = new Map<Move, Hold>()
+  const blocked = new Map<Move, BlockReason>()
   let rest = waiting
   // Each pass admits moves whose nodes are busier. The rest is empty after `parallel` passes at the latest.
   for (let busyMax = 0; rest.length > 0; busyMax++) {
     rest = rest.filter(move => {
-      if (!traffic.hasTurnFor(move)) return false
-      if (traffic.busynessOf(move) > busyMax) return true
-      const hold = traffic.holdOf(move)
-      if (hold !== null) held.set(move, hold)
+      if (!inProgress.hasSlotFor(move)) return false
+      if (inProgress.busynessOf(move) > busyMax) return true
+      const blockReason = inProgress.findBlockReason(move)
+      if (blockReason !== null) blocked.set(move, blockReason)
       else {
         start.push(move)
-        traffic.add(move)
+        inProgress.add(move)
       }
       return false
     })
   }
-  return { start, held }
+  return { start, blocked }
 }
 
 /** The moves in progress, and what they take of nodes and directories. */
-class Traffic {
+class MovesInProgress {
   readonly #nodes: ReadonlyMap<number, NodeLayout>
   readonly #partitions = new Map<string, PartitionLayout[]>()
-  readonly #turns: Record<ReturnType<typeof kindOfMove>, number>
+  readonly #freeSlots: Record<ReturnType<typeof kindOfMove>, number>
   readonly #sending = new Map<number | null, number>()
   readonly #receiving = new Map<number, number>()
   readonly #promisedBytes = new Map<DirectoryLayout, number>()
@@ -92,13 +81,13 @@ class Traffic {
       if (!this.#partitions.has(one.topic)) this.#partitions.set(one.topic, [])
       this.#partitions.get(one.topic)![one.partition] = one
     }
-    this.#turns = { instant: INSTANT_MOVES_MAX, empty: EMPTY_MOVES_MAX, copying: Math.min(parallel, PARALLEL_MAX) }
+    this.#freeSlots = { instant: INSTANT_MOVES_MAX, empty: EMPTY_MOVES_MAX, copying: Math.min(parallel, PARALLEL_MAX) }
   }
 
   add(move: Move): void {
     const { leader = null, bytes = move.bytes } = this.#partitionOf(move) ?? {}
     const kind = kindOfMove(move, bytes)
-    this.#turns[kind]--
+    this.#freeSlots[kind]--
     if (kind !== 'copying') return
     increase(this.#sending, leader, 1)
     for (const copy of copiesOf(move)) {
@@ -108,8 +97,8 @@ class Traffic {
     }
   }
 
-  hasTurnFor(move: Move): boolean {
-    return this.#turns[kindOfMove(move, this.#partitionOf(move)?.bytes)] > 0
+  hasSlotFor(move: Move): boolean {
+    return this.#freeSlots[kindOfMove(move, this.#partitionOf(move)?.bytes)] > 0
   }
 
   busynessOf(move: Move): number {
@@ -119,7 +108,7 @@ class Traffic {
     return Math.max(this.#sending.get(partition.leader) ?? 0, ...targets)
   }
 
-  holdOf(move: Move): Hold | null {
+  findBlockReason(move: Move): BlockReason | null {
     const { from, to } = move
     const partition = this.#partitionOf(move)
     if (partition === undefined || partition.isMoving || partition.replicas.join() !== from.join()) return 'changed'

@@ -1,17 +1,17 @@
-import type { Holder, Item } from './placement.js'
+import type { PlannedNode, PlannedPartition } from './placement.js'
 
 /** What two holders could give each other, the smallest first. */
-export interface Market {
-  readonly heavy: Holder
-  readonly light: Holder
-  readonly given: Item[]
-  readonly taken: Item[]
+export interface SwapCandidates {
+  readonly heavy: PlannedNode
+  readonly light: PlannedNode
+  readonly given: PlannedPartition[]
+  readonly taken: PlannedPartition[]
   /** Whether the heavy one may give a replica without taking one, if the counts allow that. */
   readonly mayGiveAlone: boolean
 }
 
 /** Followers for followers, and leaders for leaders. */
-export function byRole({ heavy, light, given, taken, mayGiveAlone }: Market): Market[] {
+export function byRole({ heavy, light, given, taken, mayGiveAlone }: SwapCandidates): SwapCandidates[] {
   return [false, true].map(leads => ({
     heavy,
     light,
@@ -22,22 +22,22 @@ export function byRole({ heavy, light, given, taken, mayGiveAlone }: Market): Ma
 }
 
 /** If `giver` takes a replica back and gives another: those from the same one of its directories. */
-export function byHome(market: Market, giver: Holder | null): Market[] {
+export function byOriginalDirectory(candidates: SwapCandidates, giver: PlannedNode | null): SwapCandidates[] {
   if (giver === null || giver.directories.length <= 2) return []
   return giver.directories.map(directory => {
-    const isFromThere = ({ homes }: Item) => homes.includes(directory)
+    const isFromThere = ({ originalDirectories }: PlannedPartition) => originalDirectories.includes(directory)
     return {
-      ...market,
-      given: market.given.filter(isFromThere),
-      taken: market.taken.filter(isFromThere),
+      ...candidates,
+      given: candidates.given.filter(isFromThere),
+      taken: candidates.taken.filter(isFromThere),
       mayGiveAlone: false,
     }
   })
 }
 
 /** The positions of the two replicas whose difference is closest to `wanted`. -1 stands for taking none. */
-export function bestTrade(
-  { given, taken }: Market,
+export function findBestSwap(
+  { given, taken }: SwapCandidates,
   wanted: number,
   range: { min: number; max: number },
   isAlone: boolean,

@@ -27,7 +27,7 @@ export const LIST_OPTIONS = [LEADERS, FOLLOWERS] as const
 
 /** People choose round numbers and powers of two, which are even. */
 const RATE_ENDINGS: Readonly<Record<Owner, number>> = { command: 773, auto: 779 }
-const TWIN_OFFSETS: Readonly<Record<Owner, number>> = { command: 1_000_000_000, auto: 2_000_000_000 }
+const MARKER_OFFSETS: Readonly<Record<Owner, number>> = { command: 1_000_000_000, auto: 2_000_000_000 }
 const UNLIMITED = 1e15
 
 /** Null for the rate of a user, and for none. */
@@ -74,12 +74,12 @@ export function rateChanges(
 ): ConfigOperation[] {
   return RATE_OPTIONS.flatMap(name => {
     const [own, shared] = [current.node.get(name), current.cluster.get(name)]
-    const holder = ownerOfRate(own)
-    const isLeftOver = holder === 'command' && claimOf(current.cluster) === null
+    const setBy = ownerOfRate(own)
+    const isLeftOver = setBy === 'command' && claimOf(current.cluster) === null
     if (bytesPerSecond === null || (isUsersRate(shared) && Number(shared) <= bytesPerSecond)) {
-      return holder === owner ? [remove(name)] : []
+      return setBy === owner ? [remove(name)] : []
     }
-    if (isUsersRate(own) || (holder === 'command' && owner === 'auto' && !isLeftOver)) return []
+    if (isUsersRate(own) || (setBy === 'command' && owner === 'auto' && !isLeftOver)) return []
     const value = String(Math.floor(Math.min(bytesPerSecond, UNLIMITED) / 1000) * 1000 + RATE_ENDINGS[owner])
     return own === value ? [] : [set(name, value)]
   })
@@ -108,15 +108,15 @@ function listChange(
 ): ConfigOperation | null {
   if (listed.has('*')) return null
   const other = owner === 'command' ? 'auto' : 'command'
-  const isOf = (one: Owner, entry: string) => listed.has(twinOf(one, entry))
+  const isOf = (one: Owner, entry: string) => listed.has(markerFor(one, entry))
   const missing = [...wanted].filter(entry => !listed.has(entry) || (isOf(other, entry) && !isOf(owner, entry)))
   if (missing.length > 0) {
-    const value = missing.flatMap(entry => [entry, twinOf(owner, entry)]).join()
+    const value = missing.flatMap(entry => [entry, markerFor(owner, entry)]).join()
     return { name, configOperation: OPERATIONS.append, value }
   }
   const surplus = ownedEntries(owner, listed)
     .filter(entry => !wanted.has(entry))
-    .flatMap(entry => (listed.has(entry) && !isOf(other, entry) ? [entry] : []).concat(twinOf(owner, entry)))
+    .flatMap(entry => (listed.has(entry) && !isOf(other, entry) ? [entry] : []).concat(markerFor(owner, entry)))
   if (surplus.length === 0) return null
   if (surplus.length === listed.size) return remove(name)
   return { name, configOperation: OPERATIONS.subtract, value: surplus.join() }
@@ -133,17 +133,17 @@ function entriesOf(topic: ConfigMap, name: string): Set<string> {
   return new Set(entries.map(entry => entry.trim()).filter(entry => entry !== ''))
 }
 
-function twinOf(owner: Owner, entry: string): string {
+function markerFor(owner: Owner, entry: string): string {
   const [partition, node] = entry.split(':')
-  return `${Number(partition) + TWIN_OFFSETS[owner]}:${node}`
+  return `${Number(partition) + MARKER_OFFSETS[owner]}:${node}`
 }
 
 /** The entries whose twins are listed. */
 function ownedEntries(owner: Owner, listed: ReadonlySet<string>): string[] {
-  return [...listed].flatMap(twin => {
-    const [number, node] = twin.split(':')
-    const partition = Number(number) - TWIN_OFFSETS[owner]
-    return partition >= 0 && partition < TWIN_OFFSETS.command ? [`${partition}:${node}`] : []
+  return [...listed].flatMap(marker => {
+    const [number, node] = marker.split(':')
+    const partition = Number(number) - MARKER_OFFSETS[owner]
+    return partition >= 0 && partition < MARKER_OFFSETS.command ? [`${partition}:${node}`] : []
   })
 }
 

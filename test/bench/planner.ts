@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import { sum } from '#src/base/lists.js'
 import type { Goal } from '#src/planner/goal.js'
-import { applied, loadsOf } from '#src/planner/outcome.js'
+import { applied, computeLoads } from '#src/planner/outcome.js'
 import { plan } from '#src/planner/plan.js'
 import { racksOf, randomCluster, type Shape, spread } from '../src/planner/clusters.js'
 import { SeededRandom } from '../support/random.js'
@@ -42,7 +42,7 @@ export function plannerBench(args: readonly string[]): void {
   for (const { name, layout, goal, times } of cases) {
     const { moves } = plan(layout, goal)
     const copies = sum(moves.map(({ from, to }) => to.filter(id => !from.includes(id)).length))
-    const loads = loadsOf(applied(layout, moves)).filter(({ replicas }) => replicas > 0)
+    const loads = computeLoads(applied(layout, moves)).filter(({ replicas }) => replicas > 0)
     const of = (key: 'replicas' | 'leaders' | 'bytes') => loads.map(load => load[key])
     const percent = (100 * spread(of('bytes'))) / Math.min(...of('bytes'))
     const cells = [`${(median(times) / 1000).toFixed(1)} s`, copies.toLocaleString('en-US')]

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { expectKey } from '#src/object-store/keys.js'
-import type { Content, ObjectStore, StoredObject, UnfinishedUpload } from '#src/object-store/object-store.js'
+import type { ObjectContent, ObjectStore, StoredObject, UnfinishedUpload } from '#src/object-store/object-store.js'
 import { StoreFailure } from '#src/object-store/object-store.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { SimBucket, StoreMood } from './bucket.js'
@@ -36,7 +36,7 @@ export class SimStore implements ObjectStore {
   }
 
   /** An upload whose request fails, or whose process dies, stays unfinished. */
-  async put(key: string, content: Buffer | Content, signal?: AbortSignal): Promise<void> {
+  async put(key: string, content: Buffer | ObjectContent, signal?: AbortSignal): Promise<void> {
     const { bucket, process } = this.#client
     const whole = this.#wholeKey(key)
     const write = (bytes: Buffer): void => {

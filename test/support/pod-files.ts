@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { writeNodeOptions } from '#src/cli/container/pod/node-options.js'
-import type { Placement } from '#src/cli/container/pod/placement.js'
+import type { PodPlacement } from '#src/cli/container/pod/placement.js'
 import { Pod, type PodSettings } from '#src/cli/container/pod/settings.js'
 import { loadConfig } from '#src/cli/node/load-config.js'
 
-export const NOWHERE: Placement = { rack: null, external: null }
+export const NOWHERE: PodPlacement = { rack: null, external: null }
 
 export const POD_SETTINGS: PodSettings = {
   name: 'shop',

@@ -3,7 +3,7 @@
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { groupBy, sortedBy, sum } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
-import { brokersOf, logDirOf } from '../../kafka-client/admin/brokers.js'
+import { summarizeBrokers, summarizeLogDir } from '../../kafka-client/admin/brokers.js'
 import { topicConfigs } from '../../kafka-client/admin/configs.js'
 import { endpointText } from '../../kafka-client/admin/controllers.js'
 import { withCopiedBytes } from '../../kafka-client/admin/copied-bytes.js'
@@ -25,7 +25,7 @@ export async function describe(session: Session): Promise<void> {
   const configs = await topicConfigs(client, topics, ['min.insync.replicas'])
   const all = topics.flatMap(topic => topic.partitions)
   const healths = groupBy(all, partition => healthOf(partition, configs))
-  const brokers = brokersOf(metadata, all)
+  const brokers = summarizeBrokers(metadata, all)
   const health = worstHealth([...healths.keys()])
   const partitions = Object.fromEntries(HEALTHS.map(one => [one, healths.get(one)?.length ?? 0]))
   const problems = HEALTHS.filter(one => one !== 'ok' && healths.has(one)).map(one => `${partitions[one]} ${one}`)
@@ -73,7 +73,7 @@ export async function logDirs(session: Session, _options: unknown, names: readon
     terminal.progress(`Asking broker ${nodeId}`)
     const response = await client.retrying(() => client.toBroker(nodeId, DescribeLogDirs, request))
     for (const result of checked(response, `broker ${nodeId}`).results)
-      rows.push({ broker: nodeId, ...logDirOf(result), cordoned: result.isCordoned })
+      rows.push({ broker: nodeId, ...summarizeLogDir(result), cordoned: result.isCordoned })
   }
   await session.showTable(rows, {
     BROKER: row => row.broker,

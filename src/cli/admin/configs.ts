@@ -2,11 +2,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
 import {
   type ConfigChange,
-  type ConfigResource,
+  type ConfigTarget,
   configResource,
   mayDeleteRecords,
-  plainValueOf,
   SECRET_NAME,
+  toPlainValue,
   withOptionHint,
 } from '../../kafka-client/admin/configs.js'
 import { type QuotaOwner, quotaResource } from '../../kafka-client/admin/quotas.js'
@@ -47,7 +47,7 @@ export function set(session: Session, options: ResourceOptions, pairs: readonly 
     // The text may be part of a password, so the message does not quote it.
     if (at <= 0) throw usage(`argument ${index + 1}: allowed is name=value`)
     const name = text.slice(0, at)
-    return { name, value: plainValueOf(name, text.slice(at + 1)) }
+    return { name, value: toPlainValue(name, text.slice(at + 1)) }
   })
   return change(session, options, changes)
 }
@@ -89,7 +89,7 @@ async function change(session: Session, options: ResourceOptions, changes: reado
  */
 async function warnOfUnknown(
   { client, terminal }: Session,
-  resource: ConfigResource,
+  resource: ConfigTarget,
   changes: readonly ConfigChange[],
 ): Promise<void> {
   const { brokers } = await client.metadata([])
@@ -105,7 +105,7 @@ async function warnOfUnknown(
   }
 }
 
-async function resourceOf(client: Client, options: ResourceOptions): Promise<ConfigResource> {
+async function resourceOf(client: Client, options: ResourceOptions): Promise<ConfigTarget> {
   const { topic, broker, cluster, group } = options
   const chosen = [topic, broker, cluster, group, options.user ?? options.client, options.ip]
   if (chosen.filter(one => one !== undefined).length !== 1) {

@@ -4,13 +4,19 @@ import { unique } from '../../base/lists.js'
 import { offsetOrTime } from '../../kafka-client/admin/beyond-end.js'
 import { consumedPartitions, withLag } from '../../kafka-client/admin/group-lag.js'
 import { groupOffsets } from '../../kafka-client/admin/group-offsets.js'
-import { deleteGroup, expectNoMembers, findGroup, type Group, groupNames } from '../../kafka-client/admin/groups.js'
+import {
+  deleteGroup,
+  expectNoMembers,
+  findGroup,
+  type GroupWithMembers,
+  groupNames,
+} from '../../kafka-client/admin/groups.js'
 import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
 import { planReset } from '../../kafka-client/admin/offset-reset.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
-import type { Position } from '../../kafka-client/offsets.js'
-import { LATEST, rangesOf } from '../../kafka-client/offsets.js'
+import type { LogPosition } from '../../kafka-client/offsets.js'
+import { LATEST, listRanges } from '../../kafka-client/offsets.js'
 import { getPartitions, getTopics, nameOf } from '../../kafka-client/partitions.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
@@ -74,8 +80,8 @@ export async function describe(session: Session, _options: unknown, names: reado
   await session.show(groups, lines.slice(1))
 }
 
-async function getGroups(client: Client, names: readonly string[]): Promise<Group[]> {
-  const groups: Group[] = []
+async function getGroups(client: Client, names: readonly string[]): Promise<GroupWithMembers[]> {
+  const groups: GroupWithMembers[] = []
   for (const name of unique(names)) {
     const group = await findGroup(client, name)
     if (group === null) throw missing('group', name, await groupNames(client))
@@ -84,7 +90,7 @@ async function getGroups(client: Client, names: readonly string[]): Promise<Grou
   return groups
 }
 
-async function readLags({ client, terminal }: Session, groups: readonly Group[], onlyTopic?: string) {
+async function readLags({ client, terminal }: Session, groups: readonly GroupWithMembers[], onlyTopic?: string) {
   const consumed = await allFinished(
     groups.map(async group => {
       const committed = await groupOffsets(client, group.group, group.type).read()
@@ -100,7 +106,7 @@ async function readLags({ client, terminal }: Session, groups: readonly Group[],
 interface ResetOptions {
   readonly topic?: readonly string[]
   readonly partition?: readonly number[]
-  readonly to?: Position
+  readonly to?: LogPosition
   readonly shiftBy?: number
   readonly dryRun?: boolean
 }
@@ -120,7 +126,7 @@ export async function resetOffsets(session: Session, options: ResetOptions, grou
   if (topics.length === 0) throw new Failure(`group '${group}' has no offsets; add --topic`)
   const partitions = await getPartitions(client, topics, options.partition)
   const warn = (message: string) => terminal.note(`Warning: ${message}`)
-  const target = to === undefined ? { shiftBy: shiftBy! } : offsetOrTime(await rangesOf(client, partitions), to, warn)
+  const target = to === undefined ? { shiftBy: shiftBy! } : offsetOrTime(await listRanges(client, partitions), to, warn)
   const rows = await planReset(client, committed, partitions, target, warn)
   if (rows.length === 0) throw new Failure(`group '${group}' has no offsets to shift in these partitions; use --to`)
   const lines = table(rows, {

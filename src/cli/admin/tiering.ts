@@ -6,9 +6,9 @@ import { configResource, withOptionHint } from '../../kafka-client/admin/configs
 import { leaderLogs } from '../../kafka-client/admin/leader-logs.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
 import {
-  type Retention,
+  type RetentionLimits,
   savesSpace,
-  type Tiering,
+  type TopicTiering,
   TURN_OFF,
   tieredTopics,
   turnOn,
@@ -102,12 +102,12 @@ export async function tieringText({ client }: Session, name: string): Promise<st
   return `Topic ${name} is tiered.${tiering === undefined ? '' : retentionSentences(tiering)}`
 }
 
-function retentionSentences(tiering: Tiering): string {
+function retentionSentences(tiering: TopicTiering): string {
   const both = ` Local retention: ${retentionText(tiering.local)}. Total retention: ${retentionText(tiering.total)}.`
   return savesSpace(tiering) ? both : `${both} To save disk space, set a shorter --local-retention.`
 }
 
-function retentionText({ ms, bytes }: Retention): string {
+function retentionText({ ms, bytes }: RetentionLimits): string {
   const time = ms === null ? [] : [ms >= 2 * DAY_MS ? `${Number((ms / DAY_MS).toFixed(1))} d` : durationText(ms)]
   return [...time, ...(bytes === null ? [] : [`${sizeText(bytes)} for each partition`])].join(' or ') || 'unlimited'
 }

@@ -3,7 +3,7 @@ import { sum, unique } from '../../base/lists.js'
 import { calendarAdvice } from '../../config/amounts.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
 import { timeHint } from '../../kafka-client/admin/beyond-end.js'
-import { plainValueOf, topicConfigs } from '../../kafka-client/admin/configs.js'
+import { toPlainValue, topicConfigs } from '../../kafka-client/admin/configs.js'
 import {
   deletedBy,
   deleteRecords,
@@ -27,8 +27,8 @@ import {
 } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
-import type { Position } from '../../kafka-client/offsets.js'
-import { EARLIEST, LATEST, offsetsAt, rangesOf } from '../../kafka-client/offsets.js'
+import type { LogPosition } from '../../kafka-client/offsets.js'
+import { EARLIEST, LATEST, listRanges, offsetsAt } from '../../kafka-client/offsets.js'
 import {
   findTopics,
   getPartitions,
@@ -123,7 +123,7 @@ interface CreateOptions extends TopicOptions, TierFlags {
 }
 
 export async function create(session: Session, options: CreateOptions, names: readonly string[]): Promise<void> {
-  const config = (options.config ?? []).map(([name, text]) => [name, plainValueOf(name, text)] as const)
+  const config = (options.config ?? []).map(([name, text]) => [name, toPlainValue(name, text)] as const)
   const isTiered = options.tiered === true || options.localRetention !== undefined
   for (const { name, value } of isTiered ? tierOptions(options.localRetention ?? []) : []) {
     if (config.some(([given]) => given === name)) throw usage(`--tiered and --local-retention set ${name} already`)
@@ -194,13 +194,13 @@ export async function alter(session: Session, options: Forceable & { readonly pa
 
 interface TruncateOptions extends Forceable {
   readonly partition?: readonly number[]
-  readonly before: Position & { readonly text: string }
+  readonly before: LogPosition & { readonly text: string }
 }
 
 export async function truncate(session: Session, options: TruncateOptions, topic: string): Promise<void> {
   const { client } = session
   const found = await changeableTopic(client, topic, options)
-  const ranges = await rangesOf(client, await getPartitions(client, [topic], options.partition))
+  const ranges = await listRanges(client, await getPartitions(client, [topic], options.partition))
   const { before } = options
   const doubt = calendarAdvice(before.text)
   if (doubt !== null) session.terminal.note(`Warning: --before ${before.text} counts minutes. To a reader, ${doubt}.`)

@@ -4,9 +4,9 @@ import { shellWord } from '../../kafka-client/failure.js'
 import { parseDuration } from '../../runtime/duration.js'
 import { allAddressesOf } from '../../runtime/node/name-lookups.js'
 import { printable } from '../../runtime/printable.js'
-import type { Client } from '../../tools/doctor/client.js'
+import type { ExaminedClient } from '../../tools/doctor/client.js'
 import { examine } from '../../tools/doctor/examine.js'
-import type { Report } from '../../tools/doctor/finding.js'
+import type { DoctorReport } from '../../tools/doctor/finding.js'
 import { say } from '../say.js'
 import { targetOf, withoutVariablesIfNamed } from '../target.js'
 import { reportJson, reportText } from './report.js'
@@ -40,7 +40,11 @@ export async function doctor(address: string | undefined, options: DoctorOptions
 }
 
 /** Names the examined cluster in each command, so that a pasted one cannot change another cluster. */
-function withCluster(report: Report, address: string | undefined, { commandConfig, profile }: DoctorOptions): Report {
+function withCluster(
+  report: DoctorReport,
+  address: string | undefined,
+  { commandConfig, profile }: DoctorOptions,
+): DoctorReport {
   const flags = Object.entries({ '-b': address, '--command-config': commandConfig, '--profile': profile })
   const words = flags.flatMap(([flag, value]) => (value === undefined ? [] : [flag, shellWord(value)]))
   const findings = report.findings.map(finding => ({
@@ -81,7 +85,7 @@ function timeoutOf(text: string): number {
 }
 
 /** A client on this machine. `path`: the properties file of a Java client. */
-export async function clientOf(path: string | undefined, mskIam?: string): Promise<Client> {
+export async function clientOf(path: string | undefined, mskIam?: string): Promise<ExaminedClient> {
   const { security, properties } = await readCommandConfig(path, mskIam)
   return {
     security,

@@ -1,11 +1,11 @@
 import { counted } from '../../runtime/counted.js'
 import { printable } from '../../runtime/printable.js'
-import type { Report } from '../../tools/doctor/finding.js'
+import type { DoctorReport } from '../../tools/doctor/finding.js'
 
 /** Up to 100 characters that end with a word, or one longer word. */
 const LINE = /\S.{0,99}(?= |$)|\S+/g
 
-export function reportText({ checks, findings }: Report): string {
+export function reportText({ checks, findings }: DoctorReport): string {
   const lines = checks.map(({ name, status, detail }) => `${status.padEnd(9)}${name.padEnd(14)}${detail}`)
   for (const { id, severity, problem, fix, settings = {}, commands = [] } of findings) {
     lines.push('', `${severity}: ${id}`, ...paragraph(problem), ...paragraph(`Fix: ${fix}`))
@@ -24,7 +24,7 @@ function paragraph(text: string): string[] {
   return [...printable(text).matchAll(LINE)].map(([line]) => `  ${line}`)
 }
 
-export function reportJson(report: Report): string {
+export function reportJson(report: DoctorReport): string {
   const findings = report.findings.map(finding => ({
     ...finding,
     settings: finding.settings ?? {},

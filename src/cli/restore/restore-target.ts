@@ -4,7 +4,7 @@ import { unique } from '../../base/lists.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { Failure, shellWord, usage } from '../../kafka-client/failure.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
-import type { PlannedBroker } from '../../tools/backup/restore/plan-types.js'
+import type { RestoredBroker } from '../../tools/backup/restore/plan-types.js'
 import type { RestoreOptions } from '../../tools/backup/restore/restore.js'
 import { loadImageConfig } from '../container/image-config.js'
 import { NODES_FILE, writeNodesFile } from '../local-cluster/cluster-directory.js'
@@ -106,7 +106,7 @@ function severalNodes(flags: TargetFlags) {
   return { nodes, brokers, folder, isAlone: false, startCommand }
 }
 
-function brokersOf(text: string): PlannedBroker[] {
+function brokersOf(text: string): RestoredBroker[] {
   const brokers = text.split(',').map(part => {
     const [, id, rack = null] = /^(\d{1,9})(?:@(.+))?$/.exec(part.trim()) ?? []
     if (id === undefined) throw usage(`--brokers '${part}': allowed is an id, or an id with its rack such as 1@east`)

@@ -54,10 +54,10 @@ export class Journal {
     this.#say('silence', 'warn', first === undefined ? null : `${message}: ${first}. ${consequence}`)
   }
 
-  planned(task: Task, { moves, obstacles }: TaskPlan): void {
+  planned(task: Task, { moves, blockers }: TaskPlan): void {
     const { reason, nodes } = task
     const counts = Array.from(
-      groupBy(obstacles, one => one.reason),
+      groupBy(blockers, one => one.reason),
       ([name, all]) => [name, all.length],
     )
     const fields = { reason, nodes, ...(counts.length > 0 ? { obstacles: Object.fromEntries(counts) } : {}) }

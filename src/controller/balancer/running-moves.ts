@@ -125,17 +125,17 @@ export class RunningMoves {
     if (partition === undefined) return { move, failure: 'its topic was deleted' }
     const progress = this.#progress.get(move) ?? { activeAt: now, redirects: 0, failure: null }
     this.#progress.set(move, progress)
-    const objection = this.#objectionTo(move, progress, review)
+    const cancelReason = this.#findCancelReason(move, progress, review)
     const isRunning = isReassigning(partition)
-    if (isRunning && objection !== null) reviewed.unwanted.set(move, objection)
-    const isCopying = this.#steer(move, progress, objection, review, reviewed.redirects)
+    if (isRunning && cancelReason !== null) reviewed.unwanted.set(move, cancelReason)
+    const isCopying = this.#steer(move, progress, cancelReason, review, reviewed.redirects)
     if (isRunning) progress.activeAt = now
     if (!isRunning && !isCopying) return { move, failure: progress.failure }
     return now - progress.activeAt < settings.patienceMs ? null : { move, failure: 'its node does not report on it' }
   }
 
   /** Why a move should not go on; null if it should. */
-  #objectionTo(move: OwnMove, progress: Progress, review: Review): string | null {
+  #findCancelReason(move: OwnMove, progress: Progress, review: Review): string | null {
     const { reports, nodes, settings, isRepairing, now } = review
     if (!settings.isEnabled) return 'automatic balancing was switched off'
     if (isRepairing && move.reason !== 'repair') return 'a repair is more urgent'
@@ -159,14 +159,20 @@ export class RunningMoves {
   }
 
   /** Sends replicas to their planned directories, or keeps them where they are. Returns whether any is on its way. */
-  #steer(move: OwnMove, progress: Progress, objection: string | null, review: Review, redirects: Redirect[]): boolean {
+  #steer(
+    move: OwnMove,
+    progress: Progress,
+    cancelReason: string | null,
+    review: Review,
+    redirects: Redirect[],
+  ): boolean {
     const { topic, partition } = move
     let isCopying = false
     for (const { node, directory } of copiesOf(move)) {
       if (directory === null) continue
       const { current, future } = placesOf(review.reports.get(node) ?? [], topic, partition)
       if (current === directory && future === undefined) continue
-      progress.failure ??= objection
+      progress.failure ??= cancelReason
       if (current === undefined) {
         // The node has not answered, or has not created the replica yet.
         isCopying ||= progress.failure === null

@@ -1,7 +1,7 @@
 /** Turns what there is to do into moves. The planner places the replicas; this file narrows its plans. */
 import { groupBy, sortedBy, sum } from '../../base/lists.js'
 import { isPause, type Steps } from '../../base/slices.js'
-import type { Goal, Move, Obstacle } from '../../planner/goal.js'
+import type { Goal, Move, MoveBlocker } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { planning } from '../../planner/plan.js'
 import type { Reason } from './state.js'
@@ -23,7 +23,7 @@ export interface TaskInput {
 
 export interface TaskPlan {
   readonly moves: readonly Move[]
-  readonly obstacles: readonly Obstacle[]
+  readonly blockers: readonly MoveBlocker[]
 }
 
 const GOALS: Readonly<Record<Reason, (nodes: readonly number[]) => Goal>> = {
@@ -47,12 +47,12 @@ export function* planTask({ reason, nodes }: Task, input: TaskInput): Steps<Task
     if (isCrowding && silentRacks.some(rack => !move.to.some(id => racks.get(id) === rack))) continue
     if (reason !== 'fill' || evensCounts(move, nodes, counts)) moves.push(move)
   }
-  if (reason !== 'repair') return { moves, obstacles: plan.obstacles }
+  if (reason !== 'repair') return { moves, blockers: plan.blockers }
   // The partitions that have lost the most replicas go first.
   const lost = ({ from }: Move) => from.filter(id => nodes.includes(id)).length
   return {
     moves: sortedBy(groupBy(moves, lost), ([count]) => -count).flatMap(([, all]) => all),
-    obstacles: plan.obstacles,
+    blockers: plan.blockers,
   }
 }
 

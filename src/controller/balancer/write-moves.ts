@@ -99,7 +99,8 @@ function start(context: ControllerContext, changes: MoveChanges, records: Metada
   })
   const scheduled = schedule({ nodes, partitions }, candidates, running, settings.parallelMoves)
   // The moves in progress may make room. Without any, waiting is of no use.
-  for (const [move, hold] of scheduled.held) if (hold !== 'space' || running.length === 0) used.add(move)
+  for (const [move, blockReason] of scheduled.blocked)
+    if (blockReason !== 'space' || running.length === 0) used.add(move)
   const percent = settings.fullPercent - (reason === 'repair' ? 0 : HEADROOM_PERCENT)
   for (const move of scheduled.start) {
     const moving = [...running, ...started]

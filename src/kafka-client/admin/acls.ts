@@ -63,7 +63,7 @@ export function principalOf(name: string): string {
 }
 
 /** Brokers compare the text with the client's address, so a host name would never match. */
-export function hostOf(text: string, label: string): string {
+export function parseAclHost(text: string, label: string): string {
   if (text === WILDCARD || text.includes('/')) return text
   const bits = addressBits(text)
   if (bits === null) throw usage(`${label} '${text}': allowed is an IP address, a range such as 10.0.0.0/8, or *`)

@@ -5,7 +5,7 @@
  */
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import { Failure } from '../failure.js'
-import type { Position, Range } from '../offsets.js'
+import type { LogPosition, LogRange } from '../offsets.js'
 import { nameOf } from '../partitions.js'
 
 /** The smallest number with eight digits, like a date. */
@@ -21,7 +21,7 @@ type Warn = (message: string) => void
  * If no partition has reached an offset that looks like a time in milliseconds, as `consume --json` prints it, the
  * offset is treated as that time.
  */
-export function offsetOrTime(ranges: readonly Range[], position: Position, warn: Warn): Position {
+export function offsetOrTime(ranges: readonly LogRange[], position: LogPosition, warn: Warn): LogPosition {
   if (!('offset' in position) || !isBeyondAll(ranges, position.offset) || !isTimeMs(position.offset)) return position
   warn(`no partition has the offset ${position.offset}, so it is taken as the time ${isoText(position.offset)}`)
   return { timeMs: position.offset }
@@ -31,7 +31,7 @@ export function offsetOrTime(ranges: readonly Range[], position: Position, warn:
  * Checks the position at which reading continues. Refuses an offset beyond the end that is likely a time, and warns of
  * other offsets beyond the end.
  */
-export function checkStart(ranges: readonly Range[], position: Position, warn: Warn): void {
+export function checkStart(ranges: readonly LogRange[], position: LogPosition, warn: Warn): void {
   if (!('offset' in position)) return
   const { offset } = position
   if (offset >= LARGE_OFFSET_MIN && isBeyondAll(ranges, offset)) {
@@ -41,7 +41,7 @@ export function checkStart(ranges: readonly Range[], position: Position, warn: W
   warnBeyondEnd(ranges, () => offset, warn)
 }
 
-export function warnBeyondEnd(ranges: readonly Range[], offsetOf: (range: Range) => number, warn: Warn): void {
+export function warnBeyondEnd(ranges: readonly LogRange[], offsetOf: (range: LogRange) => number, warn: Warn): void {
   const [first, ...others] = ranges.filter(range => offsetOf(range) > range.end)
   if (first === undefined) return
   const more = others.length === 0 ? '' : `, and likewise in ${others.length} more of the partitions`
@@ -57,7 +57,7 @@ export function timeHint(number: number): string {
   return time === undefined ? '. Write a time like 2025-01-31T12:00Z' : `. If you mean a time, write ${time}`
 }
 
-function isBeyondAll(ranges: readonly Range[], offset: number): boolean {
+function isBeyondAll(ranges: readonly LogRange[], offset: number): boolean {
   return ranges.length > 0 && ranges.every(({ end }) => offset > end)
 }
 

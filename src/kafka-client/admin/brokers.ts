@@ -8,7 +8,7 @@ import type { Partition } from '../partitions.js'
 import type { Survey } from './survey.js'
 
 /** The brokers that run, have one of the partitions, or are among `registered`. */
-export function brokersOf(
+export function summarizeBrokers(
   metadata: ClusterMetadata,
   partitions: readonly Partition[],
   registered: readonly number[] = [],
@@ -30,7 +30,7 @@ export function brokersOf(
   })
 }
 
-export function logDirOf({
+export function summarizeLogDir({
   errorCode,
   logDir,
   topics,
@@ -42,7 +42,7 @@ export function logDirOf({
   return { state, replicas: sizes.length, bytes: sum(sizes), freeBytes, directory: logDir }
 }
 
-export async function logDirsOf(survey: Survey, broker: number, topics: DescribeLogDirsRequest['topics']) {
+export async function readLogDirs(survey: Survey, broker: number, topics: DescribeLogDirsRequest['topics']) {
   const response = await survey.ask(broker, DescribeLogDirs, { topics })
   if (response?.errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return response?.results ?? null
   survey.addGap('To see disks, you need the permission Describe on the cluster.')

@@ -23,7 +23,7 @@ export interface ConfigChange {
 }
 
 /** Something that has options. */
-export interface ConfigResource {
+export interface ConfigTarget {
   readonly subject: string
   /** The source of the entries that are set for this resource itself. */
   readonly source: string
@@ -31,7 +31,7 @@ export interface ConfigResource {
   change(changes: readonly ConfigChange[], validateOnly: boolean): Promise<unknown>
 }
 
-export type ConfigType = keyof typeof RESOURCE_TYPES
+export type ConfigTargetType = keyof typeof RESOURCE_TYPES
 
 export interface DocumentedEntry extends ConfigEntry {
   readonly isReadOnly: boolean
@@ -40,7 +40,7 @@ export interface DocumentedEntry extends ConfigEntry {
   readonly overridden: readonly Omit<ConfigEntry, 'sensitive'>[]
 }
 
-export interface DocumentedResource extends ConfigResource {
+export interface DocumentedResource extends ConfigTarget {
   readDocumented(): Promise<DocumentedEntry[]>
 }
 
@@ -61,7 +61,7 @@ const STORE_HINT =
   'remote.log.storage.url=s3://BUCKET/PREFIX or a folder.'
 export const SECRET_NAME = /password|secret|jaas|\.key$/i
 
-export function configResource(client: Client, source: ConfigType, resourceName: string): DocumentedResource {
+export function configResource(client: Client, source: ConfigTargetType, resourceName: string): DocumentedResource {
   const subject = source === 'cluster' ? 'the cluster' : `${source} ${resourceName}`
   const resource = { resourceType: RESOURCE_TYPES[source], resourceName }
   // Only a broker itself knows its file, and can check its new options.
@@ -147,13 +147,13 @@ async function topicEntries(
 }
 
 /** The value of a retention option. Null stands for no limit, for which some people write the largest 64-bit number. */
-export function limitOf(text: string | null | undefined): number | null {
+export function parseRetentionLimit(text: string | null | undefined): number | null {
   const limit = Number(text ?? -1)
   return limit >= 0 && limit <= Number.MAX_SAFE_INTEGER ? limit : null
 }
 
 /** The value for a broker: 604800000 for retention.ms=7d. */
-export function plainValueOf(name: string, text: string): string {
+export function toPlainValue(name: string, text: string): string {
   const converted = withoutUnit(name, text)
   if (!converted.ok) throw usage(converted.message)
   return converted.text
@@ -167,7 +167,7 @@ export function mayDeleteRecords({
   if (/^(log\.)?cleanup\.policy$/.test(name)) return value !== previous
   if (name === 'remote.storage.enable') return previous === 'true' && value?.trim().toLowerCase() !== 'true'
   if (!/^(log\.)?retention\.(ms|bytes)$/.test(name)) return false
-  return value === null || (limitOf(value) ?? Infinity) < (limitOf(previous) ?? Infinity)
+  return value === null || (parseRetentionLimit(value) ?? Infinity) < (parseRetentionLimit(previous) ?? Infinity)
 }
 
 /** Adds a remedy to a broker's complaint about the options of a topic, such as the closest name to an unknown one. */

@@ -16,7 +16,7 @@ const BROKER = 4
 const CONTROLLER_ENDPOINTS = 2
 const ALL_INTERFACES = ['', '0.0.0.0', '::']
 
-export interface NodeOptions {
+export interface ControllerRole {
   readonly isController: boolean
   /** controller.quorum.auto.join.enable */
   readonly joinsByItself: boolean
@@ -25,7 +25,11 @@ export interface NodeOptions {
 }
 
 /** Null unless the node is a broker or voter that responds, and this user may read its options. */
-export async function nodeOptionsOf(client: Client, quorum: WatchedQuorum, node: number): Promise<NodeOptions | null> {
+export async function readControllerRole(
+  client: Client,
+  quorum: WatchedQuorum,
+  node: number,
+): Promise<ControllerRole | null> {
   const broker = (await client.metadata([])).brokers.find(({ nodeId }) => nodeId === node)
   const address = broker ?? votersOf(quorum).find(one => one.node === node && one.isRunning)?.endpoints[0]
   const resources = [{ resourceType: BROKER, resourceName: String(node), configurationKeys: null }]
@@ -34,7 +38,9 @@ export async function nodeOptionsOf(client: Client, quorum: WatchedQuorum, node:
   const entries = response.results[0].configs
   const listOf = (option: string) =>
     (entries.find(({ name }) => name === option)?.value ?? '').split(',').map(text => text.trim())
-  const listeners = [...listOf('advertised.listeners'), ...listOf('listeners')].flatMap(text => endpointOf(text) ?? [])
+  const listeners = [...listOf('advertised.listeners'), ...listOf('listeners')].flatMap(
+    text => parseEndpoint(text) ?? [],
+  )
   const endpoints = listOf('controller.listener.names').flatMap(wanted => {
     const endpoint = listeners.find(({ name }) => name === wanted.toUpperCase())
     return endpoint === undefined || ALL_INTERFACES.includes(endpoint.host) || endpoint.port === 0 ? [] : [endpoint]
@@ -71,7 +77,7 @@ function leaderEndpointOf(quorum: WatchedQuorum): RaftEndpoint | undefined {
 }
 
 /** Parses an entry of `listeners`; null if it is none. */
-export function endpointOf(text: string): RaftEndpoint | null {
+export function parseEndpoint(text: string): RaftEndpoint | null {
   const [, name, inBrackets, host, port] = /^([\w-]+):\/\/(?:\[([\w:.%]+)\]|([\w.-]*)):(\d{1,5})$/.exec(text) ?? []
   if (name === undefined || Number(port) > 65535) return null
   return { name: name.toUpperCase(), host: inBrackets ?? host!, port: Number(port) }

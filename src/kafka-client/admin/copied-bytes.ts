@@ -1,7 +1,7 @@
 import { allFinished } from '../../base/concurrency.js'
 import { groupBy, sum } from '../../base/lists.js'
 import { byTopic, findTopics, nameOf, type TopicPartition } from '../partitions.js'
-import { logDirsOf } from './brokers.js'
+import { readLogDirs } from './brokers.js'
 import type { moving } from './reassignments.js'
 import type { Survey } from './survey.js'
 
@@ -32,7 +32,7 @@ async function replicaSizes(survey: Survey, replicas: readonly (TopicPartition &
   await allFinished(
     [...groupBy(replicas, ({ broker }) => broker)].map(async ([broker, held]) => {
       const topics = byTopic(held, ({ partition }) => partition).map(one => ({ ...one, topic: one.name }))
-      const logDirs = (await logDirsOf(survey, broker, topics)) ?? []
+      const logDirs = (await readLogDirs(survey, broker, topics)) ?? []
       for (const { name: topic, partitions } of logDirs.flatMap(logDir => logDir.topics)) {
         for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions) {
           if (!isFutureKey) sizes.set(`${broker} ${nameOf({ topic, partition })}`, partitionSize)

@@ -5,7 +5,7 @@ import { allFinished } from '../../base/concurrency.js'
 import { sum } from '../../base/lists.js'
 import type { Client } from '../client.js'
 import { checked, Failure, isTemporary } from '../failure.js'
-import { LATEST, listOffsets, rangesOf } from '../offsets.js'
+import { LATEST, listOffsets, listRanges } from '../offsets.js'
 import { byLeader, byTopic, findTopics, nameOf, partitionOf, type Topic } from '../partitions.js'
 import { brokerTimeoutOf, type Transport } from '../transport.js'
 import { topicConfigs } from './configs.js'
@@ -36,7 +36,7 @@ export async function planEmptying(client: Client, topic: Topic): Promise<Trunca
   if (offline !== undefined) {
     throw new Failure(`${nameOf(offline)} has no leader, so the topic cannot be emptied now. Nothing was deleted.`)
   }
-  const stable = await rangesOf(client, topic.partitions, { isCommitted: true })
+  const stable = await listRanges(client, topic.partitions, { isCommitted: true })
   const ends = await listOffsets(client, topic.partitions, LATEST)
   return stable.map(range => {
     const { partition, start: previous } = range

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { batches } from '../../base/lists.js'
 import type { Client } from '../client.js'
-import type { Outcome } from '../failure.js'
+import type { ResponseStatus } from '../failure.js'
 import { byTopic, nameOf, type Partition, type TopicPartition } from '../partitions.js'
 
 const ELECTION_TYPES = { preferred: 0, unclean: 1 } as const
@@ -13,7 +13,10 @@ export function lacksPreferredLeader({ leader, replicas }: Partition): boolean {
   return leader !== replicas[0]
 }
 
-export function electPreferred(client: Client, partitions: readonly TopicPartition[]): Promise<Map<string, Outcome>> {
+export function electPreferred(
+  client: Client,
+  partitions: readonly TopicPartition[],
+): Promise<Map<string, ResponseStatus>> {
   return elect(client, 'preferred', partitions)
 }
 
@@ -22,8 +25,8 @@ export async function elect(
   client: Client,
   type: keyof typeof ELECTION_TYPES,
   partitions: readonly TopicPartition[],
-): Promise<Map<string, Outcome>> {
-  const failures = new Map<string, Outcome>()
+): Promise<Map<string, ResponseStatus>> {
+  const failures = new Map<string, ResponseStatus>()
   for (const batch of batches(partitions, PARTITIONS_PER_REQUEST)) {
     const topicPartitions = byTopic(batch, one => one.partition).map(one => ({ ...one, topic: one.name }))
     const request = { electionType: ELECTION_TYPES[type], topicPartitions, timeoutMs: client.brokerTimeoutMs }

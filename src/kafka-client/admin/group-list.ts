@@ -9,11 +9,11 @@ import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches, groupBy, sortedBy } from '../../base/lists.js'
-import type { Outcome } from '../failure.js'
+import type { ResponseStatus } from '../failure.js'
 import type { Offsets } from '../offsets.js'
 import { nameOf } from '../partitions.js'
 import { lagOf, surveyEnds, totalLag } from './group-lag.js'
-import { type Committed, committedOf, offsetFetchOf, outcomesOf, startOffsetsOf } from './group-offsets.js'
+import { buildOffsetFetch, type Committed, committedOf, outcomesOf, startOffsetsOf } from './group-offsets.js'
 import type { Survey } from './survey.js'
 
 export interface ListedGroup {
@@ -111,7 +111,7 @@ async function inBatches<T>(
 type OffsetsByGroup = (readonly [string, Committed[]])[]
 
 async function committedOffsets(survey: Survey, broker: number, names: readonly string[]): Promise<OffsetsByGroup> {
-  const response = await survey.ask(broker, OffsetFetch, offsetFetchOf(names))
+  const response = await survey.ask(broker, OffsetFetch, buildOffsetFetch(names))
   if (response === null) return []
   const isBatched = response.groups.length > 0
   if (!isBatched && names.length > 1) {
@@ -130,7 +130,7 @@ async function startOffsets(survey: Survey, broker: number, names: readonly stri
   return groups.map(one => [one.groupId, startOffsetsOf(one)])
 }
 
-function isComplete(survey: Survey, outcomes: readonly Outcome[]): boolean {
+function isComplete(survey: Survey, outcomes: readonly ResponseStatus[]): boolean {
   const code = outcomes.find(({ errorCode }) => errorCode !== ErrorCode.NONE)?.errorCode
   if (code === undefined) return true
   // A group may have been deleted since it was listed.

@@ -9,7 +9,7 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { unique } from '../../base/lists.js'
 import type { Client } from '../client.js'
-import type { Outcome } from '../failure.js'
+import type { ResponseStatus } from '../failure.js'
 import { byTopic, inOrder, type TopicPartition } from '../partitions.js'
 
 export interface Committed extends TopicPartition {
@@ -21,7 +21,7 @@ export interface Committed extends TopicPartition {
   readonly lag?: number
 }
 
-export interface GroupOffsets {
+export interface GroupOffsetStore {
   read(): Promise<Committed[]>
   /** The coordinator refuses this while the group has members. */
   write(offsets: readonly Committed[]): Promise<void>
@@ -29,17 +29,17 @@ export interface GroupOffsets {
   remove(partitions: readonly TopicPartition[]): Promise<void>
 }
 
-const partitionsOf = (topics: readonly { readonly partitions: readonly Outcome[] }[]) =>
+const partitionsOf = (topics: readonly { readonly partitions: readonly ResponseStatus[] }[]) =>
   topics.flatMap(({ partitions }) => partitions)
 
-export function groupOffsets(client: Client, groupId: string, type = 'classic'): GroupOffsets {
+export function groupOffsets(client: Client, groupId: string, type = 'classic'): GroupOffsetStore {
   return type === 'share' ? startOffsets(client, groupId) : committedOffsets(client, groupId)
 }
 
-function committedOffsets(client: Client, groupId: string): GroupOffsets {
+function committedOffsets(client: Client, groupId: string): GroupOffsetStore {
   return {
     async read() {
-      const response = await client.toCoordinator(groupId, OffsetFetch, offsetFetchOf([groupId]), whole =>
+      const response = await client.toCoordinator(groupId, OffsetFetch, buildOffsetFetch([groupId]), whole =>
         outcomesOf(whole.groups[0] ?? whole),
       )
       return committedOf(response.groups[0] ?? response)
@@ -64,7 +64,7 @@ function committedOffsets(client: Client, groupId: string): GroupOffsets {
   }
 }
 
-function startOffsets(client: Client, groupId: string): GroupOffsets {
+function startOffsets(client: Client, groupId: string): GroupOffsetStore {
   return {
     async read() {
       const request = { groups: [{ groupId, topics: null }] }
@@ -92,11 +92,13 @@ function startOffsets(client: Client, groupId: string): GroupOffsets {
 }
 
 /** Before version 8, the request has only the first group, and the response has no `groups`. */
-export function offsetFetchOf(names: readonly string[]) {
+export function buildOffsetFetch(names: readonly string[]) {
   return { groupId: names[0]!, topics: null, groups: names.map(groupId => ({ groupId, topics: null })) }
 }
 
-export function outcomesOf(group: Outcome & { readonly topics: Parameters<typeof partitionsOf>[0] }): Outcome[] {
+export function outcomesOf(
+  group: ResponseStatus & { readonly topics: Parameters<typeof partitionsOf>[0] },
+): ResponseStatus[] {
   return [group, ...partitionsOf(group.topics)]
 }
 

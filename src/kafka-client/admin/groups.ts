@@ -9,18 +9,18 @@ import { checked, Failure, hasCode } from '../failure.js'
 import { inOrder, type TopicPartition } from '../partitions.js'
 import { describeAnyGroup } from './described-group.js'
 
-export interface Member {
+export interface AssignedMember {
   readonly id: string
   readonly clientId: string
   readonly host: string
   readonly partitions: readonly TopicPartition[]
 }
 
-export interface Group {
+export interface GroupWithMembers {
   readonly group: string
   readonly type: string
   readonly state: string
-  readonly members: readonly Member[]
+  readonly members: readonly AssignedMember[]
 }
 
 export function groupNames(client: Client): Promise<string[]> {
@@ -32,7 +32,7 @@ export function groupNames(client: Client): Promise<string[]> {
 }
 
 /** Null if the group does not exist. */
-export async function findGroup(client: Client, group: string): Promise<Group | null> {
+export async function findGroup(client: Client, group: string): Promise<GroupWithMembers | null> {
   const found = await describeAnyGroup(group, async (api, request, groupOf) => {
     try {
       return groupOf(await client.toCoordinator(group, api, request, response => [groupOf(response)]))
@@ -49,7 +49,7 @@ export async function findGroup(client: Client, group: string): Promise<Group | 
   return { group, type: found.type, state: found.state, members }
 }
 
-export function expectNoMembers(found: Group | null): void {
+export function expectNoMembers(found: GroupWithMembers | null): void {
   if (found === null || found.members.length === 0) return
   throw new Failure(`group '${found.group}' has ${counted(found.members.length, 'member')}; stop its consumers first`)
 }

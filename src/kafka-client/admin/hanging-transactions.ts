@@ -23,10 +23,10 @@ import type { Client, ClusterMetadata } from '../client.js'
 import { checked, Failure, hasCode, refusal } from '../failure.js'
 import { byTopic, inOrder, nameOf, type TopicPartition, toLeaders } from '../partitions.js'
 import { findAcls } from './acls.js'
-import { STATE_TOPIC, type Transaction, transactionsOn } from './transactions.js'
+import { type DescribedTransaction, STATE_TOPIC, transactionsOn } from './transactions.js'
 
 /** A transaction as the leader of one partition knows it. */
-export interface OpenTransaction extends TopicPartition {
+export interface PartitionTransaction extends TopicPartition {
   readonly leader: number
   readonly startOffset: number
   readonly producerId: number
@@ -37,21 +37,21 @@ export interface OpenTransaction extends TopicPartition {
   readonly lastTimestamp: number
 }
 
-export interface JudgedTransaction extends OpenTransaction {
+export interface JudgedTransaction extends PartitionTransaction {
   /** What a coordinator knows of the producer; null if none knows it. */
-  readonly known: Transaction | null
+  readonly known: DescribedTransaction | null
   readonly isHanging: boolean
 }
 
 const PARTITIONS_PER_REQUEST = 500
 /** A broker that has just become a coordinator may list nothing for a moment, so each verdict is checked again. */
-const SECOND_LOOK_MS = 500
+const RECHECK_PAUSE_MS = 500
 /** No ACL names this id, so only a user who may describe all ids may describe it. */
 const UNUSED_ID = '\u0001 any transactional id'
 
 export async function openTransactions(client: Client, partitions: readonly TopicPartition[]) {
   const found = await toLeaders(client, partitions, async led => {
-    const open: OpenTransaction[] = []
+    const open: PartitionTransaction[] = []
     for (const batch of batches(led, PARTITIONS_PER_REQUEST)) {
       const named = byTopic(batch, ({ partition }) => partition)
       const topics = named.map(({ name, partitions }) => ({ name, partitionIndexes: partitions }))
@@ -71,12 +71,12 @@ export async function openTransactions(client: Client, partitions: readonly Topi
 }
 
 /** Tells which of the open transactions hang. Leaves out those that turn out to have ended. */
-export async function judge(client: Client, open: readonly OpenTransaction[]): Promise<JudgedTransaction[]> {
-  const first = await lookAgain(client, open)
+export async function judge(client: Client, open: readonly PartitionTransaction[]): Promise<JudgedTransaction[]> {
+  const first = await checkWithCoordinators(client, open)
   const suspects = first.filter(({ isHanging }) => isHanging)
   if (suspects.length === 0) return first
-  await pause(SECOND_LOOK_MS)
-  const second = await lookAgain(client, suspects)
+  await pause(RECHECK_PAUSE_MS)
+  const second = await checkWithCoordinators(client, suspects)
   if (second.some(({ known }) => known === null)) await expectAllIdsVisible(client)
   return [...first.filter(({ isHanging }) => !isHanging), ...second]
 }
@@ -86,21 +86,24 @@ export async function findHanging(client: Client, partitions: readonly TopicPart
 }
 
 /** The second and the third look. */
-async function lookAgain(client: Client, open: readonly OpenTransaction[]): Promise<JudgedTransaction[]> {
+async function checkWithCoordinators(
+  client: Client,
+  open: readonly PartitionTransaction[],
+): Promise<JudgedTransaction[]> {
   if (open.length === 0) return []
   const producerIds = unique(open.map(({ producerId }) => producerId))
-  const transactions = await client.retrying(() => coordinated(client, producerIds))
+  const transactions = await client.retrying(() => listFromCoordinators(client, producerIds))
   const byProducer = new Map(transactions.map(one => [one.producerId, one]))
   const owned = new Set(
     transactions.flatMap(({ producerId, startedAt, partitions }) =>
       startedAt === null ? [] : partitions.map(partition => `${producerId} ${nameOf(partition)}`),
     ),
   )
-  const keyOf = (one: OpenTransaction) => `${one.producerId} ${nameOf(one)} ${one.startOffset}`
-  const before = new Set(open.map(keyOf))
+  const transactionKey = (one: PartitionTransaction) => `${one.producerId} ${nameOf(one)} ${one.startOffset}`
+  const before = new Set(open.map(transactionKey))
   const partitions = new Map(open.map(({ topic, partition }) => [nameOf({ topic, partition }), { topic, partition }]))
   return (await openTransactions(client, [...partitions.values()]))
-    .filter(one => before.has(keyOf(one)))
+    .filter(one => before.has(transactionKey(one)))
     .map(one => ({
       ...one,
       known: byProducer.get(one.producerId) ?? null,
@@ -112,7 +115,7 @@ async function lookAgain(client: Client, open: readonly OpenTransaction[]): Prom
  * The transactions of these producers. A broker does not say for which partitions of the state topic it has listed
  * them. So each coordinator must name the same leaders and epochs before and after its list, or the attempt fails.
  */
-async function coordinated(client: Client, producerIds: readonly number[]): Promise<Transaction[]> {
+async function listFromCoordinators(client: Client, producerIds: readonly number[]): Promise<DescribedTransaction[]> {
   const expected = coordinatorsOf(await client.metadata([STATE_TOPIC]))
   const unavailable = (errorMessage: string) =>
     refusal({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage }, 'cannot tell which transactions hang')
@@ -177,7 +180,7 @@ export function mayContinue({ known, producerEpoch }: JudgedTransaction): boolea
 }
 
 /** One attempt. The transaction must hang, and neither `mayBeCommitted` nor `mayContinue` may hold. */
-export async function writeAbortMarker(client: Client, hanging: OpenTransaction): Promise<void> {
+export async function writeAbortMarker(client: Client, hanging: PartitionTransaction): Promise<void> {
   const { topic, partition, producerId, producerEpoch } = hanging
   const topics = [{ name: topic, partitionIndexes: [partition] }]
   // A higher epoch would make the leader refuse the later markers of the real coordinator.

@@ -1,11 +1,11 @@
 import type { Client } from '../client.js'
-import type { Position } from '../offsets.js'
-import { offsetsAt, type Range, rangesOf, within } from '../offsets.js'
+import type { LogPosition } from '../offsets.js'
+import { type LogRange, listRanges, offsetsAt, within } from '../offsets.js'
 import { nameOf, type TopicPartition } from '../partitions.js'
 import { checkStart, warnBeyondEnd } from './beyond-end.js'
 import type { Committed } from './group-offsets.js'
 
-export type ResetTarget = Position | { readonly shiftBy: number }
+export type ResetTarget = LogPosition | { readonly shiftBy: number }
 
 export interface OffsetChange extends TopicPartition {
   readonly previous: number | null
@@ -23,8 +23,8 @@ export async function planReset(
 ): Promise<OffsetChange[]> {
   const offsets = new Map(committed.map(one => [nameOf(one), one.offset]))
   const isShift = 'shiftBy' in target
-  const ranges = (await rangesOf(client, partitions)).filter(range => !isShift || offsets.has(nameOf(range)))
-  const shifted = (range: Range) => offsets.get(nameOf(range))! + (isShift ? target.shiftBy : 0)
+  const ranges = (await listRanges(client, partitions)).filter(range => !isShift || offsets.has(nameOf(range)))
+  const shifted = (range: LogRange) => offsets.get(nameOf(range))! + (isShift ? target.shiftBy : 0)
   if (isShift) warnBeyondEnd(ranges, shifted, warn)
   else checkStart(ranges, target, warn)
   const targets = isShift ? ranges.map(range => within(range, shifted(range))) : await offsetsAt(client, ranges, target)

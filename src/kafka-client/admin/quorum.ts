@@ -47,7 +47,7 @@ const WATCH_PAUSE_MS = 50
 /** Describes the quorum, with the voters before the observers. A value that the leader does not know is null. */
 export async function describeQuorum(client: Client) {
   const { leader, epoch, highWatermark, isStatic, time, end, replicas } = await client.retrying(async () =>
-    stateOf(await client.toAny(DescribeQuorum, QUORUM_REQUEST)),
+    parseQuorum(await client.toAny(DescribeQuorum, QUORUM_REQUEST)),
   )
   const nodes = replicas.map(({ member, isLeader, logEndOffset, lastFetchTimestamp }) => ({
     node: member.node,
@@ -66,10 +66,10 @@ export async function describeQuorum(client: Client) {
  * recent fetch. So this function waits for the next fetch of each node, which usually takes up to half a second.
  */
 export async function watchQuorum(ask: () => Promise<Response>): Promise<WatchedQuorum> {
-  const first = stateOf(await ask())
+  const first = parseQuorum(await ask())
   let last = first
   await poll(SILENCE_MS, WATCH_PAUSE_MS, async () => {
-    last = stateOf(await ask())
+    last = parseQuorum(await ask())
     if (last.epoch !== first.epoch) throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
     return last.replicas.every(({ isLeader, lastFetchTimestamp, lastCaughtUpTimestamp }) => {
       // A new leader has not heard of anybody yet, so a voter without a fetch may still come.
@@ -95,7 +95,8 @@ export function currentQuorum(client: Client): Promise<WatchedQuorum> {
 
 /** Reads the response to LINKS_REQUEST. Throws a temporary failure if the leader has changed since the watch. */
 export function readLinks(response: Response, { epoch }: WatchedQuorum): LinkReport {
-  if (stateOf(response).epoch !== epoch) throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
+  if (parseQuorum(response).epoch !== epoch)
+    throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
   return readLinkReport(response)
 }
 
@@ -107,7 +108,7 @@ export function majorityOf(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1
 }
 
-function stateOf(response: Response) {
+function parseQuorum(response: Response) {
   const partition = checked(checked(response, 'the quorum').topics[0]!.partitions[0]!, 'the quorum')
   const { leaderId: leader, leaderEpoch: epoch, highWatermark, currentVoters, observers } = partition
   const replicas = [currentVoters, observers].flatMap(some =>

@@ -4,7 +4,7 @@ import { sortedBy } from '../../base/lists.js'
 import { addressBits } from '../../metadata/acl/acl-hosts.js'
 import type { Client } from '../client.js'
 import { checked, suggestion, usage } from '../failure.js'
-import type { ConfigChange, ConfigResource } from './configs.js'
+import type { ConfigChange, ConfigTarget } from './configs.js'
 
 export interface QuotaOwner {
   readonly user?: string
@@ -19,7 +19,7 @@ export const QUOTAS = ['producer_byte_rate', 'consumer_byte_rate', 'request_perc
 const IP_QUOTAS = ['connection_creation_rate']
 
 /** Quotas have their own requests. `ottla configs` shows them as options, like kafka-configs. */
-export function quotaResource(client: Client, owner: QuotaOwner): ConfigResource {
+export function quotaResource(client: Client, owner: QuotaOwner): ConfigTarget {
   const { user, client: clientId, ip } = owner
   // Apache Kafka would look a host name up.
   if (ip !== undefined && ip !== DEFAULT_NAME && addressBits(ip) === null)

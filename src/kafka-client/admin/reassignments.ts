@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { ListPartitionReassignments } from '#protocol/messages/list-partition-reassignments.js'
 import type { Client } from '../client.js'
-import { checked, type Outcome } from '../failure.js'
+import { checked, type ResponseStatus } from '../failure.js'
 import { byTopic, inOrder, nameOf, type TopicPartition } from '../partitions.js'
 
 export interface Reassignment extends TopicPartition {
@@ -32,7 +32,7 @@ export async function moving(client: Client) {
 }
 
 /** Resolves with the failures by `nameOf` their partitions. The other partitions are changed. */
-export async function reassign(client: Client, changes: readonly Reassignment[]): Promise<Map<string, Outcome>> {
+export async function reassign(client: Client, changes: readonly Reassignment[]): Promise<Map<string, ResponseStatus>> {
   const topics = byTopic(changes, ({ partition, replicas }) => ({ partitionIndex: partition, replicas }))
   const request = { topics, timeoutMs: client.brokerTimeoutMs }
   const { responses } = await client.toController('reassignments', AlterPartitionReassignments, request, all => [all])

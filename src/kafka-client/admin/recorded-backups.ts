@@ -1,7 +1,7 @@
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { type BackupMark, backupNameOf, latestBackupMark, overdueMsOf } from './backup-groups.js'
 import type { ListedGroup } from './group-list.js'
-import { offsetFetchOf } from './group-offsets.js'
+import { buildOffsetFetch } from './group-offsets.js'
 import type { Survey } from './survey.js'
 
 export interface RecordedBackup extends BackupMark {
@@ -18,7 +18,7 @@ export async function recordedBackups(survey: Survey, groups: readonly ListedGro
   const own = groups.filter(({ group }) => backupNameOf(group) !== null)
   if (own.length > BACKUPS_MAX) survey.addGap(`Only the first ${BACKUPS_MAX} backups were read.`)
   for (const { group, coordinator } of own.slice(0, BACKUPS_MAX)) {
-    const response = await survey.ask(coordinator, OffsetFetch, offsetFetchOf([group]))
+    const response = await survey.ask(coordinator, OffsetFetch, buildOffsetFetch([group]))
     const { topics = [] } = response?.groups[0] ?? response ?? {}
     const mark = latestBackupMark(topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
     if (mark === null) continue

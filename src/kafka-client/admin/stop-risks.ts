@@ -50,7 +50,7 @@ export function partitionRisks(
   serving: ReadonlySet<number>,
   question: StopQuestion,
 ): Risk[] {
-  const groups = groupBy(partitions, partition => riskOf(partition, serving, question))
+  const groups = groupBy(partitions, partition => findRisk(partition, serving, question))
   return (Object.keys(PARTITION_RISKS) as (keyof typeof PARTITION_RISKS)[]).flatMap(reason => {
     const some = groups.get(reason) ?? []
     if (some.length === 0) return []
@@ -64,7 +64,7 @@ export function partitionRisks(
   })
 }
 
-function riskOf(partition: StopPartition, serving: ReadonlySet<number>, { stopping, acceptsDowntime }: StopQuestion) {
+function findRisk(partition: StopPartition, serving: ReadonlySet<number>, { stopping, acceptsDowntime }: StopQuestion) {
   const { replicas, isr, catchingUp } = partition
   const stays = (id: number) => !stopping.includes(id)
   // A partition without a leader keeps its last replica in the ISR.

@@ -52,7 +52,7 @@ export async function risksOfStopping(client: Client, question: StopQuestion): P
   }
   const running = new Set([...serving, ...(quorum?.members ?? []).flatMap(one => (one.isRunning ? one.node : []))])
   const affected = partitionsOn(metadata, question.stopping, running)
-  const minIsrs = await minIsrsOf(survey, source, unique(affected.map(({ topic }) => topic)))
+  const minIsrs = await readMinIsrs(survey, source, unique(affected.map(({ topic }) => topic)))
   const lagging = affected.some(({ catchingUp }) => catchingUp.length > 0)
   const moves = lagging ? await survey.wait(moving(client), 'The controller does not respond.') : []
   if (minIsrs === null || moves === null) return [noAnswer(survey.gaps.join(' '))]
@@ -141,7 +141,7 @@ function partitionsOn(metadata: ClusterMetadata, nodes: readonly number[], runni
 }
 
 /** Null if the broker does not respond. `denied` has the topics whose options the user may not read. */
-async function minIsrsOf(survey: Survey, broker: number, topics: readonly string[]) {
+async function readMinIsrs(survey: Survey, broker: number, topics: readonly string[]) {
   const byTopic = new Map<string, number>()
   const denied: string[] = []
   const configurationKeys = ['min.insync.replicas']

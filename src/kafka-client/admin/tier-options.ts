@@ -3,18 +3,18 @@ import { withoutUnit } from '../../config/units.js'
 import type { Client } from '../client.js'
 import { usage } from '../failure.js'
 import type { Topic } from '../partitions.js'
-import { type ConfigChange, limitOf, topicValues } from './configs.js'
+import { type ConfigChange, parseRetentionLimit, topicValues } from './configs.js'
 
 /** Null stands for no limit. `bytes` applies to each partition. */
-export interface Retention {
+export interface RetentionLimits {
   readonly ms: number | null
   readonly bytes: number | null
 }
 
-export interface Tiering {
+export interface TopicTiering {
   /** Of both tiers together. */
-  readonly total: Retention
-  readonly local: Retention
+  readonly total: RetentionLimits
+  readonly local: RetentionLimits
   readonly isCopyDisabled: boolean
   /** Closed segments wait on purpose before their upload. */
   readonly hasCopyLag: boolean
@@ -45,23 +45,23 @@ export const TURN_OFF: readonly ConfigChange[] = [
 
 /** Those of the topics that are tiered, as far as the user may read their options. */
 export async function tieredTopics(client: Client, topics: readonly Pick<Topic, 'name'>[]) {
-  const tiered = new Map<string, Tiering>()
+  const tiered = new Map<string, TopicTiering>()
   for (const [name, values] of await topicValues(client, topics, NAMES)) {
-    const tiering = tieringOf(values)
+    const tiering = parseTiering(values)
     if (tiering !== null) tiered.set(name, tiering)
   }
   return tiered
 }
 
 /** Null unless the topic with these options is tiered. */
-export function tieringOf(values: ReadonlyMap<string, string | null>): Tiering | null {
+export function parseTiering(values: ReadonlyMap<string, string | null>): TopicTiering | null {
   if (values.get(ENABLE) !== 'true') return null
   // With an empty policy, only the local retention applies.
   const isDeleted = values.get('cleanup.policy') !== ''
-  const totalOf = (unit: string) => (isDeleted ? limitOf(values.get(`retention.${unit}`)) : null)
+  const totalOf = (unit: string) => (isDeleted ? parseRetentionLimit(values.get(`retention.${unit}`)) : null)
   const localOf = (unit: string) => {
     const text = values.get(`local.retention.${unit}`) ?? AS_TOTAL
-    return limitOf(text === AS_TOTAL ? values.get(`retention.${unit}`) : text)
+    return parseRetentionLimit(text === AS_TOTAL ? values.get(`retention.${unit}`) : text)
   }
   return {
     total: { ms: totalOf('ms'), bytes: totalOf('bytes') },
@@ -73,12 +73,12 @@ export function tieringOf(values: ReadonlyMap<string, string | null>): Tiering |
 }
 
 /** Whether records leave the local disks before they expire. */
-export function savesSpace({ local, total }: Tiering): boolean {
+export function savesSpace({ local, total }: TopicTiering): boolean {
   return (['ms', 'bytes'] as const).some(unit => (local[unit] ?? Infinity) < (total[unit] ?? Infinity))
 }
 
 /** The option for a time such as 1h, or for a size such as 10GiB. */
-function localRetentionOf(text: string): { readonly name: string; readonly value: string } {
+function parseLocalRetention(text: string): { readonly name: string; readonly value: string } {
   const name = /B$|^[\d.]+ ?[kgt]$/i.test(text.trim()) ? 'local.retention.bytes' : 'local.retention.ms'
   const converted = withoutUnit(name, text)
   if (!converted.ok) throw usage(converted.message)
@@ -88,7 +88,7 @@ function localRetentionOf(text: string): { readonly name: string; readonly value
 
 /** The options that tier a topic. `localRetentions`: see `localRetentionOf`. */
 export function tierOptions(localRetentions: readonly string[]) {
-  const limits = localRetentions.map(localRetentionOf)
+  const limits = localRetentions.map(parseLocalRetention)
   if (new Set(limits.map(({ name }) => name)).size === limits.length)
     return [{ name: ENABLE, value: 'true' }, ...limits]
   throw usage('the local retention may have one time and one size')

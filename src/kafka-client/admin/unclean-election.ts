@@ -11,8 +11,8 @@ import { ascending, batches, groupBy, unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import { decodeLastEpoch } from '../../replication/last-epoch-tag.js'
 import type { Client } from '../client.js'
-import { checked, hasCode, type Outcome } from '../failure.js'
-import { LATEST, type Listed, listFromReplica } from '../leader-requests.js'
+import { checked, hasCode, type ResponseStatus } from '../failure.js'
+import { LATEST, type ListedOffset, listFromReplica } from '../leader-requests.js'
 import { nameOf, type Partition, type TopicPartition } from '../partitions.js'
 import { elect } from './elections.js'
 import { moving, reassign } from './reassignments.js'
@@ -87,7 +87,7 @@ export function mostCompleteFirst(survivors: readonly Survivor[]): Survivor[] {
 
 /** The results by node and partition. Leaves out what a node does not tell. */
 async function lookUp(survey: Survey, replicas: readonly (TopicPartition & { node: number })[], timestamp: number) {
-  const found = new Map<string, Listed>()
+  const found = new Map<string, ListedOffset>()
   await allFinished(
     [...groupBy(replicas, ({ node }) => node)].map(async ([node, hosted]) => {
       for (const batch of batches(hosted, PARTITIONS_PER_REQUEST)) {
@@ -133,8 +133,11 @@ async function eligibleReplicas(client: Client, names: readonly string[]): Promi
 }
 
 /** The controller refuses an election until the running replicas have reported their logs, so this tries again. */
-async function electWhenReported(client: Client, partitions: readonly TopicPartition[]): Promise<Map<string, Outcome>> {
-  let failures = new Map<string, Outcome>()
+async function electWhenReported(
+  client: Client,
+  partitions: readonly TopicPartition[],
+): Promise<Map<string, ResponseStatus>> {
+  let failures = new Map<string, ResponseStatus>()
   let waiting = partitions
   await poll(Math.min(client.timeoutMs, REPORTS_MS_MAX), POLL_MS, async () => {
     failures = await elect(client, 'unclean', waiting)
@@ -145,15 +148,18 @@ async function electWhenReported(client: Client, partitions: readonly TopicParti
 }
 
 /** Elects the first survivor of each partition. Resolves with the failures by `nameOf` their partitions. */
-export async function electSurvivors(client: Client, partitions: readonly Leaderless[]): Promise<Map<string, Outcome>> {
-  const failures = new Map<string, Outcome>()
+export async function electSurvivors(
+  client: Client,
+  partitions: readonly Leaderless[],
+): Promise<Map<string, ResponseStatus>> {
+  const failures = new Map<string, ResponseStatus>()
   const removing = new Map((await moving(client)).map(one => [nameOf(one), one.removing]))
   for (const batch of batches(partitions, PARTITIONS_PER_REQUEST)) {
     const misordered = batch.filter(({ replicas, survivors }) => {
       return replicas.find(node => survivors.some(one => one.node === node)) !== survivors[0]!.node
     })
     const reordered = misordered.map(one => ({ ...one, replicas: unique([one.survivors[0]!.node, ...one.replicas]) }))
-    const refused = reordered.length === 0 ? new Map<string, Outcome>() : await reassign(client, reordered)
+    const refused = reordered.length === 0 ? new Map<string, ResponseStatus>() : await reassign(client, reordered)
     for (const [name, { errorCode, errorMessage }] of refused) {
       const advice = 'The most complete replica cannot be put first. Stop the nodes of the others, and elect again'
       failures.set(name, { errorCode, errorMessage: `${errorMessage ?? ''} ${advice}`.trim() })

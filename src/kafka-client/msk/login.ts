@@ -6,7 +6,7 @@ import { Deadline, Retry } from '../../base/retry.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { readAwsSettings, readProfile, type Variables } from '../../object-store/s3/aws-settings.js'
 import { CredentialCache } from '../../object-store/s3/credential-cache.js'
-import { assumeRole, type Credentials, findCredentials } from '../../object-store/s3/credential-sources.js'
+import { type AwsCredentials, assumeRole, findCredentials } from '../../object-store/s3/credential-sources.js'
 import { HttpClient } from '../../object-store/s3/http-client.js'
 import type { S3Error } from '../../object-store/s3/s3-error.js'
 import type { ClientMechanism } from '../../security/sasl/mechanism.js'
@@ -49,7 +49,7 @@ async function defaultRegion({ source }: IamSettings, variables: Variables): Pro
   throw new Error(`the host name has no AWS region. Give it with --msk-iam REGION, ${REGION_OPTION} or AWS_REGION`)
 }
 
-async function loadCredentials(settings: IamSettings, region: string, variables: Variables): Promise<Credentials> {
+async function loadCredentials(settings: IamSettings, region: string, variables: Variables): Promise<AwsCredentials> {
   const { source: location, role, retriesMax, backOffMsMax } = settings
   const { authorities, proxies } = await readAwsSettings({ ...location, region }, variables)
   const client = new HttpClient(IDLE_MS, authorities, proxies)

@@ -1,7 +1,7 @@
 /** Reads the properties of a Java client that uses Amazon's library aws-msk-iam-auth. */
 import type { ConfigMap } from '../../config/layers.js'
 import type { AwsLocation } from '../../object-store/s3/aws-settings.js'
-import type { Role } from '../../object-store/s3/credential-sources.js'
+import type { IamRole } from '../../object-store/s3/credential-sources.js'
 import { parseJaasEntry } from '../../security/sasl/jaas.js'
 import { readJaasFile } from '../../security/sasl/jaas-file.js'
 import type { SaslPorts } from '../../security/sasl/ports.js'
@@ -12,7 +12,7 @@ export interface IamSettings {
   readonly region: string | undefined
   /** Where the credentials come from. With a `role`, they only serve to assume it. */
   readonly source: AwsLocation
-  readonly role: Role | undefined
+  readonly role: IamRole | undefined
   readonly stsRegion: string | undefined
   readonly retriesMax: number
   readonly backOffMsMax: number

@@ -1,11 +1,11 @@
 import { AwsV4Signer } from 'aws4fetch'
-import type { Credentials } from '../../object-store/s3/credential-sources.js'
+import type { AwsCredentials } from '../../object-store/s3/credential-sources.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 
 const LIFETIME_SECONDS = 900
 
 /** The bearer token of Amazon MSK: a presigned URL in Base64. The client never requests that URL. */
-export async function signToken(credentials: Credentials, region: string, nowMs: number): Promise<string> {
+export async function signToken(credentials: AwsCredentials, region: string, nowMs: number): Promise<string> {
   const { accessKeyId, secretAccessKey, sessionToken, expiresMs = Infinity } = credentials
   const seconds = Math.max(1, Math.min(LIFETIME_SECONDS, Math.floor((expiresMs - nowMs) / 1000)))
   const { url } = await new AwsV4Signer({

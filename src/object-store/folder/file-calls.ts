@@ -25,7 +25,7 @@ const PASSING = ['EAGAIN', 'EBUSY', 'EMFILE', 'ENFILE', ...(isWindows ? ['EPERM'
 const RETRY_MS: Millis = 2000
 
 /** The system calls of one call of a store. */
-export class FileCalls {
+export class TimedFileCalls {
   readonly signal: AbortSignal
   readonly #call: AbortController
   readonly #slots: Limiter

@@ -8,10 +8,10 @@ import { mapConcurrently } from '../../base/concurrency.js'
 import type { FolderLocation } from '../../config/store-url.js'
 import type { Millis } from '../../runtime/ports.js'
 import { expectKey, isKey } from '../keys.js'
-import type { Content, ObjectStore, StoredObject, UnfinishedUpload } from '../object-store.js'
+import type { ObjectContent, ObjectStore, StoredObject, UnfinishedUpload } from '../object-store.js'
 import { StoreFailure } from '../object-store.js'
 import { StoreCalls } from '../store-calls.js'
-import { codeOf, FileCalls, unlessAbsent } from './file-calls.js'
+import { codeOf, TimedFileCalls, unlessAbsent } from './file-calls.js'
 import { FolderListing } from './folder-listing.js'
 import { readCopying, readFully, UPLOAD_SUFFIX, uploadPathOf, writeObject } from './object-files.js'
 import { RootFolder } from './root-folder.js'
@@ -49,10 +49,10 @@ class FolderStore implements ObjectStore {
     this.#prefix = prefix
   }
 
-  async put(key: string, content: Buffer | Content, signal?: AbortSignal): Promise<void> {
+  async put(key: string, content: Buffer | ObjectContent, signal?: AbortSignal): Promise<void> {
     const path = this.#pathOf(key)
     let contentError: { readonly error: unknown } | undefined
-    const source: Buffer | Content = Buffer.isBuffer(content)
+    const source: Buffer | ObjectContent = Buffer.isBuffer(content)
       ? content
       : {
           size: content.size,
@@ -163,7 +163,7 @@ class FolderStore implements ObjectStore {
   async #withObject<T>(
     key: string,
     signal: AbortSignal | undefined,
-    use: (calls: FileCalls, descriptor: number) => Promise<T>,
+    use: (calls: TimedFileCalls, descriptor: number) => Promise<T>,
   ): Promise<T> {
     const path = this.#pathOf(key)
     return this.#run('read', key, signal, async calls => {
@@ -182,11 +182,11 @@ class FolderStore implements ObjectStore {
     kind: 'read' | 'change',
     key: string,
     signal: AbortSignal | undefined,
-    work: (calls: FileCalls) => Promise<T>,
+    work: (calls: TimedFileCalls) => Promise<T>,
   ): Promise<T> {
     const subject = `${this.url}: ${key}`
     return this.#folder.calls.run(signal, call =>
-      work(new FileCalls(call, kind, subject, this.#folder.timeoutMs)).catch(cause => {
+      work(new TimedFileCalls(call, kind, subject, this.#folder.timeoutMs)).catch(cause => {
         if (isOverQuota(cause)) throw new StoreFailure('full', `${subject}: the disk quota is exceeded`, { cause })
         if (!isDiskError(cause)) throw cause
         const failure = codeOf(cause) === 'ENOSPC' ? 'full' : REFUSALS.test(codeOf(cause)) ? 'refused' : 'unavailable'

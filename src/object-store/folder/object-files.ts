@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
-import type { Content } from '../object-store.js'
-import { codeOf, type FileCalls } from './file-calls.js'
+import type { ObjectContent } from '../object-store.js'
+import { codeOf, type TimedFileCalls } from './file-calls.js'
 import type { RootFolder } from './root-folder.js'
 
 /** The end of the name of a file that is being written, with the id of its upload. */
@@ -20,7 +20,12 @@ export function uploadPathOf(path: string, id: string): string {
 }
 
 /** Writes a temporary file next to `path`, syncs it and renames it. */
-export async function writeObject(calls: FileCalls, root: RootFolder, path: string, content: Buffer | Content) {
+export async function writeObject(
+  calls: TimedFileCalls,
+  root: RootFolder,
+  path: string,
+  content: Buffer | ObjectContent,
+) {
   await root.create(calls)
   const temporary = uploadPathOf(path, randomBytes(8).toString('hex'))
   const created = await createFile(calls, root, temporary)
@@ -36,7 +41,7 @@ export async function writeObject(calls: FileCalls, root: RootFolder, path: stri
   await root.sync(calls, dirname(path))
 }
 
-async function createFile(calls: FileCalls, root: RootFolder, path: string): Promise<number> {
+async function createFile(calls: TimedFileCalls, root: RootFolder, path: string): Promise<number> {
   for (let attempt = 1; ; attempt++) {
     try {
       if (attempt > 1) await root.makeFolder(calls, dirname(path))
@@ -48,7 +53,12 @@ async function createFile(calls: FileCalls, root: RootFolder, path: string): Pro
   }
 }
 
-async function writeAll(calls: FileCalls, descriptor: number, content: Buffer | Content, piece: Buffer): Promise<void> {
+async function writeAll(
+  calls: TimedFileCalls,
+  descriptor: number,
+  content: Buffer | ObjectContent,
+  piece: Buffer,
+): Promise<void> {
   const isBuffer = Buffer.isBuffer(content)
   const size = isBuffer ? content.length : content.size
   for (let position = 0; position < size; position += PIECE_BYTES) {
@@ -65,7 +75,7 @@ async function writeAll(calls: FileCalls, descriptor: number, content: Buffer | 
 }
 
 /** Reads into a buffer that belongs to the call. Returns the number of bytes. */
-export async function readFully(calls: FileCalls, descriptor: number, position: number, target: Buffer) {
+export async function readFully(calls: TimedFileCalls, descriptor: number, position: number, target: Buffer) {
   let done = 0
   while (done < target.length) {
     const length = Math.min(target.length - done, 8 * PIECE_BYTES)
@@ -77,7 +87,12 @@ export async function readFully(calls: FileCalls, descriptor: number, position: 
 }
 
 /** Reads into a buffer of the caller. The system never gets that buffer, because a read may end after its timeout. */
-export function readCopying(calls: FileCalls, descriptor: number, position: number, target: Buffer): Promise<number> {
+export function readCopying(
+  calls: TimedFileCalls,
+  descriptor: number,
+  position: number,
+  target: Buffer,
+): Promise<number> {
   return withPiece(async piece => {
     let done = 0
     while (done < target.length) {

@@ -2,7 +2,7 @@ import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { isWindows } from '#storage/system/node-descriptors.js'
 import { StoreFailure } from '../object-store.js'
-import { codeOf, type FileCalls, unlessAbsent } from './file-calls.js'
+import { codeOf, type TimedFileCalls, unlessAbsent } from './file-calls.js'
 
 /** The errors of file systems that cannot sync a folder, and of a parent that we may not open. */
 const WITHOUT_FOLDER_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM', 'EBADF']
@@ -25,7 +25,7 @@ export class RootFolder {
    * Whether the folder exists. Throws if it has existed and is gone. A share that is unmounted leaves no folder, or an
    * empty one on another device. Its objects are then not missing, and new ones must not go to the disk below it.
    */
-  async exists(calls: FileCalls): Promise<boolean> {
+  async exists(calls: TimedFileCalls): Promise<boolean> {
     const wasSeen = this.wasSeen
     const found = await unlessAbsent(calls.run('stat', this.path))
     if (found === null && !wasSeen) return false
@@ -39,7 +39,7 @@ export class RootFolder {
     return true
   }
 
-  async create(calls: FileCalls): Promise<void> {
+  async create(calls: TimedFileCalls): Promise<void> {
     if (await this.exists(calls)) return
     await makeFolder(calls, this.path, null)
     for (let at = this.path; at !== dirname(at); at = dirname(at)) await syncFolder(calls, dirname(at))
@@ -47,12 +47,12 @@ export class RootFolder {
   }
 
   /** Creates a folder in the root. A concurrent `delete` may remove it again at any time while it is empty. */
-  makeFolder(calls: FileCalls, path: string): Promise<void> {
+  makeFolder(calls: TimedFileCalls, path: string): Promise<void> {
     return makeFolder(calls, path, this.path)
   }
 
   /** Makes the names in a folder durable, and the names that lead to it. */
-  async sync(calls: FileCalls, folder: string): Promise<void> {
+  async sync(calls: TimedFileCalls, folder: string): Promise<void> {
     for (let at = folder; ; at = dirname(at)) {
       await syncFolder(calls, at)
       if (at.length <= this.path.length) return
@@ -60,7 +60,7 @@ export class RootFolder {
   }
 
   /** Removes a folder and its parents as far as they are empty, and makes the removals in it durable. */
-  async prune(calls: FileCalls, folder: string): Promise<void> {
+  async prune(calls: TimedFileCalls, folder: string): Promise<void> {
     let at = folder
     // The system removes only an empty folder, so the temporary file of a `put` protects it.
     const isRemoved = (): Promise<boolean> =>
@@ -73,7 +73,7 @@ export class RootFolder {
   }
 }
 
-async function makeFolder(calls: FileCalls, path: string, root: string | null): Promise<void> {
+async function makeFolder(calls: TimedFileCalls, path: string, root: string | null): Promise<void> {
   if (path === root) return
   const make = (): Promise<void> =>
     calls.run('mkdir', path, 0o755).catch(error => {
@@ -88,7 +88,7 @@ async function makeFolder(calls: FileCalls, path: string, root: string | null): 
   }
 }
 
-async function syncFolder(calls: FileCalls, path: string): Promise<void> {
+async function syncFolder(calls: TimedFileCalls, path: string): Promise<void> {
   try {
     // Windows flushes only a handle with write access.
     const flags = isWindows ? constants.O_RDWR : constants.O_RDONLY

@@ -7,8 +7,8 @@ import type { Millis } from '../../runtime/ports.js'
 import { type AwsSettings, domainOf, readAwsSettings, type Variables } from './aws-settings.js'
 import { contentMd5 } from './content-md5.js'
 import { CredentialCache } from './credential-cache.js'
-import { type Credentials, findCredentials } from './credential-sources.js'
-import { type HttpAnswer, HttpClient, type HttpRequest } from './http-client.js'
+import { type AwsCredentials, findCredentials } from './credential-sources.js'
+import { type HttpAnswer, HttpClient, type OutgoingRequest } from './http-client.js'
 import { asS3Error, errorOfAnswer, S3Error } from './s3-error.js'
 import { parseXml, textAt, type XmlElement } from './xml.js'
 
@@ -22,7 +22,7 @@ export interface S3Limits {
   readonly backOffMs: Millis
 }
 
-export interface S3Request<T> extends Omit<HttpRequest, 'url'> {
+export interface S3Request<T> extends Omit<OutgoingRequest, 'url'> {
   /** With the prefix. It is missing in a request about the bucket. */
   readonly key?: string
   readonly query?: Readonly<Record<string, string>>
@@ -39,7 +39,7 @@ interface Connection {
 
 /** What a request was signed with. */
 interface Signing {
-  readonly credentials: Credentials
+  readonly credentials: AwsCredentials
   readonly region: string
   readonly clockOffsetMs: Millis
 }
@@ -130,7 +130,7 @@ export class BucketClient {
       region: this.#region ?? connection.settings.region,
       clockOffsetMs: this.#clockOffsetMs,
     }
-    const url = urlOf(this.#location, connection.settings.endpoint, signing.region, request)
+    const url = buildUrl(this.#location, connection.settings.endpoint, signing.region, request)
     const answer = await connection.http.send(
       { ...request, url, headers: await this.#sign(request, url, signing) },
       signal,
@@ -187,7 +187,7 @@ function isSuccess({ method, headers }: S3Request<unknown>, { status, body }: Ht
 }
 
 /** The root of a successful answer, which must have this name. */
-export function documentOf(answer: HttpAnswer, name: string): XmlElement {
+export function parseDocument(answer: HttpAnswer, name: string): XmlElement {
   const root = parseXml(answer.body.toString())
   if (root?.name === name) return root
   throw new S3Error(
@@ -196,7 +196,7 @@ export function documentOf(answer: HttpAnswer, name: string): XmlElement {
   )
 }
 
-export function urlOf(
+export function buildUrl(
   { bucket, isPathStyle }: BucketLocation,
   endpoint: string | undefined,
   region: string,

@@ -1,5 +1,5 @@
 import type { Millis } from '../../runtime/ports.js'
-import type { Credentials } from './credential-sources.js'
+import type { AwsCredentials } from './credential-sources.js'
 
 /** Credentials are renewed this long before they expire. Those that do not expire are read again after this time. */
 const RENEWAL_MS: Millis = 300_000
@@ -7,18 +7,18 @@ const PAUSE_MS: Millis = 10_000
 
 /** Keeps credentials, and renews them in the background while they are still valid. */
 export class CredentialCache {
-  readonly #find: () => Promise<Credentials>
+  readonly #find: () => Promise<AwsCredentials>
   readonly #wallTime: () => Millis
-  #current: Credentials | null = null
+  #current: AwsCredentials | null = null
   #renewAt: Millis = 0
-  #renewal: Promise<Credentials> | null = null
+  #renewal: Promise<AwsCredentials> | null = null
 
-  constructor(find: () => Promise<Credentials>, wallTime: () => Millis) {
+  constructor(find: () => Promise<AwsCredentials>, wallTime: () => Millis) {
     this.#find = find
     this.#wallTime = wallTime
   }
 
-  async get(): Promise<Credentials> {
+  async get(): Promise<AwsCredentials> {
     const time = this.#wallTime()
     const current = this.#current
     if (current === null || time >= (current.expiresMs ?? Infinity)) return this.#renew()
@@ -31,12 +31,12 @@ export class CredentialCache {
   }
 
   /** Is called when a server has rejected `used`. Resolves with whether there are other credentials now. */
-  async replace(used: Credentials): Promise<boolean> {
+  async replace(used: AwsCredentials): Promise<boolean> {
     const next = this.#current === used || this.#current === null ? await this.#renew() : this.#current
     return (['accessKeyId', 'secretAccessKey', 'sessionToken'] as const).some(part => next[part] !== used[part])
   }
 
-  #renew(): Promise<Credentials> {
+  #renew(): Promise<AwsCredentials> {
     this.#renewal ??= this.#find()
       .then(found => {
         const time = this.#wallTime()

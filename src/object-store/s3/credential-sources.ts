@@ -11,11 +11,11 @@ import {
   readText,
   type Variables,
 } from './aws-settings.js'
-import type { HttpClient, HttpRequest } from './http-client.js'
+import type { HttpClient, OutgoingRequest } from './http-client.js'
 import { asS3Error, errorOfAnswer, S3Error } from './s3-error.js'
 import { parseXml, textAt } from './xml.js'
 
-export interface Credentials extends AccessKey {
+export interface AwsCredentials extends AccessKey {
   /** Ms since 1970. */
   readonly expiresMs?: Millis
 }
@@ -29,7 +29,7 @@ export interface CredentialContext {
   readonly instanceAdvice?: string
 }
 
-export interface Role {
+export interface IamRole {
   readonly arn: string
   readonly session: string | undefined
   readonly externalId: string | undefined
@@ -43,7 +43,7 @@ const UNSUPPORTED_SETTINGS = ['credential_process', 'sso_session', 'sso_start_ur
 const CHAINED_ROLES_MAX = 5
 
 /** Asks the first source that is configured. If that one fails, no other is tried, because it is another identity. */
-export async function findCredentials(context: CredentialContext): Promise<Credentials> {
+export async function findCredentials(context: CredentialContext): Promise<AwsCredentials> {
   const { location, variables } = context
   if (location.credentials === 'instance') return fromInstance(context)
   if (location.credentials !== undefined) return checked('the options', location.credentials)
@@ -64,14 +64,14 @@ export async function findCredentials(context: CredentialContext): Promise<Crede
   )
 }
 
-function fromVariables(variables: Variables): Credentials {
+function fromVariables(variables: Variables): AwsCredentials {
   const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = variables
   const key = { accessKeyId, secretAccessKey, sessionToken: variables.AWS_SESSION_TOKEN }
   return checked('AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', key)
 }
 
 /** `depth` counts the steps through source_profile. In such a source, a key comes before a role. */
-async function fromProfile(context: CredentialContext, profile: Profile, depth = 0): Promise<Credentials | null> {
+async function fromProfile(context: CredentialContext, profile: Profile, depth = 0): Promise<AwsCredentials | null> {
   const tokenFile = profile.get('web_identity_token_file')
   if (tokenFile !== undefined) {
     return fromWebIdentity(context, tokenFile, profile.get('role_arn'), profile.get('role_session_name'))
@@ -95,7 +95,7 @@ async function fromProfile(context: CredentialContext, profile: Profile, depth =
   })
 }
 
-async function sourceOfRole(context: CredentialContext, profile: Profile, depth: number): Promise<Credentials> {
+async function sourceOfRole(context: CredentialContext, profile: Profile, depth: number): Promise<AwsCredentials> {
   const [name, source] = [profile.get('source_profile'), profile.get('credential_source')]
   if (name !== undefined && depth < CHAINED_ROLES_MAX) {
     const found = await fromProfile(context, await readProfile({ profile: name }, context.variables), depth + 1)
@@ -108,7 +108,11 @@ async function sourceOfRole(context: CredentialContext, profile: Profile, depth:
 }
 
 /** The name of the session stays the same, because a broker refuses a re-authentication as another principal. */
-export async function assumeRole(context: CredentialContext, own: Credentials, role: Role): Promise<Credentials> {
+export async function assumeRole(
+  context: CredentialContext,
+  own: AwsCredentials,
+  role: IamRole,
+): Promise<AwsCredentials> {
   const request = stsRequest(context, {
     Action: 'AssumeRole',
     RoleArn: role.arn,
@@ -138,7 +142,7 @@ async function fromWebIdentity(
   tokenFile: string,
   role: string | undefined,
   session: string | undefined,
-): Promise<Credentials> {
+): Promise<AwsCredentials> {
   if (!role) throw new S3Error('refused', 'a web identity needs AWS_ROLE_ARN, or role_arn in its profile')
   // The platform replaces the file before its token expires.
   const token = (await readText(tokenFile, 'the web identity token')).trim()
@@ -160,14 +164,14 @@ function stsRequest({ variables, region }: CredentialContext, fields: Readonly<R
   return { method: 'POST', url: new URL(endpoint), headers, body: Buffer.from(form.toString()) }
 }
 
-function fromStsAnswer(text: string, result: string): Credentials {
+function fromStsAnswer(text: string, result: string): AwsCredentials {
   const answer = parseXml(text)
   const field = (name: string): string => textAt(answer, result, 'Credentials', name)
   const key = { accessKeyId: field('AccessKeyId'), secretAccessKey: field('SecretAccessKey') }
   return checked('the answer of STS', { ...key, sessionToken: field('SessionToken') }, field('Expiration'))
 }
 
-async function fromContainer(context: CredentialContext): Promise<Credentials> {
+async function fromContainer(context: CredentialContext): Promise<AwsCredentials> {
   const { variables } = context
   const path = variables.AWS_CONTAINER_CREDENTIALS_RELATIVE_URI
   const address = path
@@ -186,7 +190,7 @@ async function fromContainer(context: CredentialContext): Promise<Credentials> {
   return fromJson(source, await ask(context, source, request, token))
 }
 
-async function fromInstance(context: CredentialContext): Promise<Credentials> {
+async function fromInstance(context: CredentialContext): Promise<AwsCredentials> {
   const { variables } = context
   if (variables.AWS_EC2_METADATA_DISABLED?.toLowerCase() === 'true') {
     throw new S3Error('refused', 'the credentials of the instance are asked for, but AWS_EC2_METADATA_DISABLED is true')
@@ -203,7 +207,12 @@ async function fromInstance(context: CredentialContext): Promise<Credentials> {
   return fromJson(source, await call('GET', roles + role, headers))
 }
 
-async function ask(context: CredentialContext, source: string, request: HttpRequest, secret?: string): Promise<string> {
+async function ask(
+  context: CredentialContext,
+  source: string,
+  request: OutgoingRequest,
+  secret?: string,
+): Promise<string> {
   try {
     const answer = await context.client.send(request)
     if (answer.status !== 200) throw errorOfAnswer(answer, [secret])
@@ -214,7 +223,7 @@ async function ask(context: CredentialContext, source: string, request: HttpRequ
   }
 }
 
-function fromJson(source: string, text: string): Credentials {
+function fromJson(source: string, text: string): AwsCredentials {
   let fields: Record<string, unknown> = {}
   try {
     fields = Object(JSON.parse(text))
@@ -225,7 +234,7 @@ function fromJson(source: string, text: string): Credentials {
   return checked(`the answer of ${source}`, key, fields.Expiration)
 }
 
-function checked(source: string, key: Partial<Record<keyof AccessKey, unknown>>, expiration?: unknown): Credentials {
+function checked(source: string, key: Partial<Record<keyof AccessKey, unknown>>, expiration?: unknown): AwsCredentials {
   // A secret that was made with `echo` ends with a line break.
   const [accessKeyId = '', secretAccessKey = '', token = ''] = [
     key.accessKeyId,

@@ -1,6 +1,6 @@
 import { mapConcurrently } from '../../base/concurrency.js'
 import { printable } from '../../runtime/printable.js'
-import { type BucketClient, documentOf } from './bucket-client.js'
+import { type BucketClient, parseDocument } from './bucket-client.js'
 import type { HttpAnswer } from './http-client.js'
 import { kindOfCode, S3Error } from './s3-error.js'
 import { childrenOf, escapeXml, textAt } from './xml.js'
@@ -28,7 +28,7 @@ async function deleteTogether(client: BucketClient, keys: readonly string[], sig
 
 /** The answer has the status 200 even if no object was deleted. */
 function expectAllDeleted(answer: HttpAnswer): true {
-  const errors = childrenOf(documentOf(answer, 'DeleteResult'), 'Error').map(entry => {
+  const errors = childrenOf(parseDocument(answer, 'DeleteResult'), 'Error').map(entry => {
     const code = textAt(entry, 'Code')
     const text = `${textAt(entry, 'Key')} was not deleted: ${code}: ${textAt(entry, 'Message').slice(0, 300)}`
     return new S3Error(kindOfCode(code, answer.status), printable(text))

@@ -6,7 +6,7 @@ import { RangeDownloads, type RangeTarget } from './range-downloads.js'
 import { Routes } from './routes.js'
 import { asS3Error, S3Error } from './s3-error.js'
 
-export interface HttpRequest {
+export interface OutgoingRequest {
   readonly method: string
   readonly url: URL
   readonly headers?: Readonly<Record<string, string>>
@@ -61,7 +61,7 @@ export class HttpClient {
   }
 
   /** One attempt. It follows no redirect, and resolves with any status. */
-  async send(request: HttpRequest, signal?: AbortSignal): Promise<HttpAnswer> {
+  async send(request: OutgoingRequest, signal?: AbortSignal): Promise<HttpAnswer> {
     const { url, headers = {}, range } = request
     const proxy = request.isDirect ? null : await this.#proxies?.choose(url)
     if (proxy) return this.#sendThrough(proxy, request, signal)
@@ -70,7 +70,7 @@ export class HttpClient {
     return { status: 206, headers: {}, body: Buffer.alloc(0), rangeBytes }
   }
 
-  async #sendThrough(proxy: HttpProxy, request: HttpRequest, signal?: AbortSignal): Promise<HttpAnswer> {
+  async #sendThrough(proxy: HttpProxy, request: OutgoingRequest, signal?: AbortSignal): Promise<HttpAnswer> {
     try {
       return { ...(await this.#sendWithNode(request, proxy, signal)), proxyNote: proxy.note }
     } catch (error) {
@@ -80,7 +80,7 @@ export class HttpClient {
     }
   }
 
-  #sendWithNode(request: HttpRequest, proxy: HttpProxy | null, signal?: AbortSignal): Promise<HttpAnswer> {
+  #sendWithNode(request: OutgoingRequest, proxy: HttpProxy | null, signal?: AbortSignal): Promise<HttpAnswer> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       const { url, method, body } = request

@@ -1,6 +1,6 @@
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import type { StoredObject, UnfinishedUpload } from '../object-store.js'
-import { type BucketClient, documentOf } from './bucket-client.js'
+import { type BucketClient, parseDocument } from './bucket-client.js'
 import type { HttpAnswer } from './http-client.js'
 import { S3Error } from './s3-error.js'
 import { childrenOf, textAt, type XmlElement } from './xml.js'
@@ -22,7 +22,7 @@ export type Lister<T> = (client: BucketClient, query: Query, signal: AbortSignal
 
 export const listObjects: Lister<StoredObject> = (client, query, signal) => {
   const result = (answer: HttpAnswer): Page<StoredObject> => {
-    const root = documentOf(answer, 'ListBucketResult')
+    const root = parseDocument(answer, 'ListBucketResult')
     const entries = childrenOf(root, 'Contents').map(entry => ({
       key: textAt(entry, 'Key'),
       size: Number(textAt(entry, 'Size')),
@@ -35,7 +35,7 @@ export const listObjects: Lister<StoredObject> = (client, query, signal) => {
 
 export const listUploads: Lister<UnfinishedUpload> = (client, query, signal) => {
   const result = (answer: HttpAnswer): Page<UnfinishedUpload> => {
-    const root = documentOf(answer, 'ListMultipartUploadsResult')
+    const root = parseDocument(answer, 'ListMultipartUploadsResult')
     // MinIO takes a prefix as a whole key, so it is asked again without one.
     if (answer.headers.server === 'MinIO' && query.prefix !== '') return { entries: [], next: { prefix: '' } }
     const entries = childrenOf(root, 'Upload').map(entry => ({

@@ -1,6 +1,6 @@
 import type { BucketLocation } from '../../config/store-url.js'
 import { expectKey, isKey } from '../keys.js'
-import type { Content, ObjectStore, StoredObject, UnfinishedUpload } from '../object-store.js'
+import type { ObjectContent, ObjectStore, StoredObject, UnfinishedUpload } from '../object-store.js'
 import { StoreFailure } from '../object-store.js'
 import { StoreCalls } from '../store-calls.js'
 import type { Variables } from './aws-settings.js'
@@ -48,7 +48,7 @@ class S3Store implements ObjectStore {
     this.#prefix = prefix
   }
 
-  put(key: string, content: Buffer | Content, signal?: AbortSignal): Promise<void> {
+  put(key: string, content: Buffer | ObjectContent, signal?: AbortSignal): Promise<void> {
     return this.#run(key, signal, own => this.#bucket.uploads.put(this.#whole(key), content, own))
   }
 

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { Limiter } from '#storage/queue/limiter.js'
 import { allFinished } from '../../base/concurrency.js'
 import type { BucketLocation } from '../../config/store-url.js'
-import type { Content } from '../object-store.js'
-import { type BucketClient, documentOf, type S3Request } from './bucket-client.js'
+import type { ObjectContent } from '../object-store.js'
+import { type BucketClient, parseDocument, type S3Request } from './bucket-client.js'
 import { Encryption } from './encryption.js'
 import type { HttpAnswer } from './http-client.js'
 import { S3Error } from './s3-error.js'
@@ -47,7 +47,7 @@ export class Uploads {
     this.#abandon = abandon
   }
 
-  async put(key: string, content: Buffer | Content, signal: AbortSignal): Promise<void> {
+  async put(key: string, content: Buffer | ObjectContent, signal: AbortSignal): Promise<void> {
     const size = Buffer.isBuffer(content) ? content.length : content.size
     this.#running++
     try {
@@ -67,7 +67,7 @@ export class Uploads {
     return this.#client.request({ method: 'PUT', key, headers, body, result }, signal)
   }
 
-  async #putInParts(key: string, content: Buffer | Content, size: number, signal: AbortSignal): Promise<void> {
+  async #putInParts(key: string, content: Buffer | ObjectContent, size: number, signal: AbortSignal): Promise<void> {
     try {
       await this.#uploadParts(key, content, size, signal)
     } catch (error) {
@@ -76,7 +76,7 @@ export class Uploads {
     }
   }
 
-  async #uploadParts(key: string, content: Buffer | Content, size: number, signal: AbortSignal): Promise<void> {
+  async #uploadParts(key: string, content: Buffer | ObjectContent, size: number, signal: AbortSignal): Promise<void> {
     const putId = randomUUID()
     const uploadId = await this.#begin(key, putId, signal)
     const partBytes = partBytesOf(size, this.#partBytes)
@@ -117,7 +117,8 @@ export class Uploads {
         query: { uploads: '' },
         headers: { ...HEADERS, ...this.#encryption.headers, [PUT_ID]: putId },
         body: Buffer.alloc(0),
-        result: answer => textAt(documentOf(answer, 'InitiateMultipartUploadResult'), 'UploadId') || lacks('UploadId'),
+        result: answer =>
+          textAt(parseDocument(answer, 'InitiateMultipartUploadResult'), 'UploadId') || lacks('UploadId'),
       },
       signal,
     )
@@ -143,7 +144,7 @@ export class Uploads {
         body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
         // The server may take minutes to join the parts, and sends spaces until then.
         answerBytes: tags.length * 2 ** 16,
-        result: answer => documentOf(answer, 'CompleteMultipartUploadResult'),
+        result: answer => parseDocument(answer, 'CompleteMultipartUploadResult'),
       },
       signal,
     )
@@ -156,7 +157,7 @@ export class Uploads {
   }
 
   #withPart<T>(
-    content: Buffer | Content,
+    content: Buffer | ObjectContent,
     position: number,
     length: number,
     signal: AbortSignal,

@@ -6,11 +6,11 @@ import type { RegistryAccess } from '../../serde/registry/access.js'
 import { BackupRun } from './backup-run.js'
 import { Chain } from './chain.js'
 import { MANIFESTS, manifestKey, sequenceOf } from './format/keys.js'
-import type { Manifest, SavedSelection } from './format/manifest.js'
-import { findProgress } from './interrupted-runs.js'
+import type { BackupManifest, SavedSelection } from './format/manifest.js'
+import { findInterruptedRuns } from './interrupted-runs.js'
 import { Lease } from './lease.js'
 import { findMark } from './mark.js'
-import { Report } from './source/report.js'
+import { BackupReport } from './source/report.js'
 import { isSelected } from './source/selection.js'
 import { StartingPoint } from './starting-point.js'
 
@@ -41,7 +41,7 @@ interface RunOptions extends BackupOptions {
   readonly isGuarded: boolean
 }
 
-export async function backUp(client: Client, store: ObjectStore, options: BackupOptions): Promise<Manifest> {
+export async function backUp(client: Client, store: ObjectStore, options: BackupOptions): Promise<BackupManifest> {
   const clusterId = (await client.metadata([])).clusterId ?? ''
   for (let count = 1; count <= RUNS_MAX; count++) {
     // Faster backups may replace each choice before its lease is written. So later runs first protect all backups.
@@ -63,7 +63,7 @@ async function runOnce(client: Client, store: ObjectStore, options: RunOptions) 
   const chain = new Chain(store, clusterId, options.takesOver, signal)
   const { sequence, base: previous, fullSequence, repairs, notes } = await chain.findHead(selection)
   const wanted = { clusterId, selection, fullSequence, base: options.isFull ? null : (previous?.id ?? null) }
-  const progress = await findProgress(store, wanted, signal)
+  const progress = await findInterruptedRuns(store, wanted, signal)
   const base = progress.base === null ? null : previous
   const isBaseOlder = base !== null && sequenceOf(base.id) < sequence
   const needs = [...(isBaseOlder ? [manifestKey(base.id, base.timeMs)] : []), ...progress.runs.map(({ id }) => id)]
@@ -73,7 +73,7 @@ async function runOnce(client: Client, store: ObjectStore, options: RunOptions) 
     if (base !== null && !isGuarded && (isBaseOlder || (await chain.hasGrown(sequence)))) {
       if ((await chain.findHead(selection)).base?.id !== base.id) return { manifest: null, isBehind: false }
     }
-    const report = new Report()
+    const report = new BackupReport()
     for (const note of notes) report.note(note)
     const from = new StartingPoint(lease, base, report, wallTime())
     await from.resume(progress.runs)

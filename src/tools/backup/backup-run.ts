@@ -5,10 +5,10 @@ import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import type { BackupOptions } from './back-up.js'
-import type { Chain, Rival } from './chain.js'
+import type { Chain, ConcurrentBackup } from './chain.js'
 import { findOmissions, omissionsText, selectionText } from './coverage.js'
 import { sequenceOf } from './format/keys.js'
-import type { Manifest, SavedTopic } from './format/manifest.js'
+import type { BackupManifest, SavedTopic } from './format/manifest.js'
 import { startOffsetsOf } from './format/read-batches.js'
 import type { RunStart } from './format/receipt.js'
 import { IndexWriter } from './index-writer.js'
@@ -20,10 +20,10 @@ import { reportAbsentTopics } from './source/absent-topics.js'
 import { readClusterOptions } from './source/cluster-options.js'
 import { Partitions } from './source/partitions.js'
 import { saveRegistry } from './source/registry.js'
-import type { Report } from './source/report.js'
+import type { BackupReport } from './source/report.js'
 import { readSecurity } from './source/security.js'
 import { isSelected } from './source/selection.js'
-import { Snapshotter } from './source/snapshot.js'
+import { SourceSnapshotter } from './source/snapshot.js'
 import type { StartingPoint } from './starting-point.js'
 
 /** A run that is overtaken takes at most this many snapshots, because the other backups may always be faster. */
@@ -36,18 +36,18 @@ export interface RunParts {
   readonly options: BackupOptions
   readonly chain: Chain
   readonly lease: Lease
-  readonly report: Report
+  readonly report: BackupReport
   readonly start: RunStart
   readonly from: StartingPoint
   /** The newest backup that could be continued, even if this run copies everything. */
-  readonly previous: Manifest | null
+  readonly previous: BackupManifest | null
   /** The highest `fullSequence` at the start. */
   readonly generation: number
   /** Of the backup that this run continues. */
   readonly mark: MarkState
 }
 
-type Contents = Omit<Manifest, 'id' | 'completedMs' | 'index' | 'indexChunksMax'>
+type Contents = Omit<BackupManifest, 'id' | 'completedMs' | 'index' | 'indexChunksMax'>
 
 export class BackupRun {
   /** Whether this full backup has taken a place above backups that may have later records. */
@@ -55,7 +55,7 @@ export class BackupRun {
   readonly #parts: RunParts
   readonly #writer: ObjectWriter
   readonly #partitions: Partitions
-  readonly #snapshotter: Snapshotter
+  readonly #snapshotter: SourceSnapshotter
 
   constructor(parts: RunParts) {
     const { client, options, lease, report, start, from } = parts
@@ -66,11 +66,11 @@ export class BackupRun {
     this.#parts = parts
     this.#writer = writer
     this.#partitions = partitions
-    this.#snapshotter = new Snapshotter(copierParts, !options.without.includes('groups'))
+    this.#snapshotter = new SourceSnapshotter(copierParts, !options.without.includes('groups'))
   }
 
   /** Resolves with null if a full backup has replaced the generation that this run continues. */
-  async complete(): Promise<Manifest | null> {
+  async complete(): Promise<BackupManifest | null> {
     const { chain, lease, options } = this.#parts
     try {
       for (let count = 1, highest = sequenceOf(lease.id) - 1; ; count++) {
@@ -89,7 +89,7 @@ export class BackupRun {
     }
   }
 
-  #isReplaced(rivals: readonly Rival[]): boolean {
+  #isReplaced(rivals: readonly ConcurrentBackup[]): boolean {
     const { options, generation } = this.#parts
     return !options.isFull && rivals.some(({ fullSequence }) => fullSequence > generation)
   }
@@ -144,7 +144,7 @@ export class BackupRun {
    * Another backup may appear between the last look at the chain and the manifest. Each run looks again after it has
    * published, so at least one of the two sees the other.
    */
-  async #publish(contents: Contents, firstSequence: number): Promise<Manifest | null> {
+  async #publish(contents: Contents, firstSequence: number): Promise<BackupManifest | null> {
     const { client, options, chain, lease, start, from } = this.#parts
     const added = addedTo(contents.topics, [...from.objects, ...this.#writer.objects])
     const index = await new IndexWriter(lease, startOffsetsOf(contents.topics)).write(from.index, added)
@@ -165,7 +165,7 @@ export class BackupRun {
     }
   }
 
-  #withOmissions(manifest: Manifest): Manifest {
+  #withOmissions(manifest: BackupManifest): BackupManifest {
     const { previous, start } = this.#parts
     const omissions = previous === null ? [] : findOmissions(manifest, previous)
     if (omissions.length === 0) return manifest

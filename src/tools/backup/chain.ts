@@ -15,7 +15,7 @@ import { StoreFailure } from '../../object-store/object-store.js'
 import { covers, selectionOf } from './coverage.js'
 import { isDamage } from './format/document.js'
 import { type BackupName, sequenceOf } from './format/keys.js'
-import { findBackup, listSequences, type Manifest, readManifest, type SavedSelection } from './format/manifest.js'
+import { type BackupManifest, findBackup, listSequences, readManifest, type SavedSelection } from './format/manifest.js'
 
 /** A search for a backup with a wider selection reads at most this many manifests. */
 export const SEARCHED_BACKUPS_MAX = 1000
@@ -26,10 +26,10 @@ export class OtherClusterError extends Error {}
 export interface ChainEntry {
   readonly name: BackupName
   /** A failure if it is damaged, or was pruned after the listing. */
-  readonly manifest: Manifest | StoreFailure
+  readonly manifest: BackupManifest | StoreFailure
 }
 
-export interface Generation {
+export interface BackupGeneration {
   readonly selection: SavedSelection
   readonly fullSequence: number
 }
@@ -38,11 +38,11 @@ export interface ChainHead {
   /** The highest sequence; 0 if there is no backup. */
   readonly sequence: number
   /** The newest backup that covers the selection, or else the newest one. Null if none can be continued. */
-  readonly base: Manifest | null
+  readonly base: BackupManifest | null
   /** The generation of `base`. Null unless it covers the selection. */
   readonly fullSequence: number | null
   /** The narrower backups after `base` that are of a later generation. */
-  readonly repairs: readonly Generation[]
+  readonly repairs: readonly BackupGeneration[]
   readonly notes: readonly string[]
 }
 
@@ -82,10 +82,10 @@ export class Chain {
 
   async findHead(selection: SavedSelection): Promise<ChainHead> {
     const notes: string[] = []
-    let newest: Manifest | null = null
+    let newest: BackupManifest | null = null
     let sequence = 0
-    const passed: Generation[] = []
-    const after = (base: Manifest | null) => passed.filter(one => one.fullSequence > (base?.fullSequence ?? 0))
+    const passed: BackupGeneration[] = []
+    const after = (base: BackupManifest | null) => passed.filter(one => one.fullSequence > (base?.fullSequence ?? 0))
     for await (const { name, manifest } of readChain(this.#store, this.#signal)) {
       sequence ||= sequenceOf(name.id)
       if (manifest instanceof StoreFailure) {
@@ -113,8 +113,8 @@ export class Chain {
   }
 
   /** The backups with a higher sequence than `above`, the newest first, except for the one with the id `own`. */
-  async findRivals(above: number, own?: string): Promise<Rival[]> {
-    const rivals: Rival[] = []
+  async findRivals(above: number, own?: string): Promise<ConcurrentBackup[]> {
+    const rivals: ConcurrentBackup[] = []
     const filter = { above, isWanted: ({ id }: BackupName) => id !== own }
     for await (const { name, manifest } of readChain(this.#store, this.#signal, filter)) {
       const found = manifest instanceof StoreFailure ? null : manifest
@@ -126,7 +126,7 @@ export class Chain {
     return rivals
   }
 
-  #expectOwn({ clusterId }: Manifest): void {
+  #expectOwn({ clusterId }: BackupManifest): void {
     if (clusterId === this.#clusterId || this.#takesOver) return
     throw new OtherClusterError(
       `${this.#store.url} has the backups of cluster ${clusterId}, but this is cluster ${this.#clusterId}. ` +
@@ -136,7 +136,7 @@ export class Chain {
 }
 
 /** A backup that was published while this run was in progress. */
-export interface Rival {
+export interface ConcurrentBackup {
   readonly sequence: number
   readonly timeMs: number
   /** -1 if it is of another cluster, or cannot be read. */

@@ -1,7 +1,7 @@
 /** Compares what two backups contain. A newer backup takes the place of an older one only if it leaves out no more. */
 
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
-import type { Manifest, SavedPartition, SavedSelection } from './format/manifest.js'
+import type { BackupManifest, SavedPartition, SavedSelection } from './format/manifest.js'
 import { isSelected, matches } from './source/selection.js'
 
 const NAMES_SHOWN_MAX = 10
@@ -15,7 +15,7 @@ const PARTS = [
 ] as const
 
 /** A manifest that does not tell its selection counts as one of the whole cluster. */
-export function selectionOf({ selection }: Pick<Manifest, 'selection'>): SavedSelection {
+export function selectionOf({ selection }: Pick<BackupManifest, 'selection'>): SavedSelection {
   return selection ?? EVERYTHING
 }
 
@@ -52,7 +52,7 @@ export function selectionText(selection: SavedSelection): string {
 }
 
 /** Names what `older` has, and `newer` has left out or could not read. What the cluster has deleted does not count. */
-export function findOmissions(newer: Manifest, older: Manifest): string[] {
+export function findOmissions(newer: BackupManifest, older: BackupManifest): string[] {
   const selection = selectionOf(newer)
   const hasProblems = newer.problems.length > 0
   const newerTopics = new Map(newer.topics.map(topic => [topic.name, topic]))

@@ -36,7 +36,7 @@
 import { ascending, groupBy, sortedBy, unique } from '../../base/lists.js'
 
 /** What one transaction has written to one partition, unless its marker has slot 0. */
-export interface Part {
+export interface TransactionPart {
   readonly partition: string
   readonly producerId: number
   readonly firstOffset: number
@@ -57,14 +57,14 @@ export interface Marker {
 }
 
 /** Just before sample `slot`, the coordinator of this producer was not between its decision and its last marker. */
-export interface Calm {
+export interface IdleCoordinatorSample {
   readonly producerId: number
   readonly slot: number
 }
 
-export interface Cut {
+export interface TransactionCut {
   /** The committed parts that the backup has as aborted. */
-  readonly late: ReadonlySet<Part>
+  readonly late: ReadonlySet<TransactionPart>
   /** Producers whose boundary was chosen by the timestamps of their markers. */
   readonly guessed: readonly number[]
   /** Producers with a silent open transaction, which is assumed to have no marker anywhere. */
@@ -74,7 +74,7 @@ export interface Cut {
 }
 
 /** Tells whether a committed part is kept. */
-type Boundary = (part: Part) => boolean
+type Boundary = (part: TransactionPart) => boolean
 
 /** All transactions with a marker up to slot `after` have all their markers up to slot `by`. */
 interface Witness {
@@ -83,14 +83,18 @@ interface Witness {
 }
 
 /** `lastSlot` is at least 1. */
-export function cutOf(parts: readonly Part[], calms: readonly Calm[], lastSlot: number): Cut {
-  const calmsOf = groupBy(calms, ({ producerId }) => producerId)
-  const choices = new Map<number, Set<Part>[]>()
+export function findCut(
+  parts: readonly TransactionPart[],
+  idleSamples: readonly IdleCoordinatorSample[],
+  lastSlot: number,
+): TransactionCut {
+  const idleByProducer = groupBy(idleSamples, ({ producerId }) => producerId)
+  const choices = new Map<number, Set<TransactionPart>[]>()
   const guessed: number[] = []
   const assumed: number[] = []
   for (const [producerId, own] of groupBy(parts, ({ producerId }) => producerId)) {
     const committed = own.filter(isCommitted)
-    const boundaries = [...bySlot(own, calmsOf.get(producerId) ?? [], lastSlot), ...byEpoch(own, lastSlot)]
+    const boundaries = [...bySlot(own, idleByProducer.get(producerId) ?? [], lastSlot), ...byEpoch(own, lastSlot)]
     if (boundaries.length === 0) {
       ;(committed.length === 0 ? assumed : guessed).push(producerId)
       boundaries.push(byTimestamps(committed, lastSlot))
@@ -106,17 +110,21 @@ export function cutOf(parts: readonly Part[], calms: readonly Calm[], lastSlot: 
   return { late: new Set(late), guessed, assumed, isCausal }
 }
 
-function isCommitted({ marker }: Part): boolean {
+function isCommitted({ marker }: TransactionPart): boolean {
   return marker?.isCommit === true
 }
 
-function bySlot(parts: readonly Part[], calms: readonly Calm[], lastSlot: number): Boundary[] {
+function bySlot(
+  parts: readonly TransactionPart[],
+  idleSamples: readonly IdleCoordinatorSample[],
+  lastSlot: number,
+): Boundary[] {
   const witnesses: Witness[] = [
     ...unique(parts.flatMap(({ slots }) => slots)).map(slot => ({ after: slot - 2, by: slot + 1 })),
-    ...calms.map(({ slot }) => ({ after: slot - 1, by: slot })),
+    ...idleSamples.map(({ slot }) => ({ after: slot - 1, by: slot })),
   ]
   const notAborted = parts.filter(({ marker }) => marker?.isCommit !== false)
-  const endOf = ({ marker }: Part) => marker?.slot ?? lastSlot + 1
+  const endOf = ({ marker }: TransactionPart) => marker?.slot ?? lastSlot + 1
   const isProven = (slot: number) => {
     const completeBy = Math.min(...witnesses.filter(({ after }) => after >= slot).map(({ by }) => by))
     return notAborted.every(part => endOf(part) <= slot || part.slots.at(-1)! >= slot + 2 || endOf(part) > completeBy)
@@ -125,7 +133,7 @@ function bySlot(parts: readonly Part[], calms: readonly Calm[], lastSlot: number
   return slots.map(slot => part => endOf(part) <= slot)
 }
 
-function byEpoch(parts: readonly Part[], lastSlot: number): Boundary[] {
+function byEpoch(parts: readonly TransactionPart[], lastSlot: number): Boundary[] {
   const recent = parts.filter(part => isCommitted(part) && part.slots.at(-1)! >= 2)
   const lowest = recent.reduce((least, { epoch }) => Math.min(least, epoch), Infinity)
   const later = parts.filter(({ epoch, slots }) => epoch > lowest && slots[0]! < lastSlot)
@@ -137,7 +145,7 @@ function byEpoch(parts: readonly Part[], lastSlot: number): Boundary[] {
  * boundaries. There are at least as many as one partition has markers, less one. This takes the middle one of those,
  * because the very longest may be a broker that was slow to write a marker.
  */
-function byTimestamps(committed: readonly Part[], lastSlot: number): Boundary {
+function byTimestamps(committed: readonly TransactionPart[], lastSlot: number): Boundary {
   const early = committed.filter(({ marker }) => marker!.slot < lastSlot)
   const times = ascending(committed.map(({ marker }) => marker!.timestamp))
   const latest = early.reduce((most, { marker }) => Math.max(most, marker!.timestamp), -Infinity)
@@ -149,7 +157,10 @@ function byTimestamps(committed: readonly Part[], lastSlot: number): Boundary {
 }
 
 /** Drops the first choice of each producer until it has what others have consumed. Returns false if none has it. */
-function keepConsumed(committed: readonly Part[], choices: ReadonlyMap<number, Set<Part>[]>): boolean {
+function keepConsumed(
+  committed: readonly TransactionPart[],
+  choices: ReadonlyMap<number, Set<TransactionPart>[]>,
+): boolean {
   for (;;) {
     const consumed = new Map<string, number>()
     for (const part of [...choices.values()].flatMap(([kept]) => [...kept!])) {

@@ -12,7 +12,7 @@
  * Where these arguments fail, the copy is in doubt. A copy that has never been complete is then read again, and is
  * right if the source still has exactly its batches. Any other is made anew.
  */
-import type { LastBatch, Progress, SavedPartition } from './format/manifest.js'
+import type { LastBatch, SavedPartition, UnfinishedCopy } from './format/manifest.js'
 
 const FOREVER_MS = Number.MAX_SAFE_INTEGER
 const NO_AGE = -1
@@ -42,7 +42,7 @@ export class Holes {
     return this.#holeAgeMs >= this.#tombstoneMs / 2
   }
 
-  get progress(): Omit<Progress, 'producerIdMax'> {
+  get progress(): Omit<UnfinishedCopy, 'producerIdMax'> {
     const times = { tombstoneMs: this.#tombstoneMs, holeAgeMs: this.#holeAgeMs }
     return { ...times, digest: this.digest, needsLaterValues: this.#needsLaterValues }
   }

@@ -12,17 +12,17 @@ import {
   type IndexPage,
   type IndexReference,
   neededPart,
-  objectsOf,
   readPage,
+  walkIndex,
 } from './format/index-pages.js'
 import { indexKey } from './format/keys.js'
-import type { Manifest } from './format/manifest.js'
+import type { BackupManifest } from './format/manifest.js'
 import type { Lease } from './lease.js'
 
 const FAN_OUT = 16
 const PAGE_CHUNKS = 20_000
 
-type Index = Pick<Manifest, 'index' | 'indexChunksMax'>
+type Index = Pick<BackupManifest, 'index' | 'indexChunksMax'>
 
 export class IndexWriter {
   readonly #lease: Lease
@@ -41,7 +41,7 @@ export class IndexWriter {
   async write(previous: Index | null, added: readonly DataObject[]): Promise<Index> {
     const isKept = previous !== null && chunksIn(previous.index) <= previous.indexChunksMax
     if (isKept) this.#pages = [...previous.index]
-    else await this.#append(this.#objectsOf(previous?.index ?? []))
+    else await this.#append(this.#walkIndex(previous?.index ?? []))
     await this.#append(added)
     const indexChunksMax = isKept ? previous.indexChunksMax : 2 * chunksIn(this.#pages) + this.#pageChunks
     return { index: this.#pages, indexChunksMax }
@@ -54,7 +54,7 @@ export class IndexWriter {
         const children = this.#pages.splice(-FAN_OUT)
         const isSmall = chunksIn(children) < this.#pageChunks
         const merged: DataObject[] = []
-        if (isSmall) for await (const some of this.#inPages(this.#objectsOf(children))) merged.push(...some)
+        if (isSmall) for await (const some of this.#inPages(this.#walkIndex(children))) merged.push(...some)
         this.#pages.push(await this.#put({ children: isSmall ? [] : children, objects: merged }, level + 1))
       }
     }
@@ -77,8 +77,8 @@ export class IndexWriter {
     if (objects.length > 0) yield objects
   }
 
-  #objectsOf(pages: readonly IndexReference[]): AsyncGenerator<DataObject> {
-    return objectsOf(pages, page => readPage(this.#lease.store, page, this.#lease.signal))
+  #walkIndex(pages: readonly IndexReference[]): AsyncGenerator<DataObject> {
+    return walkIndex(pages, page => readPage(this.#lease.store, page, this.#lease.signal))
   }
 
   async #put(page: IndexPage, level: number): Promise<IndexReference> {

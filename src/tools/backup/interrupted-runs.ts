@@ -20,7 +20,7 @@ import { listBackups } from './format/manifest.js'
 import { ahead } from './format/read-batches.js'
 import { type Receipt, type RunPrefix, type RunStart, readReceipt } from './format/receipt.js'
 
-export interface Progress {
+export interface InterruptedRuns {
   /** The runs to continue, the oldest first. */
   readonly runs: readonly RunPrefix[]
   /** The keys of the receipts that are useless once the new backup is complete. */
@@ -45,11 +45,11 @@ export async function listReceipts(store: ObjectStore, signal: AbortSignal) {
  * Chooses the runs that have uploaded the most. `base` of the result is what they have started from: `own.base`, or
  * null if they have begun a first backup and `own.base` is only a narrower backup that was made since.
  */
-export async function findProgress(
+export async function findInterruptedRuns(
   store: ObjectStore,
   own: Omit<RunStart, 'parent'>,
   signal: AbortSignal,
-): Promise<Progress & Pick<RunStart, 'base'>> {
+): Promise<InterruptedRuns & Pick<RunStart, 'base'>> {
   const { open, spent } = await listReceipts(store, signal)
   const all = (await readRuns(store, open, signal)).filter(({ start }) => start.clusterId === own.clusterId)
   const usable = new Map<string, RunStart>()

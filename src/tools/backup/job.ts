@@ -5,7 +5,7 @@ import type { ObjectStore } from '../../object-store/object-store.js'
 import { StoreFailure } from '../../object-store/object-store.js'
 import { type BackupOptions, backUp } from './back-up.js'
 import { FULL_REMEDY, isDamage } from './format/document.js'
-import type { Manifest } from './format/manifest.js'
+import type { BackupManifest } from './format/manifest.js'
 import { dropUnfinishedFull } from './interrupted-runs.js'
 import { expectMeant, type Keep } from './keep.js'
 import { isEmptyPlan, type PrunePlan, planPrune, prune } from './prune.js'
@@ -21,7 +21,7 @@ export interface JobOptions extends BackupOptions {
 
 export interface JobEvents {
   /** The backup is complete. The job prunes afterwards. */
-  onBackup?(manifest: Manifest): Promise<void> | void
+  onBackup?(manifest: BackupManifest): Promise<void> | void
   onPruned?(plan: PrunePlan): void
 }
 
@@ -46,7 +46,7 @@ export class BackupJob {
   }
 
   /** Makes one backup, and prunes if that is due. */
-  async next(): Promise<Manifest> {
+  async next(): Promise<BackupManifest> {
     const manifest = await this.#backUpWithRoom()
     this.isFirst = false
     await this.#events.onBackup?.(manifest)
@@ -60,7 +60,7 @@ export class BackupJob {
   }
 
   /** In a full destination, it first deletes what has expired, and then the uploads of an unfinished `--full`. */
-  async #backUpWithRoom(): Promise<Manifest> {
+  async #backUpWithRoom(): Promise<BackupManifest> {
     const { isFull, signal } = this.#options
     const remedies = [
       () => this.#prune(true),
@@ -82,7 +82,7 @@ export class BackupJob {
     }
   }
 
-  async #backUp(): Promise<Manifest> {
+  async #backUp(): Promise<BackupManifest> {
     const { isFull, takesOver, wallTime } = this.#options
     const startedMs = wallTime()
     const trustsObjects = Math.abs(startedMs - this.#checkedMs) < CHECK_MS

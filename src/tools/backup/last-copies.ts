@@ -4,13 +4,13 @@
  */
 import { covers, findOmissions, omissionsText, selectionOf, selectionText } from './coverage.js'
 import { type BackupName, sequenceOf } from './format/keys.js'
-import type { Manifest } from './format/manifest.js'
+import type { BackupManifest } from './format/manifest.js'
 
 export class LastCopies {
-  readonly #found: { readonly name: BackupName; readonly manifest: Manifest }[] = []
+  readonly #found: { readonly name: BackupName; readonly manifest: BackupManifest }[] = []
 
   /** Takes the backups from the newest to the oldest. Returns the one that replaces this one, or why none does. */
-  judge(name: BackupName, manifest: Manifest): { readonly successor: BackupName } | { readonly reason: string } {
+  judge(name: BackupName, manifest: BackupManifest): { readonly successor: BackupName } | { readonly reason: string } {
     const selection = selectionOf(manifest)
     const flags = selectionText(selection)
     let reason = flags === '' ? 'it is the last one of the whole cluster' : `it is the last one with ${flags}`

@@ -9,7 +9,7 @@ import type { ObjectStore } from '../../object-store/object-store.js'
 import { StoreFailure } from '../../object-store/object-store.js'
 import { startTimer } from '../../runtime/node/real-time.js'
 import { INDEX, leaseKey, manifestKey, PROGRESS, runTokenOf } from './format/keys.js'
-import { encodeManifest, type Manifest } from './format/manifest.js'
+import { type BackupManifest, encodeManifest } from './format/manifest.js'
 import { expectWrittenBy } from './invariants.js'
 
 /** A lease that was not written for so long belongs to a backup that has died. */
@@ -81,7 +81,7 @@ export class Lease {
   }
 
   /** Writes a manifest. All objects that it refers to must be durable. */
-  async publish(manifest: Manifest): Promise<void> {
+  async publish(manifest: BackupManifest): Promise<void> {
     const bytes = await encodeManifest(manifest)
     this.#noticeLapse()
     if (this.#hasLapsed) throw new Failure('the backup was suspended for hours, so its objects may have been pruned')

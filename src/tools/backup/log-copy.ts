@@ -4,13 +4,13 @@ import { readControlMarker } from '#protocol/records/control.js'
 import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
-import type { Part } from './cut.js'
-import type { LastBatch, OffsetRange, SavedPartition, SavedTopic } from './format/manifest.js'
+import type { TransactionPart } from './cut.js'
+import type { LastBatch, SavedPartition, SavedTopic, UnreadRange } from './format/manifest.js'
 import { Holes } from './holes.js'
-import { compareHistory, describeBatch, type FoundBatch, isThinned, type OtherHistory } from './same-history.js'
+import { compareHistory, describeBatch, isThinned, type OtherHistory, type SourceBatch } from './same-history.js'
 
 /** Batches that continue a log. */
-export interface Taken {
+export interface CopiedBatches {
   readonly log: string
   readonly baseOffset: number
   readonly endOffset: number
@@ -49,7 +49,7 @@ export class LogCopy implements TopicPartition {
   /** Whether the cluster may have returned to an earlier state since the history was last checked. */
   mayBeRolledBack = false
   /** Is called for each batch that is taken, with the part of a transaction to which its records belong. */
-  onBatch: ((bytes: Uint8Array, position: number, part: Part | null) => void) | null = null
+  onBatch: ((bytes: Uint8Array, position: number, part: TransactionPart | null) => void) | null = null
   producerIdMax: number
   hasCommits = false
   /** Whether the source has deleted records that the current cut needs. */
@@ -63,13 +63,13 @@ export class LogCopy implements TopicPartition {
   #offset: number
   #lastBatch: LastBatch | null
   #bytes: number
-  #unread: OffsetRange | null
+  #unread: UnreadRange | null
   /** The last leader epoch in which the source is known to have had the saved history. */
   #provenEpoch: number
   #cutMs = 0
   #samples: Sample[] = []
-  #closed: Part[] = []
-  readonly #open = new Map<number, Part>()
+  #closed: TransactionPart[] = []
+  readonly #open = new Map<number, TransactionPart>()
 
   constructor(id: TopicPartition & { readonly knownTopicId?: string | null }, previous: SavedPartition | null) {
     this.topic = id.topic
@@ -100,7 +100,7 @@ export class LogCopy implements TopicPartition {
     return this.#after
   }
 
-  get unread(): OffsetRange | null {
+  get unread(): UnreadRange | null {
     return this.#unread
   }
 
@@ -129,7 +129,7 @@ export class LogCopy implements TopicPartition {
     return this.#isChecking ? this.#offset - 1 : this.#offset
   }
 
-  get parts(): Part[] {
+  get parts(): TransactionPart[] {
     return [...this.#closed, ...this.#open.values()]
   }
 
@@ -196,7 +196,7 @@ export class LogCopy implements TopicPartition {
    * Takes the batches before the target from the response to a fetch at `fetchOffset`, which was sent at `sentMs`.
    * Returns null if there are none.
    */
-  take(bytes: Uint8Array, sentMs: number, nowMs: number): Taken | null | OtherHistory {
+  take(bytes: Uint8Array, sentMs: number, nowMs: number): CopiedBatches | null | OtherHistory {
     if (this.#isEmpty) this.holes.begin(sentMs)
     else this.holes.continueAt(nowMs)
     const baseOffset = this.#lastBatch?.endOffset ?? this.#startOffset
@@ -239,7 +239,7 @@ export class LogCopy implements TopicPartition {
     return offset < this.#samples[0]!.offset ? 0 : this.#samples.findIndex(sample => offset < sample.offset)
   }
 
-  saved(late: ReadonlySet<Part>, timeMs: number): SavedPartition {
+  saved(late: ReadonlySet<TransactionPart>, timeMs: number): SavedPartition {
     return {
       log: this.#log,
       startOffset: this.#startOffset,
@@ -257,7 +257,7 @@ export class LogCopy implements TopicPartition {
   }
 
   /** The state of a copy that lacks records of the cut, or is in doubt. */
-  savedAsStale(late: ReadonlySet<Part>): SavedPartition {
+  savedAsStale(late: ReadonlySet<TransactionPart>): SavedPartition {
     return {
       ...this.saved(late, this.holes.sinceMs),
       isStale: true,
@@ -286,7 +286,7 @@ export class LogCopy implements TopicPartition {
     this.holes.addHole()
   }
 
-  #check(found: FoundBatch | null): 'same' | OtherHistory {
+  #check(found: SourceBatch | null): 'same' | OtherHistory {
     if (this.#isChecking) {
       const saved = { endOffset: this.#offset, leaderEpoch: this.#provenEpoch, lastBatch: this.#lastBatch }
       const history = compareHistory(saved, this, found)
@@ -300,7 +300,7 @@ export class LogCopy implements TopicPartition {
   }
 
   /** Such a batch has replaced the records that the sample has counted. */
-  #isAfterItsSample({ baseOffset, leaderEpoch }: FoundBatch): boolean {
+  #isAfterItsSample({ baseOffset, leaderEpoch }: SourceBatch): boolean {
     if (this.leaderEpoch === this.#samples[0]!.leaderEpoch) return false
     return leaderEpoch > (this.#samples[this.slotOf(baseOffset)]?.leaderEpoch ?? Infinity)
   }
@@ -322,8 +322,16 @@ export class LogCopy implements TopicPartition {
     this.onBatch?.(bytes, at, part)
   }
 
-  #begin(producerId: number, epoch: number, firstOffset: number): Part {
-    const part: Part = { partition: this.name, producerId, firstOffset, epoch, slots: [], marker: null, consumed: [] }
+  #begin(producerId: number, epoch: number, firstOffset: number): TransactionPart {
+    const part: TransactionPart = {
+      partition: this.name,
+      producerId,
+      firstOffset,
+      epoch,
+      slots: [],
+      marker: null,
+      consumed: [],
+    }
     this.#open.set(producerId, part)
     return part
   }

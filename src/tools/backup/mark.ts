@@ -9,18 +9,23 @@ import {
   decodeBackupMark,
   encodeBackupMark,
 } from '../../kafka-client/admin/backup-groups.js'
-import { offsetFetchOf, outcomesOf } from '../../kafka-client/admin/group-offsets.js'
+import { buildOffsetFetch, outcomesOf } from '../../kafka-client/admin/group-offsets.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { byTopic } from '../../kafka-client/partitions.js'
-import type { Manifest } from './format/manifest.js'
+import type { BackupManifest } from './format/manifest.js'
 
 /** The offsets of a request must fit into one batch of the coordinator. */
 const PARTITIONS_PER_REQUEST = 500
 /** A topic may have been deleted since, and the schemas of a registry are in no topic of the cluster. */
 const HARMLESS: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
 
-export async function commitMark(client: Client, name: string, { topics }: Manifest, mark: BackupMark): Promise<void> {
+export async function commitMark(
+  client: Client,
+  name: string,
+  { topics }: BackupManifest,
+  mark: BackupMark,
+): Promise<void> {
   const groupId = backupGroupOf(name)
   const committedMetadata = encodeBackupMark(mark)
   const offsets = topics.flatMap(({ name: topic, partitions }) =>
@@ -40,10 +45,10 @@ export async function commitMark(client: Client, name: string, { topics }: Manif
 export type MarkState = 'found' | 'missing' | 'unknown'
 
 /** A cluster that still has the mark of a backup has not returned to a state from before that backup. */
-export async function findMark(client: Client, name: string, { completedMs }: Manifest): Promise<MarkState> {
+export async function findMark(client: Client, name: string, { completedMs }: BackupManifest): Promise<MarkState> {
   const groupId = backupGroupOf(name)
   try {
-    const response = await client.toCoordinator(groupId, OffsetFetch, offsetFetchOf([groupId]), whole =>
+    const response = await client.toCoordinator(groupId, OffsetFetch, buildOffsetFetch([groupId]), whole =>
       outcomesOf(whole.groups[0] ?? whole),
     )
     const { topics } = response.groups[0] ?? response

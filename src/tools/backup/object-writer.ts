@@ -1,12 +1,12 @@
 import { allFinished } from '../../base/concurrency.js'
 import { entryOf, groupBy } from '../../base/lists.js'
 import { encodeDocument } from './format/document.js'
-import { type Chunk, checksumOf, type DataObject } from './format/index-pages.js'
+import { checksumOf, type DataObject, type SavedChunk } from './format/index-pages.js'
 import { dataKey, receiptKey } from './format/keys.js'
 import type { SavedPartition } from './format/manifest.js'
 import type { Receipt, RunStart } from './format/receipt.js'
 import type { Lease } from './lease.js'
-import type { LogCopy, Taken } from './log-copy.js'
+import type { CopiedBatches, LogCopy } from './log-copy.js'
 
 export const OBJECT_BYTES = 16 * 1024 * 1024
 /**
@@ -19,7 +19,7 @@ const RESUMABLE_SHARE = 1 / 16
 
 interface Draft {
   readonly buffer: Buffer
-  readonly chunks: Chunk[]
+  readonly chunks: SavedChunk[]
   /** The state of each partition after its last chunk. */
   readonly ends: Map<LogCopy, SavedPartition>
   size: number
@@ -57,7 +57,7 @@ export class ObjectWriter {
    * Resolves when it has copied the bytes, and rejects if an upload has failed. A later run cannot continue after
    * batches without an `origin`.
    */
-  add(lifetime: string, taken: Taken, origin?: LogCopy): Promise<void> {
+  add(lifetime: string, taken: CopiedBatches, origin?: LogCopy): Promise<void> {
     const added = this.#lastAdd.then(() => this.#add(lifetime, taken, origin))
     this.#lastAdd = added.catch(() => {})
     return added
@@ -76,7 +76,7 @@ export class ObjectWriter {
     await Promise.all(this.#uploads)
   }
 
-  async #add(lifetime: string, { bytes, after, ...range }: Taken, origin: LogCopy | undefined): Promise<void> {
+  async #add(lifetime: string, { bytes, after, ...range }: CopiedBatches, origin: LogCopy | undefined): Promise<void> {
     if (this.#failure !== null) throw this.#failure.error
     const current = this.#drafts.get(lifetime)
     if (current !== undefined && current.size + bytes.length > current.buffer.length) await this.#upload(lifetime)

@@ -15,7 +15,7 @@ import { mapConcurrently } from '../../base/concurrency.js'
 import { batches, sum } from '../../base/lists.js'
 import type { ObjectStore, StoredObject, UnfinishedUpload } from '../../object-store/object-store.js'
 import { damaged, nullIfDamaged } from './format/document.js'
-import { type IndexReference, neededPart, objectsOf, readPage } from './format/index-pages.js'
+import { type IndexReference, neededPart, readPage, walkIndex } from './format/index-pages.js'
 import { type BackupName, DATA, INDEX, MANIFESTS, PROGRESS, RUNNING, sequenceOf, writerOf } from './format/keys.js'
 import { chunkEnd, listOwn } from './format/listing.js'
 import { listBackups, readManifest } from './format/manifest.js'
@@ -208,7 +208,7 @@ async function neededBytes(
     keys.set(page.key, 0)
     return readPage(store, page, signal)
   }
-  for await (const object of objectsOf(roots, readOnce)) {
+  for await (const object of walkIndex(roots, readOnce)) {
     const part = neededPart(object, startOffsets)
     if (part !== null) keys.set(object.key, Math.max(keys.get(object.key) ?? 0, chunkEnd(part.chunks.at(-1)!)))
   }

@@ -21,7 +21,7 @@ import type { LastBatch, SavedPartition } from './format/manifest.js'
 /** With 'unproven', the history may be the same, but nothing shows it. */
 export type OtherHistory = 'diverged' | 'unproven'
 
-export interface FoundBatch extends LastBatch {
+export interface SourceBatch extends LastBatch {
   readonly baseOffset: number
   /** Whether compaction may have changed its bytes. */
   readonly isRewritten: boolean
@@ -38,7 +38,7 @@ interface SourceLog {
 export function compareHistory(
   { endOffset, leaderEpoch, lastBatch }: Pick<SavedPartition, 'endOffset' | 'leaderEpoch' | 'lastBatch'>,
   source: SourceLog,
-  found: FoundBatch | null,
+  found: SourceBatch | null,
 ): 'same' | OtherHistory {
   const last = lastBatch?.endOffset === endOffset ? lastBatch : null
   // The epochs of a topic that is created again start at 0.
@@ -54,7 +54,7 @@ export function compareHistory(
 }
 
 /** The offset field of a message with magic 0 or 1 is that of its last record. */
-export function describeBatch(bytes: Uint8Array, at: number): FoundBatch {
+export function describeBatch(bytes: Uint8Array, at: number): SourceBatch {
   const baseOffset = batch.baseOffset(bytes, at)
   if (batch.magic(bytes, at) < batch.currentMagic) {
     const crc = batch.readInt32(bytes, at + 12) >>> 0

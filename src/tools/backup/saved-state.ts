@@ -2,20 +2,20 @@
 import { sortedBy } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
-import type { Chunk, DataObject } from './format/index-pages.js'
-import type { Manifest, SavedGroup, SavedOffset, SavedPartition, SavedTopic } from './format/manifest.js'
+import type { DataObject, SavedChunk } from './format/index-pages.js'
+import type { BackupManifest, SavedGroup, SavedOffset, SavedPartition, SavedTopic } from './format/manifest.js'
 import { limitOffset, mayRedeliver } from './format/manifest.js'
 import { LogCopy } from './log-copy.js'
 import type { Partitions } from './source/partitions.js'
-import type { Report } from './source/report.js'
-import type { Snapshot } from './source/snapshot.js'
+import type { BackupReport } from './source/report.js'
+import type { SourceSnapshot } from './source/snapshot.js'
 
 /** A partition that cannot be read is saved as stale, unless that could split a transaction. */
 export function savedTopics(
-  { topics, cut, timeMs }: Snapshot,
+  { topics, cut, timeMs }: SourceSnapshot,
   { unavailable, refusedOptions }: Partitions,
   hasUncutCommits: boolean,
-  report: Report,
+  report: BackupReport,
 ): SavedTopic[] {
   const hasCommits = hasUncutCommits || topics.some(({ logs }) => logs.some(log => log.hasCommits))
   return sortedBy(topics, ({ name }) => name).map(({ logs, previous: before, ...topic }) => {
@@ -58,16 +58,16 @@ function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedP
 /** Leaves out what was copied of a partition before it became unavailable. */
 export function addedTo(topics: readonly SavedTopic[], objects: readonly DataObject[]): DataObject[] {
   const ends = new Map(topics.flatMap(({ partitions }) => partitions.map(({ log, endOffset }) => [log, endOffset])))
-  const isSaved = ({ log, endOffset }: Chunk) => endOffset <= (ends.get(log) ?? 0)
+  const isSaved = ({ log, endOffset }: SavedChunk) => endOffset <= (ends.get(log) ?? 0)
   return objects.map(object => ({ ...object, chunks: object.chunks.filter(isSaved) }))
 }
 
 /** The groups with their offsets in the saved partitions. `readClusterOptions` adds their options. */
 export function savedGroups(
-  snapshot: Snapshot,
+  snapshot: SourceSnapshot,
   topics: readonly SavedTopic[],
-  previous: Manifest | null,
-  report: Report,
+  previous: BackupManifest | null,
+  report: BackupReport,
 ): SavedGroup[] {
   const found = new Set(snapshot.groups.map(({ id }) => id))
   const continued = new Set(snapshot.topics.flatMap(topic => topic.previous?.name ?? []))

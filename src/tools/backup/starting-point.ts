@@ -4,14 +4,14 @@ import { Failure } from '../../kafka-client/failure.js'
 import { isDamage } from './format/document.js'
 import { type DataObject, neededPart } from './format/index-pages.js'
 import { chunkEnd, listDataSizes } from './format/listing.js'
-import type { Manifest, SavedPartition, SavedTopic } from './format/manifest.js'
+import type { BackupManifest, SavedPartition, SavedTopic } from './format/manifest.js'
 import { neededObjects, startOffsetsOf } from './format/read-batches.js'
 import type { Receipt, RunPrefix } from './format/receipt.js'
 import { readReceipts } from './interrupted-runs.js'
 import type { Lease } from './lease.js'
 import { LogCopy } from './log-copy.js'
 import { reportUnsaved } from './source/copier.js'
-import type { Report } from './source/report.js'
+import type { BackupReport } from './source/report.js'
 
 export class StartingPoint {
   /** The data objects of interrupted runs. No index lists them yet. */
@@ -21,14 +21,14 @@ export class StartingPoint {
   /** Whether the saved records end among the markers of committed transactions, and not at a cut. */
   hasUncutCommits: boolean
   /** Null if there is no base, or its index cannot be read. */
-  index: Pick<Manifest, 'index' | 'indexChunksMax'> | null
+  index: Pick<BackupManifest, 'index' | 'indexChunksMax'> | null
   readonly #lease: Lease
-  readonly #base: Manifest | null
-  readonly #report: Report
+  readonly #base: BackupManifest | null
+  readonly #report: BackupReport
   readonly #nowMs: number
   readonly #topics: Map<string, SavedTopic & { readonly partitions: SavedPartition[] }>
 
-  constructor(lease: Lease, base: Manifest | null, report: Report, nowMs: number) {
+  constructor(lease: Lease, base: BackupManifest | null, report: BackupReport, nowMs: number) {
     this.#lease = lease
     this.#base = base
     this.#report = report

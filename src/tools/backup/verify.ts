@@ -2,12 +2,12 @@
 import { unique } from '../../base/lists.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import { StoreFailure } from '../../object-store/object-store.js'
-import { type DataObject, type IndexReference, neededPart, objectsOf, readPage } from './format/index-pages.js'
+import { type DataObject, type IndexReference, neededPart, readPage, walkIndex } from './format/index-pages.js'
 import type { BackupName } from './format/keys.js'
-import { type Manifest, readManifest } from './format/manifest.js'
+import { type BackupManifest, readManifest } from './format/manifest.js'
 import { ahead, neededObjects, readChunks, startOffsetsOf } from './format/read-batches.js'
 
-export interface Fault {
+export interface ObjectFault {
   readonly key: string
   readonly kind: 'missing' | 'damaged'
   readonly message: string
@@ -23,7 +23,7 @@ export class Verifier {
   readonly #store: ObjectStore
   readonly #signal: AbortSignal
   readonly #onProgress: () => void
-  readonly #faults = new Map<string, Fault>()
+  readonly #faults = new Map<string, ObjectFault>()
   /** The positions of the chunks that were read, by key. */
   readonly #read = new Map<string, Set<number>>()
 
@@ -33,7 +33,7 @@ export class Verifier {
     this.#onProgress = onProgress
   }
 
-  get faults(): Fault[] {
+  get faults(): ObjectFault[] {
     return [...this.#faults.values()]
   }
 
@@ -52,7 +52,7 @@ export class Verifier {
       hasAllPages &&= page !== null
       return page ?? { children: [], objects: [] }
     }
-    const objects = this.#unread(manifest, objectsOf(manifest.index, read))
+    const objects = this.#unread(manifest, walkIndex(manifest.index, read))
     const topicOf = new Map(manifest.topics.flatMap(topic => topic.partitions.map(({ log }) => [log, topic.name])))
     const check = (object: DataObject) => {
       const topics = unique(object.chunks.map(({ log }) => topicOf.get(log)!))
@@ -68,7 +68,7 @@ export class Verifier {
     })
   }
 
-  async *#unread({ topics }: Manifest, all: AsyncIterable<DataObject>): AsyncGenerator<DataObject> {
+  async *#unread({ topics }: BackupManifest, all: AsyncIterable<DataObject>): AsyncGenerator<DataObject> {
     const startOffsets = startOffsetsOf(topics)
     for await (const object of all) {
       const read = this.#read.get(object.key) ?? new Set()

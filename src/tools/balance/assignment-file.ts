@@ -5,10 +5,10 @@ import { parseJsonDocument } from '../../base/json-document.js'
 import { Place, shown, suggestion } from '../../base/place.js'
 import { decodeText } from '../../config/text-file.js'
 import { nameOf } from '../../kafka-client/partitions.js'
-import type { Assignment } from './assignments.js'
+import type { WantedReplicas } from './assignments.js'
 
 export interface AssignmentFile {
-  readonly assignments: readonly Assignment[]
+  readonly assignments: readonly WantedReplicas[]
   /** The place of their list in the file. */
   readonly place: Place
 }
@@ -26,7 +26,7 @@ export function parseAssignmentFile(file: string, bytes: Uint8Array): Assignment
     expectNoHeadings(text)
     const { value, offsetOf } = parseJsonDocument(text, () => false)
     const root = new Place([], path => positionIn(file, text, offsetOf(path)))
-    return { assignments: assignmentsOf(value, root), place: root.at('partitions') }
+    return { assignments: parseAssignments(value, root), place: root.at('partitions') }
   } catch (error) {
     if (!(error instanceof DocumentError)) throw error
     throw new Place([], () => positionIn(file, text, error.offset)).error(error.message)
@@ -43,7 +43,7 @@ function expectNoHeadings(text: string): void {
   throw new DocumentError(heading, message)
 }
 
-function assignmentsOf(value: unknown, root: Place): Assignment[] {
+function parseAssignments(value: unknown, root: Place): WantedReplicas[] {
   const fields = Object.fromEntries(root.entries(value, `{"partitions": [${EXAMPLE}]}`))
   if (fields.partitions === undefined && fields.topics !== undefined) {
     throw root.error('this file names topics, but not their replicas; to spread topics, use `ottla cluster balance`')
@@ -52,7 +52,7 @@ function assignmentsOf(value: unknown, root: Place): Assignment[] {
   const list = root.at('partitions')
   const names = new Set<string>()
   return list.list(fields.partitions).map((entry, at) => {
-    const assignment = assignmentOf(entry, list.at(at))
+    const assignment = parseAssignment(entry, list.at(at))
     const name = nameOf(assignment)
     if (names.has(name)) throw list.at(at).error(`${shown(name)} appears twice`)
     names.add(name)
@@ -60,12 +60,12 @@ function assignmentsOf(value: unknown, root: Place): Assignment[] {
   })
 }
 
-function assignmentOf(value: unknown, place: Place): Assignment {
+function parseAssignment(value: unknown, place: Place): WantedReplicas {
   const fields = Object.fromEntries(place.entries(value, EXAMPLE))
   expectNothingLost(fields, place)
   const topic = place.at('topic').text(fields.topic)
-  const partition = indexOf(fields.partition, place.at('partition'))
-  const replicas = replicasOf(fields.replicas, place.at('replicas'))
+  const partition = parseIndex(fields.partition, place.at('partition'))
+  const replicas = parseReplicas(fields.replicas, place.at('replicas'))
   const logDirs = place.at('log_dirs')
   const paths = logDirs.list(fields.log_dirs ?? replicas.map(() => ANY)).map((path, at) => logDirs.at(at).text(path))
   if (paths.length !== replicas.length) {
@@ -85,10 +85,10 @@ function expectNothingLost(fields: Readonly<Record<string, unknown>>, place: Pla
   if (observers.list(fields.observers ?? []).length > 0) throw observers.error("only Confluent's tools place observers")
 }
 
-function replicasOf(value: unknown, place: Place): number[] {
+function parseReplicas(value: unknown, place: Place): number[] {
   const replicas = new Set<number>()
   for (const [at, given] of place.list(value).entries()) {
-    const id = indexOf(given, place.at(at))
+    const id = parseIndex(given, place.at(at))
     if (replicas.has(id)) throw place.at(at).error(`node ${id} appears twice`)
     replicas.add(id)
   }
@@ -96,13 +96,13 @@ function replicasOf(value: unknown, place: Place): number[] {
   return [...replicas]
 }
 
-function indexOf(value: unknown, place: Place): number {
+function parseIndex(value: unknown, place: Place): number {
   if (typeof value === 'string' && /^\d+$/.test(value)) throw place.error('write the number without quotes')
   return place.integer(value ?? null, 0, INT32_MAX)!
 }
 
 /** The text of a file. Each partition has its own line, so that people can edit and compare files. */
-export function assignmentText(assignments: readonly Assignment[]): string {
+export function assignmentText(assignments: readonly WantedReplicas[]): string {
   const entries = assignments.map(({ topic, partition, replicas, directories }, at) => {
     const entry = JSON.stringify({ topic, partition, replicas, log_dirs: directories.map(path => path ?? ANY) })
     return `  ${entry}${at < assignments.length - 1 ? ',' : ''}`

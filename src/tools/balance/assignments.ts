@@ -3,20 +3,20 @@
 import { unique } from '../../base/lists.js'
 import { listed, type Path, shown, suggestion } from '../../base/place.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
-import type { Move, Obstacle, Plan } from '../../planner/goal.js'
+import type { Move, MoveBlocker, Plan } from '../../planner/goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
 import { endsBelowMinIsr } from '../../planner/layout.js'
 import { counted } from '../../runtime/counted.js'
 import { UNKNOWN_MIN_ISR } from './read-layout.js'
 
-export interface Assignment extends TopicPartition {
+export interface WantedReplicas extends TopicPartition {
   readonly replicas: readonly number[]
   /** The directory of each replica; null for any. */
   readonly directories: readonly (string | null)[]
 }
 
 /** Why an assignment cannot be carried out. */
-export interface Refusal {
+export interface AssignmentError {
   /** The index of the assignment, and below it the names and indexes of Kafka's JSON. */
   readonly path: Path
   readonly message: string
@@ -24,56 +24,56 @@ export interface Refusal {
 
 export interface AssignmentPlan extends Plan {
   /** One for each partition that does not exist, and for each obstacle other than a move in progress. */
-  readonly refusals: readonly Refusal[]
+  readonly refusals: readonly AssignmentError[]
 }
 
-interface Problem extends Refusal {
-  readonly reason: Obstacle['reason']
+interface Problem extends AssignmentError {
+  readonly reason: MoveBlocker['reason']
 }
 
 type Nodes = ReadonlyMap<number, NodeLayout>
 
 /** The plan leaves out the partitions that are where they should be, or are on their way there. */
-export function planAssignments(layout: Layout, assignments: readonly Assignment[]): AssignmentPlan {
+export function planAssignments(layout: Layout, assignments: readonly WantedReplicas[]): AssignmentPlan {
   const nodes: Nodes = new Map(layout.nodes.map(node => [node.id, node]))
   const partitions = new Map(layout.partitions.map(one => [nameOf(one), one]))
   const changes = assignments.map(wanted => {
     const current = partitions.get(nameOf(wanted))
-    return current && { current, move: moveOf(current, wanted, nodes) }
+    return current && { current, move: buildMove(current, wanted, nodes) }
   })
-  const room = new Room(nodes)
+  const room = new FreeSpace(nodes)
   for (const change of changes) if (change?.move) room.release(change.current, change.move)
   const topics = new Set(layout.partitions.map(({ topic }) => topic))
-  const plan = { moves: [] as Move[], obstacles: [] as Obstacle[], refusals: [] as Refusal[] }
+  const plan = { moves: [] as Move[], blockers: [] as MoveBlocker[], refusals: [] as AssignmentError[] }
   for (const [at, change] of changes.entries()) {
     const { topic, partition } = assignments[at]!
     // Looking for a similar name is slow, and one refusal is enough to stop a command.
     if (change === undefined) plan.refusals.push(absence(assignments[at]!, at, topics, plan.refusals.length === 0))
     if (!change?.move) continue
     const { current, move } = change
-    const problem = problemOf(current, move, nodes) ?? room.take(move)
+    const problem = findProblem(current, move, nodes) ?? room.take(move)
     if (problem !== null) {
-      plan.obstacles.push({ topic, partition, reason: problem.reason })
+      plan.blockers.push({ topic, partition, reason: problem.reason })
       plan.refusals.push({ path: [at, ...problem.path], message: problem.message })
-    } else if (current.isMoving) plan.obstacles.push({ topic, partition, reason: 'moving' })
+    } else if (current.isMoving) plan.blockers.push({ topic, partition, reason: 'moving' })
     else plan.moves.push(move)
   }
   return plan
 }
 
 function absence(
-  { topic, partition }: Assignment,
+  { topic, partition }: WantedReplicas,
   at: number,
   topics: ReadonlySet<string>,
   suggests: boolean,
-): Refusal {
+): AssignmentError {
   if (topics.has(topic)) return { path: [at, 'partition'], message: `topic '${topic}' has no partition ${partition}` }
   const hint = suggests ? suggestion(topic, topics) : ''
   return { path: [at, 'topic'], message: `topic '${shown(topic)}' does not exist${hint}` }
 }
 
 /** Null if nothing changes. */
-function moveOf(current: PartitionLayout, wanted: Assignment, nodes: Nodes): Move | null {
+function buildMove(current: PartitionLayout, wanted: WantedReplicas, nodes: Nodes): Move | null {
   const { topic, partition, bytes, replicas: from } = current
   const to = wanted.replicas
   const directories = to.map((id, at) => {
@@ -92,7 +92,7 @@ function directoryNamed(node: NodeLayout | undefined, path: string): DirectoryLa
   return node?.directories.find(one => one.path === path || one.path === path.slice(0, length))
 }
 
-function problemOf(current: PartitionLayout, move: Move, nodes: Nodes): Problem | null {
+function findProblem(current: PartitionLayout, move: Move, nodes: Nodes): Problem | null {
   const name = nameOf(move)
   for (const [at, id] of move.to.entries()) {
     const directory = move.directories[at] ?? null
@@ -156,7 +156,7 @@ function isOpen({ isOnline, isCordoned }: DirectoryLayout): boolean {
 }
 
 /** The free bytes of the directories, as they will be when all moves are done. */
-class Room {
+class FreeSpace {
   readonly #nodes: Nodes
   readonly #gained = new Map<DirectoryLayout, number>()
 

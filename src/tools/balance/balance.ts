@@ -5,11 +5,11 @@ import type { Client } from '../../kafka-client/client.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
 import type { Partition } from '../../kafka-client/partitions.js'
 import type { Goal, Plan } from '../../planner/goal.js'
-import type { AnyPlanOf, CarryOptions } from './carry-out.js'
+import type { AsyncPlanner, CarryOptions } from './carry-out.js'
 import { planInSlices, sliced } from './carry-out.js'
 import { isAnyHidden } from './drain.js'
 import { countingFreedSpace } from './freed-space.js'
-import { shortfalls } from './imbalance.js'
+import { findImbalanceReasons } from './imbalance.js'
 import type { ClusterLayout } from './read-layout.js'
 
 const HIDDEN = 'Topics that this user may not describe are left out, so the cluster may stay uneven.'
@@ -23,7 +23,7 @@ export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
 export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?: AbortSignal) {
   const goal: Goal = { topics, fullPercent, evens: leaders ? 'leaders' : 'all', relieves: !leaders }
   const withFreedSpace = countingFreedSpace()
-  const planOf: AnyPlanOf = layout => {
+  const planOf: AsyncPlanner = layout => {
     const up = new Set(layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id))
     // A node that is down and empty, such as a drained one, does not matter.
     const holders = layout.partitions.flatMap(({ replicas }) => replicas.filter(id => !up.has(id)))
@@ -35,10 +35,10 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
     throw new Failure(message, Status.FAILED, ErrorCode.BROKER_NOT_AVAILABLE)
   }
   const elects = ({ topic }: Partition) => topics?.includes(topic) ?? true
-  const shortfallsOf = async (client: Client, layout: ClusterLayout, plan: Plan) => {
-    const unseen = topics === undefined ? unique(layout.strangers.map(({ topic }) => topic)) : []
+  const explainImbalance = async (client: Client, layout: ClusterLayout, plan: Plan) => {
+    const unseen = topics === undefined ? unique(layout.unlistedLogs.map(({ topic }) => topic)) : []
     const hidden = (await isAnyHidden(client, unseen)) ? [HIDDEN] : []
-    return [...hidden, ...(await sliced(shortfalls(layout, plan, goal), signal))]
+    return [...hidden, ...(await sliced(findImbalanceReasons(layout, plan, goal), signal))]
   }
-  return { planOf, shortfallsOf, options: { isOptional: true, elects } satisfies CarryOptions }
+  return { planOf, explainImbalance, options: { isOptional: true, elects } satisfies CarryOptions }
 }

@@ -9,7 +9,7 @@ import { endsBelowMinIsr } from '../../planner/layout.js'
 import { INSTANT_MOVES_MAX } from '../../planner/schedule.js'
 import { removeThrottles, settleClaim, unlessDenied } from './claim.js'
 import { sendToDirectories } from './directories.js'
-import { isReassigning, moveOf } from './move-state.js'
+import { isReassigning, moveInProgress } from './move-state.js'
 import { type ClusterPartition, readLayout } from './read-layout.js'
 
 export interface Cancellation extends TopicPartition {
@@ -33,7 +33,7 @@ export async function cancelAll(client: Client): Promise<Cancellation[]> {
 export function needsItsMove(state: ClusterPartition): boolean {
   const { isr, adding } = state
   if (!adding.some(id => isr.includes(id))) return false
-  return endsBelowMinIsr({ ...state, replicas: [...state.replicas, ...state.removing] }, moveOf(state).from)
+  return endsBelowMinIsr({ ...state, replicas: [...state.replicas, ...state.removing] }, moveInProgress(state).from)
 }
 
 /** Cancels the moves of those of the partitions that are moving, unless that is not safe. */
@@ -49,14 +49,15 @@ export async function cancelMoves(client: Client, partitions: readonly ClusterPa
       if (!ENDED.includes(outcome.errorCode)) errors.set(name, refusal(outcome, 'the controller').message)
     }
   }
-  const homes = moving.flatMap(({ topic, partition, stored }) =>
+  const currentDirectories = moving.flatMap(({ topic, partition, stored }) =>
     stored
       .filter(({ node, isFuture }) => !isFuture && stored.some(other => other.node === node && other.isFuture))
       .map(({ node, directory }) => ({ topic, partition, node, directory })),
   )
-  const { refusals, silent } = await sendToDirectories(client, homes)
+  const { refusals, silent } = await sendToDirectories(client, currentDirectories)
   for (const [name, { message }] of refusals) errors.set(name, message)
-  for (const home of homes) if (silent.includes(home.node)) errors.set(nameOf(home), `node ${home.node} is down`)
+  for (const current of currentDirectories)
+    if (silent.includes(current.node)) errors.set(nameOf(current), `node ${current.node} is down`)
   return moving.map(({ topic, partition }) => ({
     topic,
     partition,

@@ -12,7 +12,7 @@ import { electPreferred } from '../../kafka-client/admin/elections.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode } from '../../kafka-client/failure.js'
 import { findTopics, nameOf, type Partition } from '../../kafka-client/partitions.js'
-import type { Goal, Move, Place, Plan } from '../../planner/goal.js'
+import type { Goal, Move, MoveBlocker, NodeOrDirectory, Plan } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { copiedBytes } from '../../planner/outcome.js'
 import { planning } from '../../planner/plan.js'
@@ -24,18 +24,18 @@ import { asRepeatable, cancelMoves, needsItsMove } from './cancel.js'
 import { Claim } from './claim.js'
 import { awaitedNodes } from './move-state.js'
 import { Mover } from './mover.js'
-import type { Progress } from './progress.js'
+import type { MoveProgress } from './progress.js'
 import { type ClusterLayout, type ClusterPartition, readLayout } from './read-layout.js'
 import { DEFAULT_PARALLEL, DEFAULT_THROTTLE } from './settings.js'
-import { type Hindrance, hindranceTexts, partitionsText } from './texts.js'
+import { describeBlockers, partitionsText } from './texts.js'
 
 /**
  * Is called again whenever moves have ended, until the plan is empty. It may throw a Failure. If that has the code
  * BROKER_NOT_AVAILABLE and work has begun, the node is waited for.
  */
-export type PlanOf = (layout: ClusterLayout) => Plan
+export type Planner = (layout: ClusterLayout) => Plan
 /** It may also plan in slices. */
-export type AnyPlanOf = (layout: ClusterLayout) => Plan | Promise<Plan>
+export type AsyncPlanner = (layout: ClusterLayout) => Plan | Promise<Plan>
 
 export interface CarryOptions {
   /** Bytes per second for each node; null for no limit. */
@@ -43,13 +43,13 @@ export interface CarryOptions {
   readonly parallel?: number | undefined
   /** After the abort, no move starts. Those in progress continue with their throttles. */
   readonly signal?: AbortSignal | undefined
-  readonly onProgress?: ((progress: Progress) => void) | undefined
+  readonly onProgress?: ((progress: MoveProgress) => void) | undefined
   /** Gets sentences about what the user should know. */
   readonly onNote?: ((sentence: string) => void) | undefined
   /** The plan that the user has seen. By default it is the first one. */
   readonly agreed?: Plan | undefined
   /** Moves in progress that lead to one of these places, or wait for it, are cancelled. */
-  readonly leaving?: readonly Place[] | undefined
+  readonly leaving?: readonly NodeOrDirectory[] | undefined
   /** For a goal that shifts with the load: what is left after a few plans is no failure. */
   readonly isOptional?: boolean | undefined
   /** The partitions that get their preferred leaders at the end, besides those that have moved. */
@@ -60,7 +60,7 @@ export interface CarryOptions {
   readonly graceMs?: Millis | undefined
 }
 
-export interface Carried {
+export interface MoveTotals {
   readonly moves: number
   readonly copiedBytes: number
   readonly elections: number
@@ -77,7 +77,7 @@ const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
 /** All plans together may copy this much more than the user has agreed to. */
 const GROWTH = { factor: 1.25, bytes: 256 * 2 ** 20 }
 
-export async function carryOut(client: Client, planOf: AnyPlanOf, options: CarryOptions = {}): Promise<Carried> {
+export async function carryOut(client: Client, planOf: AsyncPlanner, options: CarryOptions = {}): Promise<MoveTotals> {
   const { throttle = DEFAULT_THROTTLE, parallel = DEFAULT_PARALLEL, signal, onProgress = () => {} } = options
   const { patienceMs = PATIENCE_MS, graceMs = GRACE_MS } = options
   const noted = new Map<string, Millis>()
@@ -87,10 +87,10 @@ export async function carryOut(client: Client, planOf: AnyPlanOf, options: Carry
     noted.set(sentence, now())
     options.onNote?.(sentence)
   }
-  const agreed = options.agreed ?? expectNoObstacles(await planOf(await readLayout(client)))
+  const agreed = options.agreed ?? expectNoBlockers(await planOf(await readLayout(client)))
   const claim = new Claim(client, throttle, note)
   const mover = new Mover(client, claim, { parallel, patienceMs, graceMs, signal, onProgress, note })
-  let carried: Carried
+  let carried: MoveTotals
   try {
     await claim.take()
     const leftMoves = await converge(client, planOf, mover, { ...options, agreed, patienceMs, graceMs, onNote: note })
@@ -106,9 +106,9 @@ export async function carryOut(client: Client, planOf: AnyPlanOf, options: Carry
 }
 
 /** Throws unless the plan can be carried out. A partition that is moving is no obstacle, because it is waited for. */
-export function expectNoObstacles(plan: Plan): Plan {
-  const obstacles = plan.obstacles.filter(({ reason }) => reason !== 'moving')
-  if (obstacles.length > 0) throw new Failure(`nothing was changed. ${hindranceTexts(obstacles).join(' ')}`)
+export function expectNoBlockers(plan: Plan): Plan {
+  const blockers = plan.blockers.filter(({ reason }) => reason !== 'moving')
+  if (blockers.length > 0) throw new Failure(`nothing was changed. ${describeBlockers(blockers).join(' ')}`)
   return plan
 }
 
@@ -123,7 +123,7 @@ async function leave(client: Client, claim: Claim, mover: Mover, note: (sentence
 type Settled = CarryOptions & Required<{ [K in 'agreed' | 'patienceMs' | 'graceMs' | 'onNote']: CarryOptions[K] & {} }>
 
 /** Plans and moves until the plan is empty. Resolves with the number of moves that are left. */
-async function converge(client: Client, planOf: AnyPlanOf, mover: Mover, options: Settled): Promise<number> {
+async function converge(client: Client, planOf: AsyncPlanner, mover: Mover, options: Settled): Promise<number> {
   const { signal, isOptional, onNote: note } = options
   let advancedAt = now()
   let budget: Budget | undefined
@@ -134,7 +134,7 @@ async function converge(client: Client, planOf: AnyPlanOf, mover: Mover, options
     budget ??= new Budget(options.agreed, layout)
     const moving = layout.partitions.filter(({ isMoving }) => isMoving)
     if (moving.length > 0) {
-      await mover.follow(await withoutFutile(client, moving, options))
+      await mover.follow(await cancelMovesToLeaving(client, moving, options))
       advancedAt = now()
       continue
     }
@@ -142,25 +142,25 @@ async function converge(client: Client, planOf: AnyPlanOf, mover: Mover, options
     let reasons = plan instanceof Failure ? [plan.message] : []
     let patienceMs = options.patienceMs
     if (!(plan instanceof Failure)) {
-      if (plan.moves.length + plan.obstacles.length === 0) return 0
+      if (plan.moves.length + plan.blockers.length === 0) return 0
       const isLast = plans === PLANS_MAX[isOptional ? 'optional' : 'required'] || partialPlans === PLANS_MAX.partial
       if (isLast || !budget.allows(plan.moves)) {
         if (isOptional) return plan.moves.length
         throw new Failure('the cluster has changed a lot since the plan was made. Run this again to see the rest.')
       }
       const doneBefore = mover.done.length
-      const hindrances: Hindrance[] = [...(await mover.run(plan.moves)), ...plan.obstacles]
+      const blockers: MoveBlocker[] = [...(await mover.run(plan.moves)), ...plan.blockers]
       budget.spend(mover.done.slice(doneBefore))
       if (mover.done.length > doneBefore) {
-        if (hindrances.length === 0) plans++
+        if (blockers.length === 0) plans++
         else partialPlans++
         advancedAt = now()
         continue
       }
-      reasons = hindranceTexts(hindrances)
-      if (hindrances.some(({ reason }) => reason === 'closed')) patienceMs = Math.min(patienceMs, options.graceMs)
+      reasons = describeBlockers(blockers)
+      if (blockers.some(({ reason }) => reason === 'closed')) patienceMs = Math.min(patienceMs, options.graceMs)
       // The moves were lost, cancelled or overtaken, so the next plan differs.
-      if (hindrances.length === 0) plans++
+      if (blockers.length === 0) plans++
     }
     if (reasons.length > 0 && now() - advancedAt >= patienceMs) throw new Failure(reasons.join(' '))
     for (const reason of reasons) note(`Waiting for up to ${Math.round(patienceMs / 1000)} s: ${reason}`)
@@ -168,7 +168,7 @@ async function converge(client: Client, planOf: AnyPlanOf, mover: Mover, options
   }
 }
 
-async function planOrAbsence(planOf: AnyPlanOf, layout: ClusterLayout): Promise<Plan | Failure> {
+async function planOrAbsence(planOf: AsyncPlanner, layout: ClusterLayout): Promise<Plan | Failure> {
   try {
     return await planOf(layout)
   } catch (error) {
@@ -186,10 +186,10 @@ class Budget {
   readonly #sizes: ReadonlyMap<string, number>
   #bytes: number
 
-  constructor({ moves, obstacles }: Plan, layout: ClusterLayout) {
+  constructor({ moves, blockers }: Plan, layout: ClusterLayout) {
     this.#sizes = new Map(moves.map(move => [nameOf(move), move.bytes]))
     // The agreed plan had to leave out the partitions that were moving.
-    const postponed = new Set(obstacles.map(nameOf))
+    const postponed = new Set(blockers.map(nameOf))
     const open = layout.partitions.filter(one => one.isMoving || postponed.has(nameOf(one)))
     const bytes = sum(moves.map(copiedBytes)) + sum(open.map(one => one.bytes * one.replicas.length))
     this.#bytes = allowedBytes(bytes)
@@ -209,8 +209,12 @@ class Budget {
 }
 
 /** Cancels the moves onto places that are leaving, which may never end. Resolves with the other partitions. */
-async function withoutFutile(client: Client, moving: readonly ClusterPartition[], { leaving = [], onNote }: Settled) {
-  const leadsThere = (state: ClusterPartition, { node, directory }: Place) => {
+async function cancelMovesToLeaving(
+  client: Client,
+  moving: readonly ClusterPartition[],
+  { leaving = [], onNote }: Settled,
+) {
+  const leadsThere = (state: ClusterPartition, { node, directory }: NodeOrDirectory) => {
     const isCopied = state.stored.some(one => one.node === node && one.isFuture)
     if (!isCopied && !awaitedNodes(state).includes(node)) return false
     return directory === undefined || directory === state.directories[state.replicas.indexOf(node)]

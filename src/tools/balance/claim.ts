@@ -22,7 +22,7 @@ import {
 } from '../../planner/throttles.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { readOptions, settleOptions } from './options.js'
-import { surveyOf } from './read-layout.js'
+import { startSurvey } from './read-layout.js'
 
 const DENIALS = [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
 
@@ -168,7 +168,7 @@ function settleLists(client: Client, topics: readonly string[], moves: ReadonlyM
 
 /** `overridden` are the nodes on which a user's rate applies instead. */
 async function settleRates(client: Client, nodes: readonly number[], cluster: ConfigMap, rate: number | null) {
-  const survey = surveyOf(client)
+  const survey = startSurvey(client)
   const settled: number[] = []
   const overridden = new Set<number>()
   await allFinished(

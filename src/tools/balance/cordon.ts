@@ -5,7 +5,7 @@ import { poll } from '../../base/retry.js'
 import { OPERATIONS } from '../../config/alter.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, suggestion } from '../../kafka-client/failure.js'
-import type { Place } from '../../planner/goal.js'
+import type { NodeOrDirectory } from '../../planner/goal.js'
 import type { Layout, NodeLayout } from '../../planner/layout.js'
 import { readOptions, settleOptions } from './options.js'
 import { readLayout } from './read-layout.js'
@@ -13,12 +13,12 @@ import { readLayout } from './read-layout.js'
 const CORDONED = 'cordoned.log.dirs'
 const APPLY_WAIT_MS = 5000
 
-export function placeText({ node, directory }: Place): string {
+export function placeText({ node, directory }: NodeOrDirectory): string {
   return directory === undefined ? `node ${node}` : `${directory} on node ${node}`
 }
 
 /** Checks that the places exist, and spells their directories as the nodes do. */
-export function knownPlaces({ nodes, partitions }: Layout, places: readonly Place[]): Place[] {
+export function knownPlaces({ nodes, partitions }: Layout, places: readonly NodeOrDirectory[]): NodeOrDirectory[] {
   return places.map(({ node: id, directory }) => {
     const node = nodes.find(one => one.id === id)
     if (node === undefined && !partitions.some(({ replicas }) => replicas.includes(id))) {
@@ -37,15 +37,19 @@ export function knownPlaces({ nodes, partitions }: Layout, places: readonly Plac
 }
 
 /** The online directories of a place that are not as wanted. An offline one does not tell, and gets no replicas. */
-export function directoriesToChange({ nodes }: Layout, { node, directory }: Place, isCordoned: boolean): string[] {
+export function directoriesToChange(
+  { nodes }: Layout,
+  { node, directory }: NodeOrDirectory,
+  isCordoned: boolean,
+): string[] {
   const all = nodes.find(({ id }) => id === node)?.directories ?? []
   const chosen = all.filter(({ path, isOnline }) => isOnline && (directory ?? path) === path)
   return chosen.filter(one => one.isCordoned !== isCordoned).map(({ path }) => path)
 }
 
 /** Resolves with false, and changes nothing, if the node cannot cordon, as before Kafka 4.3. */
-export async function cordon(client: Client, node: NodeLayout, place: Place): Promise<boolean> {
-  const before = await cordonsOf(client, node)
+export async function cordon(client: Client, node: NodeLayout, place: NodeOrDirectory): Promise<boolean> {
+  const before = await readCordons(client, node)
   if (before === null) return false
   const { entries, own, entryOf } = before
   const isWhole = place.directory === undefined || entries.includes('*')
@@ -62,8 +66,13 @@ export async function cordon(client: Client, node: NodeLayout, place: Place): Pr
 }
 
 /** Resolves with whether the place was cordoned. */
-export async function uncordon(client: Client, node: NodeLayout, place: Place, isDryRun: boolean): Promise<boolean> {
-  const before = await cordonsOf(client, node)
+export async function uncordon(
+  client: Client,
+  node: NodeLayout,
+  place: NodeOrDirectory,
+  isDryRun: boolean,
+): Promise<boolean> {
+  const before = await readCordons(client, node)
   if (before === null) return false
   const { entries, own, all, entryOf } = before
   const cordoned = entries.includes('*') ? all : entries
@@ -73,13 +82,13 @@ export async function uncordon(client: Client, node: NodeLayout, place: Place, i
   if (!isCordoned || isDryRun) return isCordoned
   await write(client, node, rest.length > 0 ? rest.join() : null)
   // Only an empty value overrides one in the node's file.
-  if (rest.length === 0 && (await cordonsOf(client, node))!.entries.length > 0) await write(client, node, '')
+  if (rest.length === 0 && (await readCordons(client, node))!.entries.length > 0) await write(client, node, '')
   await takesEffect(client, place, false)
   return true
 }
 
 /** The option names directories as `log.dirs` does, whereas the layout has their absolute paths in the same order. */
-async function cordonsOf(client: Client, { id, directories }: NodeLayout) {
+async function readCordons(client: Client, { id, directories }: NodeLayout) {
   const options = await client.retrying(() => readOptions(client, 'node', [`${id}`], [CORDONED, 'log.dirs', 'log.dir']))
   const { effective, own } = options.get(`${id}`)!
   if (!effective.has(CORDONED)) return null
@@ -98,7 +107,7 @@ function write(client: Client, { id }: NodeLayout, value: string | null): Promis
   )
 }
 
-function takesEffect(client: Client, place: Place, isCordoned: boolean): Promise<boolean> {
+function takesEffect(client: Client, place: NodeOrDirectory, isCordoned: boolean): Promise<boolean> {
   const isDone = async () => directoriesToChange(await readLayout(client, []), place, isCordoned).length === 0
   return poll(APPLY_WAIT_MS, 100, isDone)
 }

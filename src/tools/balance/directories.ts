@@ -5,9 +5,9 @@ import { groupBy } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { type Failure, refusal } from '../../kafka-client/failure.js'
 import { byTopic, nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
-import { surveyOf } from './read-layout.js'
+import { startSurvey } from './read-layout.js'
 
-export interface Destination extends TopicPartition {
+export interface TargetDirectory extends TopicPartition {
   readonly node: number
   readonly directory: string
 }
@@ -23,8 +23,8 @@ const ACCEPTED: readonly number[] = [
  * Tells nodes in which directories replicas belong. Naming the present directory cancels a move. Resolves with the
  * refusals by `nameOf` their partitions, and with the nodes that did not respond.
  */
-export async function sendToDirectories(client: Client, destinations: readonly Destination[]) {
-  const survey = surveyOf(client)
+export async function sendToDirectories(client: Client, destinations: readonly TargetDirectory[]) {
+  const survey = startSurvey(client)
   const refusals = new Map<string, Failure>()
   const silent: number[] = []
   await allFinished(

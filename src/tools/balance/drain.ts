@@ -4,16 +4,16 @@ import { unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
-import type { Goal, Place } from '../../planner/goal.js'
+import type { Goal, NodeOrDirectory } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { plan } from '../../planner/plan.js'
 import {
-  type AnyPlanOf,
-  type Carried,
+  type AsyncPlanner,
   type CarryOptions,
   carryOut,
-  expectNoObstacles,
-  type PlanOf,
+  expectNoBlockers,
+  type MoveTotals,
+  type Planner,
   planInSlices,
 } from './carry-out.js'
 import { cordon, directoriesToChange, knownPlaces, placeText } from './cordon.js'
@@ -24,26 +24,30 @@ import { partitionsText } from './texts.js'
 const PROBE_TOPIC = '0-ottla-probe-of-permissions'
 const CHECKS_MAX = 5
 
-export function drainPlan(places: readonly Place[]): PlanOf {
+export function drainPlan(places: readonly NodeOrDirectory[]): Planner {
   return layout => plan(layout, drainGoal(layout, places))
 }
 
-export function drainGoal(layout: Layout, places: readonly Place[]): Goal {
+export function drainGoal(layout: Layout, places: readonly NodeOrDirectory[]): Goal {
   return { leaving: withFailedSiblings(layout, knownPlaces(layout, places)) }
 }
 
 /** The places that `drain` would cordon. */
-export function placesToCordon(layout: Layout, places: readonly Place[]): Place[] {
+export function placesToCordon(layout: Layout, places: readonly NodeOrDirectory[]): NodeOrDirectory[] {
   return knownPlaces(layout, places).filter(place => directoriesToChange(layout, place, true).length > 0)
 }
 
 /** Resolves only when the places have no replica of any topic. They stay cordoned. */
-export async function drain(client: Client, given: readonly Place[], options: CarryOptions = {}): Promise<Carried> {
+export async function drain(
+  client: Client,
+  given: readonly NodeOrDirectory[],
+  options: CarryOptions = {},
+): Promise<MoveTotals> {
   const layout = await readLayout(client)
   const leaving = knownPlaces(layout, given)
-  const planOf: AnyPlanOf = current => planInSlices(current, drainGoal(current, leaving), options.signal)
+  const planOf: AsyncPlanner = current => planInSlices(current, drainGoal(current, leaving), options.signal)
   await expectAllVisible(client, layout, leaving)
-  const agreed = options.agreed ?? expectNoObstacles(await planOf(layout))
+  const agreed = options.agreed ?? expectNoBlockers(await planOf(layout))
   for (const place of leaving) {
     const node = layout.nodes.find(({ id }) => id === place.node)
     if (node?.isUp && directoriesToChange(layout, place, true).length === 0) continue
@@ -62,7 +66,7 @@ export async function drain(client: Client, given: readonly Place[], options: Ca
 }
 
 /** A node does not tell which of its offline directories has a replica, so they are drained together. */
-function withFailedSiblings({ nodes }: Layout, places: readonly Place[]): Place[] {
+function withFailedSiblings({ nodes }: Layout, places: readonly NodeOrDirectory[]): NodeOrDirectory[] {
   return places.flatMap(place => {
     const failed = nodes.find(({ id }) => id === place.node)?.directories.filter(({ isOnline }) => !isOnline) ?? []
     const isFailed = failed.some(({ path }) => path === place.directory)
@@ -70,18 +74,22 @@ function withFailedSiblings({ nodes }: Layout, places: readonly Place[]): Place[
   })
 }
 
-function isIn(places: readonly Place[], log: { readonly node: number; readonly directory: string }): boolean {
+function isIn(places: readonly NodeOrDirectory[], log: { readonly node: number; readonly directory: string }): boolean {
   return places.some(({ node, directory = log.directory }) => node === log.node && directory === log.directory)
 }
 
 /** Rejects if the places may have replicas of topics that the user may not see, and so cannot move. */
-export async function expectAllVisible(client: Client, layout: ClusterLayout, places: readonly Place[]): Promise<void> {
-  const isUnreadable = ({ node, directory }: Place) => {
+export async function expectAllVisible(
+  client: Client,
+  layout: ClusterLayout,
+  places: readonly NodeOrDirectory[],
+): Promise<void> {
+  const isUnreadable = ({ node, directory }: NodeOrDirectory) => {
     const { isUp = false, directories = [] } = layout.nodes.find(({ id }) => id === node) ?? {}
     return !isUp || directories.some(({ path, isOnline }) => !isOnline && (directory ?? path) === path)
   }
   const isBlind = places.some(isUnreadable)
-  const suspects = unique(layout.strangers.filter(log => isBlind || isIn(places, log)).map(({ topic }) => topic))
+  const suspects = unique(layout.unlistedLogs.filter(log => isBlind || isIn(places, log)).map(({ topic }) => topic))
   if (!(await isAnyHidden(client, isBlind ? [...suspects, PROBE_TOPIC] : suspects))) return
   const there = `${places.map(placeText).join(', ')} ${isBlind ? 'may have' : 'has'} replicas`
   throw new Failure(`${there} of topics that this user may not see. Draining needs Describe on all topics.`)
@@ -95,20 +103,25 @@ export async function isAnyHidden(client: Client, names: readonly string[]): Pro
 }
 
 /** Waits until the nodes have dropped their logs. Resolves with false if there is more to move. */
-async function isEmpty(client: Client, places: readonly Place[], planOf: AnyPlanOf, signal: AbortSignal | undefined) {
-  let left: ClusterLayout['strangers'] = []
+async function isEmpty(
+  client: Client,
+  places: readonly NodeOrDirectory[],
+  planOf: AsyncPlanner,
+  signal: AbortSignal | undefined,
+) {
+  let left: ClusterLayout['unlistedLogs'] = []
   let hasWork = false
   await poll(client.timeoutMs, 200, async () => {
     signal?.throwIfAborted()
     const layout = await readLayout(client)
     await expectAllVisible(client, layout, places)
-    const { moves, obstacles } = await planOf(layout)
+    const { moves, blockers } = await planOf(layout)
     const isRemoving = layout.partitions.some(one => places.some(({ node }) => one.removing.includes(node)))
-    hasWork = moves.length + obstacles.length > 0 || isRemoving
+    hasWork = moves.length + blockers.length > 0 || isRemoving
     const logs = layout.partitions.flatMap(({ topic, partition, stored }) =>
       stored.filter(log => isIn(places, log)).map(log => ({ topic, partition, ...log })),
     )
-    left = [...logs, ...layout.strangers.filter(log => isIn(places, log))]
+    left = [...logs, ...layout.unlistedLogs.filter(log => isIn(places, log))]
     return hasWork || left.length === 0
   })
   if (hasWork || left.length === 0) return !hasWork

@@ -13,7 +13,7 @@ const NAMED_MAX = 3
 const REMEDY = 'Add a node or a disk, free some space, or shorten the (local) retention.'
 
 /** Returns sentences about the state after the plan. Plans again without a rule to learn whether that is in the way. */
-export function* shortfalls(before: Layout, { moves }: Plan, goal: Goal): Steps<string[]> {
+export function* findImbalanceReasons(before: Layout, { moves }: Plan, goal: Goal): Steps<string[]> {
   if (goal.evens !== 'all') return []
   const { fullPercent = FULL_PERCENT } = goal
   const after = yield* applying(before, moves)
@@ -34,7 +34,7 @@ export function* shortfalls(before: Layout, { moves }: Plan, goal: Goal): Steps<
     .filter(node => node.directories.some(one => usedPercent(one) > fullPercent - HEADROOM_PERCENT))
     .map(({ id }) => id)
   // Other nodes may gain too, as a side effect.
-  const cramped = targetsOf(unlimited).filter(id => overfilled.includes(id))
+  const cramped = findGainingNodes(unlimited).filter(id => overfilled.includes(id))
   if (cramped.length > 0) {
     const limit = `disks are filled only to ${fullPercent - HEADROOM_PERCENT} %`
     texts.push(`There is no room for an even share on ${nodesText(cramped)}, because ${limit}.`)
@@ -42,7 +42,7 @@ export function* shortfalls(before: Layout, { moves }: Plan, goal: Goal): Steps<
   if (texts.length > 0) return [...texts, REMEDY]
   if (unique(after.nodes.map(({ rack }) => rack)).length < 2) return []
   const rackless = yield* planning({ ...roomy, nodes: roomy.nodes.map(node => ({ ...node, rack: null })) }, goal)
-  const light = targetsOf(rackless)
+  const light = findGainingNodes(rackless)
   if (light.length === 0) return []
   return [`Replicas stay on different racks, which leaves less than an even share on ${nodesText(light)}.`]
 }
@@ -61,7 +61,7 @@ function withRoom(node: NodeLayout): NodeLayout {
 }
 
 /** The nodes that gain from a plan. A trade of replicas counts only for the node that gets more bytes. */
-function targetsOf({ moves }: Plan): number[] {
+function findGainingNodes({ moves }: Plan): number[] {
   const gains = new Map<number, number>()
   const add = (node: number, amount: number) => gains.set(node, (gains.get(node) ?? 0) + amount)
   for (const move of moves) {

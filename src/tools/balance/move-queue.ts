@@ -1,8 +1,7 @@
 import { groupBy } from '../../base/lists.js'
-import type { Move } from '../../planner/goal.js'
+import type { BlockReason, Move, MoveBlocker } from '../../planner/goal.js'
 import { copiedBytes } from '../../planner/outcome.js'
-import { copiesOf, EMPTY_MOVES_MAX, type Hold, INSTANT_MOVES_MAX, kindOfMove } from '../../planner/schedule.js'
-import type { Hindrance } from './texts.js'
+import { copiesOf, EMPTY_MOVES_MAX, INSTANT_MOVES_MAX, kindOfMove } from '../../planner/schedule.js'
 
 /** For each move that may run, the schedule chooses among this many. */
 const CHOICES = 4
@@ -12,7 +11,7 @@ export class MoveQueue {
   /** What the moves will copy, by the sizes in the plan. */
   bytes = 0
   readonly #waiting = { instant: new Set<Move>(), empty: new Set<Move>(), copying: new Set<Move>() }
-  readonly #held = new Map<Move, Hold>()
+  readonly #blocked = new Map<Move, BlockReason>()
 
   /** Takes turns between the routes of the moves, so that the first ones are spread over the nodes. */
   constructor(moves: readonly Move[]) {
@@ -26,16 +25,16 @@ export class MoveQueue {
 
   get length(): number {
     const { instant, empty, copying } = this.#waiting
-    return instant.size + empty.size + copying.size + this.#held.size
+    return instant.size + empty.size + copying.size + this.#blocked.size
   }
 
   /** Whether all moves that are left are held. */
   get isStuck(): boolean {
-    return this.length === this.#held.size
+    return this.length === this.#blocked.size
   }
 
-  get hindrances(): Hindrance[] {
-    return [...this.#held].map(([{ topic, partition }, reason]) => ({ topic, partition, reason }))
+  get blockers(): MoveBlocker[] {
+    return [...this.#blocked].map(([{ topic, partition }, reason]) => ({ topic, partition, reason }))
   }
 
   /** The moves that should start next. */
@@ -49,16 +48,16 @@ export class MoveQueue {
   }
 
   /** Removes the moves that have started, and puts those that are held aside. */
-  settle(started: readonly Move[], held: ReadonlyMap<Move, Hold>): void {
-    for (const move of [...started, ...held.keys()]) this.#waiting[kindOfMove(move)].delete(move)
+  settle(started: readonly Move[], blocked: ReadonlyMap<Move, BlockReason>): void {
+    for (const move of [...started, ...blocked.keys()]) this.#waiting[kindOfMove(move)].delete(move)
     for (const move of started) this.bytes -= copiedBytes(move)
-    for (const [move, hold] of held) this.#held.set(move, hold)
+    for (const [move, blockReason] of blocked) this.#blocked.set(move, blockReason)
   }
 
   /** Puts the held moves at the end of the queue. */
-  retryHeld(): void {
-    for (const move of this.#held.keys()) this.#waiting[kindOfMove(move)].add(move)
-    this.#held.clear()
+  retryBlocked(): void {
+    for (const move of this.#blocked.keys()) this.#waiting[kindOfMove(move)].add(move)
+    this.#blocked.clear()
   }
 }
 

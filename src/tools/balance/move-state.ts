@@ -3,11 +3,11 @@ import { sum, unique } from '../../base/lists.js'
 import type { Move } from '../../planner/goal.js'
 import type { NodeLayout } from '../../planner/layout.js'
 import { copiesOf } from '../../planner/schedule.js'
-import type { Destination } from './directories.js'
+import type { TargetDirectory } from './directories.js'
 import type { ClusterPartition } from './read-layout.js'
 
 /** The move that a partition is making. */
-export function moveOf(state: ClusterPartition): Move {
+export function moveInProgress(state: ClusterPartition): Move {
   const { topic, partition, bytes, replicas, adding, removing, stored } = state
   const from = [...replicas.filter(id => !adding.includes(id)), ...removing]
   const directories = replicas.map(id => stored.find(one => one.node === id && one.isFuture)?.directory ?? null)
@@ -23,7 +23,7 @@ export function awaitedNodes({ replicas, adding, removing, isr }: ClusterPartiti
   return (adding.length < removing.length ? replicas : adding).filter(id => !isr.includes(id))
 }
 
-export function bytesOf(move: Move, state: ClusterPartition): { copiedBytes: number; totalBytes: number } {
+export function countCopiedBytes(move: Move, state: ClusterPartition): { copiedBytes: number; totalBytes: number } {
   const copies = copiesOf(move).map(({ node, directory }) => {
     const logs = state.stored.filter(one => one.node === node && (directory ?? one.directory) === one.directory)
     const log = logs.find(({ isFuture }) => !isFuture)
@@ -33,7 +33,7 @@ export function bytesOf(move: Move, state: ClusterPartition): { copiedBytes: num
 }
 
 /** The replicas of a move that are not in their directories yet. */
-export function destinationsOf(move: Move, state: ClusterPartition): Destination[] {
+export function pendingDirectories(move: Move, state: ClusterPartition): TargetDirectory[] {
   const { topic, partition } = move
   return copiesOf(move).flatMap(({ node, directory }) => {
     const isThere = state.stored.some(one => one.node === node && one.directory === directory && !one.isFuture)
@@ -42,8 +42,12 @@ export function destinationsOf(move: Move, state: ClusterPartition): Destination
 }
 
 /** Why a move cannot advance; null if it can. */
-export function blockOf(move: Move, state: ClusterPartition, nodes: ReadonlyMap<number, NodeLayout>): string | null {
-  const destinations = destinationsOf(move, state)
+export function explainBlockedMove(
+  move: Move,
+  state: ClusterPartition,
+  nodes: ReadonlyMap<number, NodeLayout>,
+): string | null {
+  const destinations = pendingDirectories(move, state)
   for (const id of unique([...awaitedNodes(state), ...destinations.map(({ node }) => node)])) {
     const node = nodes.get(id)
     if (!node?.isUp) return `node ${id} is down`

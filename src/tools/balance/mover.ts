@@ -6,7 +6,7 @@ import { reassign } from '../../kafka-client/admin/reassignments.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, isTemporary, refusal, Status } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
-import type { Move } from '../../planner/goal.js'
+import type { Move, MoveBlocker } from '../../planner/goal.js'
 import { expectSafeMove } from '../../planner/invariants.js'
 import { copiedBytes } from '../../planner/outcome.js'
 import { schedule } from '../../planner/schedule.js'
@@ -15,23 +15,29 @@ import { now } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { cancelMoves } from './cancel.js'
 import type { Claim } from './claim.js'
-import { type Destination, sendToDirectories } from './directories.js'
+import { sendToDirectories, type TargetDirectory } from './directories.js'
 import { MoveQueue } from './move-queue.js'
-import { blockOf, bytesOf, destinationsOf, isReassigning, moveOf } from './move-state.js'
-import { Meter, type Progress } from './progress.js'
+import {
+  countCopiedBytes,
+  explainBlockedMove,
+  isReassigning,
+  moveInProgress,
+  pendingDirectories,
+} from './move-state.js'
+import { type MoveProgress, ProgressMeter } from './progress.js'
 import { type ClusterLayout, type ClusterPartition, readLayout } from './read-layout.js'
-import { type Hindrance, partitionsText } from './texts.js'
+import { partitionsText } from './texts.js'
 
 export interface MoverOptions {
   readonly parallel: number
   readonly patienceMs: Millis
   readonly graceMs: Millis
   readonly signal: AbortSignal | undefined
-  onProgress(progress: Progress): void
+  onProgress(progress: MoveProgress): void
   note(sentence: string): void
 }
 
-interface Flight {
+interface RunningMove {
   readonly move: Move
   /** `unsure`: the response to our request was lost. `found`: the move was in progress before. */
   origin: 'own' | 'unsure' | 'found'
@@ -58,8 +64,8 @@ export class Mover {
   readonly #client: Client
   readonly #claim: Claim
   readonly #options: MoverOptions
-  readonly #meter = new Meter()
-  readonly #flights = new Map<string, Flight>()
+  readonly #meter = new ProgressMeter()
+  readonly #runningMoves = new Map<string, RunningMove>()
   #queue = new MoveQueue([])
   /** Ends the work when the moves in progress have ended. */
   #failure: Failure | null = null
@@ -71,17 +77,17 @@ export class Mover {
   }
 
   get runningCount(): number {
-    return this.#flights.size
+    return this.#runningMoves.size
   }
 
   /** Waits for the partitions, which are moving already. */
   async follow(partitions: readonly ClusterPartition[]): Promise<void> {
-    for (const state of partitions) this.#track(moveOf(state), state, 'found')
+    for (const state of partitions) this.#track(moveInProgress(state), state, 'found')
     await this.run([])
   }
 
   /** Resolves with the moves that could not start while no other was in progress. */
-  async run(moves: readonly Move[]): Promise<Hindrance[]> {
+  async run(moves: readonly Move[]): Promise<MoveBlocker[]> {
     this.#queue = new MoveQueue(moves)
     this.#meter.restart()
     let respondedAt = now()
@@ -93,8 +99,8 @@ export class Mover {
       } catch (error) {
         if (!mayPass(error) || now() - respondedAt > 2 * this.#client.timeoutMs) throw error
       }
-      if (this.#flights.size === 0 && this.#failure !== null) throw this.#failure
-      if (this.#flights.size === 0 && this.#queue.isStuck) return this.#queue.hindrances
+      if (this.#runningMoves.size === 0 && this.#failure !== null) throw this.#failure
+      if (this.#runningMoves.size === 0 && this.#queue.isStuck) return this.#queue.blockers
       await pause(backOffMs(BACK_OFF, idleSteps), this.#options.signal)
     }
   }
@@ -105,30 +111,30 @@ export class Mover {
     if (standing === 'held') return
     this.isReplaced = standing === 'replaced'
     if (this.isReplaced) throw new Failure('another command has taken over, and finishes the moves in progress')
-    const own = [...this.#flights.values()].filter(({ origin }) => origin !== 'found').map(({ move }) => move)
+    const own = [...this.#runningMoves.values()].filter(({ origin }) => origin !== 'found').map(({ move }) => move)
     await cancelMoves(this.#client, (await readLayout(this.#client, own)).partitions)
-    this.#flights.clear()
+    this.#runningMoves.clear()
     throw new Failure('cancelled by `ottla cluster cancel`')
   }
 
   /** Resolves with whether a move has started, has ended or was put aside. */
   async #step(): Promise<boolean> {
     const { parallel, signal } = this.#options
-    const running = () => [...this.#flights.values()].map(({ move }) => move)
+    const running = () => [...this.#runningMoves.values()].map(({ move }) => move)
     const [before, next] = [running(), this.#failure === null ? this.#queue.next(parallel) : []]
     const layout = await readLayout(this.#client, [...before, ...next])
     await this.expectClaim()
     const states = new Map(layout.partitions.map(state => [nameOf(state), state]))
-    for (const [name, flight] of this.#flights) this.#observe(flight, states.get(name), layout)
+    for (const [name, running] of this.#runningMoves) this.#observe(running, states.get(name), layout)
     await this.#watchBlocked(layout)
-    const hasEnded = this.#flights.size < before.length
-    if (hasEnded) this.#queue.retryHeld()
+    const hasEnded = this.#runningMoves.size < before.length
+    if (hasEnded) this.#queue.retryBlocked()
     // While a move is missing, somebody may be cancelling all of them.
-    const isInDoubt = [...this.#flights.values()].some(one => one.missingSince !== null && one.origin === 'own')
+    const isInDoubt = [...this.#runningMoves.values()].some(one => one.missingSince !== null && one.origin === 'own')
     const mayStart = this.#failure === null && !isInDoubt
-    const { start, held } = schedule(layout, mayStart ? next : [], running(), parallel)
+    const { start, blocked } = schedule(layout, mayStart ? next : [], running(), parallel)
     const stateOf = (move: Move) => states.get(nameOf(move))!
-    const throttled = [...this.#flights.values()]
+    const throttled = [...this.#runningMoves.values()]
       .filter(({ move, origin }) => origin !== 'found' || this.#claim.hasInherited(move))
       .map(({ move }) => move)
     const nodes = layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id)
@@ -137,42 +143,42 @@ export class Mover {
     // A move between directories is in no list, and the rate applies to all of them.
     if (layout.partitions.some(({ stored }) => stored.some(({ isFuture }) => isFuture))) await this.#claim.limit(nodes)
     signal?.throwIfAborted()
-    this.#queue.settle(start, held)
+    this.#queue.settle(start, blocked)
     await this.#launch(start.map(move => this.#track(move, stateOf(move), 'unsure')))
     this.#report()
-    return hasEnded || start.length + held.size > 0
+    return hasEnded || start.length + blocked.size > 0
   }
 
-  #track(move: Move, state: ClusterPartition, origin: Flight['origin']): Flight {
-    const flight = { move, origin, state, hadFuture: false, missingSince: null, blockedSince: null }
-    this.#flights.set(nameOf(move), flight)
-    return flight
+  #track(move: Move, state: ClusterPartition, origin: RunningMove['origin']): RunningMove {
+    const running = { move, origin, state, hadFuture: false, missingSince: null, blockedSince: null }
+    this.#runningMoves.set(nameOf(move), running)
+    return running
   }
 
-  #observe(flight: Flight, state: ClusterPartition | undefined, { nodes }: ClusterLayout): void {
-    const { move, origin } = flight
-    const end = () => void this.#flights.delete(nameOf(move))
-    if (state === undefined || state.topicId !== flight.state.topicId) return end()
-    flight.state = state
+  #observe(running: RunningMove, state: ClusterPartition | undefined, { nodes }: ClusterLayout): void {
+    const { move, origin } = running
+    const end = () => void this.#runningMoves.delete(nameOf(move))
+    if (state === undefined || state.topicId !== running.state.topicId) return end()
+    running.state = state
     const isOnCourse = state.replicas.join() === move.to.join()
-    const destinations = destinationsOf(move, state)
+    const destinations = pendingDirectories(move, state)
     if (isOnCourse && !isReassigning(state) && destinations.length === 0) {
       this.done.push(move)
-      this.doneBytes += bytesOf(move, state).totalBytes
+      this.doneBytes += countCopiedBytes(move, state).totalBytes
       return end()
     }
     const hasFuture = destinations.some(one => isCopiedTo(one, state))
-    const isBlocked = blockOf(move, state, new Map(nodes.map(node => [node.id, node]))) !== null
-    const hasLostFuture = destinations.length > 0 && !hasFuture && (flight.hadFuture || origin === 'found')
-    flight.hadFuture ||= hasFuture
+    const isBlocked = explainBlockedMove(move, state, new Map(nodes.map(node => [node.id, node]))) !== null
+    const hasLostFuture = destinations.length > 0 && !hasFuture && (running.hadFuture || origin === 'found')
+    running.hadFuture ||= hasFuture
     if (isOnCourse && (isReassigning(state) || isBlocked || !hasLostFuture)) {
-      flight.missingSince = null
-      if (origin === 'unsure') flight.origin = 'own'
+      running.missingSince = null
+      if (origin === 'unsure') running.origin = 'own'
       return
     }
     // The metadata of a broker may be behind the controller's, but the list of reassignments is not.
-    flight.missingSince ??= now()
-    if (!isReassigning(state) && now() - flight.missingSince < this.#options.graceMs) return
+    running.missingSince ??= now()
+    if (!isReassigning(state) && now() - running.missingSince < this.#options.graceMs) return
     end()
     if (origin !== 'own') return
     this.#fail(new Failure(`somebody else has cancelled or changed the move of ${nameOf(move)}`))
@@ -181,14 +187,16 @@ export class Mover {
   /** Tells why moves do not advance, and gives up on them after `patienceMs`. */
   async #watchBlocked({ nodes }: ClusterLayout): Promise<void> {
     const byId = new Map(nodes.map(node => [node.id, node]))
-    for (const [block, flights] of groupBy(this.#flights.values(), one => blockOf(one.move, one.state, byId))) {
-      const isNew = flights.every(({ blockedSince }) => blockedSince === null)
-      for (const flight of flights) flight.blockedSince = block === null ? null : (flight.blockedSince ?? now())
+    for (const [block, runningMoves] of groupBy(this.#runningMoves.values(), one =>
+      explainBlockedMove(one.move, one.state, byId),
+    )) {
+      const isNew = runningMoves.every(({ blockedSince }) => blockedSince === null)
+      for (const running of runningMoves) running.blockedSince = block === null ? null : (running.blockedSince ?? now())
       if (block === null) continue
       const { patienceMs, note } = this.#options
-      const stuck = `${partitionsText(flights.map(({ move }) => move))} cannot move on, because ${block}`
+      const stuck = `${partitionsText(runningMoves.map(({ move }) => move))} cannot move on, because ${block}`
       if (isNew) note(`${stuck}. Waiting for up to ${Math.round(patienceMs / 1000)} s.`)
-      const expired = flights.filter(({ blockedSince }) => now() - blockedSince! >= patienceMs)
+      const expired = runningMoves.filter(({ blockedSince }) => now() - blockedSince! >= patienceMs)
       if (expired.length === 0) continue
       const own = expired.filter(({ origin }) => origin !== 'found').map(({ state }) => state)
       const cancellations = await cancelMoves(this.#client, own)
@@ -196,16 +204,16 @@ export class Mover {
         throw new Failure(`${stuck}. Repair that, or run \`ottla cluster cancel\`.`)
       }
       note(`Cancelled the moves of ${partitionsText(own)}, because ${block}.`)
-      for (const state of own) this.#flights.delete(nameOf(state))
+      for (const state of own) this.#runningMoves.delete(nameOf(state))
     }
   }
 
   /** Directories come first, so that new replicas are created in them. They are repeated until the nodes comply. */
-  async #launch(starting: readonly Flight[]): Promise<void> {
+  async #launch(starting: readonly RunningMove[]): Promise<void> {
     for (const { move, state } of starting) expectSafeMove(move, state)
-    const steered = [...this.#flights.values()].filter(one => one.origin !== 'found' && !one.hadFuture)
+    const steered = [...this.#runningMoves.values()].filter(one => one.origin !== 'found' && !one.hadFuture)
     const destinations = steered.flatMap(({ move, state, blockedSince, missingSince }) =>
-      blockedSince === null && missingSince === null ? destinationsOf(move, state) : [],
+      blockedSince === null && missingSince === null ? pendingDirectories(move, state) : [],
     )
     const { refusals } = await sendToDirectories(this.#client, destinations)
     for (const [name, failure] of refusals) this.#drop(name, failure)
@@ -218,7 +226,7 @@ export class Mover {
       const hint = /cordoned/.test(message) ? ' Kafka also refuses to keep a replica there: drain or uncordon it.' : ''
       this.#drop(name, isGone ? null : new Failure(message + hint))
     }
-    for (const flight of starting) flight.origin = 'own'
+    for (const running of starting) running.origin = 'own'
   }
 
   async #reassign(changes: readonly (TopicPartition & { readonly replicas: readonly number[] })[]) {
@@ -231,34 +239,35 @@ export class Mover {
   }
 
   #drop(name: string, failure: Failure | null): void {
-    this.#flights.delete(name)
+    this.#runningMoves.delete(name)
     if (failure !== null) this.#fail(failure)
   }
 
   #fail(failure: Failure): void {
-    if (this.#failure === null && this.#flights.size > 0) {
+    if (this.#failure === null && this.#runningMoves.size > 0) {
       this.#options.note(`Starting no more moves: ${failure.message}`)
     }
     this.#failure ??= failure
   }
 
   #report(): void {
-    const flights = [...this.#flights.values()]
-    const bytes = flights.map(({ move, state }) => bytesOf(move, state))
+    const runningMoves = [...this.#runningMoves.values()]
+    const bytes = runningMoves.map(({ move, state }) => countCopiedBytes(move, state))
     const counts = {
       doneMoves: this.done.length,
-      runningMoves: flights.length,
-      totalMoves: this.done.length + flights.length + this.#queue.length,
+      runningMoves: runningMoves.length,
+      totalMoves: this.done.length + runningMoves.length + this.#queue.length,
       copiedBytes: this.doneBytes + sum(bytes.map(one => one.copiedBytes)),
       totalBytes: this.doneBytes + sum(bytes.map(one => one.totalBytes)) + this.#queue.bytes,
     }
     const { progress, trend } = this.#meter.measure(counts, now())
-    if (trend !== null && flights.every(({ blockedSince }) => blockedSince === null)) this.#options.note(TRENDS[trend])
+    if (trend !== null && runningMoves.every(({ blockedSince }) => blockedSince === null))
+      this.#options.note(TRENDS[trend])
     this.#options.onProgress(progress)
   }
 }
 
-function isCopiedTo({ node, directory }: Destination, { stored }: ClusterPartition): boolean {
+function isCopiedTo({ node, directory }: TargetDirectory, { stored }: ClusterPartition): boolean {
   return stored.some(one => one.node === node && one.directory === directory && one.isFuture)
 }
 

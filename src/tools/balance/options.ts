@@ -19,7 +19,7 @@ type Scope = keyof typeof SCOPES
 const RESOURCES_PER_REQUEST = 500
 const HIDDEN: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
 
-export interface Options {
+export interface ResourceOptions {
   /** The values in force, wherever they come from. */
   readonly effective: ConfigMap
   /** The dynamic options of the resource itself. */
@@ -32,7 +32,7 @@ export interface Options {
  */
 export async function readOptions(client: Client, scope: Scope, names: readonly string[], keys: readonly string[]) {
   const { resourceType, source } = SCOPES[scope]
-  const found = new Map<string, Options>()
+  const found = new Map<string, ResourceOptions>()
   for (const batch of batches(names, RESOURCES_PER_REQUEST)) {
     const resources = batch.map(resourceName => ({ resourceType, resourceName, configurationKeys: keys }))
     for (const result of (await senderFor(client, scope, batch)(DescribeConfigs, { resources })).results) {

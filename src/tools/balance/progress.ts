@@ -1,6 +1,6 @@
 import type { Millis } from '../../runtime/ports.js'
 
-export interface Progress {
+export interface MoveProgress {
   readonly doneMoves: number
   readonly runningMoves: number
   readonly totalMoves: number
@@ -12,14 +12,14 @@ export interface Progress {
   readonly remainingMs: Millis | null
 }
 
-type Counts = Omit<Progress, 'bytesPerSecond' | 'remainingMs'>
+type Counts = Omit<MoveProgress, 'bytesPerSecond' | 'remainingMs'>
 
 /** Brokers measure a throttle over 11 seconds, and may copy the bytes of all of them at once. */
 const WINDOW_MS = 30_000
 const WINDOW_MS_MIN = 1000
 
 /** Derives the rate and the remaining time from the counts of the last WINDOW_MS. */
-export class Meter {
+export class ProgressMeter {
   #samples: (Counts & { readonly at: Millis })[] = []
 
   /** Forgets the past, after the amount of work has changed. */
@@ -28,7 +28,7 @@ export class Meter {
   }
 
   /** `trend` is `stalled` if nothing was copied in a whole window, and `outrun` if more was written than copied. */
-  measure(counts: Counts, at: Millis): { progress: Progress; trend: 'stalled' | 'outrun' | null } {
+  measure(counts: Counts, at: Millis): { progress: MoveProgress; trend: 'stalled' | 'outrun' | null } {
     this.#samples.push({ ...counts, at })
     while (this.#samples.length > 2 && this.#samples[1]!.at <= at - WINDOW_MS) this.#samples.shift()
     const first = this.#samples[0]!

@@ -16,7 +16,7 @@ import { readOptions } from './options.js'
 export interface ClusterLayout extends Layout {
   readonly partitions: readonly ClusterPartition[]
   /** Logs of topics that are not in the layout: they were just created or deleted, or the user may not see them. */
-  readonly strangers: readonly (TopicPartition & StoredReplica)[]
+  readonly unlistedLogs: readonly (TopicPartition & StoredReplica)[]
 }
 
 export interface ClusterPartition extends PartitionLayout {
@@ -46,7 +46,7 @@ export const UNKNOWN_MIN_ISR = 32_767
 const NODE_WAIT_MS = 10_000
 
 /** Waits for a node that hangs only once, and not for the whole timeout. */
-export function surveyOf(client: Client): Survey {
+export function startSurvey(client: Client): Survey {
   return new Survey(client, Math.min(client.timeoutMs, NODE_WAIT_MS))
 }
 
@@ -54,12 +54,12 @@ export function surveyOf(client: Client): Survey {
 export async function readLayout(client: Client, only?: readonly TopicPartition[]): Promise<ClusterLayout> {
   // The metadata of a moving partition lists its old and new replicas. Asking before and after finds each such one.
   const before = await moving(client)
-  const { brokers, topics } = await metadataOf(client, only ? unique(only.map(({ topic }) => topic)) : null)
+  const { brokers, topics } = await readMetadata(client, only ? unique(only.map(({ topic }) => topic)) : null)
   const reassignments = new Map([...before, ...(await moving(client))].map(one => [nameOf(one), one]))
   const names = topics.map(({ name }) => name!)
   const [registered, logDirs, options] = await Promise.all([
     registeredBrokers(client),
-    logDirsOf(client, brokers, only),
+    readLogDirs(client, brokers, only),
     readOptions(client, 'topic', names, [MIN_ISR]),
   ])
   const racks = new Map([...registered.map(one => ({ ...one, nodeId: one.brokerId })), ...brokers].map(rackOf))
@@ -75,21 +75,21 @@ export async function readLayout(client: Client, only?: readonly TopicPartition[
       const name = nameOf({ topic: topic.name!, partition: one.partitionIndex })
       if (wanted?.has(name) === false) return []
       const logs = stored.get(topic.name!)?.get(one.partitionIndex) ?? []
-      return partitionOf(topic, one, { minIsr, stored: logs, reassignment: reassignments.get(name), failed })
+      return buildPartition(topic, one, { minIsr, stored: logs, reassignment: reassignments.get(name), failed })
     })
   })
   for (const name of names) stored.delete(name)
-  const strangers = [...stored].flatMap(([topic, logs]) =>
+  const unlistedLogs = [...stored].flatMap(([topic, logs]) =>
     [...logs].flatMap(([partition, replicas]) => replicas.map(replica => ({ topic, partition, ...replica }))),
   )
-  return { nodes, partitions: inOrder(partitions), strangers }
+  return { nodes, partitions: inOrder(partitions), unlistedLogs }
 }
 
 function rackOf({ nodeId, rack }: { readonly nodeId: number; readonly rack: string | null }) {
   return [nodeId, rack] as const
 }
 
-function metadataOf(client: Client, names: readonly string[] | null) {
+function readMetadata(client: Client, names: readonly string[] | null) {
   return client.retrying(async () => {
     const { brokers, topics } = await client.metadata(names)
     const existing = topics.filter(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
@@ -98,8 +98,8 @@ function metadataOf(client: Client, names: readonly string[] | null) {
 }
 
 /** By the ids of the brokers that respond. */
-async function logDirsOf(client: Client, brokers: ClusterMetadata['brokers'], only?: readonly TopicPartition[]) {
-  const survey = surveyOf(client)
+async function readLogDirs(client: Client, brokers: ClusterMetadata['brokers'], only?: readonly TopicPartition[]) {
+  const survey = startSurvey(client)
   const topics = only ? byTopic(only, one => one.partition).map(one => ({ ...one, topic: one.name })) : null
   const found = new Map<number, LogDirs>()
   await allFinished(
@@ -141,7 +141,11 @@ interface Findings {
   readonly failed: ReadonlyMap<number, string | undefined>
 }
 
-function partitionOf(topic: Described, described: Described['partitions'][number], found: Findings): ClusterPartition {
+function buildPartition(
+  topic: Described,
+  described: Described['partitions'][number],
+  found: Findings,
+): ClusterPartition {
   const { minIsr, stored, reassignment, failed } = found
   const { adding = [], removing = [], replicas: all = described.replicaNodes } = reassignment ?? {}
   const replicas = all.filter(id => !removing.includes(id))

@@ -2,33 +2,33 @@ import { entryOf, sum } from '../../base/lists.js'
 import { nameOf } from '../../kafka-client/partitions.js'
 import type { Plan } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
-import { applied, copiedBytes, loadsOf } from '../../planner/outcome.js'
+import { applied, computeLoads, copiedBytes } from '../../planner/outcome.js'
 import { copiesOf } from '../../planner/schedule.js'
 
 /** What people need to know before they agree to a plan. `throttle` is in bytes per second. */
-export function summaryOf(layout: Layout, { moves, obstacles }: Plan, throttle: number | null) {
+export function summarizePlan(layout: Layout, { moves, blockers }: Plan, throttle: number | null) {
   return {
     moves,
-    obstacles,
+    obstacles: blockers,
     inProgress: layout.partitions.filter(({ isMoving }) => isMoving).length,
     copiedBytes: sum(moves.map(copiedBytes)),
     estimatedMs: throttle === null ? null : Math.ceil((busiestBytes(layout, moves) / throttle) * 1000),
-    before: loadsOf(layout),
-    after: loadsOf(applied(layout, moves)),
+    before: computeLoads(layout),
+    after: computeLoads(applied(layout, moves)),
   }
 }
 
-export type Summary = ReturnType<typeof summaryOf>
+export type Summary = ReturnType<typeof summarizePlan>
 
 /** The throttle limits separately what each node sends, what it receives, and what it copies between directories. */
 export function busiestBytes({ partitions }: Layout, moves: Plan['moves']): number {
   const leaders = new Map(partitions.map(one => [nameOf(one), one.leader]))
-  const lanes = new Map<string, { bytes: number }>()
+  const flows = new Map<string, { bytes: number }>()
   for (const move of moves) {
     for (const { node } of copiesOf(move)) {
       const used = move.from.includes(node) ? [`within ${node}`] : [`to ${node}`, `from ${leaders.get(nameOf(move))}`]
-      for (const lane of used) entryOf(lanes, lane, () => ({ bytes: 0 })).bytes += move.bytes
+      for (const flow of used) entryOf(flows, flow, () => ({ bytes: 0 })).bytes += move.bytes
     }
   }
-  return Math.max(0, ...[...lanes.values()].map(({ bytes }) => bytes))
+  return Math.max(0, ...[...flows.values()].map(({ bytes }) => bytes))
 }

@@ -1,16 +1,11 @@
 /** Tells people why partitions cannot move, and what to do about it. */
 import { groupBy } from '../../base/lists.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
-import type { Obstacle } from '../../planner/goal.js'
-import type { Hold } from '../../planner/schedule.js'
-
-export interface Hindrance extends TopicPartition {
-  readonly reason: Obstacle['reason'] | Hold
-}
+import type { BlockReason, MoveBlocker } from '../../planner/goal.js'
 
 const NAMED_MAX = 3
 
-const REASONS: Readonly<Record<Hindrance['reason'], string>> = {
+const REASONS: Readonly<Record<BlockReason, string>> = {
   moving: 'a move is in progress. Wait for it, or run `ottla cluster cancel`.',
   changed: 'the replicas keep changing. Find out who else reassigns them.',
   offline:
@@ -28,8 +23,8 @@ const REASONS: Readonly<Record<Hindrance['reason'], string>> = {
 }
 
 /** One sentence for each reason. */
-export function hindranceTexts(hindrances: readonly Hindrance[]): string[] {
-  const byReason = groupBy(hindrances, ({ reason }) => reason)
+export function describeBlockers(blockers: readonly MoveBlocker[]): string[] {
+  const byReason = groupBy(blockers, ({ reason }) => reason)
   return [...byReason].map(([reason, some]) => `${partitionsText(some)} cannot move: ${REASONS[reason]}`)
 }
 

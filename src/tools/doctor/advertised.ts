@@ -5,16 +5,16 @@ import { addressText, isLocal } from '../../kafka-client/address.js'
 import { datesFinding } from './certificate.js'
 import type { Visit } from './client.js'
 import { brokerOptions } from './configs.js'
-import { connect, type Link } from './connect.js'
+import { type BrokerConnection, connect } from './connect.js'
 import type { Finding } from './finding.js'
-import { certificateOf } from './probe.js'
+import { fetchCertificate } from './probe.js'
 
 type Advertised = MetadataResponse['brokers'][number]
 
 export interface VisitedBroker {
   readonly nodeId: number
   /** Null if no address leads to the broker. */
-  readonly link: Link | null
+  readonly link: BrokerConnection | null
   /** Null if they could not be read. */
   readonly options: ConfigMap | null
   readonly findings: readonly Finding[]
@@ -31,7 +31,11 @@ const ADDRESS_FAILURES: Partial<Record<Finding['id'], Finding['id']>> = {
   'wrong-protocol': 'advertised-elsewhere',
 }
 
-export async function visitBroker(broker: Advertised, bootstrap: Link, visit: Visit): Promise<VisitedBroker> {
+export async function visitBroker(
+  broker: Advertised,
+  bootstrap: BrokerConnection,
+  visit: Visit,
+): Promise<VisitedBroker> {
   const { nodeId } = broker
   const isBootstrap = addressText(broker) === addressText(bootstrap)
   const link = isBootstrap ? bootstrap : await connect(broker, visit)
@@ -52,7 +56,7 @@ export async function visitBroker(broker: Advertised, bootstrap: Link, visit: Vi
     return misdirected(broker, bootstrap, 'advertised-elsewhere', why)
   }
   const options = read === 'hidden' ? null : read
-  const certificate = visit.security.tls === null ? null : await certificateOf(link, visit)
+  const certificate = visit.security.tls === null ? null : await fetchCertificate(link, visit)
   const dates = certificate && datesFinding(broker, certificate, visit.wallTime())
   const findings = dates === null ? [] : [dates]
   if (isLoopbackOnly(broker, bootstrap)) {
@@ -70,7 +74,7 @@ function says(broker: Advertised): string {
   return `Broker ${broker.nodeId} sends clients to ${addressText(broker)}.`
 }
 
-function isLoopbackOnly(broker: Advertised, bootstrap: Link): boolean {
+function isLoopbackOnly(broker: Advertised, bootstrap: BrokerConnection): boolean {
   return isLocal(broker) && !isLocal({ host: withoutWildcard(bootstrap.ip) })
 }
 
@@ -82,7 +86,7 @@ function withoutWildcard(host: string): string {
 /** If the bootstrap address leads to this broker, it is the address to advertise, and later checks can use it. */
 async function misdirected(
   broker: Advertised,
-  bootstrap: Link,
+  bootstrap: BrokerConnection,
   id: Finding['id'],
   why: string,
 ): Promise<VisitedBroker> {

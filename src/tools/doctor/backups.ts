@@ -6,13 +6,13 @@ import type { Client } from '../../kafka-client/client.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { counted } from '../../runtime/counted.js'
 import type { Millis } from '../../runtime/ports.js'
-import { type Examined, type Finding, firstFew, listed, Skipped } from './finding.js'
+import { CheckSkipped, type Examined, type Finding, firstFew, listed } from './finding.js'
 
 /** A cluster without a backup gets a note, but no finding: many need none, or are saved in another way. */
 export async function examineBackups(client: Client, nowMs: Millis): Promise<Examined> {
   const survey = new Survey(client, client.timeoutMs)
   const backups = await recordedBackups(survey, await listGroups(survey), nowMs)
-  if (backups.length === 0 && survey.gaps.length > 0) throw new Skipped(survey.gaps.join(' '))
+  if (backups.length === 0 && survey.gaps.length > 0) throw new CheckSkipped(survey.gaps.join(' '))
   const texts = backups.map(({ name, ageMs, problems }) => {
     return `${name} ${ageText(ageMs)} ago${problems > 0 ? ` with ${counted(problems, 'problem')}` : ''}`
   })

@@ -5,14 +5,14 @@ import { inSlices } from '../../base/slices.js'
 import { type ConfigMap, EMPTY_CONFIG } from '../../config/layers.js'
 import type { Client } from '../../kafka-client/client.js'
 import type { Layout } from '../../planner/layout.js'
-import { applied, loadsOf, type NodeLoad } from '../../planner/outcome.js'
+import { applied, computeLoads, type NodeLoad } from '../../planner/outcome.js'
 import { planning } from '../../planner/plan.js'
 import { isUsersRate, LIST_OPTIONS, ownerOfRate, RATE_OPTIONS, throttledPartitions } from '../../planner/throttles.js'
 import { counted } from '../../runtime/counted.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { readOptions } from '../balance/options.js'
 import { readLayout } from '../balance/read-layout.js'
-import { type Finding, firstFew, listed, Skipped } from './finding.js'
+import { CheckSkipped, type Finding, firstFew, listed } from './finding.js'
 
 /** A node is lopsided if balancing would change its load by this share, and by at least one of the amounts. */
 const SHARE_MIN = 0.25
@@ -23,7 +23,7 @@ const SLICE_MS = 10
 
 export async function balanceFindings(client: Client, signal: AbortSignal): Promise<Finding[]> {
   const layout = await readLayout(client)
-  if (layout.partitions.some(({ isMoving }) => isMoving)) throw new Skipped('partitions are moving')
+  if (layout.partitions.some(({ isMoving }) => isMoving)) throw new CheckSkipped('partitions are moving')
   const slicing = { clock: createNodeClock(), sliceMs: SLICE_MS, isOver: () => signal.aborted }
   const plan = await inSlices(planning(layout, { evens: 'all' }), slicing)
   signal.throwIfAborted()
@@ -33,12 +33,12 @@ export async function balanceFindings(client: Client, signal: AbortSignal): Prom
 
 /** Comparing with a plan keeps nodes out that are cordoned, smaller, or alone in their rack. */
 function* lopsided(now: Layout, balanced: Layout): Generator<Finding> {
-  const goals = new Map(loadsOf(balanced).map(load => [load.node, load]))
+  const goals = new Map(computeLoads(balanced).map(load => [load.node, load]))
   const differs = (load: NodeLoad, key: 'replicas' | 'bytes', least: number) => {
     const [has, goal] = [load[key], goals.get(load.node)![key]]
     return Math.abs(has - goal) >= Math.max(least, SHARE_MIN * Math.max(has, goal))
   }
-  const texts = loadsOf(now).flatMap(load => {
+  const texts = computeLoads(now).flatMap(load => {
     const { node, replicas, bytes } = load
     const goal = goals.get(node)!
     const gibibytes = (count: number) => (count / 2 ** 30).toFixed(1)

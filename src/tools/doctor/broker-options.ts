@@ -3,7 +3,7 @@ import type { ConfigMap } from '../../config/layers.js'
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { counted } from '../../runtime/counted.js'
 import { type Finding, firstFew, listed } from './finding.js'
-import type { Placement } from './partitions.js'
+import type { ReplicaOverview } from './partitions.js'
 
 /** The replication factor of an internal topic matters only until the topic exists. */
 const FACTORS = [
@@ -35,10 +35,10 @@ const SAME_EVERYWHERE = [
 /** `brokers`: the options by node id. */
 export function* brokerOptionFindings(
   brokers: ReadonlyMap<number, ConfigMap>,
-  placement: Placement,
+  overview: ReplicaOverview,
 ): Generator<Finding> {
-  yield* factorFindings([...brokers.values()], placement)
-  yield* minIsrFindings(placement)
+  yield* factorFindings([...brokers.values()], overview)
+  yield* minIsrFindings(overview)
   for (const name of SAME_EVERYWHERE) {
     const holders = new Map([...brokers].map(([id, options]) => [options.get(name) ?? 'not set', id]))
     if (holders.size < 2) continue
@@ -64,7 +64,10 @@ export function* brokerOptionFindings(
   }
 }
 
-function* factorFindings(all: readonly ConfigMap[], { brokers, down, partitions }: Placement): Generator<Finding> {
+function* factorFindings(
+  all: readonly ConfigMap[],
+  { brokers, down, partitions }: ReplicaOverview,
+): Generator<Finding> {
   const size = brokers.length + down.length
   for (const { name, topic, severity, what } of FACTORS) {
     const factor = all.map(options => Number(options.get(name))).find(value => value > size)
@@ -80,7 +83,7 @@ function* factorFindings(all: readonly ConfigMap[], { brokers, down, partitions 
   }
 }
 
-function* minIsrFindings({ partitions }: Placement): Generator<Finding> {
+function* minIsrFindings({ partitions }: ReplicaOverview): Generator<Finding> {
   const tight = partitions.filter(({ minIsr, replicas }) => minIsr > 1 && minIsr >= replicas.length)
   if (tight.length === 0) return
   const factors = new Map(tight.map(({ topic, minIsr }) => [topic, minIsr + 1]))

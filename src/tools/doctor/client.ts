@@ -6,7 +6,7 @@ import type { Millis, Network } from '../../runtime/ports.js'
 export const CLIENT_ID = 'ottla-doctor'
 
 /** The client whose view the doctor takes. */
-export interface Client {
+export interface ExaminedClient {
   readonly security: DialSecurity
   /** The properties of --command-config. */
   readonly options: ConfigMap
@@ -22,7 +22,7 @@ export interface Client {
 }
 
 /** A client during one examination. */
-export interface Visit extends Client {
+export interface Visit extends ExaminedClient {
   /** The time for one lookup, handshake or request. */
   readonly stepMs: Millis
   /** The end of the examination, which closes all connections. */

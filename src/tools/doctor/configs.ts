@@ -6,14 +6,17 @@ import {
 } from '#protocol/messages/describe-configs.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
-import type { Link } from './connect.js'
+import type { BrokerConnection } from './connect.js'
 
 const TOPIC = 2
 const BROKER = 4
 const TOPICS_OF_A_REQUEST = 1000
 
 /** The options of a broker. A broker describes only itself, so the response also shows who is at an address. */
-export async function brokerOptions(link: Link, nodeId: number): Promise<ConfigMap | 'other broker' | 'hidden'> {
+export async function brokerOptions(
+  link: BrokerConnection,
+  nodeId: number,
+): Promise<ConfigMap | 'other broker' | 'hidden'> {
   const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys: null }]
   const [result] = await describe(link, resources)
   if (result?.errorCode === ErrorCode.NONE) return valuesOf(result)
@@ -21,7 +24,7 @@ export async function brokerOptions(link: Link, nodeId: number): Promise<ConfigM
 }
 
 /** min.insync.replicas of the topics whose options the user may read. */
-export async function minIsrOfTopics(link: Link, topics: readonly string[]): Promise<Map<string, number>> {
+export async function minIsrOfTopics(link: BrokerConnection, topics: readonly string[]): Promise<Map<string, number>> {
   const found = new Map<string, number>()
   for (let from = 0; from < topics.length; from += TOPICS_OF_A_REQUEST) {
     const resources = topics
@@ -36,7 +39,7 @@ export async function minIsrOfTopics(link: Link, topics: readonly string[]): Pro
 }
 
 /** Some proxies and hosted services do not offer this API. */
-async function describe({ peer }: Link, resources: DescribeConfigsRequest['resources']) {
+async function describe({ peer }: BrokerConnection, resources: DescribeConfigsRequest['resources']) {
   try {
     return (await peer.send(DescribeConfigs, 1, { resources })).results
   } catch (error) {

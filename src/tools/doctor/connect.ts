@@ -9,11 +9,11 @@ import { createNodeNetwork } from '../../runtime/node/network.js'
 import type { Connection, Network } from '../../runtime/ports.js'
 import { CLIENT_ID, type Visit, within } from './client.js'
 import { type Finding, listed } from './finding.js'
-import { codeOf, explainFailure, type Failure } from './handshake.js'
+import { codeOf, explainFailure, type HandshakeFailure } from './handshake.js'
 import type { Resolved } from './probe.js'
 
 /** A working connection to a broker. */
-export interface Link extends Resolved {
+export interface BrokerConnection extends Resolved {
   readonly peer: VersionedPeer
   /** The broker's Metadata response, without topics. */
   readonly metadata: MetadataResponse
@@ -23,7 +23,7 @@ export interface Link extends Resolved {
 export const METADATA_VERSION_MIN = 4
 const IPS_MAX = 8
 
-export async function connect(address: Address, visit: Visit): Promise<Link | Finding> {
+export async function connect(address: Address, visit: Visit): Promise<BrokerConnection | Finding> {
   const { host, port } = address
   let ips: readonly string[]
   try {
@@ -50,12 +50,17 @@ function closedAtEnd(connection: Connection, { signal }: Visit): Connection {
   return connection
 }
 
-async function logIn(target: Resolved, plain: Connection, network: Network, visit: Visit): Promise<Link | Finding> {
+async function logIn(
+  target: Resolved,
+  plain: Connection,
+  network: Network,
+  visit: Visit,
+): Promise<BrokerConnection | Finding> {
   const { tls, mechanism } = visit.security
   const timeoutMs = visit.stepMs
   const clock = createNodeClock()
   let connection = plain
-  let stage: Failure['stage'] = 'tls'
+  let stage: HandshakeFailure['stage'] = 'tls'
   try {
     if (tls !== null) connection = closedAtEnd(await tls.connect(plain, target.host, timeoutMs), visit)
     stage = 'login'

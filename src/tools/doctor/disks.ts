@@ -4,7 +4,7 @@ import { shellWord } from '../../kafka-client/failure.js'
 import { healthOf, type ToldHealth } from '../../replication/health/health-tag.js'
 import { readSummaries } from '../../replication/set-aside/summary-tag.js'
 import { counted } from '../../runtime/counted.js'
-import { type Finding, Skipped } from './finding.js'
+import { CheckSkipped, type Finding } from './finding.js'
 
 const MIB = 1048576
 /** A disk is nearly full if its free space is below both of these limits. */
@@ -13,7 +13,7 @@ const FREE_BYTES_MIN = 5120 * MIB
 
 export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse): Generator<Finding> {
   const { results } = response
-  if (results.length === 0) throw new Skipped('needs the permission Describe on the cluster')
+  if (results.length === 0) throw new CheckSkipped('needs the permission Describe on the cluster')
   for (const result of results) {
     const { errorCode, logDir, totalBytes = -1, usableBytes = -1 } = result
     const subject = `The log directory ${logDir} of broker ${nodeId}`

@@ -4,7 +4,7 @@ import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { ConfigMap } from '../../config/layers.js'
 import type { Address } from '../../kafka-client/address.js'
 import { addressText } from '../../kafka-client/address.js'
-import { Client as KafkaClient } from '../../kafka-client/client.js'
+import { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import { ASK_FOR_HEALTH } from '../../replication/health/health-tag.js'
@@ -16,14 +16,21 @@ import { type VisitedBroker, visitBroker } from './advertised.js'
 import { examineBackups } from './backups.js'
 import { balanceFindings } from './balance.js'
 import { brokerOptionFindings } from './broker-options.js'
-import { CLIENT_ID, type Client, type Visit } from './client.js'
+import { CLIENT_ID, type ExaminedClient, type Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
-import { connect, type Link } from './connect.js'
+import { type BrokerConnection, connect } from './connect.js'
 import { diskFindings } from './disks.js'
-import { type Check, type Examined, type Finding, listed, type Report, Skipped } from './finding.js'
+import { type CheckResult, CheckSkipped, type DoctorReport, type Examined, type Finding, listed } from './finding.js'
 import { protocolOf } from './handshake.js'
-import { type Placement, partitionFindings, readPlacement, transactionFindings } from './partitions.js'
-import { clockFindings, examineLinks, historyFindings, type Quorum, readQuorum, voterFindings } from './quorum.js'
+import { partitionFindings, type ReplicaOverview, readReplicaOverview, transactionFindings } from './partitions.js'
+import {
+  clockFindings,
+  type ExaminedQuorum,
+  examineLinks,
+  historyFindings,
+  readQuorum,
+  voterFindings,
+} from './quorum.js'
 import { examineTiering } from './tiering.js'
 
 /** One step may take this share of the time, so that time remains to find out why it failed. */
@@ -33,7 +40,11 @@ const BROKERS_AT_ONCE = 64
 const PARTITIONS_MAX = 10_000
 
 /** Examines a cluster with requests that only read. Resolves within the timeout, and closes its connections. */
-export async function examine(addresses: readonly Address[], client: Client, timeoutMs: Millis): Promise<Report> {
+export async function examine(
+  addresses: readonly Address[],
+  client: ExaminedClient,
+  timeoutMs: Millis,
+): Promise<DoctorReport> {
   client.signal?.throwIfAborted()
   const end = new AbortController()
   setMaxListeners(0, end.signal)
@@ -59,7 +70,7 @@ export async function examine(addresses: readonly Address[], client: Client, tim
     tiering: () => examination.tiering(),
     backups: () => examination.backups(),
   }
-  const checks: Check[] = []
+  const checks: CheckResult[] = []
   const findings: Finding[] = []
   for (const [name, step] of Object.entries(steps)) {
     let detail = ''
@@ -68,7 +79,7 @@ export async function examine(addresses: readonly Address[], client: Client, tim
       detail = await Promise.race([expired, step()])
     } catch (error) {
       detail = (error as Error).message
-      isSkipped = error instanceof Skipped || error instanceof UnsupportedVersionError
+      isSkipped = error instanceof CheckSkipped || error instanceof UnsupportedVersionError
       if (!isSkipped) examination.findings.push(incomplete(name, detail))
     }
     const found = examination.findings.splice(0)
@@ -104,9 +115,9 @@ class Examination {
   readonly #visit: Visit
   readonly #brokers: VisitedBroker[] = []
   readonly #options = new Map<number, ConfigMap>()
-  #bootstrap: Link | null = null
-  #placement: Placement | null = null
-  #quorum: Quorum | null = null
+  #bootstrap: BrokerConnection | null = null
+  #overview: ReplicaOverview | null = null
+  #quorum: ExaminedQuorum | null = null
   #hasDisks = false
 
   constructor(visit: Visit) {
@@ -173,7 +184,7 @@ class Examination {
 
   async disks(): Promise<string> {
     const reached = this.#brokers.filter(({ link }) => link !== null)
-    if (reached.length === 0) throw new Skipped('no broker was reached')
+    if (reached.length === 0) throw new CheckSkipped('no broker was reached')
     const request = { topics: [], ...ASK_FOR_HEALTH }
     const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, request)))
     for (const [index, { nodeId }] of reached.entries()) this.findings.push(...diskFindings(nodeId, responses[index]!))
@@ -182,9 +193,9 @@ class Examination {
   }
 
   async partitions(): Promise<string> {
-    this.#placement = await readPlacement(await this.#link())
-    this.findings.push(...partitionFindings(this.#placement))
-    const { partitions } = this.#placement
+    this.#overview = await readReplicaOverview(await this.#link())
+    this.findings.push(...partitionFindings(this.#overview))
+    const { partitions } = this.#overview
     const topics = new Set(partitions.map(({ topic }) => topic))
     return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}`
   }
@@ -198,9 +209,10 @@ class Examination {
     const { finalizedFeatures } = await peer.send(ApiVersions, version, software)
     const features = finalizedFeatures.filter(each => each.maxVersionLevel > 0).map(({ name }) => name)
     this.findings.push(...clientOptionFindings(this.#visit.options, this.#anyOptions(), features))
-    if (this.#placement === null) throw new Skipped('needs the check of the partitions')
-    this.findings.push(...brokerOptionFindings(this.#options, this.#placement))
-    if (this.#options.size === 0) throw new Skipped('needs a broker, and the permission DescribeConfigs on the cluster')
+    if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
+    this.findings.push(...brokerOptionFindings(this.#options, this.#overview))
+    if (this.#options.size === 0)
+      throw new CheckSkipped('needs a broker, and the permission DescribeConfigs on the cluster')
     return `of the client and ${counted(this.#options.size, 'broker')}`
   }
 
@@ -218,21 +230,22 @@ class Examination {
   }
 
   clock(): string {
-    if (this.#quorum === null) throw new Skipped('needs the check of the quorum')
+    if (this.#quorum === null) throw new CheckSkipped('needs the check of the quorum')
     this.findings.push(...clockFindings(this.#quorum, this.#anyOptions()))
     return `${Math.round(Math.abs(this.#quorum.aheadMs) / 1000)} s from that of node ${this.#quorum.leaderId}`
   }
 
   async balance(): Promise<string> {
-    if (!this.#hasDisks || this.#quorum === null) throw new Skipped('needs the checks of the disks and the quorum')
-    const { down, partitions } = this.#placementFor('ottla cluster balance --dry-run')
-    if (partitions.some(({ replicas }) => replicas.some(id => down.includes(id)))) throw new Skipped('a broker is down')
+    if (!this.#hasDisks || this.#quorum === null) throw new CheckSkipped('needs the checks of the disks and the quorum')
+    const { down, partitions } = this.#overviewFor('ottla cluster balance --dry-run')
+    if (partitions.some(({ replicas }) => replicas.some(id => down.includes(id))))
+      throw new CheckSkipped('a broker is down')
     await this.#withClient(client => balanceFindings(client, this.#visit.signal))
     return `load and throttles of ${counted(this.#brokers.length, 'broker')}`
   }
 
   async transactions(): Promise<string> {
-    const { partitions } = this.#placementFor('ottla transactions hanging')
+    const { partitions } = this.#overviewFor('ottla transactions hanging')
     if (partitions.length > 0) await this.#withClient(transactionFindings)
     return `open ones in ${counted(partitions.filter(({ hasLeader }) => hasLeader).length, 'partition')}`
   }
@@ -245,7 +258,7 @@ class Examination {
     return this.#examineWith(client => examineBackups(client, this.#visit.wallTime()))
   }
 
-  async #examineWith(check: (client: KafkaClient) => Promise<Examined>): Promise<string> {
+  async #examineWith(check: (client: Client) => Promise<Examined>): Promise<string> {
     this.#expectAllBrokers()
     let detail = ''
     await this.#withClient(async client => {
@@ -258,31 +271,31 @@ class Examination {
 
   #expectAllBrokers(): void {
     const isUnreachable = ({ link, findings }: VisitedBroker) => link === null || findings.some(isError)
-    if (this.#brokers.some(isUnreachable)) throw new Skipped('needs all brokers')
+    if (this.#brokers.some(isUnreachable)) throw new CheckSkipped('needs all brokers')
   }
 
-  #placementFor(command: string): Placement {
-    if (this.#placement === null) throw new Skipped('needs the check of the partitions')
+  #overviewFor(command: string): ReplicaOverview {
+    if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
     this.#expectAllBrokers()
-    if (this.#placement.partitions.length <= PARTITIONS_MAX) return this.#placement
-    throw new Skipped(`more than ${PARTITIONS_MAX} partitions; run ${command}`)
+    if (this.#overview.partitions.length <= PARTITIONS_MAX) return this.#overview
+    throw new CheckSkipped(`more than ${PARTITIONS_MAX} partitions; run ${command}`)
   }
 
   /** Runs a check with the client of the commands. It connects to the IP addresses that have worked so far. */
-  async #withClient(check: (client: KafkaClient) => Promise<readonly Finding[]>): Promise<void> {
+  async #withClient(check: (client: Client) => Promise<readonly Finding[]>): Promise<void> {
     const { security, clientId = CLIENT_ID, network = createNodeNetwork(), stepMs, signal } = this.#visit
     const links = [this.#bootstrap!, ...this.#brokers.flatMap(({ link }) => link ?? [])]
     const ips = new Map(links.map(link => [addressText(link), link.ip]))
     const connect: Network['connect'] = to => network.connect({ ...to, host: ips.get(addressText(to)) ?? to.host })
     const settings = { bootstrap: [this.#bootstrap!], security, clientId, timeoutMs: stepMs }
-    const client = new KafkaClient({ ...settings, network: { ...network, connect } }, () => {})
+    const client = new Client({ ...settings, network: { ...network, connect } }, () => {})
     const close = () => client.close()
     signal.addEventListener('abort', close)
     try {
       this.findings.push(...(await check(client)))
     } catch (error) {
       // A missing permission or API is no fault, and the other checks report brokers that fail.
-      throw error instanceof Failure ? new Skipped(error.message) : error
+      throw error instanceof Failure ? new CheckSkipped(error.message) : error
     } finally {
       signal.removeEventListener('abort', close)
       close()
@@ -294,7 +307,7 @@ class Examination {
   }
 
   /** A request without a response closes its connection, so a later check may need a new one. */
-  async #link(): Promise<Link> {
+  async #link(): Promise<BrokerConnection> {
     const link = this.#bootstrap!.peer.isClosed ? await connect(this.#bootstrap!, this.#visit) : this.#bootstrap!
     if ('problem' in link) throw new Error(link.problem.replace(/\.$/, ''))
     this.#bootstrap = link

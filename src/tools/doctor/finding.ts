@@ -68,7 +68,7 @@ export interface Finding {
   readonly commands?: readonly string[]
 }
 
-export interface Check {
+export interface CheckResult {
   readonly name: string
   readonly status: 'ok' | 'skipped' | Finding['severity']
   /** What the check saw, or why it was skipped. */
@@ -81,16 +81,16 @@ export interface Examined {
   readonly findings: readonly Finding[]
 }
 
-export interface Report {
+export interface DoctorReport {
   /** No finding is an error. */
   readonly ok: boolean
-  readonly checks: readonly Check[]
+  readonly checks: readonly CheckResult[]
   /** Errors come first. */
   readonly findings: readonly Finding[]
 }
 
 /** The cluster does not offer the facts of a check, or not to this user. */
-export class Skipped extends Error {
+export class CheckSkipped extends Error {
   override readonly name = 'Skipped'
 }
 

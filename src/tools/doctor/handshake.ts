@@ -6,7 +6,7 @@ import type { Visit } from './client.js'
 import type { Finding } from './finding.js'
 import { type Probed, probe, type Resolved } from './probe.js'
 
-export interface Failure {
+export interface HandshakeFailure {
   readonly stage: 'tls' | 'login' | 'versions' | 'metadata'
   readonly error: Error
 }
@@ -22,7 +22,7 @@ export function protocolOf(isTls: boolean, isSasl: boolean): SecurityProtocol {
   return `${isSasl ? 'SASL_' : ''}${isTls ? 'SSL' : 'PLAINTEXT'}`
 }
 
-export async function explainFailure(target: Resolved, visit: Visit, failure: Failure): Promise<Finding> {
+export async function explainFailure(target: Resolved, visit: Visit, failure: HandshakeFailure): Promise<Finding> {
   const probed = await probe(target, visit)
   const at = addressText(target)
   if (probed.reply.kind === 'other') {
@@ -41,7 +41,12 @@ export async function explainFailure(target: Resolved, visit: Visit, failure: Fa
   return finding ?? noResponse(at, visit, probed, failure)
 }
 
-function protocolFinding(at: string, { security }: Visit, { isTls, reply }: Probed, failure: Failure): Finding | null {
+function protocolFinding(
+  at: string,
+  { security }: Visit,
+  { isTls, reply }: Probed,
+  failure: HandshakeFailure,
+): Finding | null {
   if (reply.kind !== 'kafka' && !isTls) return null
   const own = protocolOf(security.tls !== null, security.mechanism !== null)
   const mechanisms = reply.kind === 'kafka' ? reply.mechanisms : null
@@ -63,7 +68,12 @@ function protocolFinding(at: string, { security }: Visit, { isTls, reply }: Prob
   }
 }
 
-function tlsFinding(target: Resolved, visit: Visit, probed: Probed, { stage, error }: Failure): Finding | null {
+function tlsFinding(
+  target: Resolved,
+  visit: Visit,
+  probed: Probed,
+  { stage, error }: HandshakeFailure,
+): Finding | null {
   const { isTls, certificate, reply } = probed
   if (!isTls) return null
   const at = addressText(target)
@@ -92,7 +102,12 @@ function tlsFinding(target: Resolved, visit: Visit, probed: Probed, { stage, err
   }
 }
 
-function loginFinding(at: string, { security }: Visit, { isTls, reply }: Probed, failure: Failure): Finding | null {
+function loginFinding(
+  at: string,
+  { security }: Visit,
+  { isTls, reply }: Probed,
+  failure: HandshakeFailure,
+): Finding | null {
   if (failure.stage !== 'login' || (reply.kind !== 'kafka' && !isTls)) return null
   const { name, loginAdvice } = security.mechanism!
   const offered = (reply.kind === 'kafka' && reply.mechanisms) || [name]
@@ -125,7 +140,7 @@ function loginSettings(offered: readonly string[]): Record<string, string> {
   }
 }
 
-function noResponse(at: string, { stepMs }: Visit, { reply }: Probed, { error }: Failure): Finding {
+function noResponse(at: string, { stepMs }: Visit, { reply }: Probed, { error }: HandshakeFailure): Finding {
   if (reply.kind === 'closed') {
     return {
       id: 'no-response',

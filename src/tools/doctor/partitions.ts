@@ -7,7 +7,7 @@ import { choosePartitions, nameOf } from '../../kafka-client/partitions.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import { counted } from '../../runtime/counted.js'
 import { minIsrOfTopics } from './configs.js'
-import { type Link, METADATA_VERSION_MIN } from './connect.js'
+import { type BrokerConnection, METADATA_VERSION_MIN } from './connect.js'
 import { type Finding, firstFew, listed } from './finding.js'
 import { fewestInSync, loweringCommands, stoppedUsesText } from './under-min-isr.js'
 
@@ -25,14 +25,14 @@ export interface PartitionState {
   readonly minIsr: number
 }
 
-export interface Placement {
+export interface ReplicaOverview {
   readonly brokers: MetadataResponse['brokers']
   /** Brokers that belong to the cluster, but do not serve clients. */
   readonly down: readonly number[]
   readonly partitions: readonly PartitionState[]
 }
 
-export async function readPlacement(link: Link): Promise<Placement> {
+export async function readReplicaOverview(link: BrokerConnection): Promise<ReplicaOverview> {
   const request = { topics: null, allowAutoTopicCreation: false }
   const { brokers, topics } = await link.peer.send(Metadata, METADATA_VERSION_MIN, request)
   const minIsr = await minIsrOfTopics(
@@ -56,7 +56,7 @@ export async function readPlacement(link: Link): Promise<Placement> {
 }
 
 /** Empty before Kafka 4.0, which does not list fenced brokers. */
-async function registeredBrokers({ peer }: Link): Promise<number[]> {
+async function registeredBrokers({ peer }: BrokerConnection): Promise<number[]> {
   try {
     const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
     return (await peer.send(DescribeCluster, 2, request)).brokers.map(({ brokerId }) => brokerId)
@@ -70,7 +70,7 @@ async function registeredBrokers({ peer }: Link): Promise<number[]> {
  * The replicas that reassignments are adding. The request needs the active controller. If there is none, the check of
  * the quorum reports that.
  */
-async function addedReplicas({ peer }: Link): Promise<Map<string, readonly number[]>> {
+async function addedReplicas({ peer }: BrokerConnection): Promise<Map<string, readonly number[]>> {
   const { topics } = await peer.send(ListPartitionReassignments, 0, {}).catch(() => ({ topics: [] }))
   return new Map(
     topics.flatMap(({ name, partitions }) =>
@@ -79,8 +79,8 @@ async function addedReplicas({ peer }: Link): Promise<Map<string, readonly numbe
   )
 }
 
-export function* partitionFindings(placement: Placement): Generator<Finding> {
-  const { down, partitions } = placement
+export function* partitionFindings(overview: ReplicaOverview): Generator<Finding> {
+  const { down, partitions } = overview
   if (down.length > 0) {
     yield {
       id: 'broker-down',
@@ -120,7 +120,7 @@ export function* partitionFindings(placement: Placement): Generator<Finding> {
   }
   const weakened = behind.filter(one => !isBlocked(one))
   if (weakened.length > 0) yield underReplicated(weakened, down)
-  yield* rackFindings(placement)
+  yield* rackFindings(overview)
 }
 
 function underReplicated(partitions: readonly PartitionState[], down: readonly number[]): Finding {
@@ -138,7 +138,7 @@ function underReplicated(partitions: readonly PartitionState[], down: readonly n
   }
 }
 
-function* rackFindings({ brokers, partitions }: Placement): Generator<Finding> {
+function* rackFindings({ brokers, partitions }: ReplicaOverview): Generator<Finding> {
   const racks = new Map(brokers.map(({ nodeId, rack }) => [nodeId, rack]))
   if (new Set(racks.values()).size < 2) return
   const together = partitions.filter(({ replicas }) => {

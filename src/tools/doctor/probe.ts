@@ -47,7 +47,7 @@ export async function probe(target: Resolved, visit: Visit): Promise<Probed> {
 }
 
 /** Null if the server ends the handshake first. */
-export async function certificateOf(target: Resolved, visit: Visit): Promise<X509Certificate | null> {
+export async function fetchCertificate(target: Resolved, visit: Visit): Promise<X509Certificate | null> {
   const socket = openTls(target, visit).on('error', () => {})
   try {
     await within(visit.stepMs, once(socket, 'secureConnect'))
@@ -71,7 +71,7 @@ async function ask(socket: net.Socket, { stepMs }: Visit): Promise<Reply> {
     let received = Buffer.alloc(0)
     socket.on('data', bytes => {
       received = Buffer.concat([received, bytes])
-      const reply = replyOf(received)
+      const reply = parseReply(received)
       if (reply !== null) resolve(reply)
     })
     socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => resolve({ kind: 'closed', code }))
@@ -84,7 +84,7 @@ async function ask(socket: net.Socket, { stepMs }: Visit): Promise<Reply> {
 }
 
 /** Null if more bytes are needed. */
-export function replyOf(bytes: Buffer): Reply | null {
+export function parseReply(bytes: Buffer): Reply | null {
   if (bytes.length < FRAME_SIZE_BYTES) return null
   const other: Reply = { kind: 'other', isHttp: bytes.toString('latin1', 0, 4) === 'HTTP' }
   const end = FRAME_SIZE_BYTES + bytes.readUInt32BE(0)

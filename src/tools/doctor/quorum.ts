@@ -7,13 +7,13 @@ import { brokenLinks, describeLink, type LinkReport, readLinkReport } from '../.
 import { PeerError } from '../../peers/peer.js'
 import { foreignNodesFields, readForeignNodes } from '../../raft/history/history-tag.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { Client } from './client.js'
-import type { Link } from './connect.js'
-import { type Finding, firstFew, listed, Skipped } from './finding.js'
+import type { ExaminedClient } from './client.js'
+import type { BrokerConnection } from './connect.js'
+import { CheckSkipped, type Finding, firstFew, listed } from './finding.js'
 
 type Replicas = DescribeQuorumResponse['topics'][number]['partitions'][number]['currentVoters']
 
-export interface Quorum {
+export interface ExaminedQuorum {
   readonly leaderId: number
   readonly voters: Replicas
   readonly observers: Replicas
@@ -28,7 +28,10 @@ export interface Quorum {
 const VOTER_LAG_MS_MAX = 10_000
 const CLOCK_DIFFERENCE_MS_MAX = 5000
 
-export async function readQuorum({ peer }: Link, client: Client): Promise<Quorum | Finding> {
+export async function readQuorum(
+  { peer }: BrokerConnection,
+  client: ExaminedClient,
+): Promise<ExaminedQuorum | Finding> {
   const sentAt = client.wallTime()
   let response: DescribeQuorumResponse
   try {
@@ -41,19 +44,19 @@ export async function readQuorum({ peer }: Link, client: Client): Promise<Quorum
   const partition = response.topics[0]?.partitions[0]
   const errorCode = response.errorCode || (partition?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR)
   if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
-    throw new Skipped('needs the permission Describe on the cluster')
+    throw new CheckSkipped('needs the permission Describe on the cluster')
   }
   if (errorCode !== ErrorCode.NONE) return noController(errorName(errorCode))
   const { leaderId, currentVoters: voters, observers } = partition!
   const leaderTime = voters.find(({ replicaId }) => replicaId === leaderId)?.lastFetchTimestamp ?? -1
-  if (leaderTime < 0) throw new Skipped('the active controller does not report times')
+  if (leaderTime < 0) throw new CheckSkipped('the active controller does not report times')
   // The leader read its clock between the request and the response, so a slow response does not count as clock skew.
   const aheadMs = Math.min(Math.max(leaderTime, sentAt), receivedAt) - leaderTime
   return { leaderId, voters, observers, leaderTime, aheadMs, foreignNodes: readForeignNodes(response) }
 }
 
 /** Lets the voters try to reach each other. That can take seconds, so it is not part of `readQuorum`. */
-export async function examineLinks({ peer }: Link): Promise<Finding[]> {
+export async function examineLinks({ peer }: BrokerConnection): Promise<Finding[]> {
   try {
     const report = readLinkReport(await peer.send(DescribeQuorum, 1, LINKS_REQUEST))
     if (report.refused.length === 0 && report.links.every(({ problem }) => problem === null)) return []
@@ -63,7 +66,7 @@ export async function examineLinks({ peer }: Link): Promise<Finding[]> {
     return [...linkFindings(report, quorum.leader, running)]
   } catch (error) {
     if (!(error instanceof PeerError) && !isTemporary(error)) throw error
-    throw new Skipped(`cannot check the links between the voters: ${(error as Error).message}`)
+    throw new CheckSkipped(`cannot check the links between the voters: ${(error as Error).message}`)
   }
 }
 
@@ -78,7 +81,7 @@ function noController(reason: string): Finding {
   }
 }
 
-export function* voterFindings({ voters, observers, leaderTime }: Quorum): Generator<Finding> {
+export function* voterFindings({ voters, observers, leaderTime }: ExaminedQuorum): Generator<Finding> {
   // The leader takes a node with a voter's id and another directory for an observer.
   const replaced = voters.filter(voter =>
     observers.some(
@@ -144,7 +147,7 @@ export function* linkFindings(report: LinkReport, leaderId: number, running: rea
   }
 }
 
-export function* clockFindings({ leaderId, aheadMs }: Quorum, broker: ConfigMap): Generator<Finding> {
+export function* clockFindings({ leaderId, aheadMs }: ExaminedQuorum, broker: ConfigMap): Generator<Finding> {
   const differenceMs = Math.abs(aheadMs)
   if (differenceMs <= CLOCK_DIFFERENCE_MS_MAX) return
   const limit = `log.message.timestamp.${aheadMs > 0 ? 'after' : 'before'}.max.ms`

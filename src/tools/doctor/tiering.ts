@@ -1,10 +1,10 @@
 /** The check of tiered storage. */
 import type { ConfigMap } from '../../config/layers.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
-import { limitOf, topicValues } from '../../kafka-client/admin/configs.js'
+import { parseRetentionLimit, topicValues } from '../../kafka-client/admin/configs.js'
 import { leaderLogs } from '../../kafka-client/admin/leader-logs.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
-import { type Tiering, tieredTopics } from '../../kafka-client/admin/tier-options.js'
+import { type TopicTiering, tieredTopics } from '../../kafka-client/admin/tier-options.js'
 import { surveyTiers } from '../../kafka-client/admin/tiers.js'
 import type { Client } from '../../kafka-client/client.js'
 import { EARLIEST, LATEST } from '../../kafka-client/offsets.js'
@@ -39,7 +39,7 @@ export async function examineTiering(client: Client, brokers: ReadonlyMap<number
 async function readPartitions(
   client: Client,
   topics: readonly Topic[],
-  tiered: ReadonlyMap<string, Tiering>,
+  tiered: ReadonlyMap<string, TopicTiering>,
 ): Promise<TieredPartition[]> {
   const survey = new Survey(client, client.timeoutMs)
   const all = topics.flatMap(({ name, partitions }) => (tiered.has(name) ? partitions : []))
@@ -85,7 +85,7 @@ async function metadataFindings(client: Client, topic: Topic): Promise<Finding[]
   }
   const values = (await topicValues(client, [topic], Object.keys(METADATA_OPTIONS))).get(topic.name) ?? []
   const harmful = [...values].filter(([name, value]) =>
-    name === 'cleanup.policy' ? value?.includes('compact') : limitOf(value) !== null,
+    name === 'cleanup.policy' ? value?.includes('compact') : parseRetentionLimit(value) !== null,
   )
   if (harmful.length > 0) {
     const safe = Object.entries(METADATA_OPTIONS).filter(([name]) => harmful.some(([other]) => other === name))

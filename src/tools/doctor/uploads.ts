@@ -1,14 +1,14 @@
 /** Uploads that fail or fall behind, and local retentions that cannot work. */
 import { groupBy, sum, unique } from '../../base/lists.js'
 import type { LeaderLog } from '../../kafka-client/admin/leader-logs.js'
-import { savesSpace, type Tiering } from '../../kafka-client/admin/tier-options.js'
+import { savesSpace, type TopicTiering } from '../../kafka-client/admin/tier-options.js'
 import { nameOf, type Partition } from '../../kafka-client/partitions.js'
 import { counted } from '../../runtime/counted.js'
 import type { Millis } from '../../runtime/ports.js'
 import { type Finding, firstFew, listed } from './finding.js'
 
 export interface TieredPartition extends Partition {
-  readonly tiering: Tiering
+  readonly tiering: TopicTiering
   readonly log: LeaderLog | null
   /** Null if the leader does not tell one of them. See `Tiers`. */
   readonly offsets: Readonly<Record<'start' | 'localStart' | 'uploadedEnd' | 'end', number>> | null

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { isControl } from '#protocol/records/batch.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
-import { listBackups, type Manifest, readManifest } from '#src/tools/backup/format/manifest.js'
+import { type BackupManifest, listBackups, readManifest } from '#src/tools/backup/format/manifest.js'
 import { numberedSchema, registryJson } from '../../support/registry/registry-request.js'
 import { TransactionalProducer } from '../../support/transactional-producer.js'
 import { eventually } from '../../support/wait.js'
@@ -129,13 +129,17 @@ async function expectSchemas(registry: string): Promise<void> {
   assert.equal(await register(registry, SCHEMA_IDS.length + 1), SCHEMA_IDS.length + 1)
 }
 
-async function newestManifest(store: ObjectStore): Promise<Manifest> {
+async function newestManifest(store: ObjectStore): Promise<BackupManifest> {
   for await (const name of listBackups(store)) return readManifest(store, name)
   throw new Error('there is no backup')
 }
 
 /** Only markers may differ: those of commits after the backup, and those that abort open transactions. */
-async function expectBatches(ledger: Ledger, { topics }: Manifest, old: readonly Map<number, Buffer>[]): Promise<void> {
+async function expectBatches(
+  ledger: Ledger,
+  { topics }: BackupManifest,
+  old: readonly Map<number, Buffer>[],
+): Promise<void> {
   for (const [at, [topic, partition]] of PARTITIONS.entries()) {
     const { endOffset, lateCommits, openTransactions } = topics.find(({ name }) => name === topic)!.partitions[
       partition

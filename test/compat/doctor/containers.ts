@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
-import type { Report } from '#src/tools/doctor/finding.js'
+import type { DoctorReport } from '#src/tools/doctor/finding.js'
 import { diagnose, expectFindings, type Properties } from '../../src/cli/doctor/setups.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
@@ -100,7 +100,7 @@ async function fromInside(context: SuiteContext, docker: Docker): Promise<void> 
     ...PROGRAM,
   ]
   const beside = ['exec', NAME, ...OTTLA]
-  const reportOf = async (where: readonly string[], host: string): Promise<Report> => {
+  const reportOf = async (where: readonly string[], host: string): Promise<DoctorReport> => {
     const { stdout, stderr } = await docker.tryDocker([...where, 'doctor', `${host}:9092`, '--json'])
     assert.notEqual(stdout, '', stderr)
     return JSON.parse(stdout)

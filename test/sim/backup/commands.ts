@@ -7,7 +7,7 @@ import { Failure } from '#src/kafka-client/failure.js'
 import { StoreFailure } from '#src/object-store/object-store.js'
 import { pause } from '#src/runtime/node/pause.js'
 import { wallTime } from '#src/runtime/node/real-time.js'
-import type { Manifest } from '#src/tools/backup/format/manifest.js'
+import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import { BackupJob, PruneError } from '#src/tools/backup/job.js'
 import { expectMeant } from '#src/tools/backup/keep.js'
 import { commitMark } from '#src/tools/backup/mark.js'
@@ -116,7 +116,7 @@ export class Commands {
       }
       const client = connect(this.#cluster, process, link)
       const markName = flags.noGroup ? undefined : backupNameOf(MARK_GROUP)!
-      const onBackup = async (manifest: Manifest): Promise<void> => {
+      const onBackup = async (manifest: BackupManifest): Promise<void> => {
         this.auditor.announce(manifest.id)
         if (markName === undefined) return
         const mark = { completedMs: manifest.completedMs, destination: '', intervalMs: null, problems: 0 }

@@ -7,7 +7,7 @@ import { Client } from '#src/kafka-client/client.js'
 import { Consumer } from '#src/kafka-client/consumer.js'
 import { fetchFromLeader, LATEST, listFromLeader, produceToLeader } from '#src/kafka-client/leader-requests.js'
 import { NodeTransport } from '#src/kafka-client/node-transport.js'
-import { rangesOf } from '#src/kafka-client/offsets.js'
+import { listRanges } from '#src/kafka-client/offsets.js'
 import { getTopics } from '#src/kafka-client/partitions.js'
 import { Producer } from '#src/kafka-client/producer.js'
 import type { Transport } from '#src/kafka-client/transport.js'
@@ -57,7 +57,7 @@ for (const [name, open] of Object.entries(TRANSPORTS)) {
     }
     assert.deepEqual(read.sort(), ['0/0', '0/1', '1/0', '1/1', '2/0', '2/1'])
     assert.deepEqual(
-      (await rangesOf(transport, topic.partitions)).map(({ end }) => end),
+      (await listRanges(transport, topic.partitions)).map(({ end }) => end),
       [2, 2, 2],
     )
   })

@@ -1,7 +1,7 @@
 /** Random clusters for the tests and the benchmark of the planner. */
 import { groupBy } from '#src/base/lists.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '#src/planner/layout.js'
-import { loadsOf } from '#src/planner/outcome.js'
+import { computeLoads } from '#src/planner/outcome.js'
 import type { SeededRandom } from '../../support/random.js'
 
 export const MIB = 1024 * 1024
@@ -85,7 +85,7 @@ export function randomCluster(random: SeededRandom, shape: Shape): Layout {
 
 /** Gives each directory the free space that `totalOf` and its replicas leave. */
 export function withSpace(layout: Layout, totalOf: (usedBytes: number) => number): Layout {
-  const loads = groupBy(loadsOf(layout), load => load.node)
+  const loads = groupBy(computeLoads(layout), load => load.node)
   const nodes = layout.nodes.map(one => ({
     ...one,
     directories: one.directories.map((disk, at) => {

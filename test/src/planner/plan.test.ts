@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Goal } from '#src/planner/goal.js'
 import type { Layout, PartitionLayout } from '#src/planner/layout.js'
-import { applied, copiedBytes, loadsOf } from '#src/planner/outcome.js'
+import { applied, computeLoads, copiedBytes } from '#src/planner/outcome.js'
 import { plan } from '#src/planner/plan.js'
 import { directory, MIB, node, partition, spread } from './clusters.js'
 
@@ -10,15 +10,15 @@ const BALANCE: Goal = { evens: 'all', relieves: true }
 const times = <T>(count: number, make: (at: number) => T) => Array.from({ length: count }, (_, at) => make(at))
 const nodes = (...ids: number[]) => ids.map(id => node(id))
 const after = (layout: Layout, goal: Goal) => applied(layout, plan(layout, goal).moves)
-const replicasAfter = (layout: Layout, goal: Goal) => loadsOf(after(layout, goal)).map(({ replicas }) => replicas)
-const reasons = (layout: Layout, goal: Goal) => plan(layout, goal).obstacles.map(({ reason }) => reason)
+const replicasAfter = (layout: Layout, goal: Goal) => computeLoads(after(layout, goal)).map(({ replicas }) => replicas)
+const reasons = (layout: Layout, goal: Goal) => plan(layout, goal).blockers.map(({ reason }) => reason)
 /** A directory of 100 MiB. */
 const disk = (path: string, usedMib: number) =>
   directory(path, { space: { totalBytes: 100 * MIB, freeBytes: (100 - usedMib) * MIB } })
 const onDisk = (path: string, mib: number) => ({ directories: [path], bytes: mib * MIB })
 
 test('an empty goal, an empty cluster and a balanced cluster give empty plans', () => {
-  const empty = { moves: [], obstacles: [] }
+  const empty = { moves: [], blockers: [] }
   const lopsided = { nodes: nodes(1, 2, 3), partitions: times(6, at => partition(at, [1])) }
   assert.deepEqual(plan(lopsided, {}), empty)
   assert.deepEqual(plan({ nodes: [], partitions: [] }, BALANCE), empty)
@@ -32,7 +32,7 @@ test('leaders are evened out without copying', () => {
   const { moves } = plan(layout, { evens: 'leaders' })
   assert.deepEqual(moves.map(copiedBytes), [0, 0, 0, 0])
   assert.deepEqual(
-    loadsOf(applied(layout, moves)).map(({ leaders }) => leaders),
+    computeLoads(applied(layout, moves)).map(({ leaders }) => leaders),
     [2, 2, 2, 0],
   )
 })
@@ -45,7 +45,7 @@ test('a leadership is passed along a chain where no direct way exists', () => {
     [3, 4],
   ]
   const layout = { nodes: nodes(1, 2, 3, 4), partitions: lists.map((replicas, at) => partition(at, replicas)) }
-  assert.equal(spread(loadsOf(after(layout, { evens: 'leaders' })).map(({ leaders }) => leaders)), 0)
+  assert.equal(spread(computeLoads(after(layout, { evens: 'leaders' })).map(({ leaders }) => leaders)), 0)
 })
 
 test('a replica that is not in sync does not become the preferred leader', () => {
@@ -59,7 +59,7 @@ test('a new node gets a share of each topic, and of its leaders', () => {
   const partitions = ['a', 'b', 'c', 'd'].flatMap((topic, at) => topicOf(topic, (at + 1) * 100 * MIB))
   const result = after({ nodes: nodes(1, 2, 3, 4), partitions }, BALANCE)
   for (const topic of ['a', 'b', 'c', 'd']) {
-    const load = loadsOf({ ...result, partitions: result.partitions.filter(one => one.topic === topic) })[3]!
+    const load = computeLoads({ ...result, partitions: result.partitions.filter(one => one.topic === topic) })[3]!
     assert.ok(Math.abs(load.replicas - 12) <= 3 && Math.abs(load.leaders - 6) <= 3, JSON.stringify(load))
   }
 })
@@ -103,7 +103,7 @@ test('a drain is refused where too few nodes or too little space remain', () => 
   const leaving = [{ node: 1 }]
   assert.deepEqual(plan({ nodes: nodes(1, 2), partitions: [partition(0, [1, 2])] }, { leaving }), {
     moves: [],
-    obstacles: [{ topic: 't', partition: 0, reason: 'nodes' }],
+    blockers: [{ topic: 't', partition: 0, reason: 'nodes' }],
   })
   const withUsed = (mib: number) => ({
     nodes: [node(1), node(2, null, [disk('/a', mib)])],
@@ -155,7 +155,7 @@ test('directories are filled by their size, and cordoned ones not at all', () =>
     partitions: times(12, at => partition(at, [1], onDisk('/a', 1))),
   }
   assert.deepEqual(
-    loadsOf(after(layout, BALANCE))[0]!.directories.map(({ replicas }) => replicas),
+    computeLoads(after(layout, BALANCE))[0]!.directories.map(({ replicas }) => replicas),
     [3, 9, 0],
   )
 })
@@ -189,7 +189,7 @@ test('beside a partition that is too large to even out, the others are evened ou
   const small = times(90, at => partition(at, [1 + (at % 3)], { bytes: MIB * (at % 3 === 1 ? 30 : 10) }))
   const layout = { nodes: nodes(1, 2, 3), partitions: [partition(90, [1], { bytes: 5000 * MIB }), ...small] }
   const { moves } = plan(layout, BALANCE)
-  const [, second, third] = loadsOf(applied(layout, moves)).map(({ bytes }) => bytes)
+  const [, second, third] = computeLoads(applied(layout, moves)).map(({ bytes }) => bytes)
   assert.ok(Math.max(second!, third!) <= 1.1 * Math.min(second!, third!), `${second} ${third}`)
   assert.ok(moves.length <= 32, `${moves.length} moves`)
 })

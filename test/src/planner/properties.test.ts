@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { groupBy, sum, unique } from '#src/base/lists.js'
-import type { Goal, Move, Place } from '#src/planner/goal.js'
+import type { Goal, Move, NodeOrDirectory } from '#src/planner/goal.js'
 import type { Layout, PartitionLayout } from '#src/planner/layout.js'
 import { endsBelowMinIsr } from '#src/planner/layout.js'
-import { applied, loadsOf } from '#src/planner/outcome.js'
+import { applied, computeLoads } from '#src/planner/outcome.js'
 import { plan, planning } from '#src/planner/plan.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { racksOf, randomCluster, type Shape, spread, withSpace } from './clusters.js'
@@ -51,7 +51,7 @@ function unequalNodes(random: SeededRandom): Shape {
 /** Nodes that are down, cordoned and failed directories, tight disks, and partitions that lag or move. */
 function troubled(random: SeededRandom): Layout {
   const whole = randomCluster(random, unequalNodes(random))
-  const largest = Math.max(...loadsOf(whole).map(({ bytes }) => bytes), 1)
+  const largest = Math.max(...computeLoads(whole).map(({ bytes }) => bytes), 1)
   const layout = withSpace(whole, used => Math.ceil(Math.max(used * 1.02, largest * random.pick([0.3, 0.6, 1, 3]))))
   const nodes = layout.nodes.map(node => ({
     ...node,
@@ -73,7 +73,7 @@ function troubled(random: SeededRandom): Layout {
 }
 
 function anyGoal(random: SeededRandom, { nodes, partitions }: Layout): Goal {
-  const place = (): Place => ({ node: random.pick(nodes).id, directory: random.pick([undefined, '/disk-0']) })
+  const place = (): NodeOrDirectory => ({ node: random.pick(nodes).id, directory: random.pick([undefined, '/disk-0']) })
   return {
     evens: random.pick([undefined, 'all', 'all', 'leaders'] as const),
     relieves: random.next() < 0.5,
@@ -105,7 +105,7 @@ const areFine = (partitions: readonly PartitionLayout[], bytes: number) =>
   bytes > 0 && partitions.every(one => one.bytes <= bytes / 10)
 
 property('replicas and leaders of equal nodes, and replicas of their directories, differ by at most one', random => {
-  const loads = loadsOf(balanced(randomCluster(random, equalNodes(random))))
+  const loads = computeLoads(balanced(randomCluster(random, equalNodes(random))))
   assert.ok(spread(loads.map(({ replicas }) => replicas)) <= 1, 'replicas')
   assert.ok(spread(loads.map(({ leaders }) => leaders)) <= 1, 'leaders')
   for (const { directories } of loads)
@@ -120,7 +120,7 @@ property(
     const layout = balanced(
       randomCluster(random, { ...shape, partitions, sizes: random.pick(['uniform', 'skewed'] as const) }),
     )
-    const loads = loadsOf(layout)
+    const loads = computeLoads(layout)
     const share = sum(loads.map(({ bytes }) => bytes)) / loads.length
     if (areFine(layout.partitions, share)) assert.ok(ratioOf(loads) <= 1.1, `nodes: ${ratioOf(loads)}`)
     for (const { directories, bytes } of loads) {
@@ -133,7 +133,7 @@ property('replicas are spread over the racks as far as they can be, and the node
   const layout = balanced(randomCluster(random, unequalNodes(random)))
   for (const { replicas } of layout.partitions)
     assert.equal(crowding(layout, replicas), leastCrowding(layout, replicas.length))
-  for (const rack of groupBy(loadsOf(layout), ({ node }) => layout.nodes[node - 1]!.rack).values()) {
+  for (const rack of groupBy(computeLoads(layout), ({ node }) => layout.nodes[node - 1]!.rack).values()) {
     assert.ok(spread(rack.map(({ replicas }) => replicas)) <= 1)
   }
 })
@@ -144,8 +144,8 @@ property('a drain and a new replication factor keep the rack rule, and copy only
   const staying = layout.nodes.map(node => node.id).filter(other => other !== id)
   const drain = plan(layout, { leaving: [{ node: id }] })
   const held = layout.partitions.filter(({ replicas }) => replicas.includes(id))
-  assert.equal(drain.obstacles.length, held.filter(({ replicas }) => replicas.length > staying.length).length)
-  assert.equal(copiesOf(drain.moves).length, held.length - drain.obstacles.length)
+  assert.equal(drain.blockers.length, held.filter(({ replicas }) => replicas.length > staying.length).length)
+  assert.equal(copiesOf(drain.moves).length, held.length - drain.blockers.length)
   for (const { to } of drain.moves) assert.equal(crowding(layout, to), leastCrowding(layout, to.length, staying))
   const factor = 2 + random.below(layout.nodes.length - 1)
   const { moves } = plan(layout, { factors: new Map(layout.partitions.map(({ topic }) => [topic, factor])) })
@@ -169,7 +169,7 @@ property('adding a node copies at most 1.2 times the replicas and bytes that it 
   const before = balanced(randomCluster(random, racks === 0 ? shape : { ...shape, factors: [3] }))
   const layout = { ...before, nodes: [...before.nodes, { ...before.nodes[0]!, id: nodes + 1 }] }
   // With as many racks as replicas, the new node can relieve only its own rack.
-  const peers = loadsOf(layout).filter(({ node }) => layout.nodes[node - 1]!.rack === layout.nodes[0]!.rack)
+  const peers = computeLoads(layout).filter(({ node }) => layout.nodes[node - 1]!.rack === layout.nodes[0]!.rack)
   const replicas = Math.floor(sum(peers.map(load => load.replicas)) / peers.length)
   const bytes = sum(peers.map(load => load.bytes)) / peers.length
   if (shape.sizes !== 'empty' && shape.sizes !== 'equal' && !areFine(layout.partitions, bytes)) return
@@ -193,13 +193,13 @@ property('a second plan is empty, unless it renews a replica that was behind', r
 property('no plan lowers a partition below min.insync.replicas, overfills a disk or uses a closed one', random => {
   const layout = troubled(random)
   const goal = anyGoal(random, layout)
-  const { moves, obstacles } = plan(layout, goal)
+  const { moves, blockers } = plan(layout, goal)
   const result = applied(layout, moves)
   const isLeaving = (id: number, path: string | null) =>
     goal.leaving!.some(({ node, directory }) => node === id && (directory === undefined || directory === path))
   for (const [at, after] of result.partitions.entries()) {
     const before = layout.partitions[at]!
-    const isStuck = obstacles.some(one => one.topic === before.topic && one.partition === before.partition)
+    const isStuck = blockers.some(one => one.topic === before.topic && one.partition === before.partition)
     assert.equal(
       unique(after.replicas).length,
       isStuck ? after.replicas.length : (goal.factors!.get(before.topic) ?? before.replicas.length),

@@ -34,10 +34,10 @@ function started(waiting: Move[], running: Move[], parallel: number): number[] {
   return schedule(layout, waiting, running, parallel).start.map(({ partition }) => partition)
 }
 
-function holdOf(one: Move, change: Partial<PartitionLayout> = {}, nodes = NODES) {
-  const { start, held } = schedule({ nodes, partitions: [{ ...before(one), ...change }] }, [one], [], 1)
-  assert.equal(start.length + held.size, 1)
-  return held.get(one) ?? null
+function blockReason(one: Move, change: Partial<PartitionLayout> = {}, nodes = NODES) {
+  const { start, blocked } = schedule({ nodes, partitions: [{ ...before(one), ...change }] }, [one], [], 1)
+  assert.equal(start.length + blocked.size, 1)
+  return blocked.get(one) ?? null
 }
 
 test('parallel moves are limited, and spread over sources and targets', () => {
@@ -58,22 +58,22 @@ test('moves that copy nothing start in large batches', () => {
 
 test('a move is held while it is not safe', () => {
   const one = move(0, [1, 2], [1, 3])
-  assert.equal(holdOf(one), null)
+  assert.equal(blockReason(one), null)
   for (const change of [{ replicas: [2, 1] }, { isMoving: true }, { topic: 'other' }]) {
-    assert.equal(holdOf(one, change), 'changed')
+    assert.equal(blockReason(one, change), 'changed')
   }
-  assert.equal(holdOf(one, { leader: null }), 'offline')
-  assert.equal(holdOf(one, {}, [node(1), node(2), node(3, [], false)]), 'down')
-  assert.equal(holdOf(move(0, [1, 2, 3], [1, 2]), {}, [node(1), node(3)]), 'down')
-  assert.equal(holdOf(move(0, [1, 2, 3], [1, 2]), { isr: [1, 3] }), 'min-isr')
-  assert.equal(holdOf(one, {}, [node(3, [disk('/a', { isCordoned: true })])]), 'closed')
-  assert.equal(holdOf(move(0, [1], [3], 10, '/b')), 'closed')
-  assert.equal(holdOf(move(0, [1, 2], [2, 1]), { leader: null, isr: [] }), null)
+  assert.equal(blockReason(one, { leader: null }), 'offline')
+  assert.equal(blockReason(one, {}, [node(1), node(2), node(3, [], false)]), 'down')
+  assert.equal(blockReason(move(0, [1, 2, 3], [1, 2]), {}, [node(1), node(3)]), 'down')
+  assert.equal(blockReason(move(0, [1, 2, 3], [1, 2]), { isr: [1, 3] }), 'min-isr')
+  assert.equal(blockReason(one, {}, [node(3, [disk('/a', { isCordoned: true })])]), 'closed')
+  assert.equal(blockReason(move(0, [1], [3], 10, '/b')), 'closed')
+  assert.equal(blockReason(move(0, [1, 2], [2, 1]), { leader: null, isr: [] }), null)
 })
 
 test('a move needs room now, next to those in progress', () => {
-  assert.equal(holdOf(move(0, [1], [3]), { bytes: 480 }), null)
-  assert.equal(holdOf(move(0, [1], [3]), { bytes: 481 }), 'space')
+  assert.equal(blockReason(move(0, [1], [3]), { bytes: 480 }), null)
+  assert.equal(blockReason(move(0, [1], [3]), { bytes: 481 }), 'space')
   const moves = [move(0, [1], [3], 300), move(1, [2], [3], 300), move(2, [2], [3], 100)]
   assert.deepEqual(started(moves, [], 3), [0, 2])
   assert.deepEqual(started(moves.slice(1), moves.slice(0, 1), 3), [2])

@@ -1,5 +1,5 @@
 import { compareKeys, expectKey } from '#src/object-store/keys.js'
-import type { Content, ObjectStore, StoredObject, UnfinishedUpload } from '#src/object-store/object-store.js'
+import type { ObjectContent, ObjectStore, StoredObject, UnfinishedUpload } from '#src/object-store/object-store.js'
 import { StoreFailure } from '#src/object-store/object-store.js'
 import { StoreCalls } from '#src/object-store/store-calls.js'
 
@@ -44,7 +44,7 @@ export class MemoryStore implements ObjectStore {
     this.#calls = calls
   }
 
-  put(key: string, content: Buffer | Content, signal?: AbortSignal): Promise<void> {
+  put(key: string, content: Buffer | ObjectContent, signal?: AbortSignal): Promise<void> {
     return this.#run({ name: 'put', key }, signal, async whole => {
       const bytes = Buffer.isBuffer(content) ? Buffer.from(content) : Buffer.alloc(content.size)
       if (!Buffer.isBuffer(content) && content.size > 0) await content.read(0, bytes)

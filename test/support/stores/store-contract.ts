@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import type { Content, ObjectStore } from '#src/object-store/object-store.js'
+import type { ObjectContent, ObjectStore } from '#src/object-store/object-store.js'
 import { StoreFailure, type StoreFailureKind } from '#src/object-store/object-store.js'
 
 /** An empty store with the prefix `own/`. */
@@ -20,7 +20,7 @@ export async function keysIn(store: ObjectStore, prefix = ''): Promise<string[]>
   return (await allOf(store.list(prefix))).map(({ key }) => key)
 }
 
-export function contentOf(bytes: Buffer): Content {
+export function contentOf(bytes: Buffer): ObjectContent {
   return { size: bytes.length, read: async (position, target) => void bytes.copy(target, 0, position) }
 }
 

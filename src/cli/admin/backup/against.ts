@@ -3,7 +3,7 @@
 import { Failure } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { compareBackup } from '../../../tools/backup/compare/compare.js'
-import type { Manifest } from '../../../tools/backup/format/manifest.js'
+import type { BackupManifest } from '../../../tools/backup/format/manifest.js'
 import type { Session } from '../session.js'
 import { counted, instantText } from '../table.js'
 
@@ -15,7 +15,7 @@ const OTHER_REMEDY = 'This cluster is not its source. Check the address, or name
 
 interface Verified {
   readonly store: ObjectStore
-  readonly manifest: Manifest
+  readonly manifest: BackupManifest
   /** The result for the objects, which is printed together with that of the comparison. */
   readonly data: object
   readonly lines: readonly string[]

@@ -5,7 +5,7 @@ import type { ObjectStore } from '../../../object-store/object-store.js'
 import { StoreFailure } from '../../../object-store/object-store.js'
 import { openStore } from '../../../object-store/open-store.js'
 import { selectionOf, selectionText } from '../../../tools/backup/coverage.js'
-import type { Manifest } from '../../../tools/backup/format/manifest.js'
+import type { BackupManifest } from '../../../tools/backup/format/manifest.js'
 import type { PrunePlan } from '../../../tools/backup/prune.js'
 import { interruptible } from '../session.js'
 import { counted, instantText, sizeText } from '../table.js'
@@ -26,7 +26,7 @@ export async function withDestination(url: string, work: (store: ObjectStore, si
 }
 
 /** What the commands print about a backup. */
-export function summaryOf(manifest: Manifest) {
+export function summaryOf(manifest: BackupManifest) {
   const { id, clusterId, topics, addedBytes, hasExactOffsets, problems, notes } = manifest
   const partitions = topics.flatMap(topic => topic.partitions)
   return {

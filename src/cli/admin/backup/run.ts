@@ -7,7 +7,7 @@ import { pause } from '../../../runtime/node/pause.js'
 import { now, wallTime } from '../../../runtime/node/real-time.js'
 import { OtherClusterError } from '../../../tools/backup/chain.js'
 import { FULL_REMEDY, isDamage } from '../../../tools/backup/format/document.js'
-import { type Manifest, NewerFormatError } from '../../../tools/backup/format/manifest.js'
+import { type BackupManifest, NewerFormatError } from '../../../tools/backup/format/manifest.js'
 import { BackupJob, PruneError } from '../../../tools/backup/job.js'
 import { type Keep, monthsAdvice } from '../../../tools/backup/keep.js'
 import { commitMark } from '../../../tools/backup/mark.js'
@@ -99,13 +99,13 @@ class Rounds {
     }
   }
 
-  next(): Promise<Manifest> {
+  next(): Promise<BackupManifest> {
     return this.#job.next().catch(error => {
       throw isDamage(error) ? new Failure(`${error.message}. ${FULL_REMEDY}`) : error
     })
   }
 
-  async #announce(manifest: Manifest): Promise<void> {
+  async #announce(manifest: BackupManifest): Promise<void> {
     const session = this.#session
     const summary = summaryOf(manifest)
     const contents = [counted(summary.topics, 'topic'), counted(summary.groups, 'group')].join(' and ')
@@ -123,7 +123,7 @@ class Rounds {
   }
 
   /** Resolves with a note if it fails. */
-  async #mark(manifest: Manifest): Promise<string[]> {
+  async #mark(manifest: BackupManifest): Promise<string[]> {
     const { url } = this.#store
     const { follow = null } = this.#options
     const name = this.#markName

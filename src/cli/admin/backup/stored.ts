@@ -10,7 +10,7 @@ import { ahead } from '../../../tools/backup/format/read-batches.js'
 import { expectMeant, type Keep } from '../../../tools/backup/keep.js'
 import { allBackups, prune as carryOut, isEmptyPlan, planPrune } from '../../../tools/backup/prune.js'
 import { chooseBackup } from '../../../tools/backup/restore/choice.js'
-import { type Fault, Verifier } from '../../../tools/backup/verify.js'
+import { type ObjectFault, Verifier } from '../../../tools/backup/verify.js'
 import type { Session } from '../session.js'
 import { counted, sizeText, table } from '../table.js'
 import { prunedOf, summaryOf, withDestination } from './destination.js'
@@ -97,7 +97,7 @@ async function currentBackups(store: ObjectStore, newest: BackupName, signal: Ab
   return chosen === null || chosen.name.id === newest.id ? [newest] : [chosen.name, newest]
 }
 
-function lineOf({ kind, key, backup, topics }: Fault): string {
+function lineOf({ kind, key, backup, topics }: ObjectFault): string {
   return `${kind}: ${key} (needed by backup ${backup}${topics.length > 0 ? ` for ${topics.join(', ')}` : ''})`
 }
 

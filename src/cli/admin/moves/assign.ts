@@ -8,7 +8,7 @@ import type { Plan } from '../../../planner/goal.js'
 import type { Layout } from '../../../planner/layout.js'
 import { plan } from '../../../planner/plan.js'
 import { type AssignmentFile, assignmentText, parseAssignmentFile } from '../../../tools/balance/assignment-file.js'
-import { type Assignment, planAssignments, sharingRacks } from '../../../tools/balance/assignments.js'
+import { planAssignments, sharingRacks, type WantedReplicas } from '../../../tools/balance/assignments.js'
 import { knownPlaces } from '../../../tools/balance/cordon.js'
 import { readLayout, UNKNOWN_MIN_ISR } from '../../../tools/balance/read-layout.js'
 import { partitionsText } from '../../../tools/balance/texts.js'
@@ -111,7 +111,7 @@ function diskAssignments(
   layout: Layout,
   wanted: ReadonlySet<string>,
   { node, toDir, fromDir }: DiskFlags,
-): Assignment[] {
+): WantedReplicas[] {
   if (layout.nodes.some(({ id, isUp }) => id === node && !isUp)) {
     throw new Failure(`node ${node} is down`, Status.FAILED, ErrorCode.BROKER_NOT_AVAILABLE)
   }

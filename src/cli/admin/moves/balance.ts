@@ -3,7 +3,7 @@
 import { groupBy, unique } from '../../../base/lists.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { getTopics } from '../../../kafka-client/partitions.js'
-import type { Place } from '../../../planner/goal.js'
+import type { NodeOrDirectory } from '../../../planner/goal.js'
 import { balancing } from '../../../tools/balance/balance.js'
 import { cancelAll, needsItsMove } from '../../../tools/balance/cancel.js'
 import { carryOut, isElectable } from '../../../tools/balance/carry-out.js'
@@ -31,13 +31,13 @@ export async function balance(session: Session, flags: BalanceFlags, names: read
   await getTopics(client, names)
   const { leaders, fullPercent } = flags
   const topics = names.length > 0 ? names : undefined
-  const { planOf, shortfallsOf, options } = balancing({ topics, leaders, fullPercent })
+  const { planOf, explainImbalance, options } = balancing({ topics, leaders, fullPercent })
   const subject = names.length > 0 ? names.join(', ') : 'the cluster'
   await runPlan(session, flags, {
     action: `balance ${leaders ? 'the leaders of ' : ''}${subject}`,
     done: `The ${leaders ? 'leaders' : 'replicas'} of ${subject} are balanced.`,
     planOf,
-    shortfallsOf: (layout, plan) => shortfallsOf(client, layout, plan),
+    explainImbalance: (layout, plan) => explainImbalance(client, layout, plan),
     review: ({ nodes }) =>
       nodes.flatMap(({ id, directories }) => {
         const paths = directories.filter(({ isCordoned }) => isCordoned).map(({ path }) => path)
@@ -117,6 +117,6 @@ export async function cancel(session: Session, flags: MoveFlags): Promise<void> 
   if (failures.length > 0) throw new Failure(failures.join('; '))
 }
 
-function placesOf(nodes: readonly number[], { dir }: PlaceFlags): Place[] {
+function placesOf(nodes: readonly number[], { dir }: PlaceFlags): NodeOrDirectory[] {
   return unique(nodes).map(node => ({ node, directory: dir }))
 }

@@ -4,7 +4,7 @@ import { nameOf } from '../../../kafka-client/partitions.js'
 import type { Move } from '../../../planner/goal.js'
 import { copiedBytes } from '../../../planner/outcome.js'
 import { copiesOf } from '../../../planner/schedule.js'
-import type { Progress } from '../../../tools/balance/progress.js'
+import type { MoveProgress } from '../../../tools/balance/progress.js'
 import type { Summary } from '../../../tools/balance/summary.js'
 import { counted, sizeText, table } from '../table.js'
 
@@ -59,7 +59,7 @@ function loadLines({ before, after }: Summary): string[] {
   })
 }
 
-export function progressText(progress: Progress): string {
+export function progressText(progress: MoveProgress): string {
   const { doneMoves, totalMoves, runningMoves, copiedBytes: copied, totalBytes, bytesPerSecond, remainingMs } = progress
   const parts = [`${doneMoves} of ${counted(totalMoves, 'move')} done`, `${runningMoves} running`]
   if (totalBytes > 0) parts.push(`${sizeText(copied)} of ${sizeText(totalBytes)}`)

@@ -5,17 +5,17 @@ import type { Plan } from '../../../planner/goal.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { assignmentText } from '../../../tools/balance/assignment-file.js'
 import {
-  type AnyPlanOf,
-  type Carried,
+  type AsyncPlanner,
   type CarryOptions,
   carryOut,
-  expectNoObstacles,
+  expectNoBlockers,
+  type MoveTotals,
 } from '../../../tools/balance/carry-out.js'
 import { isClaimed, removeRates, unlessDenied } from '../../../tools/balance/claim.js'
-import type { Progress } from '../../../tools/balance/progress.js'
+import type { MoveProgress } from '../../../tools/balance/progress.js'
 import { type ClusterLayout, readLayout } from '../../../tools/balance/read-layout.js'
 import { DEFAULT_THROTTLE } from '../../../tools/balance/settings.js'
-import { summaryOf } from '../../../tools/balance/summary.js'
+import { summarizePlan } from '../../../tools/balance/summary.js'
 import { interruptible, type Session } from '../session.js'
 import { counted, sizeText } from '../table.js'
 import type { Terminal } from '../terminal.js'
@@ -27,15 +27,15 @@ export interface Job {
   readonly action: string
   /** The state when the work is done, such as "Node 3 is empty.". It is also said if there is nothing to do. */
   readonly done: string
-  readonly planOf: AnyPlanOf
+  readonly planOf: AsyncPlanner
   /** Sentences for the changes besides the moves that are still to be made. It may refuse the job with a Failure. */
   readonly stepsOf?: (layout: ClusterLayout) => readonly string[] | Promise<readonly string[]>
   /** Returns warnings about the first plan. It may refuse the job with a Failure. */
   readonly review?: (layout: ClusterLayout, plan: Plan) => readonly string[]
   /** Sentences on why the plan does not reach the goal. If there are any, they are said instead of `done`. */
-  readonly shortfallsOf?: (layout: ClusterLayout, plan: Plan) => Promise<readonly string[]>
+  readonly explainImbalance?: (layout: ClusterLayout, plan: Plan) => Promise<readonly string[]>
   /** Replaces `carryOut(client, planOf, options)`. */
-  readonly carry?: (options: CarryOptions) => Promise<Carried>
+  readonly carry?: (options: CarryOptions) => Promise<MoveTotals>
 }
 
 /** Where standard error is no terminal, a line of progress is written this often. */
@@ -50,25 +50,25 @@ export async function runPlan(session: Session, flags: MoveFlags, job: Job): Pro
   const agreed = await job.planOf(layout)
   const steps = (await job.stepsOf?.(layout)) ?? []
   const warnings = job.review?.(layout, agreed) ?? []
-  const shortfalls = (await job.shortfallsOf?.(layout, agreed)) ?? []
-  const done = shortfalls.length > 0 ? shortfalls.join(' ') : job.done
-  const idle = shortfalls.length > 0 ? 'Nothing can be moved.' : 'Nothing to do.'
-  const summary = { ...summaryOf(layout, agreed, throttle), steps, warnings, shortfalls }
-  if (flags.dryRun && agreed.obstacles.some(({ reason }) => reason !== 'moving')) await session.show(summary, [])
-  expectNoObstacles(agreed)
+  const imbalance = (await job.explainImbalance?.(layout, agreed)) ?? []
+  const done = imbalance.length > 0 ? imbalance.join(' ') : job.done
+  const idle = imbalance.length > 0 ? 'Nothing can be moved.' : 'Nothing to do.'
+  const summary = { ...summarizePlan(layout, agreed, throttle), steps, warnings, shortfalls: imbalance }
+  if (flags.dryRun && agreed.blockers.some(({ reason }) => reason !== 'moving')) await session.show(summary, [])
+  expectNoBlockers(agreed)
   if (flags.savePlan !== undefined) await savePlan(flags.savePlan, agreed)
   const isTaken = await isClaimed(client)
   const hasWork = agreed.moves.length + summary.inProgress + steps.length > 0
   if (!hasWork && flags.dryRun) return session.show(summary, [...warnings, `${done} ${idle}`])
   if (hasWork) {
     const takeOver = isTaken ? ['Takes over from an earlier command, which stops if it still runs.'] : []
-    const lines = [...planLines(summary, throttle), ...steps, ...warnings, ...shortfalls, ...takeOver]
+    const lines = [...planLines(summary, throttle), ...steps, ...warnings, ...imbalance, ...takeOver]
     if (!(await session.confirm(job.action, summary, lines))) return
     // With --yes, nothing was shown yet.
     if (flags.yes) for (const line of lines) terminal.note(line)
   }
   const { carry = options => carryOut(client, job.planOf, options) } = job
-  let result: Carried = { moves: 0, copiedBytes: 0, elections: 0, leftMoves: 0 }
+  let result: MoveTotals = { moves: 0, copiedBytes: 0, elections: 0, leftMoves: 0 }
   await interruptible(async signal => {
     if (!hasWork && !isTaken) return void (await removeRates(client).catch(unlessDenied))
     const reports = { onProgress: progressReporter(terminal), onNote: (sentence: string) => terminal.note(sentence) }
@@ -85,7 +85,7 @@ async function savePlan(path: string, { moves }: Plan): Promise<void> {
   })
 }
 
-function resultText({ moves, copiedBytes, elections, leftMoves }: Carried, done: string): string {
+function resultText({ moves, copiedBytes, elections, leftMoves }: MoveTotals, done: string): string {
   const parts = [
     moves > 0 ? `Moved ${counted(moves, 'partition')} and copied ${sizeText(copiedBytes)}.` : '',
     elections > 0 ? `Elected ${counted(elections, 'preferred leader')}.` : '',
@@ -94,7 +94,7 @@ function resultText({ moves, copiedBytes, elections, leftMoves }: Carried, done:
   return parts.filter(Boolean).join(' ')
 }
 
-function progressReporter(terminal: Terminal): (progress: Progress) => void {
+function progressReporter(terminal: Terminal): (progress: MoveProgress) => void {
   if (terminal.stdio.stderr.isTTY) return progress => terminal.progress(progressText(progress))
   let writtenAt = now()
   return progress => {

@@ -1,6 +1,6 @@
 /** The subcommands of `ottla cluster` that change its voters and nodes. docs/operate/quorum.md explains them. */
 import { type Command, InvalidArgumentError } from 'commander'
-import { endpointOf } from '../../../kafka-client/admin/controllers.js'
+import { parseEndpoint } from '../../../kafka-client/admin/controllers.js'
 import { integer, listed, nonEmpty, once, timeout } from '../../flag-values.js'
 import { careful, lazy, numbers, type Run } from '../definition.js'
 import { moving } from '../moves/flags.js'
@@ -29,7 +29,7 @@ export function addNodeCommands(add: (syntax: string) => Command, run: Run): voi
 }
 
 function endpoint(text: string) {
-  const parsed = endpointOf(text)
+  const parsed = parseEndpoint(text)
   if (parsed !== null && parsed.host !== '' && parsed.port > 0) return parsed
   throw new InvalidArgumentError('Allowed is a listener, such as CONTROLLER://kafka-4:9093.')
 }

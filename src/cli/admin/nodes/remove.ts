@@ -9,13 +9,17 @@ import { nodesText } from '../../../base/nodes-text.js'
 import { poll } from '../../../base/retry.js'
 import type { Address } from '../../../kafka-client/address.js'
 import { clearOptions, clearThroughOther } from '../../../kafka-client/admin/clear-options.js'
-import { type NodeOptions, nodeOptionsOf, registeredControllers } from '../../../kafka-client/admin/controllers.js'
+import {
+  type ControllerRole,
+  readControllerRole,
+  registeredControllers,
+} from '../../../kafka-client/admin/controllers.js'
 import { currentQuorum, votersOf, type WatchedQuorum } from '../../../kafka-client/admin/quorum.js'
 import { registeredBrokers, unregisterBroker, unregisterController } from '../../../kafka-client/admin/registrations.js'
 import { expectMajority, expectUpgradable, makeDynamic, removeVoter } from '../../../kafka-client/admin/voters.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure } from '../../../kafka-client/failure.js'
-import type { Place } from '../../../planner/goal.js'
+import type { NodeOrDirectory } from '../../../planner/goal.js'
 import type { Layout } from '../../../planner/layout.js'
 import { type CarryOptions, carryOut } from '../../../tools/balance/carry-out.js'
 import { drain, drainPlan, expectAllVisible } from '../../../tools/balance/drain.js'
@@ -38,7 +42,7 @@ interface Leaver {
   readonly hasTraces: boolean
   /** Of a broker that is not fenced. */
   readonly address: Address | undefined
-  readonly options: NodeOptions | null
+  readonly options: ControllerRole | null
 }
 
 export async function remove(session: Session, flags: MoveFlags, given: readonly number[]): Promise<void> {
@@ -89,7 +93,7 @@ async function leaversOf(client: Client, quorum: WatchedQuorum, ids: readonly nu
     const hasTraces =
       !isKnown &&
       ((await clearThroughOther(client, id, true)) || (await registeredControllers(client, quorum))?.has(id) === true)
-    const options = isRunning ? await nodeOptionsOf(client, quorum, id) : null
+    const options = isRunning ? await readControllerRole(client, quorum, id) : null
     const address = isRunning && !broker?.isFenced ? broker : undefined
     leavers.push({ id, isBroker: broker !== undefined, isVoter, isRunning, hasTraces, address, options })
   }
@@ -97,7 +101,7 @@ async function leaversOf(client: Client, quorum: WatchedQuorum, ids: readonly nu
 }
 
 /** Those of the nodes that can have replicas. */
-function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): Place[] {
+function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): NodeOrDirectory[] {
   const isThere = (id: number) =>
     nodes.some(node => node.id === id) || partitions.some(({ replicas }) => replicas.includes(id))
   return ids.filter(isThere).map(node => ({ node }))
@@ -157,7 +161,7 @@ async function moveLatecomers(client: Client, ids: readonly number[], options: C
   const holders = ids.filter(id => layout.partitions.some(({ replicas }) => replicas.includes(id)))
   if (holders.length === 0) return
   const planOf = drainPlan(holders.map(node => ({ node })))
-  if (planOf(layout).obstacles.some(({ reason }) => reason !== 'moving')) {
+  if (planOf(layout).blockers.some(({ reason }) => reason !== 'moving')) {
     throw new Failure(`a new topic has replicas on ${nodesText(holders)}. Restart that, and run this command again`)
   }
   await carryOut(client, current => drainPlan(placesIn(current, holders))(current), { ...options, agreed: undefined })

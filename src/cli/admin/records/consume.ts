@@ -3,10 +3,10 @@ import { checkStart, offsetOrTime, warnBeyondEnd } from '../../../kafka-client/a
 import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
 import { expectNoMembers, findGroup } from '../../../kafka-client/admin/groups.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { Consumer, type Cursor } from '../../../kafka-client/consumer.js'
+import { Consumer, type PartitionCursor } from '../../../kafka-client/consumer.js'
 import { Failure } from '../../../kafka-client/failure.js'
-import type { Position } from '../../../kafka-client/offsets.js'
-import { offsetsAt, rangesOf } from '../../../kafka-client/offsets.js'
+import type { LogPosition } from '../../../kafka-client/offsets.js'
+import { listRanges, offsetsAt } from '../../../kafka-client/offsets.js'
 import { getPartitions, nameOf } from '../../../kafka-client/partitions.js'
 import { interruptible, type Session } from '../session.js'
 import { counted } from '../table.js'
@@ -15,8 +15,8 @@ import { Selection, type SelectionOptions } from './selection.js'
 
 interface ConsumeOptions extends SelectionOptions {
   readonly partition?: readonly number[]
-  readonly from?: Position
-  readonly until?: Position
+  readonly from?: LogPosition
+  readonly until?: LogPosition
   readonly uncommitted?: boolean
 }
 
@@ -67,7 +67,7 @@ async function cursorsOf(
   options: ConsumeOptions,
   topics: readonly string[],
   warn: (message: string) => void,
-): Promise<{ readonly cursors: Cursor[]; readonly hidden: Hidden[] }> {
+): Promise<{ readonly cursors: PartitionCursor[]; readonly hidden: Hidden[] }> {
   const { group, from = { offset: 0 }, until = { beforeEnd: 0 } } = options
   const partitions = await getPartitions(client, topics, options.partition)
   const found = group === undefined ? null : await findGroup(client, group)
@@ -76,8 +76,8 @@ async function cursorsOf(
   const committed = group === undefined ? [] : await groupOffsets(client, group).read()
   const resumed = new Map(committed.map(one => [nameOf(one), one.offset]))
   // The real ends come first. A transaction that begins between the two requests then does not seem to hide anything.
-  const whole = await rangesOf(client, partitions)
-  const ranges = options.uncommitted ? whole : await rangesOf(client, partitions, { isCommitted: true })
+  const whole = await listRanges(client, partitions)
+  const ranges = options.uncommitted ? whole : await listRanges(client, partitions, { isCommitted: true })
   // An offset after the start of an open transaction exists too, so it is checked against the real end of the log.
   const existing = ranges.map((range, at) => ({ ...range, end: Math.max(range.end, whole[at]!.end) }))
   const start = offsetOrTime(existing, from, warn)
@@ -106,7 +106,7 @@ async function cursorsOf(
 
 /** Returns a function that commits the cursors that have moved since its last call. */
 function committer(client: Client, consumer: Consumer, group: string | undefined): () => Promise<void> {
-  const committed = new Map<Cursor, number>()
+  const committed = new Map<PartitionCursor, number>()
   return async () => {
     if (group === undefined) return
     const moved = consumer.cursors.filter(cursor => committed.get(cursor) !== cursor.offset)

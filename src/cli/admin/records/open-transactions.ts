@@ -1,6 +1,6 @@
 /** An open transaction hides all records from its first one on, also those of other producers. */
 import { Deadline } from '../../../base/retry.js'
-import type { Cursor } from '../../../kafka-client/consumer.js'
+import type { PartitionCursor } from '../../../kafka-client/consumer.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { counted } from '../table.js'
 
@@ -25,14 +25,14 @@ export function hiddenWarning(hidden: readonly Hidden[]): string | null {
 /** Warns once for each partition in which a command with --follow waits for the end of a transaction. */
 export class TransactionWatch {
   readonly #warn: (message: string) => void
-  readonly #waits = new Map<Cursor, { readonly offset: number; readonly patience: Deadline }>()
-  readonly #reported = new Set<Cursor>()
+  readonly #waits = new Map<PartitionCursor, { readonly offset: number; readonly patience: Deadline }>()
+  readonly #reported = new Set<PartitionCursor>()
 
   constructor(warn: (message: string) => void) {
     this.#warn = warn
   }
 
-  check(cursors: readonly Cursor[]): void {
+  check(cursors: readonly PartitionCursor[]): void {
     const hidden: Hidden[] = []
     for (const cursor of cursors) {
       const { offset, lastStableOffset = Infinity, highWatermark = 0 } = cursor

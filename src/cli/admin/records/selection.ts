@@ -1,5 +1,5 @@
 /** Takes the records that `consume` reads through decoding and filters to the printer. */
-import type { Portion } from '../../../kafka-client/consumer.js'
+import type { ConsumedBatch } from '../../../kafka-client/consumer.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
 import type { PlacedRecord } from '../../../serde/types.js'
@@ -58,7 +58,7 @@ export class Selection {
   }
 
   /** Prints the matching records of one response. */
-  async print(portions: AsyncIterable<Portion>): Promise<void> {
+  async print(portions: AsyncIterable<ConsumedBatch>): Promise<void> {
     this.#decoding?.refresh()
     try {
       for await (const portion of portions) {
@@ -85,7 +85,7 @@ export class Selection {
     if (!this.#signal.aborted) this.#problems.check(this.printed)
   }
 
-  async #printPortion({ cursor, records }: Portion): Promise<void> {
+  async #printPortion({ cursor, records }: ConsumedBatch): Promise<void> {
     const { topic, partition } = cursor
     const codec = this.#decoding?.codecOf(topic) ?? null
     for (const { offset, timestamp, key, value, headers } of records) {

@@ -1,11 +1,11 @@
 import type { JudgedTransaction } from '../../../kafka-client/admin/hanging-transactions.js'
-import type { Transaction } from '../../../kafka-client/admin/transactions.js'
+import type { DescribedTransaction } from '../../../kafka-client/admin/transactions.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import { durationText, instantText, table } from '../table.js'
 
 /** `openMs` compares this machine's clock with that of the coordinator. */
-export function withAge(transaction: Transaction) {
+export function withAge(transaction: DescribedTransaction) {
   const { startedAt } = transaction
   return { ...transaction, openMs: startedAt === null ? null : Math.max(wallTime() - startedAt, 0) }
 }

@@ -1,7 +1,7 @@
 import { DAY_MS } from '../../../runtime/x509/validity.js'
 import { CertificateAuthority } from '../../../security/tls/certificate-authority.js'
 import { writeRunFile } from './node-options.js'
-import type { Placement } from './placement.js'
+import type { PodPlacement } from './placement.js'
 import { hostOf, type Pod } from './settings.js'
 
 const LIFETIME_DAYS = 90
@@ -20,7 +20,7 @@ export class KeyStore {
   readonly #hosts: readonly string[] | null
   #written: { readonly source: string; readonly at: number } | null = null
 
-  constructor(pod: Pod, nodeId: number, { external }: Placement) {
+  constructor(pod: Pod, nodeId: number, { external }: PodPlacement) {
     const settings = pod.settings()
     const hosts = [hostOf(settings, nodeId), ...settings.hosts, ...(external === null ? [] : [external.host])]
     this.#pod = pod

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { renderProperties } from '../../../config/properties.js'
 import { addressText } from '../../../kafka-client/address.js'
-import type { Placement } from './placement.js'
+import type { PodPlacement } from './placement.js'
 import { CONTROLLERS, hostOf, idsBelow, PORTS, type Pod, type PodSettings } from './settings.js'
 
 type Options = Record<string, string>
@@ -21,7 +21,7 @@ export function writeRunFile(pod: Pod, name: string, text: string): string {
 }
 
 /** Writes server.properties, and returns its path. Throws if a Secret lacks a key or sets an option of the chart. */
-export function writeNodeOptions(pod: Pod, nodeId: number, placement: Placement): string {
+export function writeNodeOptions(pod: Pod, nodeId: number, placement: PodPlacement): string {
   const settings = pod.settings()
   const fixed = { ...topologyOptions(settings, nodeId, placement), ...securityOptions(pod, settings) }
   const given = { ...settings.options, ...secretOptions(pod) }
@@ -54,7 +54,7 @@ export function writeCommandConfig(pod: Pod, who: 'admin' | 'node'): string {
   return writeRunFile(pod, `${who}.properties`, renderProperties(Object.entries(all), []))
 }
 
-function topologyOptions(settings: PodSettings, nodeId: number, { external }: Placement): Options {
+function topologyOptions(settings: PodSettings, nodeId: number, { external }: PodPlacement): Options {
   const isController = nodeId < CONTROLLERS
   const inside = ['CLIENT', 'INTERNAL', ...(isController ? ['CONTROLLER' as const] : [])] as const
   const listeners = [...inside, ...(external === null ? [] : ['EXTERNAL' as const])]
@@ -103,7 +103,7 @@ function securityOptions(pod: Pod, settings: PodSettings): Options {
 }
 
 /** The options that the user may override. */
-function defaultOptions(pod: Pod, settings: PodSettings, { rack, external }: Placement): Options {
+function defaultOptions(pod: Pod, settings: PodSettings, { rack, external }: PodPlacement): Options {
   const forClients = ['client', ...(external === null ? [] : ['external'])].flatMap(name => [
     [`listener.name.${name}.plain.sasl.jaas.config`, plainModule({ user_admin: passwordOf(pod, 'admin') })],
     [`listener.name.${name}.scram-sha-256.sasl.jaas.config`, SCRAM],

@@ -12,7 +12,7 @@ import type { Pod, PodSettings } from './settings.js'
 
 const TIMEOUT_MS = 10_000
 
-export interface Placement {
+export interface PodPlacement {
   readonly rack: string | null
   readonly external: Address | null
 }
@@ -36,7 +36,7 @@ export async function findPlacement(
   nodeId: number,
   environment: Environment,
   read: ReadObject,
-): Promise<Placement> {
+): Promise<PodPlacement> {
   const { name, namespace, rackLabel, external } = settings
   const { NODE_NAME: nodeName, NODE_IP: nodeIp = '', POD_RACK: podRack } = environment
   const serviceName = `${name}-${nodeId}-external`

@@ -14,7 +14,7 @@ import { type Peers, tryToFormat, volumesOf } from './founding.js'
 import { KeyStore } from './key-store.js'
 import { writeCommandConfig, writeNodeOptions, writeRunFile } from './node-options.js'
 import { type Readiness, readinessOf, withClient } from './peers.js'
-import { apiOf, findPlacement, type Placement } from './placement.js'
+import { apiOf, findPlacement, type PodPlacement } from './placement.js'
 import { hostOf, nodeIdOf, PORTS, type Pod } from './settings.js'
 
 const ATTEMPT_PAUSE_MS = 1000
@@ -41,7 +41,7 @@ export async function start(pod: Pod): Promise<number> {
   const stopRequests = listenForStop()
   const settings = pod.settings()
   const nodeId = nodeIdOf(settings, process.env.POD_NAME)
-  const placement = JSON.parse(readFileSync(`${pod.run}/placement.json`, 'utf8')) as Placement
+  const placement = JSON.parse(readFileSync(`${pod.run}/placement.json`, 'utf8')) as PodPlacement
   const keyStore = new KeyStore(pod, nodeId, placement)
   keyStore.refresh(Date.now())
   writeCommandConfig(pod, 'admin')

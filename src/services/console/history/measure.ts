@@ -11,7 +11,7 @@ import { GROUP_TOPIC } from '../../../controller/internal-topics.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { LATEST, listFromLeader } from '../../../kafka-client/leader-requests.js'
 import { NodeTransport } from '../../../kafka-client/node-transport.js'
-import type { LedPartition } from '../../../kafka-client/transport.js'
+import type { PartitionWithLeader } from '../../../kafka-client/transport.js'
 import { NO_LEADER } from '../../../metadata/image.js'
 import type { Millis } from '../../../runtime/ports.js'
 
@@ -41,7 +41,7 @@ export class Measurement {
   async ends(): Promise<Ends> {
     const { nodeId, parts } = this.#node
     const ends = new Map<string, number[]>()
-    const remote = new Map<number, (LedPartition & { readonly topicId: string })[]>()
+    const remote = new Map<number, (PartitionWithLeader & { readonly topicId: string })[]>()
     for (const { id: topicId, name: topic, partitions } of [...parts!.image().topics.all()]) {
       const hosted = parts!.broker!.replicas.topics.byId(topicId)?.hosted
       const known = partitions.map(({ leader, isr }, partition) => {

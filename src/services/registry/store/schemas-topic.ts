@@ -6,10 +6,10 @@ import type { NodeParts } from '../../../broker/node-parts.js'
 import { type TopicConfig, topicConfigOf } from '../../../config/topic-config.js'
 import {
   EARLIEST,
-  type Fetched,
+  type FetchOutcome,
   fetchFromLeader,
   LATEST,
-  type Listed,
+  type ListedOffset,
   listFromLeader,
   produceToLeader,
 } from '../../../kafka-client/leader-requests.js'
@@ -154,12 +154,12 @@ export class SchemasTopic {
     return successful(await this.#listOffset(leader, which === 'end' ? LATEST : EARLIEST)).offset
   }
 
-  async #listOffset(leader: Leader, timestamp: number): Promise<Listed> {
+  async #listOffset(leader: Leader, timestamp: number): Promise<ListedOffset> {
     return (await listFromLeader(this.#transport, [this.#ledBy(leader)], timestamp))[0]!
   }
 
   /** Does not wait for records. Null if the leader's log does not continue what was read before. */
-  async fetch(leader: Leader, offset: number, lastFetchedEpoch: number): Promise<Fetched | null> {
+  async fetch(leader: Leader, offset: number, lastFetchedEpoch: number): Promise<FetchOutcome | null> {
     const position = { ...this.#ledBy(leader), offset, lastFetchedEpoch }
     const result = (await fetchFromLeader(this.#transport, [position], FETCH_LIMITS))[0]!
     if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || result.hasDiverged) return null

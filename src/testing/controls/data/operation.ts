@@ -7,7 +7,7 @@ import type { Broker } from '../../../broker/create-broker.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { Failure, isTemporary } from '../../../kafka-client/failure.js'
 import { ledIn, NodeTransport } from '../../../kafka-client/node-transport.js'
-import type { LedPartition } from '../../../kafka-client/transport.js'
+import type { PartitionWithLeader } from '../../../kafka-client/transport.js'
 import type { MetadataImage, TopicImage } from '../../../metadata/image.js'
 import { createNodeClock } from '../../../runtime/node/clock.js'
 import { keepProcessAlive } from '../../../runtime/node/real-time.js'
@@ -137,13 +137,13 @@ export class Operation {
   }
 
   /** A partition with its current leader. It has none if the topic was deleted. */
-  led({ name, id }: TopicImage, partition: number): LedPartition & { readonly topicId: string } {
+  led({ name, id }: TopicImage, partition: number): PartitionWithLeader & { readonly topicId: string } {
     return { ...ledIn(this.image.topics.byId(id), name, partition), topicId: id }
   }
 
   /** Sends a request to the leader of partitions. Throws NotYet if there is none, or if it changes. */
   toLeader<Q extends Fields, R extends Fields>(
-    partitions: readonly LedPartition[],
+    partitions: readonly PartitionWithLeader[],
     api: Api<Q, R>,
     request: Encodable<Q>,
   ): Promise<Decoded<R>> {

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
-  type Fetched,
+  type FetchOutcome,
   fetchFromLeader,
   LATEST,
   listFromLeader,
@@ -43,7 +43,7 @@ export class PartitionRequests {
   }
 
   /** Does not wait for records. Null if the offset is out of range. */
-  async fetch(offset: number, uncommitted: boolean): Promise<Fetched | null> {
+  async fetch(offset: number, uncommitted: boolean): Promise<FetchOutcome | null> {
     const limits = { isCommitted: !uncommitted, waitMs: 0, partitionBytes: FETCH_BYTES_MAX }
     const result = (await fetchFromLeader(this.operation, [{ ...this.led, offset }], limits))[0]!
     if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return null

@@ -7,7 +7,7 @@
 import type { Client } from '../../../kafka-client/client.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
-import type { Manifest } from '../format/manifest.js'
+import type { BackupManifest } from '../format/manifest.js'
 import type { Context } from './context.js'
 import { type Comparison, Findings } from './findings.js'
 import { compareGroups } from './groups.js'
@@ -29,7 +29,7 @@ export interface CompareOptions {
 export async function compareBackup(
   client: Client,
   store: ObjectStore,
-  manifest: Manifest,
+  manifest: BackupManifest,
   options: CompareOptions = {},
 ): Promise<Comparison & { readonly clusterId: string }> {
   const { signal = new AbortController().signal, keysMax = KEYS_MAX } = options

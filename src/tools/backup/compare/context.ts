@@ -2,13 +2,13 @@ import { ErrorCode } from '#protocol/errors.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, Status } from '../../../kafka-client/failure.js'
-import type { Manifest } from '../format/manifest.js'
+import type { BackupManifest } from '../format/manifest.js'
 import type { Findings } from './findings.js'
 
 /** What all parts of one comparison share. */
 export interface Context {
   readonly client: Client
-  readonly manifest: Manifest
+  readonly manifest: BackupManifest
   readonly findings: Findings
   readonly signal: AbortSignal
   /** False for a cluster with another id, which is taken to be restored from the backup. */

@@ -16,15 +16,15 @@ export interface Comparison {
   readonly records: number
 }
 
-export type Verdict = 'wrong' | 'changed' | 'unchecked'
+export type DifferenceKind = 'wrong' | 'changed' | 'unchecked'
 
 export class Findings {
   records = 0
   #isComplete = true
-  readonly #sentences: Record<Verdict, string[]> = { wrong: [], changed: [], unchecked: [] }
-  readonly #counts: Record<Verdict, number> = { wrong: 0, changed: 0, unchecked: 0 }
+  readonly #sentences: Record<DifferenceKind, string[]> = { wrong: [], changed: [], unchecked: [] }
+  readonly #counts: Record<DifferenceKind, number> = { wrong: 0, changed: 0, unchecked: 0 }
 
-  add(verdict: Verdict, sentence: string): void {
+  add(verdict: DifferenceKind, sentence: string): void {
     if (this.#counts[verdict]++ < SENTENCES_MAX) this.#sentences[verdict].push(sentence)
   }
 
@@ -39,7 +39,7 @@ export class Findings {
   }
 
   get comparison(): Comparison {
-    const list = (verdict: Verdict) => {
+    const list = (verdict: DifferenceKind) => {
       const more = this.#counts[verdict] - SENTENCES_MAX
       return [...this.#sentences[verdict], ...(more > 0 ? [`There are ${more} more.`] : [])]
     }

@@ -3,7 +3,7 @@ import { batchPositions, batchSizeAt } from '#protocol/records/batch.js'
 import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import { checked, Failure, refusal } from '../../../kafka-client/failure.js'
 import { fetchFromLeader } from '../../../kafka-client/leader-requests.js'
-import { type Range, rangesOf } from '../../../kafka-client/offsets.js'
+import { type LogRange, listRanges } from '../../../kafka-client/offsets.js'
 import { nameOf, type Topic } from '../../../kafka-client/partitions.js'
 import type { Context } from './context.js'
 import { type LogEntry, readEntries } from './log-entries.js'
@@ -26,7 +26,7 @@ export class LiveLog {
   #topic: Topic
   #fetched: Uint8Array = new Uint8Array()
 
-  constructor(context: Context, topic: Topic, range: Range, isCompacted: boolean) {
+  constructor(context: Context, topic: Topic, range: LogRange, isCompacted: boolean) {
     this.name = nameOf(range)
     this.start = range.start
     this.end = range.end
@@ -75,7 +75,7 @@ export class LiveLog {
   }
 
   async refreshRange(): Promise<void> {
-    const [range] = await rangesOf(this.#context.client, [{ topic: this.#topic.name, partition: this.#partition }])
+    const [range] = await listRanges(this.#context.client, [{ topic: this.#topic.name, partition: this.#partition }])
     this.start = Math.max(this.start, range!.start)
     this.end = range!.end
     this.offset = Math.max(this.offset, this.start)

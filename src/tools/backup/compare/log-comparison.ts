@@ -2,10 +2,10 @@ import * as batch from '#protocol/records/batch.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { SavedPartition } from '../format/manifest.js'
 import type { Context } from './context.js'
-import { OffsetTally, offsetsText, type Verdict } from './findings.js'
+import { type DifferenceKind, OffsetTally, offsetsText } from './findings.js'
 import { FETCH_BYTES_MAX, type LiveLog } from './live-log.js'
 import { isSameBytes, isSameEntry, type LogEntry, readEntries } from './log-entries.js'
-import { type KeyBudget, type Side, TableDifference } from './table-difference.js'
+import { type KeyBudget, type RecordSide, TableDifference } from './table-difference.js'
 
 /** Allows for clocks that differ, and for records that were written but not yet replicated. */
 const CLOCK_MARGIN_MS = 300_000
@@ -23,7 +23,7 @@ export interface LogParts {
 
 /** Walks through the saved and the live log of one partition side by side. */
 export class LogComparison {
-  readonly verdicts: [Verdict, string][] = []
+  readonly verdicts: [DifferenceKind, string][] = []
   readonly #context: Context
   readonly #parts: LogParts
   readonly #live: LiveLog
@@ -144,7 +144,7 @@ export class LogComparison {
     return timestamp >= 0 && timestamp < this.#context.manifest.timeMs - marginMs
   }
 
-  #take(entry: LogEntry, side: Side): void {
+  #take(entry: LogEntry, side: RecordSide): void {
     const { marker, producerId, record } = entry
     if (marker !== null) return this.#takeMarker(entry, side)
     if (side === 'cluster' && (!this.#parts.isCompacted || record.offset < this.#start)) {
@@ -156,7 +156,7 @@ export class LogComparison {
     this.#table.add(entry, side)
   }
 
-  #takeMarker({ marker, producerId, record: { offset } }: LogEntry, side: Side): void {
+  #takeMarker({ marker, producerId, record: { offset } }: LogEntry, side: RecordSide): void {
     if (producerId === null) return
     const wasOpen = this.#openProducers.delete(producerId)
     if (wasOpen && side === 'cluster' && marker === 'COMMIT') this.#lacking.add(offset)
@@ -222,7 +222,7 @@ export class LogComparison {
     return { gaps, isSettled: false }
   }
 
-  #say(verdict: Verdict, text: string): void {
+  #say(verdict: DifferenceKind, text: string): void {
     this.verdicts.push([verdict, `${this.#live.name}: ${text}.`])
   }
 }

@@ -4,7 +4,7 @@ import { findAcls, inWords } from '../../../kafka-client/admin/acls.js'
 import { allQuotas, DEFAULT_NAME } from '../../../kafka-client/admin/quotas.js'
 import { credentials } from '../../../kafka-client/admin/users.js'
 import { hasCode } from '../../../kafka-client/failure.js'
-import type { Manifest, SavedAcl, SavedQuota } from '../format/manifest.js'
+import type { BackupManifest, SavedAcl, SavedQuota } from '../format/manifest.js'
 import type { Context } from './context.js'
 
 export async function compareSecurity({ client, manifest, findings }: Context, without: readonly string[]) {
@@ -44,6 +44,6 @@ function describeQuotas(quotas: readonly SavedQuota[]): string[] {
   })
 }
 
-function describeUsers(users: Manifest['scramUsers']): string[] {
+function describeUsers(users: BackupManifest['scramUsers']): string[] {
   return users.map(({ user, mechanism }) => `'${user}' with ${mechanism}`)
 }

@@ -12,9 +12,9 @@ import { entryOf } from '../../../base/lists.js'
 import { OffsetTally } from './findings.js'
 import type { LogEntry } from './log-entries.js'
 
-export type Side = 'backup' | 'cluster' | 'both'
+export type RecordSide = 'backup' | 'cluster' | 'both'
 /** A `later` transaction is not committed in the backup, but the cluster may have committed it afterwards. */
-export type Outcome = 'committed' | 'aborted' | 'later'
+export type CommitState = 'committed' | 'aborted' | 'later'
 
 /** How many more keys and waiting records all partitions together may remember. */
 export interface KeyBudget {
@@ -24,9 +24,9 @@ export interface KeyBudget {
 interface Write {
   readonly key: string
   readonly offset: number
-  readonly side: Side
+  readonly side: RecordSide
   readonly isTombstone: boolean
-  readonly transaction: { outcome: Outcome | null }
+  readonly transaction: { outcome: CommitState | null }
 }
 
 /**
@@ -59,7 +59,7 @@ export class TableDifference {
   }
 
   /** Takes the records before the end of the backup, in the order of their offsets. */
-  add({ record: { key, offset, value }, producerId }: LogEntry, side: Side): void {
+  add({ record: { key, offset, value }, producerId }: LogEntry, side: RecordSide): void {
     if (key === null || this.hasOverflowed || (side === 'both' && this.isEmpty)) return
     const transaction =
       producerId === null ? NO_TRANSACTION : entryOf(this.#transactions, producerId, () => ({ outcome: null }))
@@ -70,7 +70,7 @@ export class TableDifference {
     this.clear()
   }
 
-  endTransaction(producerId: number, outcome: Outcome): void {
+  endTransaction(producerId: number, outcome: CommitState): void {
     const transaction = this.#transactions.get(producerId)
     if (transaction === undefined) return
     transaction.outcome = outcome

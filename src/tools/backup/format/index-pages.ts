@@ -7,7 +7,7 @@ import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument } from './document.js'
 import { writerOf } from './keys.js'
-import { count, listOf, number, recordOf, type Shape, text } from './shape.js'
+import { count, listOf, number, recordOf, type TypeGuard, text } from './shape.js'
 
 export interface IndexReference {
   readonly key: string
@@ -29,11 +29,11 @@ export interface DataObject {
   readonly key: string
   readonly size: number
   /** In the order of their positions. */
-  readonly chunks: readonly Chunk[]
+  readonly chunks: readonly SavedChunk[]
 }
 
 /** Whole batches of one partition, as the source has sent them. */
-export interface Chunk {
+export interface SavedChunk {
   readonly log: string
   /** The `endOffset` of the log's previous chunk. Compaction may have removed the records at this offset. */
   readonly baseOffset: number
@@ -46,11 +46,11 @@ export interface Chunk {
   readonly crc: number
 }
 
-const ownKey: Shape<string> = (value): value is string => text(value) && writerOf(value) !== null
+const ownKey: TypeGuard<string> = (value): value is string => text(value) && writerOf(value) !== null
 
 export const INDEX_REFERENCE = recordOf<IndexReference>({ key: ownKey, crc: count, level: count, chunks: count })
 
-const CHUNK = recordOf<Chunk>({
+const CHUNK = recordOf<SavedChunk>({
   log: text,
   baseOffset: count,
   endOffset: count,
@@ -62,7 +62,7 @@ const CHUNK = recordOf<Chunk>({
 
 const OBJECT = recordOf<DataObject>({ key: ownKey, size: count, chunks: listOf(CHUNK) })
 
-export const DATA_OBJECT: Shape<DataObject> = (value): value is DataObject => OBJECT(value) && isLaidOut(value)
+export const DATA_OBJECT: TypeGuard<DataObject> = (value): value is DataObject => OBJECT(value) && isLaidOut(value)
 
 const PAGE = recordOf<IndexPage>({
   children: listOf(INDEX_REFERENCE),
@@ -93,13 +93,13 @@ function isLaidOut({ size, chunks }: DataObject): boolean {
 }
 
 /** All objects of an index. The chunks of each log come in the order of their offsets. */
-export async function* objectsOf(
+export async function* walkIndex(
   index: readonly IndexReference[],
   read: (page: IndexReference) => Promise<IndexPage>,
 ): AsyncGenerator<DataObject> {
   for (const reference of index) {
     const { children, objects } = await read(reference)
-    yield* objectsOf(children, read)
+    yield* walkIndex(children, read)
     yield* objects
   }
 }

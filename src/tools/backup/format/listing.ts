@@ -1,5 +1,5 @@
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import type { Chunk } from './index-pages.js'
+import type { SavedChunk } from './index-pages.js'
 import { DATA, writerOf } from './keys.js'
 
 /** Lists what backups have written below the prefixes, and leaves out the files of others. */
@@ -21,6 +21,6 @@ export async function listDataSizes(store: ObjectStore, signal: AbortSignal): Pr
 }
 
 /** The least size of an object that has the chunk. */
-export function chunkEnd({ position, size }: Chunk): number {
+export function chunkEnd({ position, size }: SavedChunk): number {
   return position + size
 }

@@ -8,12 +8,24 @@ import type { ObjectStore } from '../../../object-store/object-store.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument, encodeDocument } from './document.js'
 import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
 import { type BackupName, MANIFESTS, parseManifestKey, sequenceOf } from './keys.js'
-import { count, flag, integer, listOf, mapOf, nullable, number, optional, recordOf, type Shape, text } from './shape.js'
+import {
+  count,
+  flag,
+  integer,
+  listOf,
+  mapOf,
+  nullable,
+  number,
+  optional,
+  recordOf,
+  type TypeGuard,
+  text,
+} from './shape.js'
 
 const FORMAT_VERSION = 1
 const FORMAT = 'ottla-backup'
 
-export interface Manifest {
+export interface BackupManifest {
   readonly id: string
   /** The moment that the backup shows, ms since 1970. All that was committed before it is in the backup. */
   readonly timeMs: number
@@ -111,18 +123,18 @@ export interface SavedPartition {
   /** The first copy of this log has not reached the end of the partition yet. */
   readonly isUnfinished?: true
   /** Of a stale partition: the copy has skipped some or all of these offsets, because they could not be read. */
-  readonly unread?: OffsetRange
+  readonly unread?: UnreadRange
   /** Of a stale partition. */
-  readonly progress?: Progress
+  readonly progress?: UnfinishedCopy
 }
 
-export interface OffsetRange {
+export interface UnreadRange {
   readonly startOffset: number
   readonly endOffset: number
 }
 
 /** What a later backup must know to continue a copy that has not reached a cut. `holes.ts` explains the terms. */
-export interface Progress {
+export interface UnfinishedCopy {
   /** The largest producer id in the batches since the last cut, or -1. */
   readonly producerIdMax: number
   /** The lowest `delete.retention.ms` since the last cut. */
@@ -190,7 +202,7 @@ export interface SavedQuota {
 /** The backup was written by a later version of Ottla. */
 export class NewerFormatError extends Error {}
 
-const PROGRESS = recordOf<Progress>({
+const UNFINISHED_COPY = recordOf<UnfinishedCopy>({
   producerIdMax: number,
   tombstoneMs: number,
   holeAgeMs: number,
@@ -211,12 +223,12 @@ export const PARTITION = recordOf<SavedPartition>({
   timeMs: count,
   isStale: optional(value => value === true),
   isUnfinished: optional(value => value === true),
-  unread: optional(recordOf<OffsetRange>({ startOffset: count, endOffset: count })),
-  progress: optional(PROGRESS),
+  unread: optional(recordOf<UnreadRange>({ startOffset: count, endOffset: count })),
+  progress: optional(UNFINISHED_COPY),
 })
 
 /** A restore makes a directory of the name, so it must be one that Kafka allows. */
-const topicName: Shape<string> = (value): value is string => text(value) && /^(?!\.\.?$)[\w.-]{1,249}$/.test(value)
+const topicName: TypeGuard<string> = (value): value is string => text(value) && /^(?!\.\.?$)[\w.-]{1,249}$/.test(value)
 
 const TOPIC = recordOf<SavedTopic>({
   name: topicName,
@@ -261,7 +273,7 @@ export const SELECTION = recordOf<SavedSelection>({
   without: listOf(text),
 })
 
-const MANIFEST = recordOf<Manifest>({
+const MANIFEST = recordOf<BackupManifest>({
   id: text,
   timeMs: count,
   completedMs: count,
@@ -285,12 +297,16 @@ const MANIFEST = recordOf<Manifest>({
   indexChunksMax: count,
 })
 
-export function encodeManifest(manifest: Manifest): Promise<Buffer> {
+export function encodeManifest(manifest: BackupManifest): Promise<Buffer> {
   return encodeDocument({ format: FORMAT, version: FORMAT_VERSION, ...manifest })
 }
 
 /** Rejects with a StoreFailure, or with NewerFormatError. */
-export async function readManifest(store: ObjectStore, name: BackupName, signal?: AbortSignal): Promise<Manifest> {
+export async function readManifest(
+  store: ObjectStore,
+  name: BackupName,
+  signal?: AbortSignal,
+): Promise<BackupManifest> {
   const { key } = name
   const value = await decodeDocument(store, key, await store.get(key, DOCUMENT_BYTES_MAX, signal))
   if (!recordOf({ format: text, version: count })(value) || value.format !== FORMAT) {

@@ -4,8 +4,8 @@ import { buildEndTransactionMarker, coordinatorEpochOf, readControlMarker } from
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { StoreFailure } from '../../../object-store/object-store.js'
 import { damaged } from './document.js'
-import { type Chunk, checksumOf, type DataObject, neededPart, objectsOf, readPage } from './index-pages.js'
-import type { Manifest, SavedPartition, SavedTopic } from './manifest.js'
+import { checksumOf, type DataObject, neededPart, readPage, type SavedChunk, walkIndex } from './index-pages.js'
+import type { BackupManifest, SavedPartition, SavedTopic } from './manifest.js'
 
 /** With objects of 16 MiB, a reader holds 80 MiB. */
 const OBJECTS_AHEAD = 4
@@ -16,7 +16,7 @@ const SMALL_BYTES = 64 * 1024
 export interface SavedBatches {
   readonly topic: SavedTopic
   readonly partition: number
-  readonly chunk: Chunk
+  readonly chunk: SavedChunk
   /** Whole batches of any magic. They are valid until the caller asks for the next ones. */
   readonly bytes: Buffer
 }
@@ -27,7 +27,7 @@ export interface SavedBatches {
  */
 export async function* readBatches(
   store: ObjectStore,
-  manifest: Pick<Manifest, 'id' | 'topics' | 'index'>,
+  manifest: Pick<BackupManifest, 'id' | 'topics' | 'index'>,
   signal?: AbortSignal,
 ): AsyncGenerator<SavedBatches> {
   const logs = new Map(
@@ -57,13 +57,13 @@ export function startOffsetsOf(topics: readonly SavedTopic[]): Map<string, numbe
 /** The objects with the chunks that the topics need. Rejects if the chunks of a partition do not cover it. */
 export async function* neededObjects(
   store: ObjectStore,
-  { id, topics, index }: Pick<Manifest, 'id' | 'topics' | 'index'>,
+  { id, topics, index }: Pick<BackupManifest, 'id' | 'topics' | 'index'>,
   signal?: AbortSignal,
 ): AsyncGenerator<DataObject> {
   const starts = startOffsetsOf(topics)
   const ends = new Map(starts)
   const broken = new Set<string>()
-  for await (const whole of objectsOf(index, page => readPage(store, page, signal))) {
+  for await (const whole of walkIndex(index, page => readPage(store, page, signal))) {
     const object = neededPart(whole, starts)
     if (object === null) continue
     for (const { log, baseOffset, endOffset } of object.chunks) {
@@ -122,7 +122,7 @@ export async function* ahead<T, R>(
   }
 }
 
-function withLateCommitsAborted(bytes: Buffer, chunk: Chunk, { lateCommits }: SavedPartition): Buffer {
+function withLateCommitsAborted(bytes: Buffer, chunk: SavedChunk, { lateCommits }: SavedPartition): Buffer {
   const offsets = new Set(lateCommits.filter(offset => offset >= chunk.baseOffset && offset < chunk.endOffset))
   if (offsets.size === 0) return bytes
   const batches = [...batch.batchPositions(bytes)].map(at => {

@@ -6,8 +6,8 @@ import { dateOf } from '../../../runtime/node/real-time.js'
 import { type ChainEntry, readChain, SEARCHED_BACKUPS_MAX } from '../chain.js'
 import { covers, findOmissions, omissionsText, selectionOf, selectionText } from '../coverage.js'
 import { type BackupName, isNamedBy } from '../format/keys.js'
-import { type Manifest, readManifest } from '../format/manifest.js'
-import { isSelected, type Selection } from '../source/selection.js'
+import { type BackupManifest, readManifest } from '../format/manifest.js'
+import { isSelected, type TopicSelection } from '../source/selection.js'
 
 /** A backup of all topics is chosen unasked only if it is at most this much older, as that of a daily job is. */
 const OLDER_MS_MAX = 26 * 3_600_000
@@ -26,7 +26,7 @@ export interface BackupChoices {
 
 interface Found {
   readonly name: BackupName
-  readonly manifest: Manifest
+  readonly manifest: BackupManifest
 }
 
 export interface ChosenBackup extends Found {
@@ -69,7 +69,12 @@ export async function chooseBackup(
 }
 
 /** Looks in the `earlier` backups for what the newest lacks of the `wanted` topics. */
-async function lookBack(newest: Found, earlier: AsyncIterable<ChainEntry>, wanted: Selection, allowsAnyAge: boolean) {
+async function lookBack(
+  newest: Found,
+  earlier: AsyncIterable<ChainEntry>,
+  wanted: TopicSelection,
+  allowsAnyAge: boolean,
+) {
   let chosen = newest
   let elsewhere: string | null = null
   let count = 0
@@ -101,7 +106,7 @@ async function lookBack(newest: Found, earlier: AsyncIterable<ChainEntry>, wante
 }
 
 /** The number of earlier backups that are compared with this one. */
-function searchDepth({ selection, problems }: Manifest, wanted: Selection): number {
+function searchDepth({ selection, problems }: BackupManifest, wanted: TopicSelection): number {
   if (selection === undefined) return 1
   const isCovered = covers(selection, { ...wanted, without: [] })
   if (!isCovered && selection.topics.length > 0) return SEARCHED_BACKUPS_MAX
@@ -109,19 +114,20 @@ function searchDepth({ selection, problems }: Manifest, wanted: Selection): numb
 }
 
 /** Whether `older` has topics beyond the `--topics` of `newer`, and its own `--topics` leave out none of those. */
-function isWider(older: Manifest, newer: Manifest, wanted: Selection): boolean {
-  const isNamed = (by: Manifest, name: string) => isSelected({ topics: selectionOf(by).topics, exclude: [] }, name)
+function isWider(older: BackupManifest, newer: BackupManifest, wanted: TopicSelection): boolean {
+  const isNamed = (by: BackupManifest, name: string) =>
+    isSelected({ topics: selectionOf(by).topics, exclude: [] }, name)
   return (
     older.topics.some(({ name }) => !isNamed(newer, name)) &&
     newer.topics.every(({ name }) => !isSelected(wanted, name) || isNamed(older, name))
   )
 }
 
-function selectionNotes(manifest: Manifest): string[] {
+function selectionNotes(manifest: BackupManifest): string[] {
   const flags = selectionText(selectionOf(manifest))
   return flags === '' ? [] : [`this backup was made with ${flags}, so it has only a part of the cluster`]
 }
 
-function describe({ id, timeMs }: Manifest): string {
+function describe({ id, timeMs }: BackupManifest): string {
   return `backup ${id} from ${dateOf(timeMs).toISOString()}`
 }

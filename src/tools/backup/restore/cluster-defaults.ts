@@ -7,12 +7,12 @@ import { type ConfigMap, EMPTY_CONFIG } from '../../../config/layers.js'
 import { type BrokerOptionName, brokerSynonyms, findOption } from '../../../config/options.js'
 import { parseValue } from '../../../config/values.js'
 import { brokerDefaultNames } from '../format/broker-defaults.js'
-import type { Manifest } from '../format/manifest.js'
+import type { BackupManifest } from '../format/manifest.js'
 
 const MIN_ISR = 'min.insync.replicas'
 
 /** Returns the options of a node with the dynamic defaults that the restore writes. */
-export function restoreDefaults(manifest: Manifest, node: BrokerConfig): [BrokerConfig, notes: string[]] {
+export function restoreDefaults(manifest: BackupManifest, node: BrokerConfig): [BrokerConfig, notes: string[]] {
   const { cluster = {}, node: ofFiles = {} } = manifest.brokerOptions ?? {}
   const inheritedMinIsr = manifest.topics.find(({ inherited }) => MIN_ISR in inherited)?.inherited[MIN_ISR]
   const names = brokerDefaultNames()

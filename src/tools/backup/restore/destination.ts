@@ -54,7 +54,7 @@ function notEmpty(path: string, name: string): Failure {
   return new Failure(`${path} is not empty: it has ${name}. A restore never overwrites data, so use another directory`)
 }
 
-export class Destination {
+export class RestoreDirectories {
   /** The disk for formatting and for the logs. It keeps meta.properties in memory, and takes no further locks. */
   readonly disk: Disk
   readonly #real: Disk

@@ -12,7 +12,7 @@ import { snapshotRecord } from '../../../coordinator/share/records.js'
 import type { Random } from '../../../runtime/ports.js'
 import { InFlight } from '../../../share-delivery/partition/in-flight.js'
 import type { SavedGroup } from '../format/manifest.js'
-import type { PlannedPartition, UnplacedTopic } from './plan-types.js'
+import type { RestoredPartition, UnplacedTopic } from './plan-types.js'
 
 const INT32_MAX = 2 ** 31 - 1
 const BATCH_BYTES = 64 * 1024
@@ -35,7 +35,7 @@ export interface GroupPlace {
 type Routed = readonly [route: string, record: ShardRecord]
 
 /** A topic without records is left out: the brokers create it when they need it. */
-export function groupTopicsOf(groups: readonly SavedGroup[], place: GroupPlace): UnplacedTopic[] {
+export function buildGroupTopics(groups: readonly SavedGroup[], place: GroupPlace): UnplacedTopic[] {
   const withOffsets = groups.filter(({ offsets }) => offsets.length > 0)
   const records = {
     [GROUP_TOPIC]: withOffsets.flatMap(group =>
@@ -43,7 +43,9 @@ export function groupTopicsOf(groups: readonly SavedGroup[], place: GroupPlace):
     ),
     [SHARE_TOPIC]: withOffsets.flatMap(group => (group.type === 'share' ? shareStateRecords(group, place) : [])),
   }
-  return Object.entries(records).flatMap(([name, routed]) => (routed.length === 0 ? [] : topicOf(name, routed, place)))
+  return Object.entries(records).flatMap(([name, routed]) =>
+    routed.length === 0 ? [] : buildTopic(name, routed, place),
+  )
 }
 
 /** The offsets alone make an empty group, which members of any protocol may join. */
@@ -78,7 +80,7 @@ function shareStateRecords({ id: groupId, offsets }: SavedGroup, { topicIds, tim
   })
 }
 
-function topicOf(name: string, routed: readonly Routed[], { broker, timeMs, random }: GroupPlace): UnplacedTopic {
+function buildTopic(name: string, routed: readonly Routed[], { broker, timeMs, random }: GroupPlace): UnplacedTopic {
   const { numPartitions, replicationFactor, configs } = internalTopic(name, broker)
   const byPartition = groupBy(routed, ([route]) => partitionOf(route, numPartitions))
   const partitions = Array.from({ length: numPartitions }, (_, partition) =>
@@ -88,7 +90,7 @@ function topicOf(name: string, routed: readonly Routed[], { broker, timeMs, rand
   return { name, id: random.uuid(), options, replicationFactor, partitions }
 }
 
-function partitionWith(records: readonly ShardRecord[], timestamp: number): PlannedPartition {
+function partitionWith(records: readonly ShardRecord[], timestamp: number): RestoredPartition {
   const batches: Buffer[] = []
   for (let first = 0, end = 0; first < records.length; first = end) {
     for (let bytes = 0; end < records.length && bytes < BATCH_BYTES; end++) {

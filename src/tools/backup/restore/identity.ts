@@ -16,7 +16,7 @@ import { Failure } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { openStore } from '../../../object-store/open-store.js'
 import type { Random } from '../../../runtime/ports.js'
-import type { PlannedTopic, RestorePlan } from './plan-types.js'
+import type { RestoredTopic, RestorePlan } from './plan-types.js'
 
 /**
  * The addresses that go into the ids. The nodes of a cluster may name their controllers differently, so a restore
@@ -38,7 +38,7 @@ export async function checkLabelIsNew(plan: RestorePlan, config: BrokerConfig, s
       'never use this --label again for another cluster: it would delete the tiered objects of this one',
   ]
   let store: ObjectStore | undefined
-  let used: PlannedTopic | undefined
+  let used: RestoredTopic | undefined
   try {
     store = await openStore(settings.location)
     used = plan.topics[(await mapConcurrently(plan.topics, topic => hasObjects(store!, topic, signal))).indexOf(true)]
@@ -57,7 +57,7 @@ export async function checkLabelIsNew(plan: RestorePlan, config: BrokerConfig, s
   )
 }
 
-async function hasObjects(store: ObjectStore, { name, id }: PlannedTopic, signal?: AbortSignal): Promise<boolean> {
+async function hasObjects(store: ObjectStore, { name, id }: RestoredTopic, signal?: AbortSignal): Promise<boolean> {
   for await (const page of store.list(`${name}-${id}/`, signal)) if (page.length > 0) return true
   return false
 }

@@ -3,7 +3,7 @@ import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '#storage/segment/any-batch.js'
-import type { PlannedPartition, RestorePlan } from './plan-types.js'
+import type { RestoredPartition, RestorePlan } from './plan-types.js'
 
 /** The most bytes of one append, unless a single batch is larger. A segment ends only between two appends. */
 const APPEND_BYTES_MAX = 1024 * 1024
@@ -40,9 +40,9 @@ function hasNoRecords(batches: Buffer, at: number): boolean {
  * forever if the response has only such batches. Segments end at other offsets than in the source, so any of these
  * batches could become the last of its segment.
  */
-export class LogWriter {
+export class RestoredLogWriter {
   readonly #create: (startOffset: number) => readonly PartitionLog[]
-  readonly #planned: PlannedPartition
+  readonly #planned: RestoredPartition
   readonly #timeMs: number
   readonly #producerId: number
   #lastTimestamp: number = noTimestamp
@@ -50,7 +50,7 @@ export class LogWriter {
   #logs: readonly PartitionLog[] = []
   #unsyncedBytes = 0
 
-  constructor(create: (startOffset: number) => readonly PartitionLog[], planned: PlannedPartition, plan: RestorePlan) {
+  constructor(create: (startOffset: number) => readonly PartitionLog[], planned: RestoredPartition, plan: RestorePlan) {
     this.#create = create
     this.#planned = planned
     this.#timeMs = plan.timeMs

@@ -12,7 +12,7 @@ import { alterClientQuotas } from '../../../controller/alter-client-quotas.js'
 import type { Command } from '../../../controller/command.js'
 import { Controller } from '../../../controller/controller.js'
 import { createAcls } from '../../../controller/create-acls.js'
-import type { Outcome } from '../../../kafka-client/failure.js'
+import type { ResponseStatus } from '../../../kafka-client/failure.js'
 import { PermissionType } from '../../../metadata/acl/acl-codes.js'
 import { DirectoryId } from '../../../metadata/directory-id.js'
 import { bootstrapFeatureRecords } from '../../../metadata/format/bootstrap-records.js'
@@ -23,8 +23,8 @@ import type { MetadataRecord } from '../../../metadata/record.js'
 import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { LeaderRecovery } from '../../../metadata/state/partition-state.js'
 import type { Random } from '../../../runtime/ports.js'
-import type { Manifest, SavedAcl } from '../format/manifest.js'
-import type { Changes, PlannedBroker, PlannedTopic } from './plan-types.js'
+import type { BackupManifest, SavedAcl } from '../format/manifest.js'
+import type { Changes, RestoredBroker, RestoredTopic } from './plan-types.js'
 
 /** A broker that registers gets a higher one. */
 export const RESTORED_BROKER_EPOCH = 0
@@ -32,13 +32,13 @@ export const RESTORED_BROKER_EPOCH = 0
 const PRODUCER_ID_GAP = 100_000_000
 
 /** An id that no producer of the old or the new cluster has. */
-export function unusedProducerId({ producerIdMax }: Manifest): number {
+export function unusedProducerId({ producerIdMax }: BackupManifest): number {
   // Some hosted services draw ids from all 63 bits. Those are far above the ids that this cluster will give out.
   const highest = producerIdMax < Number.MAX_SAFE_INTEGER / 2 ? producerIdMax : 0
   return highest + PRODUCER_ID_GAP
 }
 
-export function clusterRecords(brokers: readonly PlannedBroker[], broker: BrokerConfig, nextProducerId: number) {
+export function clusterRecords(brokers: readonly RestoredBroker[], broker: BrokerConfig, nextProducerId: number) {
   return [
     ...brokers.map(one => registration(one, true)),
     ...configRecords(ResourceType.BROKER, '', broker.clusterConfig),
@@ -46,7 +46,7 @@ export function clusterRecords(brokers: readonly PlannedBroker[], broker: Broker
   ] satisfies MetadataRecord[]
 }
 
-export function topicRecords(topic: PlannedTopic, broker: BrokerConfig): MetadataRecord[] {
+export function topicRecords(topic: RestoredTopic, broker: BrokerConfig): MetadataRecord[] {
   const { name, id, options } = topic
   const { minInsyncReplicas } = topicConfigOf(broker, options)
   const partitions = topic.replicas.map((replicas, index) => {
@@ -82,7 +82,7 @@ export function configRecords(resourceType: number, resourceName: string, option
 
 /** The records for ACLs and quotas. A controller checks them, because another kind of Kafka may have allowed more. */
 export function accessRecords(
-  { acls, quotas }: Pick<Manifest, 'acls' | 'quotas'>,
+  { acls, quotas }: Pick<BackupManifest, 'acls' | 'quotas'>,
   { broker, random, changes }: { readonly broker: BrokerConfig; readonly random: Random; readonly changes: Changes },
 ): MetadataRecord[] {
   const state = new MetadataState()
@@ -91,7 +91,7 @@ export function accessRecords(
   const identity = { nodeId: broker.node.nodeId, clusterId: '', supportedFeatures: [] }
   const parts = { identity, staticConfig: broker, state, kraftVersion: () => 0, random, clock: { wallTime: () => 0 } }
   const controller = new Controller(parts, 0)
-  const run = <R>(kind: string, name: string, command: Command<R>, resultOf: (response: R) => Outcome) => {
+  const run = <R>(kind: string, name: string, command: Command<R>, resultOf: (response: R) => ResponseStatus) => {
     try {
       const { records, response } = controller.evaluate(command, 0, 0)
       const { errorCode, errorMessage } = resultOf(response)
@@ -123,7 +123,7 @@ function aclName({ principal, resourceName, permissionType }: SavedAcl): string 
   return `that ${permissionType === PermissionType.DENY ? 'denies' : 'allows'} ${principal} '${resourceName}'`
 }
 
-export function registration({ id, rack }: PlannedBroker, fenced: boolean): MetadataRecord {
+export function registration({ id, rack }: RestoredBroker, fenced: boolean): MetadataRecord {
   const unknown = { incarnationId: ZERO_UUID, endpoints: [], features: [], directories: [], cordonedDirectories: null }
   const state = { fenced, inControlledShutdown: false, isMigratingZkBroker: false }
   return brokerRecord({ id, rack, epoch: RESTORED_BROKER_EPOCH, ...unknown, ...state }, METADATA_VERSION_MAX)

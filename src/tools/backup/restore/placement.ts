@@ -3,14 +3,14 @@ import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { plan } from '../../../planner/plan.js'
 import type { Random } from '../../../runtime/ports.js'
 import { registration } from './metadata.js'
-import type { PlannedBroker, PlannedTopic, UnplacedTopic } from './plan-types.js'
+import type { RestoredBroker, RestoredTopic, UnplacedTopic } from './plan-types.js'
 
 /** Places replicas as the controller does for new topics. Their sizes are known, so the planner then evens them out. */
 export function placed(
   topics: readonly UnplacedTopic[],
-  brokers: readonly PlannedBroker[],
+  brokers: readonly RestoredBroker[],
   random: Random,
-): PlannedTopic[] {
+): RestoredTopic[] {
   const state = new MetadataState()
   for (const broker of brokers) state.replay(registration(broker, false))
   const placement = new ReplicaPlacement(state.cluster, random)

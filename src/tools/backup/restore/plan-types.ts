@@ -3,7 +3,7 @@ import type { ConfigMap } from '../../../config/layers.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
 
 /** What one partition holds after a restore. */
-export interface PlannedPartition {
+export interface RestoredPartition {
   readonly startOffset: number
   readonly endOffset: number
   /** No batch has a higher leader epoch. */
@@ -18,15 +18,15 @@ export interface UnplacedTopic {
   readonly id: string
   readonly options: ReadonlyMap<string, string>
   readonly replicationFactor: number
-  readonly partitions: readonly PlannedPartition[]
+  readonly partitions: readonly RestoredPartition[]
 }
 
-export interface PlannedTopic extends UnplacedTopic {
+export interface RestoredTopic extends UnplacedTopic {
   /** The node ids for each partition. */
   readonly replicas: readonly (readonly number[])[]
 }
 
-export interface PlannedBroker {
+export interface RestoredBroker {
   readonly id: number
   readonly rack: string | null
 }
@@ -43,7 +43,7 @@ export interface RestorePlan {
   readonly producerId: number
   /** The dynamic defaults of the cluster. */
   readonly defaults: ConfigMap
-  readonly topics: readonly PlannedTopic[]
+  readonly topics: readonly RestoredTopic[]
   /** All metadata except the features. */
   readonly records: readonly MetadataRecord[]
 }

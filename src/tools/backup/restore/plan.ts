@@ -8,21 +8,21 @@ import { ResourceType } from '../../../metadata/image.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
 import { counted } from '../../../runtime/counted.js'
 import type { Random } from '../../../runtime/ports.js'
-import type { Manifest, SavedTopic } from '../format/manifest.js'
+import type { BackupManifest, SavedTopic } from '../format/manifest.js'
 import { mayRedeliver } from '../format/manifest.js'
 import { restoreDefaults } from './cluster-defaults.js'
-import { groupTopicsOf } from './group-topics.js'
+import { buildGroupTopics } from './group-topics.js'
 import { controllerAddresses, seededRandom } from './identity.js'
 import { accessRecords, clusterRecords, configRecords, topicRecords, unusedProducerId } from './metadata.js'
 import { placed } from './placement.js'
-import type { PlannedBroker, PlannedPartition, RestorePlan, UnplacedTopic } from './plan-types.js'
+import type { RestoredBroker, RestoredPartition, RestorePlan, UnplacedTopic } from './plan-types.js'
 import { Changes } from './plan-types.js'
 import type { Source } from './source.js'
-import { groupOptionsOf, subscriptionOptionsOf, topicOptionsOf } from './topic-options.js'
+import { adaptGroupOptions, adaptSubscriptionOptions, adaptTopicOptions } from './topic-options.js'
 
 export interface PlanChoices {
   /** All brokers of the new cluster. */
-  readonly brokers: readonly PlannedBroker[]
+  readonly brokers: readonly RestoredBroker[]
   /** Tells this restore from all others. The ids and the placement follow from it and from the plan. */
   readonly label: string
   /** Changes the topic ids, but neither the cluster id nor the placement, which a dry run shows. */
@@ -40,7 +40,7 @@ export interface PlanChoices {
  * `node` has the options of the new nodes. All topics get new ids: tiered storage reads and deletes objects by topic
  * id, so the new cluster leaves those of the old one alone, even in the same bucket.
  */
-export function planOf(source: Source, node: BrokerConfig, choices: PlanChoices): [RestorePlan, notes: string[]] {
+export function planRestore(source: Source, node: BrokerConfig, choices: PlanChoices): [RestorePlan, notes: string[]] {
   const { manifest, timeMs } = source
   const brokers = sortedBy(choices.brokers, ({ id }) => id)
   if ((choices.replicationFactor ?? 1) > brokers.length) {
@@ -80,12 +80,12 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
   const brokers = sortedBy(choices.brokers, ({ id }) => id)
   const changes = new Changes()
   const saved = manifest.topics.map((topic): UnplacedTopic => {
-    const replicationFactor = factorOf(topic, choices, changes)
-    const options = topicOptionsOf(topic, { ...choices, broker, replicationFactor }, changes)
+    const replicationFactor = chooseFactor(topic, choices, changes)
+    const options = adaptTopicOptions(topic, { ...choices, broker, replicationFactor }, changes)
     return { name: topic.name, id: random.uuid(), options, replicationFactor, partitions: partitionsOf(topic, source) }
   })
   const topicIds = new Map(saved.map(({ name, id }) => [name, id]))
-  const internal = groupTopicsOf(manifest.groups, { broker, topicIds, timeMs, random }).map(topic => ({
+  const internal = buildGroupTopics(manifest.groups, { broker, topicIds, timeMs, random }).map(topic => ({
     ...topic,
     replicationFactor: Math.min(topic.replicationFactor, brokers.length),
   }))
@@ -95,9 +95,11 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
   const secrets = (choices.addScram ?? []).map(text => scramRecord(text, () => Buffer.from(random.uuid(), 'latin1')))
   const records = [
     ...clusterRecords(brokers, broker, unusedProducerId(manifest) + 1),
-    ...manifest.groups.flatMap(one => configRecords(ResourceType.GROUP, one.id, groupOptionsOf(one, broker, changes))),
+    ...manifest.groups.flatMap(one =>
+      configRecords(ResourceType.GROUP, one.id, adaptGroupOptions(one, broker, changes)),
+    ),
     ...Object.entries(manifest.clientMetrics ?? {}).flatMap(([name, options]) =>
-      configRecords(ResourceType.CLIENT_METRICS, name, subscriptionOptionsOf(name, options, changes)),
+      configRecords(ResourceType.CLIENT_METRICS, name, adaptSubscriptionOptions(name, options, changes)),
     ),
     ...accessRecords(manifest, { broker, random, changes }),
     ...secrets,
@@ -109,7 +111,7 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
   }
 }
 
-function factorOf({ name, replicationFactor }: SavedTopic, choices: PlanChoices, changes: Changes): number {
+function chooseFactor({ name, replicationFactor }: SavedTopic, choices: PlanChoices, changes: Changes): number {
   if (choices.replicationFactor !== undefined) return choices.replicationFactor
   const factor = Math.min(Math.max(replicationFactor, 1), choices.brokers.length)
   if (factor < replicationFactor) {
@@ -118,7 +120,7 @@ function factorOf({ name, replicationFactor }: SavedTopic, choices: PlanChoices,
   return factor
 }
 
-function partitionsOf({ partitions }: SavedTopic, { bytes }: Source): PlannedPartition[] {
+function partitionsOf({ partitions }: SavedTopic, { bytes }: Source): RestoredPartition[] {
   return partitions.map(({ log, startOffset, endOffset, leaderEpoch, lastBatch }) => ({
     startOffset,
     endOffset,
@@ -128,7 +130,7 @@ function partitionsOf({ partitions }: SavedTopic, { bytes }: Source): PlannedPar
   }))
 }
 
-function accessNotes({ acls, scramUsers }: Manifest, secrets: readonly MetadataRecord[], broker: BrokerConfig) {
+function accessNotes({ acls, scramUsers }: BackupManifest, secrets: readonly MetadataRecord[], broker: BrokerConfig) {
   const added = secrets.flatMap(({ type, value }) => (type === 'UserScramCredentialRecord' ? value.name : []))
   const lockedOut = scramUsers.filter(({ user }) => !added.includes(user))
   const notes: string[] = []

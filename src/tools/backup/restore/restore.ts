@@ -7,11 +7,11 @@ import type { BrokerConfig } from '../../../config/broker-config.js'
 import { EMPTY_CONFIG } from '../../../config/layers.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import type { Manifest } from '../format/manifest.js'
+import type { BackupManifest } from '../format/manifest.js'
 import { readBatches, type SavedBatches } from '../format/read-batches.js'
-import { type ClusterFolder, Destination } from './destination.js'
+import { type ClusterFolder, RestoreDirectories } from './destination.js'
 import { checkLabelIsNew } from './identity.js'
-import { type PlanChoices, planOf } from './plan.js'
+import { type PlanChoices, planRestore } from './plan.js'
 import type { RestorePlan } from './plan-types.js'
 import { noteTimestamp, readSource, type Source, type SourceChoices } from './source.js'
 import { checkNodes, type LocalNode, writeNodes } from './write-nodes.js'
@@ -38,13 +38,13 @@ export class Restore {
   readonly #broker: BrokerConfig
   readonly #options: RestoreOptions
   readonly #source: Source
-  readonly #destination: Destination
+  readonly #destination: RestoreDirectories
 
   /** Checks all that it can without the records. Changes no file. */
   static async prepare(options: RestoreOptions): Promise<Restore> {
     const { store, disk, nodes, folder = null, signal } = options
     const directories = unique(nodes.flatMap(({ config: { node } }) => [...node.logDirs, node.metadataLogDir]))
-    const destination = new Destination(disk, directories, folder)
+    const destination = new RestoreDirectories(disk, directories, folder)
     destination.expectNoData()
     const source = await readSource(store, options, nodes[0]!.config.get('registry.topic')!, signal)
     const restore = new Restore(options, source, destination)
@@ -52,12 +52,12 @@ export class Restore {
     return restore
   }
 
-  private constructor(options: RestoreOptions, source: Source, destination: Destination) {
+  private constructor(options: RestoreOptions, source: Source, destination: RestoreDirectories) {
     this.#options = options
     this.#source = source
     this.#destination = destination
     const { config } = options.nodes[0]!
-    const [plan, notes] = planOf(source, config, options)
+    const [plan, notes] = planRestore(source, config, options)
     this.#broker = config.withDynamic(plan.defaults, EMPTY_CONFIG).config
     this.plan = plan
     this.notes = [...source.notes, ...notes]
@@ -65,7 +65,7 @@ export class Restore {
   }
 
   /** It has only what is restored. */
-  get manifest(): Manifest {
+  get manifest(): BackupManifest {
     return this.#source.manifest
   }
 

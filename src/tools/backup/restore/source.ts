@@ -3,7 +3,7 @@ import { Failure, suggestion } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { dateOf } from '../../../runtime/node/real-time.js'
 import { damaged } from '../format/document.js'
-import type { Manifest, SavedGroup, SavedTopic } from '../format/manifest.js'
+import type { BackupManifest, SavedGroup, SavedTopic } from '../format/manifest.js'
 import { limitOffset } from '../format/manifest.js'
 import { neededObjects, readBatches } from '../format/read-batches.js'
 import { mayBeCompacted } from '../source/options.js'
@@ -15,7 +15,7 @@ export type SourceChoices = BackupChoices
 
 export interface Source {
   /** It has only what is restored. */
-  readonly manifest: Manifest
+  readonly manifest: BackupManifest
   /** The time that the restored cluster shows, ms since 1970. */
   readonly timeMs: number
   /** By log. */
@@ -100,7 +100,7 @@ function groupsWithin(groups: readonly SavedGroup[], topics: readonly SavedTopic
   }))
 }
 
-async function measure(store: ObjectStore, manifest: Manifest, signal?: AbortSignal) {
+async function measure(store: ObjectStore, manifest: BackupManifest, signal?: AbortSignal) {
   const logs = new Map(
     manifest.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ log, endOffset }) => [log, { name, endOffset }]),

@@ -33,7 +33,7 @@ export interface TopicChoices {
   readonly keepsOldRecords: boolean
 }
 
-export function topicOptionsOf(topic: SavedTopic, choices: TopicChoices, changes: Changes): Map<string, string> {
+export function adaptTopicOptions(topic: SavedTopic, choices: TopicChoices, changes: Changes): Map<string, string> {
   const { broker, replicationFactor } = choices
   const note = (change: string): void => changes.add('topic', topic.name, change)
   const inherited = keptDefaults(topic, broker, note)
@@ -64,12 +64,12 @@ export function topicOptionsOf(topic: SavedTopic, choices: TopicChoices, changes
   return options
 }
 
-export function groupOptionsOf(group: SavedGroup, broker: BrokerConfig, changes: Changes): Map<string, string> {
+export function adaptGroupOptions(group: SavedGroup, broker: BrokerConfig, changes: Changes): Map<string, string> {
   const note = (change: string): void => changes.add('group', group.id, change)
   return accepted(new Map(Object.entries(group.options)), some => validateGroupConfigs(some, broker), note)
 }
 
-export function subscriptionOptionsOf(name: string, options: Readonly<Record<string, string>>, changes: Changes) {
+export function adaptSubscriptionOptions(name: string, options: Readonly<Record<string, string>>, changes: Changes) {
   const note = (change: string): void => changes.add('client metrics subscription', name, change)
   return accepted(new Map(Object.entries(options)), some => validateClientMetricsConfigs(some)?.message ?? null, note)
 }

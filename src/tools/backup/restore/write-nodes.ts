@@ -24,8 +24,8 @@ import { writeHistoryFile } from '../../../raft/history/history-files.js'
 import { createNodeRandom } from '../../../runtime/node/random.js'
 import type { SavedBatches } from '../format/read-batches.js'
 import { expectNewLog } from '../invariants.js'
-import type { Destination } from './destination.js'
-import { configForRestoring, LogWriter } from './log-writer.js'
+import type { RestoreDirectories } from './destination.js'
+import { configForRestoring, RestoredLogWriter } from './log-writer.js'
 import { RESTORED_BROKER_EPOCH } from './metadata.js'
 import type { RestorePlan } from './plan-types.js'
 
@@ -51,7 +51,7 @@ export function checkNodes(plan: RestorePlan, nodes: readonly LocalNode[], disk:
 export async function writeNodes(
   plan: RestorePlan,
   nodes: readonly LocalNode[],
-  destination: Destination,
+  destination: RestoreDirectories,
   read: ReadBatches,
 ): Promise<void> {
   const { disk } = destination
@@ -60,7 +60,7 @@ export async function writeNodes(
     destination.begin(plan.clusterId)
     const dataDirectories = new Map(nodes.map(node => [node.config.node.nodeId, openNode(plan, node, disk, opened)]))
     const { config } = nodes[0]!.config.withDynamic(plan.defaults, EMPTY_CONFIG)
-    await writeLogs(writersOf(plan, config, dataDirectories), read)
+    await writeLogs(createWriters(plan, config, dataDirectories), read)
     // All replicas are equal, so all of their records are committed.
     await allFinished(opened.map(directory => directory.close(RESTORED_BROKER_EPOCH, log => log.logEndOffset)))
     // A directory that has failed closes without an error.
@@ -113,13 +113,13 @@ function openNode(plan: RestorePlan, node: LocalNode, disk: Disk, opened: LogDir
 }
 
 /** A writer for each local partition. A replica gets the directory of its node with the fewest bytes so far. */
-function writersOf(plan: RestorePlan, broker: BrokerConfig, ofNodes: ReadonlyMap<number, readonly LogDirectory[]>) {
+function createWriters(plan: RestorePlan, broker: BrokerConfig, ofNodes: ReadonlyMap<number, readonly LogDirectory[]>) {
   const partitions = plan.topics.flatMap(topic => {
     const config = configForRestoring(topicConfigOf(broker, topic.options))
     return topic.partitions.map((planned, partition) => ({ topic, partition, config, planned }))
   })
   const used = new Map<LogDirectory, number>()
-  const writers = new Map<string, LogWriter>()
+  const writers = new Map<string, RestoredLogWriter>()
   for (const { topic, partition, config, planned } of sortedBy(partitions, ({ planned }) => -planned.bytes)) {
     const directories = topic.replicas[partition]!.flatMap(
       nodeId => sortedBy(ofNodes.get(nodeId) ?? [], one => used.get(one) ?? 0)[0] ?? [],
@@ -129,14 +129,14 @@ function writersOf(plan: RestorePlan, broker: BrokerConfig, ofNodes: ReadonlyMap
     for (const directory of directories) used.set(directory, (used.get(directory) ?? 0) + planned.bytes + 1)
     const options = { topic: topic.name, partition, topicId: topic.id, config, nowMs: plan.timeMs }
     const create = (startOffset: number) => directories.map(directory => directory.create({ ...options, startOffset }))
-    const writer = new LogWriter(create, planned, plan)
+    const writer = new RestoredLogWriter(create, planned, plan)
     for (const batch of planned.batches ?? []) writer.write(batch)
     writers.set(folderName(topic.name, partition), writer)
   }
   return writers
 }
 
-async function writeLogs(writers: ReadonlyMap<string, LogWriter>, read: ReadBatches): Promise<void> {
+async function writeLogs(writers: ReadonlyMap<string, RestoredLogWriter>, read: ReadBatches): Promise<void> {
   for await (const { topic, partition, bytes } of read((topic, partition) =>
     writers.has(folderName(topic, partition)),
   )) {

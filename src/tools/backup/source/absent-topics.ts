@@ -7,22 +7,22 @@ import type { Client } from '../../../kafka-client/client.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { SavedTopic } from '../format/manifest.js'
 import type { Partitions } from './partitions.js'
-import type { Report } from './report.js'
-import { isSelected, matches, type Selection } from './selection.js'
+import type { BackupReport } from './report.js'
+import { isSelected, matches, type TopicSelection } from './selection.js'
 
 /** Reports the topics that a user would expect, but that are not among `saved`. Returns those that are refused. */
 export async function reportAbsentTopics(
   { client, visibleNames, forbidden }: Partitions,
-  selection: Selection,
+  selection: TopicSelection,
   saved: readonly SavedTopic[],
   previous: readonly string[],
-  report: Report,
+  report: BackupReport,
 ): Promise<string[]> {
   const names = new Set(saved.map(({ name }) => name))
   const isAbsent = (name: string) => !names.has(name) && isSelected(selection, name)
   const lost = previous.filter(isAbsent)
   const named = selection.topics.filter(name => !name.includes('*') && isAbsent(name))
-  const hidden = await hiddenOf(client, visibleNames, unique([...lost, ...named]))
+  const hidden = await findHidden(client, visibleNames, unique([...lost, ...named]))
   const refused = unique([...forbidden, ...hidden]).filter(isAbsent)
   for (const name of refused) {
     const hint = name === SCHEMAS_TOPIC ? ' To read the schemas from their registry, add --registry URL.' : ''
@@ -37,7 +37,11 @@ export async function reportAbsentTopics(
 }
 
 /** A list of all topics silently leaves out those that the user may not describe, so this looks for them. */
-async function hiddenOf(client: Client, visible: ReadonlySet<string>, expected: readonly string[]): Promise<string[]> {
+async function findHidden(
+  client: Client,
+  visible: ReadonlySet<string>,
+  expected: readonly string[],
+): Promise<string[]> {
   const { brokers, topics } = await client.metadata(expected)
   const ids = brokers.map(({ nodeId }) => nodeId)
   const onDisks = await hiddenTopics(new Survey(client), ids, visible).catch(error => {

@@ -10,9 +10,9 @@ import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary } from '../../../kafka-client/failure.js'
 import { ResourceType } from '../../../metadata/image.js'
 import { brokerDefaultNames } from '../format/broker-defaults.js'
-import type { Manifest, SavedBrokerOptions, SavedGroup } from '../format/manifest.js'
+import type { BackupManifest, SavedBrokerOptions, SavedGroup } from '../format/manifest.js'
 import { readOptions } from './options.js'
-import type { Report } from './report.js'
+import type { BackupReport } from './report.js'
 
 /** The progress of the balancer is stored as an option, but nobody has chosen it. */
 const BALANCER_STATE = 'auto.balance.state'
@@ -32,9 +32,9 @@ interface Listing {
 export async function readClusterOptions(
   client: Client,
   groups: readonly SavedGroup[] | null,
-  previous: Manifest | null,
-  report: Report,
-): Promise<Pick<Manifest, 'groups' | 'brokerOptions' | 'clientMetrics'>> {
+  previous: BackupManifest | null,
+  report: BackupReport,
+): Promise<Pick<BackupManifest, 'groups' | 'brokerOptions' | 'clientMetrics'>> {
   const listing = await listResources(client, report)
   const brokerOptions = await readBrokerOptions(client, report)
   const { found, refusals } = await readOptions(client, 'subscription', listing.subscriptions)
@@ -46,7 +46,7 @@ export async function readClusterOptions(
   }
 }
 
-async function listResources(client: Client, report: Report): Promise<Listing> {
+async function listResources(client: Client, report: BackupReport): Promise<Listing> {
   const { BROKER, CLIENT_METRICS, GROUP } = ResourceType
   try {
     const request = { resourceTypes: [BROKER, CLIENT_METRICS, GROUP] }
@@ -68,7 +68,7 @@ async function listResources(client: Client, report: Report): Promise<Listing> {
   }
 }
 
-async function readBrokerOptions(client: Client, report: Report): Promise<SavedBrokerOptions | null> {
+async function readBrokerOptions(client: Client, report: BackupReport): Promise<SavedBrokerOptions | null> {
   const toValues = (entries: readonly ConfigEntry[]) =>
     Object.fromEntries(
       entries.flatMap(({ name, value }) => (value === null || SECRET_NAME.test(name) ? [] : [[name, value]])),
@@ -92,7 +92,7 @@ async function readBrokerOptions(client: Client, report: Report): Promise<SavedB
   }
 }
 
-function reportUnread(subject: string, error: unknown, report: Report): void {
+function reportUnread(subject: string, error: unknown, report: BackupReport): void {
   if (!(error instanceof Failure) || error.code === ErrorCode.NONE) throw error
   const sentence = `The options of ${subject} cannot be read: ${errorName(error.code)}.`
   if (isTemporary(error)) report.problem(sentence)
@@ -108,7 +108,7 @@ async function addGroupOptions(
   groups: readonly SavedGroup[],
   listing: Listing,
   previous: readonly SavedGroup[],
-  report: Report,
+  report: BackupReport,
 ): Promise<SavedGroup[]> {
   const hasOptions = ({ options }: SavedGroup): boolean => Object.keys(options).length > 0
   const before = new Map(previous.filter(hasOptions).map(({ id, options }) => [id, options]))

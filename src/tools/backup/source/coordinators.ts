@@ -4,11 +4,11 @@ import { unique } from '../../../base/lists.js'
 import { OPEN_STATES } from '../../../kafka-client/admin/transaction-states.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, isTemporary, refusal } from '../../../kafka-client/failure.js'
-import type { Calm } from '../cut.js'
+import type { IdleCoordinatorSample } from '../cut.js'
 
 /** What the transaction coordinators tell during one series of samples. */
 export class Coordinators {
-  readonly calms: Calm[] = []
+  readonly idleSamples: IdleCoordinatorSample[] = []
   readonly #client: Client
   /** The coordinators are asked only if there is doubt about some producers. */
   #doubtful: readonly number[]
@@ -44,7 +44,7 @@ export class Coordinators {
       const busy = new Set(states.filter(one => one.transactionState.startsWith('Prepare')).map(one => one.producerId))
       for (const { producerId, transactionState } of states) {
         if (transactionState === 'PrepareCommit') this.#committing.add(producerId)
-        if (!busy.has(producerId)) this.calms.push({ producerId, slot })
+        if (!busy.has(producerId)) this.idleSamples.push({ producerId, slot })
       }
     } catch (error) {
       if (!(error instanceof Failure)) throw error

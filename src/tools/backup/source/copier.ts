@@ -2,15 +2,15 @@ import { ErrorCode } from '#protocol/errors.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { Failure, refusal } from '../../../kafka-client/failure.js'
-import { EARLIEST, type Fetched, fetchFromLeader, LATEST } from '../../../kafka-client/leader-requests.js'
+import { EARLIEST, type FetchOutcome, fetchFromLeader, LATEST } from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { recycleFrame } from '../../../peers/spare-frames.js'
-import { LogCopy, type Taken } from '../log-copy.js'
+import { type CopiedBatches, LogCopy } from '../log-copy.js'
 import type { ObjectWriter } from '../object-writer.js'
 import type { OtherHistory } from '../same-history.js'
 import { HeldChunks } from './held-chunks.js'
 import type { Partitions } from './partitions.js'
-import type { Report } from './report.js'
+import type { BackupReport } from './report.js'
 import { OFFSETS_TOPIC } from './selection.js'
 import { skipUnreadable } from './unreadable.js'
 
@@ -29,12 +29,12 @@ const SKIPS_MAX = 4
 const REPARTITION_TOPIC = /-(repartition|subscription-(registration|response)(-\d+)?-topic)$/i
 
 type Fail = (log: LogCopy, error: unknown) => void
-type Store = (log: LogCopy, taken: Taken) => Promise<void>
+type Store = (log: LogCopy, taken: CopiedBatches) => Promise<void>
 
 export interface CopierParts {
   readonly partitions: Partitions
   readonly writer: ObjectWriter
-  readonly report: Report
+  readonly report: BackupReport
   wallTime(): number
   onProgress(): void
 }
@@ -174,7 +174,7 @@ export class Copier {
     for (let next = this.#fetch(queue); next !== null; ) {
       const { asked, sentMs, results, error } = await next
       partitions.signal.throwIfAborted()
-      const taken: [LogCopy, Taken][] = []
+      const taken: [LogCopy, CopiedBatches][] = []
       for (const [at, log] of asked.entries()) {
         try {
           if (results === undefined) throw error
@@ -218,7 +218,7 @@ export class Copier {
     )
   }
 
-  #take(log: LogCopy, fetched: Fetched, sentMs: number, isFirst: boolean): Taken[] {
+  #take(log: LogCopy, fetched: FetchOutcome, sentMs: number, isFirst: boolean): CopiedBatches[] {
     if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return []
     if (fetched.errorCode !== ErrorCode.NONE) throw refusal(fetched, log.name)
     const { fetchOffset } = log
@@ -231,7 +231,7 @@ export class Copier {
     return []
   }
 
-  #gotNothing(log: LogCopy, { highWatermark, records }: Fetched): OtherHistory | null {
+  #gotNothing(log: LogCopy, { highWatermark, records }: FetchOutcome): OtherHistory | null {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)
     if (count < EMPTY_FETCHES_MAX) return null
@@ -266,7 +266,7 @@ export class Copier {
 }
 
 /** Reports the records between the end of a saved log and the start offset that the source has now. */
-export function reportUnsaved(report: Report, id: TopicPartition, savedEnd: number, startOffset: number): void {
+export function reportUnsaved(report: BackupReport, id: TopicPartition, savedEnd: number, startOffset: number): void {
   if (startOffset <= savedEnd || REPARTITION_TOPIC.test(id.topic)) return
   report.problem(`${nameOf(id)}: offsets ${savedEnd} to ${startOffset - 1} were deleted before they were saved.`)
 }

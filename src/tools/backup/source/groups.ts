@@ -5,13 +5,13 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { allFinished, mapConcurrently } from '../../../base/concurrency.js'
 import { batches, groupBy } from '../../../base/lists.js'
 import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
-import { groupOffsets, offsetFetchOf, outcomesOf } from '../../../kafka-client/admin/group-offsets.js'
+import { buildOffsetFetch, groupOffsets, outcomesOf } from '../../../kafka-client/admin/group-offsets.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import { leaderless } from '../../../kafka-client/partitions.js'
 import type { SavedGroup, SavedOffset } from '../format/manifest.js'
 import type { Partitions } from './partitions.js'
-import type { Report } from './report.js'
+import type { BackupReport } from './report.js'
 import { OFFSETS_TOPIC } from './selection.js'
 import { addShareProgress } from './share-progress.js'
 
@@ -24,19 +24,19 @@ export interface FoundGroups {
   readonly isComplete: boolean
 }
 
-export async function readGroups(partitions: Partitions, report: Report): Promise<FoundGroups> {
+export async function readGroups(partitions: Partitions, report: BackupReport): Promise<FoundGroups> {
   const { groups, isComplete } = await askCoordinators(partitions.client, report)
   return { groups: await addShareProgress(partitions, groups, report), isComplete }
 }
 
-async function askCoordinators(client: Client, report: Report): Promise<FoundGroups> {
+async function askCoordinators(client: Client, report: BackupReport): Promise<FoundGroups> {
   const groups = new Map<string, SavedGroup>()
   try {
     await client.retrying(async () => {
-      const before = await coordinatorsOf(client)
+      const before = await findCoordinators(client)
       await allFinished(before.brokers.map(broker => readFrom(client, broker, groups, report)))
       // No broker may have listed the groups of a coordinator that has moved meanwhile.
-      const { leaders } = await coordinatorsOf(client)
+      const { leaders } = await findCoordinators(client)
       if (leaders.includes(-1)) throw leaderless({ topic: OFFSETS_TOPIC, partition: leaders.indexOf(-1) })
       if (String(leaders) !== String(before.leaders)) throw refusal({ errorCode: ErrorCode.NOT_COORDINATOR }, 'groups')
     })
@@ -48,13 +48,13 @@ async function askCoordinators(client: Client, report: Report): Promise<FoundGro
   }
 }
 
-async function coordinatorsOf(client: Client) {
+async function findCoordinators(client: Client) {
   const { brokers, topics } = await client.metadata([OFFSETS_TOPIC])
   const partitions = (topics[0]?.partitions ?? []).toSorted((a, b) => a.partitionIndex - b.partitionIndex)
   return { brokers: brokers.map(({ nodeId }) => nodeId), leaders: partitions.map(({ leaderId }) => leaderId) }
 }
 
-async function readFrom(client: Client, broker: number, groups: Map<string, SavedGroup>, report: Report) {
+async function readFrom(client: Client, broker: number, groups: Map<string, SavedGroup>, report: BackupReport) {
   const response = await client.toBroker(broker, ListGroups, { statesFilter: [], typesFilter: [] })
   const listed = checked(response, `the groups of broker ${broker}`)
     .groups.filter(({ groupId }) => backupNameOf(groupId) === null)
@@ -69,7 +69,7 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
     }
   }
   const readCommitted = async (some: typeof listed): Promise<void> => {
-    const response = await client.toBroker(broker, OffsetFetch, offsetFetchOf(some.map(({ id }) => id)))
+    const response = await client.toBroker(broker, OffsetFetch, buildOffsetFetch(some.map(({ id }) => id)))
     // Before version 8, a request has only one group.
     if (response.groups.length === 0 && some.length > 1) {
       return void (await mapConcurrently(some, group => readCommitted([group])))

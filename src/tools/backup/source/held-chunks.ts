@@ -1,5 +1,5 @@
 import { entryOf } from '../../../base/lists.js'
-import type { LogCopy, Taken } from '../log-copy.js'
+import type { CopiedBatches, LogCopy } from '../log-copy.js'
 import type { ObjectWriter } from '../object-writer.js'
 
 const HELD_BYTES_MAX = 32 * 1024 * 1024
@@ -9,14 +9,14 @@ export class HeldChunks {
   /** Whether a chunk has had to wait for the store since the last `flush`. */
   hasOverflowed = false
   readonly #writer: ObjectWriter
-  readonly #held = new Map<LogCopy, Taken[]>()
+  readonly #held = new Map<LogCopy, CopiedBatches[]>()
   #bytes = 0
 
   constructor(writer: ObjectWriter) {
     this.#writer = writer
   }
 
-  async hold(log: LogCopy, taken: Taken): Promise<void> {
+  async hold(log: LogCopy, taken: CopiedBatches): Promise<void> {
     if (this.#bytes + taken.bytes.length > HELD_BYTES_MAX) {
       this.hasOverflowed = true
       return this.write(log, taken)
@@ -25,7 +25,7 @@ export class HeldChunks {
     entryOf(this.#held, log, () => []).push({ ...taken, bytes: Buffer.from(taken.bytes) })
   }
 
-  async write(log: LogCopy, taken: Taken): Promise<void> {
+  async write(log: LogCopy, taken: CopiedBatches): Promise<void> {
     await this.#release(log)
     await this.#writer.add(log.lifetime, taken, log)
   }

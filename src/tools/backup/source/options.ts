@@ -16,12 +16,12 @@ const KINDS = {
 } as const
 const GONE: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.GROUP_ID_NOT_FOUND]
 
-export type Options = Pick<SavedTopic, 'options' | 'inherited'>
+export type SavedOptions = Pick<SavedTopic, 'options' | 'inherited'>
 
 /** `refusals` has a sentence for each name whose options cannot be read. */
 export async function readOptions(client: Client, kind: keyof typeof KINDS, names: readonly string[]) {
   const { resourceType, ownSource } = KINDS[kind]
-  const found = new Map<string, Options>()
+  const found = new Map<string, SavedOptions>()
   const refusals = new Map<string, string>()
   for (const some of batches(names, RESOURCES_PER_REQUEST)) {
     const resources = some.map(resourceName => ({ resourceType, resourceName, configurationKeys: null }))
@@ -55,22 +55,22 @@ function hasBrokerDefault(name: string): boolean {
   return (findOption('topic', name)?.synonyms.length ?? 0) > 0
 }
 
-function optionOf({ options, inherited }: Options, name: string): string | undefined {
+function optionOf({ options, inherited }: SavedOptions, name: string): string | undefined {
   return options[name] ?? inherited[name]
 }
 
 /** A topic whose options are not known may be compacted. */
-export function mayBeCompacted(options: Options): boolean {
+export function mayBeCompacted(options: SavedOptions): boolean {
   return optionOf(options, 'cleanup.policy')?.includes('compact') ?? true
 }
 
 /** For how long a tombstone is certain to stay. */
-export function tombstoneMsOf(options: Options): number {
+export function tombstoneMsOf(options: SavedOptions): number {
   return Number(optionOf(options, 'delete.retention.ms') ?? 0)
 }
 
 /** Tells apart topics whose records become garbage at very different times. */
-export function lifetimeOf(options: Options): string {
+export function lifetimeOf(options: SavedOptions): string {
   if (mayBeCompacted(options)) return 'compacted'
   const ms = Number(optionOf(options, 'retention.ms'))
   if (ms >= 0 && ms <= 2 * DAY_MS) return 'days'

@@ -9,15 +9,15 @@ import { byLeader } from '../../../kafka-client/partitions.js'
 import type { SavedTopic } from '../format/manifest.js'
 import { LogCopy } from '../log-copy.js'
 import type { MarkState } from '../mark.js'
-import { lifetimeOf, mayBeCompacted, type Options, readOptions, tombstoneMsOf } from './options.js'
-import type { Report } from './report.js'
-import { isSelected, OFFSETS_TOPIC, type Selection } from './selection.js'
+import { lifetimeOf, mayBeCompacted, readOptions, type SavedOptions, tombstoneMsOf } from './options.js'
+import type { BackupReport } from './report.js'
+import { isSelected, OFFSETS_TOPIC, type TopicSelection } from './selection.js'
 
 const PARTITIONS_PER_REQUEST = 2000
 /** A compacted partition is copied anew when it has doubled, and has grown by this much. */
 const GROWTH_BYTES_MIN = 256 * 1024
 
-export interface SourceTopic extends Options {
+export interface SourceTopic extends SavedOptions {
   readonly name: string
   readonly id: string | null
   readonly replicationFactor: number
@@ -38,8 +38,8 @@ export class Partitions {
   readonly refusedOptions = new Map<string, string>()
   readonly client: Client
   readonly signal: AbortSignal
-  readonly #selection: Selection
-  readonly #report: Report
+  readonly #selection: TopicSelection
+  readonly #report: BackupReport
   readonly #mark: MarkState
   readonly #previous: ReadonlyMap<string, SavedTopic>
   /** All copies of this backup. Stale metadata may hide a partition for a while, and it must not get a second one. */
@@ -51,10 +51,10 @@ export class Partitions {
 
   constructor(
     client: Client,
-    selection: Selection,
+    selection: TopicSelection,
     previous: readonly SavedTopic[],
     mark: MarkState,
-    report: Report,
+    report: BackupReport,
     signal: AbortSignal,
   ) {
     this.client = client
@@ -241,7 +241,7 @@ export class Partitions {
     }
   }
 
-  #topicOf(metadata: TopicMetadata, found: Options | undefined): SourceTopic {
+  #topicOf(metadata: TopicMetadata, found: SavedOptions | undefined): SourceTopic {
     const name = metadata.name!
     const id = idOf(metadata)
     const known = this.#exists(name) ? this.#topics.get(name) : undefined

@@ -1,7 +1,7 @@
 const SENTENCES_MAX = 100
 
 /** What a backup tells its user, and stores in its manifest. */
-export class Report {
+export class BackupReport {
   readonly #problems = new Set<string>()
   readonly #notes = new Set<string>()
 

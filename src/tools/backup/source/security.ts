@@ -5,14 +5,14 @@ import { allQuotas } from '../../../kafka-client/admin/quotas.js'
 import { credentials } from '../../../kafka-client/admin/users.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, hasCode, isTemporary } from '../../../kafka-client/failure.js'
-import type { Manifest } from '../format/manifest.js'
-import type { Report } from './report.js'
+import type { BackupManifest } from '../format/manifest.js'
+import type { BackupReport } from './report.js'
 
 export async function readSecurity(
   client: Client,
   without: readonly string[],
-  report: Report,
-): Promise<Pick<Manifest, 'acls' | 'quotas' | 'scramUsers'>> {
+  report: BackupReport,
+): Promise<Pick<BackupManifest, 'acls' | 'quotas' | 'scramUsers'>> {
   const read = async <T>(part: string, subject: string, list: () => Promise<T[]>): Promise<T[]> => {
     try {
       return without.includes(part) ? [] : await client.retrying(list)

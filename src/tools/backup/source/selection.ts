@@ -12,14 +12,14 @@ const STATE_TOPICS = [
 ]
 
 /** Names of topics, in which `*` stands for any text. */
-export interface Selection {
+export interface TopicSelection {
   /** Empty for all. */
   readonly topics: readonly string[]
   readonly exclude: readonly string[]
 }
 
 /** The records of any topic may need the schemas, so those are left out only if they are excluded by their name. */
-export function isSelected({ topics, exclude }: Selection, name: string): boolean {
+export function isSelected({ topics, exclude }: TopicSelection, name: string): boolean {
   if (STATE_TOPICS.includes(name)) return false
   if (name === SCHEMAS_TOPIC) return !exclude.includes(name)
   const isMatch = (pattern: string) => matches(pattern, name)

@@ -24,13 +24,13 @@ import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Consumer } from '../../../kafka-client/consumer.js'
 import { Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
-import { LATEST, rangesOf } from '../../../kafka-client/offsets.js'
+import { LATEST, listRanges } from '../../../kafka-client/offsets.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { InFlight } from '../../../share-delivery/partition/in-flight.js'
 import type { SavedGroup, SavedOffset } from '../format/manifest.js'
 import { mayRedeliver } from '../format/manifest.js'
 import type { Partitions } from './partitions.js'
-import type { Report } from './report.js'
+import type { BackupReport } from './report.js'
 
 /** Coordinators prune their topic every few minutes. Reading more records than this would delay the cut too much. */
 const STATE_RECORDS_MAX = 500_000
@@ -41,7 +41,7 @@ const LAG_READINGS_MAX = 3
 export async function addShareProgress(
   partitions: Partitions,
   groups: readonly SavedGroup[],
-  report: Report,
+  report: BackupReport,
 ): Promise<readonly SavedGroup[]> {
   const { client, signal } = partitions
   let shared: readonly SavedGroup[] = groups.filter(({ type, offsets }) => type === 'share' && offsets.length > 0)
@@ -89,7 +89,7 @@ async function applyStoredStates(client: Client, groups: readonly SavedGroup[], 
 async function readStates(client: Client, keys: ReadonlySet<string>, partitionCount: number, signal: AbortSignal) {
   const states = new Map<string, ShareSnapshot>()
   const numbers = unique([...keys].map(key => partitionOf(key, partitionCount)))
-  const ranges = await rangesOf(
+  const ranges = await listRanges(
     client,
     numbers.map(partition => ({ topic: SHARE_TOPIC, partition })),
   )

@@ -16,7 +16,7 @@ import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { LATEST } from '../../../kafka-client/leader-requests.js'
 import { pause } from '../../../runtime/node/pause.js'
-import { type Cut, cutOf } from '../cut.js'
+import { findCut, type TransactionCut } from '../cut.js'
 import type { SavedGroup } from '../format/manifest.js'
 import type { LogCopy } from '../log-copy.js'
 import { Coordinators } from './coordinators.js'
@@ -24,7 +24,7 @@ import { Copier, type CopierParts } from './copier.js'
 import { type FoundGroups, readGroups } from './groups.js'
 import { OffsetCommits } from './offset-commits.js'
 import type { SourceTopic } from './partitions.js'
-import { Report } from './report.js'
+import { BackupReport } from './report.js'
 import { TopicWitnesses } from './topic-witnesses.js'
 import { restartRepaired } from './unreadable.js'
 
@@ -44,28 +44,28 @@ const SERIES_MS_MAX = 10_000
 const ATTEMPTS_MAX = 12
 /** A hanging transaction holds back the last stable offset of `__consumer_offsets` without limit. */
 const COMMITS_MAX = 500_000
-const SAMPLES_PER_CALM = 4
+const SAMPLES_PER_COORDINATOR_CHECK = 4
 
 type Series = (typeof SERIES)[number]
 
-export interface Snapshot extends FoundGroups {
+export interface SourceSnapshot extends FoundGroups {
   readonly timeMs: number
   readonly topics: readonly SourceTopic[]
-  readonly cut: Cut
+  readonly cut: TransactionCut
   readonly hasExactOffsets: boolean
 }
 
 interface Attempt {
-  readonly snapshot: Snapshot
+  readonly snapshot: SourceSnapshot
   /** What the backup reports if this attempt is its last. */
-  readonly report: Report
+  readonly report: BackupReport
   /** False if the copies do not match the samples, so that transactions may be split. */
   readonly isValid: boolean
   /** Whether the copies lack something that the source had at the moment of the attempt. */
   readonly isOvertaken: boolean
 }
 
-export class Snapshotter {
+export class SourceSnapshotter {
   readonly #parts: CopierParts
   readonly #copier: Copier
   readonly #witnesses: TopicWitnesses
@@ -78,7 +78,7 @@ export class Snapshotter {
     this.#savesGroups = savesGroups
   }
 
-  async take(): Promise<Snapshot> {
+  async take(): Promise<SourceSnapshot> {
     const { partitions } = this.#parts
     let level = 0
     let doubtful: readonly number[] = []
@@ -106,7 +106,7 @@ export class Snapshotter {
 
   async #attempt(series: Series, doubtful: readonly number[], missing: readonly string[]): Promise<Attempt> {
     const { partitions } = this.#parts
-    const report = new Report()
+    const report = new BackupReport()
     const known = partitions.logs
     await this.#copier.catchUp()
     const timeMs = await this.#copier.beginCut(known)
@@ -126,9 +126,9 @@ export class Snapshotter {
     const isUsable = (log: LogCopy) => partitions.isUsable(log)
     const hasCommits = offsetLogs?.every(isUsable) === true && commits.isReadable
     const logs = (hasCommits ? sampled : known).filter(isUsable)
-    const cut = cutOf(
+    const cut = findCut(
       logs.flatMap(log => log.parts),
-      coordinators.calms,
+      coordinators.idleSamples,
       lastSlot,
     )
     const groups = hasCommits ? commits.appliedTo(found.groups, cut.late) : found.groups
@@ -172,7 +172,7 @@ export class Snapshotter {
     const startedMs = wallTime()
     let slot = 0
     for (; slot < samples && (slot < 4 || wallTime() - startedMs < SERIES_MS_MAX); slot++) {
-      if (slot % SAMPLES_PER_CALM === 1) {
+      if (slot % SAMPLES_PER_COORDINATOR_CHECK === 1) {
         await this.#copier.copyUrgently(volatileLogs)
         await coordinators.askBefore(slot)
       }
@@ -217,7 +217,11 @@ function describeLosses(
   ]
 }
 
-function reportCut({ guessed, assumed, isCausal }: Cut, coordinators: Coordinators, report: Report): void {
+function reportCut(
+  { guessed, assumed, isCausal }: TransactionCut,
+  coordinators: Coordinators,
+  report: BackupReport,
+): void {
   if (!isCausal) report.problem('A saved transaction has consumed one that is not saved, so a pipeline may repeat it.')
   for (const id of guessed) {
     report.problem(`The last transaction of producer ${id} is not proven to be whole; it was found by timestamps.`)

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type ConfigType, configResource } from '#src/kafka-client/admin/configs.js'
+import { type ConfigTargetType, configResource } from '#src/kafka-client/admin/configs.js'
 import { eventually } from '../../../support/wait.js'
 import type { ConsoleSuite } from '../suite.js'
 import { MARKUP } from '../tab.js'
@@ -10,7 +10,7 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
   await ottla(['topics', 'create', topic])
   await client.metadata([])
   /** Undefined: the resource does not set the option itself. */
-  const expectOwn = (type: ConfigType, name: string, option: string, value: string | null | undefined) =>
+  const expectOwn = (type: ConfigTargetType, name: string, option: string, value: string | null | undefined) =>
     eventually(async () => {
       const entries = await configResource(client, type, name).read()
       assert.equal(entries.find(one => one.name === option && one.source === type)?.value, value)

@@ -7,9 +7,9 @@ import { join, resolve } from 'node:path'
 import { after, test } from 'node:test'
 import { reportJson, reportText } from '#src/cli/doctor/report.js'
 import { addressText, parseAddress } from '#src/kafka-client/address.js'
-import type { Report } from '#src/tools/doctor/finding.js'
+import type { DoctorReport } from '#src/tools/doctor/finding.js'
 import { FINDING_IDS } from '#src/tools/doctor/finding.js'
-import { replyOf } from '#src/tools/doctor/probe.js'
+import { parseReply } from '#src/tools/doctor/probe.js'
 import { run } from '../../../compat/process.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { broker, refusing } from './setups.js'
@@ -74,7 +74,7 @@ test('wrong arguments end with status 2', async () => {
 
 test('text from a server cannot control the terminal', () => {
   const text = 'a\u001b[2J\u009b\u202e\nok'
-  const report: Report = {
+  const report: DoctorReport = {
     ok: false,
     checks: [{ name: 'brokers', status: 'error', detail: text }],
     findings: [
@@ -93,9 +93,9 @@ test('random addresses and replies are understood or rejected', () => {
     const address = parseAddress(Array.from({ length: random.below(5) }, () => random.pick(pieces)).join(''))
     if (address !== null) assert.deepEqual(parseAddress(addressText(address)), address, `SEED=${random.seed}`)
     const reply = Buffer.from('0000001100006f740021000000010005504c41494e', 'hex')
-    assert.deepEqual(replyOf(reply), { kind: 'kafka', mechanisms: ['PLAIN'] })
-    assert.equal(replyOf(reply.subarray(0, random.below(reply.length))), null)
+    assert.deepEqual(parseReply(reply), { kind: 'kafka', mechanisms: ['PLAIN'] })
+    assert.equal(parseReply(reply.subarray(0, random.below(reply.length))), null)
     reply[random.below(reply.length)] = random.below(256)
-    assert.doesNotThrow(() => replyOf(reply), `SEED=${random.seed}`)
+    assert.doesNotThrow(() => parseReply(reply), `SEED=${random.seed}`)
   }
 })

@@ -13,9 +13,9 @@ import { reportText } from '#src/cli/doctor/report.js'
 import { renderProperties } from '#src/config/properties.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { parseAddress } from '#src/kafka-client/address.js'
-import type { Client } from '#src/tools/doctor/client.js'
+import type { ExaminedClient } from '#src/tools/doctor/client.js'
 import { examine } from '#src/tools/doctor/examine.js'
-import type { Finding, Report } from '#src/tools/doctor/finding.js'
+import type { DoctorReport, Finding } from '#src/tools/doctor/finding.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { expectParses } from '../admin/dry-program.js'
 
@@ -29,8 +29,8 @@ async function resolve(host: string): Promise<string[]> {
 export async function diagnose(
   servers: string,
   properties: Properties = {},
-  { timeoutMs = 120_000, ...changes }: Partial<Client> & { timeoutMs?: number } = {},
-): Promise<Report> {
+  { timeoutMs = 120_000, ...changes }: Partial<ExaminedClient> & { timeoutMs?: number } = {},
+): Promise<DoctorReport> {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-doctor-'))
   const file = join(folder, 'client.properties')
   writeFileSync(file, renderProperties(Object.entries(properties), []))
@@ -40,14 +40,14 @@ export async function diagnose(
 }
 
 /** Asserts all findings, each as 'severity id', and returns the first. */
-export function expectFindings(report: Report, ...expected: readonly string[]): Finding {
+export function expectFindings(report: DoctorReport, ...expected: readonly string[]): Finding {
   assert.deepEqual(namesOf(report), expected, reportText(report))
   assert.equal(report.ok, !expected.some(name => name.startsWith('error')))
   for (const { commands = [] } of report.findings) commands.forEach(expectParses)
   return report.findings[0]!
 }
 
-export function namesOf({ findings }: Report): string[] {
+export function namesOf({ findings }: DoctorReport): string[] {
   return findings.map(({ severity, id }) => `${severity} ${id}`)
 }
 

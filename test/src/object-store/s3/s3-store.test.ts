@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { test } from 'node:test'
 import { poll } from '#src/base/retry.js'
-import { urlOf } from '#src/object-store/s3/bucket-client.js'
+import { buildUrl } from '#src/object-store/s3/bucket-client.js'
 import { partBytesOf } from '#src/object-store/s3/uploads.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { answerError, type MockRequest, type MockS3 } from '../../../support/stores/mock-s3.js'
@@ -251,7 +251,7 @@ test('deletions go in batches of 1,000, and each key may fail by itself', async 
 
 test('the bucket is part of the host name only where the certificate allows it', () => {
   const url = (bucket: string, region: string, endpoint?: string, isPathStyle?: boolean): string =>
-    urlOf({ kind: 'bucket', bucket, prefix: '', isPathStyle }, endpoint, region, { key: 'a b/c+(d)' }).href
+    buildUrl({ kind: 'bucket', bucket, prefix: '', isPathStyle }, endpoint, region, { key: 'a b/c+(d)' }).href
   const key = 'a%20b/c%2B%28d%29'
   assert.equal(url('records', 'eu-west-1'), `https://records.s3.eu-west-1.amazonaws.com/${key}`)
   assert.equal(url('my.records', 'cn-north-1'), `https://s3.cn-north-1.amazonaws.com.cn/my.records/${key}`)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { unique } from '#src/base/lists.js'
-import { type Calm, cutOf, type Part } from '#src/tools/backup/cut.js'
+import { findCut, type IdleCoordinatorSample, type TransactionPart } from '#src/tools/backup/cut.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 const PARTITIONS = ['a', 'b', 'c']
@@ -46,7 +46,7 @@ function observe(random: SeededRandom) {
   const samples = new Map(PARTITIONS.map(name => [name, slots.map(slot => slot + random.pick([0.001, 0.5, 0.999]))]))
   const slotOf = (partition: string, time: number) => samples.get(partition)!.findIndex(sample => time < sample)
   const all = history.flatMap(({ written }) => written)
-  const parts = new Map<Written, Part>()
+  const parts = new Map<Written, TransactionPart>()
   for (const { producerId, epoch, isCommit, written } of history) {
     // The transaction consumes one partition up to its last stable offset.
     const input = random.pick(PARTITIONS)
@@ -66,10 +66,10 @@ function observe(random: SeededRandom) {
     history.some(
       one => one.producerId === producerId && one.decisionTime < time && one.written.some(w => w.markerTime > time),
     )
-  const calms: Calm[] = slots
+  const idleSamples: IdleCoordinatorSample[] = slots
     .flatMap(slot => [0, 1].map(producerId => ({ producerId, slot })))
     .filter(({ producerId, slot }) => random.below(4) === 0 && !isWriting(producerId, slot))
-  const cut = cutOf([...parts.values()], calms, slots.length - 1)
+  const cut = findCut([...parts.values()], idleSamples, slots.length - 1)
   const isKept = (one: Written) => {
     const slot = slotOf(one.partition, one.markerTime)
     return slot === 0 || (slot > 0 && !cut.late.has(parts.get(one)!))

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { objectsOf, readPage } from '#src/tools/backup/format/index-pages.js'
+import { readPage, walkIndex } from '#src/tools/backup/format/index-pages.js'
 import { dataKey } from '#src/tools/backup/format/keys.js'
-import type { Manifest } from '#src/tools/backup/format/manifest.js'
+import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import { IndexWriter } from '#src/tools/backup/index-writer.js'
 import { Lease } from '#src/tools/backup/lease.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
@@ -14,7 +14,7 @@ const ROUNDS = 300
 async function follow(retained: number) {
   // No round has a manifest, so the end of its lease would delete its pages.
   const store = Object.assign(new MemoryStore(), { delete: async () => {} })
-  let index: Pick<Manifest, 'index' | 'indexChunksMax'> | null = null
+  let index: Pick<BackupManifest, 'index' | 'indexChunksMax'> | null = null
   let referencesMax = 0
   for (let round = 0; round < ROUNDS; round++) {
     const lease = await Lease.take(store, DEFAULTS.signal, Date.now)
@@ -26,7 +26,7 @@ async function follow(retained: number) {
   }
   const calls = store.bucket.calls.filter(({ key }) => key.includes('index/')).length
   const offsets: number[] = []
-  for await (const { chunks } of objectsOf(index!.index, page => readPage(store, page))) {
+  for await (const { chunks } of walkIndex(index!.index, page => readPage(store, page))) {
     offsets.push(chunks[0]!.baseOffset)
   }
   return { offsets, referencesMax, calls }

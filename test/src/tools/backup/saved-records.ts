@@ -4,15 +4,15 @@ import { readControlMarker } from '#protocol/records/control.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { entryOf } from '#src/base/lists.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
-import { findBackup, type Manifest, readManifest } from '#src/tools/backup/format/manifest.js'
+import { type BackupManifest, findBackup, readManifest } from '#src/tools/backup/format/manifest.js'
 import { readBatches } from '#src/tools/backup/format/read-batches.js'
 
-export async function newestManifest(store: ObjectStore): Promise<Manifest> {
+export async function newestManifest(store: ObjectStore): Promise<BackupManifest> {
   return readManifest(store, (await findBackup(store, () => true))!)
 }
 
 /** The batches of each partition that has some. */
-export async function savedBytes(store: ObjectStore, manifest: Manifest): Promise<Record<string, Buffer>> {
+export async function savedBytes(store: ObjectStore, manifest: BackupManifest): Promise<Record<string, Buffer>> {
   const chunks = new Map<string, Buffer[]>()
   for await (const { topic, partition, bytes } of readBatches(store, manifest)) {
     entryOf(chunks, `${topic.name}-${partition}`, () => []).push(Buffer.from(bytes))
@@ -21,7 +21,7 @@ export async function savedBytes(store: ObjectStore, manifest: Manifest): Promis
 }
 
 /** What a consumer of committed records would get after a restore, as `OFFSET:KEY=VALUE` or `OFFSET:VALUE`. */
-export async function savedRecords(store: ObjectStore, manifest?: Manifest): Promise<Record<string, string[]>> {
+export async function savedRecords(store: ObjectStore, manifest?: BackupManifest): Promise<Record<string, string[]>> {
   const chosen = manifest ?? (await newestManifest(store))
   const all = await savedBytes(store, chosen)
   const entries = chosen.topics.flatMap(({ name, partitions }) =>

@@ -6,7 +6,7 @@ import { OffsetCommitKey, OffsetCommitValue } from '#protocol/internal/group-rec
 import { buildBatch } from '#protocol/records/build.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { prefixedBytes } from '#src/coordinator/record-codec.js'
-import type { Manifest, SavedOffset } from '#src/tools/backup/format/manifest.js'
+import type { BackupManifest, SavedOffset } from '#src/tools/backup/format/manifest.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { ModelCluster, type ModelLog } from './model-cluster.js'
@@ -109,7 +109,11 @@ function mark(log: ModelLog, isCommit: boolean, producerId: number, producerEpoc
 }
 
 /** Returns whether the backup claims that its cut is proven. */
-function check(transactions: readonly Transaction[], manifest: Manifest, records: Record<string, string[]>): boolean {
+function check(
+  transactions: readonly Transaction[],
+  manifest: BackupManifest,
+  records: Record<string, string[]>,
+): boolean {
   const saved = new Set(
     Object.entries(records).flatMap(([name, all]) => all.map(one => `${name} ${parseInt(one, 10)}`)),
   )

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { assignmentText, parseAssignmentFile } from '#src/tools/balance/assignment-file.js'
-import type { Assignment } from '#src/tools/balance/assignments.js'
+import type { WantedReplicas } from '#src/tools/balance/assignments.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 const parse = (text: string | Buffer) => parseAssignmentFile('a.json', Buffer.from(text)).assignments
@@ -63,7 +63,7 @@ test('random assignments are read back, and damaged ones are valid or refused wi
   const seed = `seed ${random.seed}`
   const pieces = ['', '"', ',', '[', ']', '{', '}', ':', '-', '1', '.5', 'e99', 'null', '\\', '\0', '\n', 'é', '[]']
   for (let round = 0; round < 2000; round++) {
-    const assignments = Array.from({ length: random.below(4) }, (_, partition): Assignment => {
+    const assignments = Array.from({ length: random.below(4) }, (_, partition): WantedReplicas => {
       const replicas = [...new Set(Array.from({ length: 1 + random.below(4) }, () => random.below(6)))]
       const directories = replicas.map(() => random.pick([null, '/data/ä', 'C:\\logs']))
       return { topic: random.pick(['a', 'a-1', '__proto__']), partition, replicas, directories }
@@ -71,7 +71,7 @@ test('random assignments are read back, and damaged ones are valid or refused wi
     const text = assignmentText(assignments)
     assert.deepEqual(parse(text), assignments, seed)
     const at = random.below(text.length)
-    let damaged: readonly Assignment[] = []
+    let damaged: readonly WantedReplicas[] = []
     try {
       damaged = parse(text.slice(0, at) + random.pick(pieces) + text.slice(at + random.below(4)))
     } catch (error) {

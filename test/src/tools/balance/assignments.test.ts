@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DirectoryLayout, Layout, PartitionLayout } from '#src/planner/layout.js'
-import { type Assignment, planAssignments, sharingRacks } from '#src/tools/balance/assignments.js'
+import { planAssignments, sharingRacks, type WantedReplicas } from '#src/tools/balance/assignments.js'
 
 const directory = (path: string, other: Partial<DirectoryLayout> = {}): DirectoryLayout => ({
   path,
@@ -27,15 +27,19 @@ function layoutOf(...partitions: Partial<PartitionLayout>[]): Layout {
   }
 }
 
-function to(replicas: number[], directories: (string | null)[] = replicas.map(() => null), partition = 0): Assignment {
+function to(
+  replicas: number[],
+  directories: (string | null)[] = replicas.map(() => null),
+  partition = 0,
+): WantedReplicas {
   return { topic: 'orders', partition, replicas, directories }
 }
 
 test('the plan has only what changes', () => {
-  const changes = (wanted: Assignment, current: Partial<PartitionLayout> = {}) => {
-    const { moves, obstacles, refusals } = planAssignments(layoutOf(current), [wanted])
+  const changes = (wanted: WantedReplicas, current: Partial<PartitionLayout> = {}) => {
+    const { moves, blockers, refusals } = planAssignments(layoutOf(current), [wanted])
     assert.deepEqual(refusals, [])
-    return [...moves.map(move => [move.to, move.directories]), ...obstacles.map(({ reason }) => reason)]
+    return [...moves.map(move => [move.to, move.directories]), ...blockers.map(({ reason }) => reason)]
   }
   assert.deepEqual(changes(to([1, 2], ['/a/', null])), [])
   assert.deepEqual(changes(to([1, 2], [null, '/b']), { directories: ['/a', '/b'] }), [])
@@ -62,7 +66,7 @@ test('the plan has only what changes', () => {
 })
 
 test('what cannot be done safely is refused with its place, and is not moved', () => {
-  const cases: [Assignment, Partial<PartitionLayout>, string, RegExp][] = [
+  const cases: [WantedReplicas, Partial<PartitionLayout>, string, RegExp][] = [
     [{ ...to([1]), topic: 'order' }, {}, '0,topic', /'order' does not exist; did you mean orders\?/],
     [to([1], [null], 7), {}, '0,partition', /has no partition 7/],
     [to([1, 9]), {}, '0,replicas,1', /node 9 is not a broker of this cluster; there are 1, 2, 3, 4, 5/],
@@ -88,7 +92,7 @@ test('what cannot be done safely is refused with its place, and is not moved', (
 test('room counts all replicas that arrive and leave', () => {
   const layout = layoutOf({}, {}, { replicas: [1, 3], isr: [1, 3] })
   const arriving = [0, 1].map(partition => to([1, 3], [null, null], partition))
-  assert.deepEqual(planAssignments(layout, arriving).obstacles, [{ topic: 'orders', partition: 1, reason: 'space' }])
+  assert.deepEqual(planAssignments(layout, arriving).blockers, [{ topic: 'orders', partition: 1, reason: 'space' }])
   assert.equal(planAssignments(layout, [...arriving, to([1, 2], [null, null], 2)]).moves.length, 3)
 })
 

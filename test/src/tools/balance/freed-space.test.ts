@@ -15,7 +15,7 @@ function reported(partitions: Layout['partitions'], used: readonly number[]): Cl
       const stored = one.replicas.map(id => ({ node: id, directory: '/d', bytes: one.bytes, isFuture: false }))
       return { ...one, topicId: '', adding: [], removing: [], stored }
     }),
-    strangers: [],
+    unlistedLogs: [],
   }
 }
 

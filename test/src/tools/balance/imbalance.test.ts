@@ -13,9 +13,9 @@ const disk = (usedMib: number) => [
 async function reasons(nodes: NodeLayout[], replicas: number[], leaders = false): Promise<string> {
   const more = { bytes: MIB, directories: replicas.map(() => '/d') }
   const partitions = Array.from({ length: 12 }, (_, at) => ({ ...partition(at, replicas, more), stored: [] }))
-  const layout = { nodes, partitions, strangers: [] } as unknown as ClusterLayout
-  const { planOf, shortfallsOf } = balancing({ leaders })
-  return (await shortfallsOf({} as Client, layout, await planOf(layout))).join(' ')
+  const layout = { nodes, partitions, unlistedLogs: [] } as unknown as ClusterLayout
+  const { planOf, explainImbalance } = balancing({ leaders })
+  return (await explainImbalance({} as Client, layout, await planOf(layout))).join(' ')
 }
 
 test('what the plan repairs is no shortfall', async () => {

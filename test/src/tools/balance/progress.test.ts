@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Meter } from '#src/tools/balance/progress.js'
+import { ProgressMeter } from '#src/tools/balance/progress.js'
 
 /** The last measurement of a move, after each second of which `copied` bytes were copied and `written` produced. */
 function after(seconds: number, copied: number, written: number) {
-  const meter = new Meter()
+  const meter = new ProgressMeter()
   const measurements = Array.from({ length: seconds + 1 }, (_, at) => {
     const bytes = { copiedBytes: copied * at, totalBytes: 10_000 + written * at }
     return meter.measure({ doneMoves: 0, runningMoves: 1, totalMoves: 1, ...bytes }, at * 1000)

@@ -78,7 +78,7 @@ test('a layout shows fenced nodes, failed and cordoned directories, and where re
   )
   assert.deepEqual(layout.partitions.map(needsItsMove), [true, false, false])
   assert.deepEqual(
-    layout.strangers.map(({ topic, node }) => [topic, node]),
+    layout.unlistedLogs.map(({ topic, node }) => [topic, node]),
     [['hidden', 3]],
   )
 })

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Tiering } from '#src/kafka-client/admin/tier-options.js'
+import type { TopicTiering } from '#src/kafka-client/admin/tier-options.js'
 import { localRetentionFindings, type TieredPartition, uploadFindings } from '#src/tools/doctor/uploads.js'
 
 const GIB = 2 ** 30
 const MINUTE_MS = 60_000
 const NO_LIMIT = { ms: null, bytes: null }
 
-interface Facts extends Partial<Tiering> {
+interface Facts extends Partial<TopicTiering> {
   readonly waitingGib: number
   /** Kafka's brokers do not tell it. */
   readonly waitingMinutes?: number
@@ -49,7 +49,7 @@ test("on Kafka's brokers, the backlog is estimated from offsets", () => {
 })
 
 test('a local retention in bytes is never reached if the disk is smaller, unless a time limits it too', () => {
-  const countWith = (local: Tiering['local']) =>
+  const countWith = (local: TopicTiering['local']) =>
     [...localRetentionFindings([partitionWith({ waitingGib: 0, local })])].length
   assert.equal(countWith({ ms: null, bytes: 200 * GIB }), 1)
   assert.equal(countWith({ ms: null, bytes: 50 * GIB }), 0)

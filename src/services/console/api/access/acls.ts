@@ -6,8 +6,8 @@ import {
   createAcls,
   deleteAcls,
   findAcls,
-  hostOf,
   inWords,
+  parseAclHost,
   principalOf,
   wordOf,
 } from '../../../../kafka-client/admin/acls.js'
@@ -58,7 +58,11 @@ export async function listAcls(_request: HttpRequest, { client }: ConsoleContext
  */
 export async function saveAcls(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
   const body = await bodyOf(request, { acls: setOf(exactAcl, CREATED_MAX), replaces: optional(exactAcl) })
-  const acls = body.acls.map(acl => ({ ...acl, principal: principalOf(acl.principal), host: hostOf(acl.host, 'host') }))
+  const acls = body.acls.map(acl => ({
+    ...acl,
+    principal: principalOf(acl.principal),
+    host: parseAclHost(acl.host, 'host'),
+  }))
   await createAcls(client, acls)
   await untilVisible(async () => (await findAcls(client, acls.at(-1)!)).length > 0)
   if (body.replaces === undefined || acls.some(acl => isDeepStrictEqual(acl, body.replaces))) return

@@ -3,8 +3,8 @@ import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../../../conf
 import {
   configResource,
   mayDeleteRecords,
-  plainValueOf,
   SECRET_NAME,
+  toPlainValue,
   withOptionHint,
 } from '../../../../kafka-client/admin/configs.js'
 import { listGroups } from '../../../../kafka-client/admin/group-list.js'
@@ -46,7 +46,7 @@ async function resourceNames(request: HttpRequest, { client }: ConsoleContext): 
 
 async function change(request: HttpRequest, { client }: ConsoleContext): Promise<ConfigOutcome> {
   const { type, name = '', option, value: typed, mayDeleteRecords: isConfirmed } = await bodyOf(request, CHANGE)
-  const value = typed === null ? null : plainValueOf(option, typed)
+  const value = typed === null ? null : toPlainValue(option, typed)
   const before = (await readOptions(client, type, name)).options.find(one => one.name === option)
   const previous = before?.value ?? null
   const mustAsk = !isConfirmed && mayDeleteRecords({ name: option, previous, value })

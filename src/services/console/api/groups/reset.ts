@@ -1,11 +1,11 @@
 import { HttpError } from '../../../../base/http.js'
 import { consumedPartitions } from '../../../../kafka-client/admin/group-lag.js'
-import { type GroupOffsets, groupOffsets } from '../../../../kafka-client/admin/group-offsets.js'
+import { type GroupOffsetStore, groupOffsets } from '../../../../kafka-client/admin/group-offsets.js'
 import { expectNoMembers } from '../../../../kafka-client/admin/groups.js'
 import { planReset, type ResetTarget } from '../../../../kafka-client/admin/offset-reset.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { Failure } from '../../../../kafka-client/failure.js'
-import { rangesOf, within } from '../../../../kafka-client/offsets.js'
+import { listRanges, within } from '../../../../kafka-client/offsets.js'
 import { getPartitions, nameOf } from '../../../../kafka-client/partitions.js'
 import { getGroup } from './describe.js'
 import type { ResetKind, ResetPlan, ResetRow } from './types.js'
@@ -45,7 +45,7 @@ function targetOf({ to, value }: ResetQuestion): ResetTarget {
 export async function applyReset(client: Client, { group, offsets }: ResetPlan): Promise<void> {
   const found = await getGroup(client, group)
   expectNoMembers(found)
-  const ranges = new Map((await rangesOf(client, offsets, { skipsOffline: true })).map(one => [nameOf(one), one]))
+  const ranges = new Map((await listRanges(client, offsets, { skipsOffline: true })).map(one => [nameOf(one), one]))
   const stored = groupOffsets(client, group, found.type)
   const committed = await readByName(stored)
   const outdated = (reason: string) => new HttpError(409, `${reason} Nothing was reset. Preview again.`)
@@ -64,13 +64,13 @@ export async function applyReset(client: Client, { group, offsets }: ResetPlan):
 }
 
 /** The coordinator decides for each topic, so a reset that failed may have changed some offsets. */
-async function effectOf(stored: GroupOffsets, offsets: readonly ResetRow[]): Promise<string> {
+async function effectOf(stored: GroupOffsetStore, offsets: readonly ResetRow[]): Promise<string> {
   const committed = await readByName(stored).catch(() => null)
   if (committed === null) return 'Some offsets may have changed.'
   const changed = offsets.filter(row => row.offset !== row.previous && committed.get(nameOf(row)) === row.offset)
   return `Changed ${changed.length} of ${offsets.length} offsets.`
 }
 
-async function readByName(stored: GroupOffsets): Promise<Map<string, number>> {
+async function readByName(stored: GroupOffsetStore): Promise<Map<string, number>> {
   return new Map((await stored.read()).map(one => [nameOf(one), one.offset]))
 }

@@ -1,7 +1,7 @@
 import type { RecordedBackup } from '../../../../kafka-client/admin/recorded-backups.js'
 import type { HistoryPoint, TierTotals, TopicGroup, TopicRow } from '../topics/types.js'
 
-export type { Check, Finding, Report } from '../../../../tools/doctor/finding.js'
+export type { CheckResult as Check, DoctorReport as Report, Finding } from '../../../../tools/doctor/finding.js'
 
 export type { RecordedBackup }
 

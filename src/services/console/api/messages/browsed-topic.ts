@@ -7,8 +7,8 @@ import { checked, hasCode, isTemporary, refusal } from '../../../../kafka-client
 import {
   EARLIEST,
   EARLIEST_LOCAL,
-  type Fetched,
   type FetchLimits,
+  type FetchOutcome,
   type FetchPosition,
   fetchedBatches,
   fetchFromLeader,
@@ -16,7 +16,7 @@ import {
   listFromLeader,
 } from '../../../../kafka-client/leader-requests.js'
 import { byLeader, findTopics, nameOf, type Topic } from '../../../../kafka-client/partitions.js'
-import type { LedPartition, Transport } from '../../../../kafka-client/transport.js'
+import type { PartitionWithLeader, Transport } from '../../../../kafka-client/transport.js'
 import { bufferOf } from '../../../../serde/plain.js'
 import type { Batch } from './batch-records.js'
 
@@ -135,7 +135,7 @@ export class BrowsedTopic {
   }
 
   /** While a leader waits for its object store, it responds with neither records nor an error. */
-  async #fetchPatiently(position: FetchPosition, limits: FetchLimits): Promise<Fetched> {
+  async #fetchPatiently(position: FetchPosition, limits: FetchLimits): Promise<FetchOutcome> {
     const deadline = new Deadline(REMOTE_MS_MAX)
     for (;;) {
       const fetched = (await fetchFromLeader(this.#client, [position], limits))[0]!
@@ -145,14 +145,17 @@ export class BrowsedTopic {
     }
   }
 
-  async #withLeaders(partitions: readonly number[], send: (led: LedPartition[]) => Promise<void>): Promise<void> {
+  async #withLeaders(
+    partitions: readonly number[],
+    send: (led: PartitionWithLeader[]) => Promise<void>,
+  ): Promise<void> {
     const { name: topic } = this.#topic
     const leaderOf = (partition: number) => this.#topic.partitions[partition]?.leader ?? null
     await new Retry(new Deadline(RETRY_MS_MAX), RETRIES).succeeds(async isRepeated => {
       if (isRepeated) this.#topic = await sameTopic(this.#client, topic, this.#topic.id)
       for (const partition of partitions) this.unavailable.delete(partition)
       const all = partitions.map(partition => ({ topic, partition, leader: leaderOf(partition) }))
-      const numbersOf = (led: readonly LedPartition[]) => led.map(({ partition }) => partition)
+      const numbersOf = (led: readonly PartitionWithLeader[]) => led.map(({ partition }) => partition)
       await allFinished(byLeader(all).map(led => send(led).catch(error => this.#fail(numbersOf(led), error))))
       partitions = partitions.filter(partition => this.unavailable.has(partition) && leaderOf(partition) !== null)
       if (partitions.length > 0) throw INCOMPLETE

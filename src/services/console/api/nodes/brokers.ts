@@ -3,7 +3,7 @@ import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { allFinished } from '../../../../base/concurrency.js'
 import { groupBy } from '../../../../base/lists.js'
 import { addressText } from '../../../../kafka-client/address.js'
-import { brokersOf, logDirOf, logDirsOf } from '../../../../kafka-client/admin/brokers.js'
+import { readLogDirs, summarizeBrokers, summarizeLogDir } from '../../../../kafka-client/admin/brokers.js'
 import { lacksPreferredLeader } from '../../../../kafka-client/admin/elections.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
@@ -17,7 +17,7 @@ export async function brokerListing(client: Client): Promise<BrokerListing> {
   const registered = await registeredBrokers(client)
   const lagging = partitions.flatMap(({ replicas, isr }) => replicas.filter(id => !isr.includes(id)))
   const outOfSync = groupBy(lagging, id => id)
-  const rows = brokersOf(await client.metadata([]), partitions, [...registered.keys()])
+  const rows = summarizeBrokers(await client.metadata([]), partitions, [...registered.keys()])
   const brokers = await allFinished(
     rows.map(async (row): Promise<BrokerRow> => {
       const known = { ...row, outOfSync: outOfSync.get(row.broker)?.length ?? 0, disks: null }
@@ -26,9 +26,9 @@ export async function brokerListing(client: Client): Promise<BrokerListing> {
         if (fenced === undefined) return { ...known, state: 'down' }
         return { ...known, state: 'fenced', address: addressText(fenced), rack: fenced.rack }
       }
-      const logDirs = await logDirsOf(survey, row.broker, null)
+      const logDirs = await readLogDirs(survey, row.broker, null)
       const disks = logDirs?.map(one => ({
-        ...logDirOf(one),
+        ...summarizeLogDir(one),
         isCordoned: one.isCordoned,
         totalBytes: one.totalBytes < 0 ? null : one.totalBytes,
       }))

@@ -9,7 +9,7 @@ import { endsBelowMinIsr } from '../../../../planner/layout.js'
 import { belowMinIsrText } from '../../../../tools/balance/assignments.js'
 import { planInSlices } from '../../../../tools/balance/carry-out.js'
 import { readLayout } from '../../../../tools/balance/read-layout.js'
-import { hindranceTexts } from '../../../../tools/balance/texts.js'
+import { describeBlockers } from '../../../../tools/balance/texts.js'
 import { promptly } from '../waiting.js'
 import { partitionsOf } from './brokers.js'
 import type { MoveListing, MovePlan } from './types.js'
@@ -48,7 +48,7 @@ export async function previewMoves(client: Client, question: MoveQuestion, signa
   const known = unique([...nodes.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])
   const leaving = known.filter(id => !brokers.includes(id)).map(node => ({ node }))
   const plan = await planInSlices(layout, { evens: 'all', leaving, factors: new Map([[topic, factor]]) }, signal)
-  if (plan.obstacles.length > 0) throw new HttpError(409, hindranceTexts(plan.obstacles).join(' '))
+  if (plan.blockers.length > 0) throw new HttpError(409, describeBlockers(plan.blockers).join(' '))
   const targets = new Map(plan.moves.map(({ partition, to }) => [partition, to]))
   return {
     partitions: partitions.map(({ partition, replicas }) => ({

@@ -10,12 +10,12 @@ import type { Millis } from '../../../../runtime/ports.js'
 import { cancelAll } from '../../../../tools/balance/cancel.js'
 import { allowedBytes } from '../../../../tools/balance/carry-out.js'
 import { isClaimed } from '../../../../tools/balance/claim.js'
-import type { Progress } from '../../../../tools/balance/progress.js'
+import type { MoveProgress } from '../../../../tools/balance/progress.js'
 import { partitionsText } from '../../../../tools/balance/texts.js'
 import type { ConsoleContext } from '../../route.js'
 import { limiter } from '../limiter.js'
 import { expectOnCluster } from '../permissions.js'
-import { carryTask, obstacleTexts, planTask, previewTask } from './tasks.js'
+import { carryTask, describeLastingBlockers, planTask, previewTask } from './tasks.js'
 import type { Run, RunRequest, RunStatus, Task, TaskPreview } from './types.js'
 
 /** A run has the timeout of a command, so that it outlasts the election of a controller. */
@@ -64,8 +64,8 @@ export class Runs {
     await this.#changing(async () => {
       if (this.#run?.state === 'running') throw new HttpError(409, 'A run is in progress. Wait for it, or cancel it.')
       const { plan } = await this.#planning(() => planTask(client, task, signal))
-      const obstacles = obstacleTexts(plan)
-      if (obstacles.length > 0) throw new HttpError(409, obstacles.join(' '))
+      const blockers = describeLastingBlockers(plan)
+      if (blockers.length > 0) throw new HttpError(409, blockers.join(' '))
       if (sum(plan.moves.map(copiedBytes)) > allowedBytes(previewedBytes)) {
         throw new HttpError(409, 'The plan has grown since its preview. Nothing was started. Check the new one.')
       }
@@ -105,7 +105,7 @@ export class Runs {
     }
     context.signal.addEventListener('abort', onLogOut)
     this.#closed.addEventListener('abort', onClose)
-    const onProgress = (progress: Progress) => this.#update({ progress })
+    const onProgress = (progress: MoveProgress) => this.#update({ progress })
     const onNote = (note: string) =>
       this.#update({ notes: [...this.#run!.notes.filter(old => old !== note), note].slice(-NOTES_MAX) })
     try {

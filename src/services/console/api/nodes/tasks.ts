@@ -2,9 +2,9 @@
 
 import { sum } from '../../../../base/lists.js'
 import type { Client } from '../../../../kafka-client/client.js'
-import type { Place, Plan } from '../../../../planner/goal.js'
+import type { NodeOrDirectory, Plan } from '../../../../planner/goal.js'
 import type { Layout } from '../../../../planner/layout.js'
-import { applying, copiedBytes, loadsOf } from '../../../../planner/outcome.js'
+import { applying, computeLoads, copiedBytes } from '../../../../planner/outcome.js'
 import { balancing } from '../../../../tools/balance/balance.js'
 import { type CarryOptions, carryOut, planInSlices, sliced } from '../../../../tools/balance/carry-out.js'
 import { isClaimed } from '../../../../tools/balance/claim.js'
@@ -13,12 +13,12 @@ import { drain, drainGoal, expectAllVisible } from '../../../../tools/balance/dr
 import { type ClusterLayout, readLayout } from '../../../../tools/balance/read-layout.js'
 import { DEFAULT_PARALLEL, DEFAULT_THROTTLE } from '../../../../tools/balance/settings.js'
 import { busiestBytes } from '../../../../tools/balance/summary.js'
-import { hindranceTexts } from '../../../../tools/balance/texts.js'
+import { describeBlockers } from '../../../../tools/balance/texts.js'
 import type { LoadChange, Task, TaskPreview } from './types.js'
 
 const SHOWN_MOVES_MAX = 1000
 
-function placesOf({ broker, directory }: Task & { kind: 'drain' }): Place[] {
+function placesOf({ broker, directory }: Task & { kind: 'drain' }): NodeOrDirectory[] {
   return [{ node: broker, directory }]
 }
 
@@ -45,8 +45,8 @@ export async function carryTask(client: Client, task: Task, given: CarryOptions)
 }
 
 /** A partition that is moving is no obstacle, because a run waits for it. */
-export function obstacleTexts({ obstacles }: Plan): string[] {
-  return hindranceTexts(obstacles.filter(({ reason }) => reason !== 'moving'))
+export function describeLastingBlockers({ blockers }: Plan): string[] {
+  return describeBlockers(blockers.filter(({ reason }) => reason !== 'moving'))
 }
 
 export async function previewTask(client: Client, task: Task, signal: AbortSignal): Promise<TaskPreview> {
@@ -58,8 +58,8 @@ export async function previewTask(client: Client, task: Task, signal: AbortSigna
     moveCount: moves.length,
     copiedBytes: sum(moves.map(copiedBytes)),
     movingCount: layout.partitions.filter(({ isMoving }) => isMoving).length,
-    obstacles: obstacleTexts(plan),
-    shortfalls: task.kind === 'drain' ? [] : await balancingOf(task, signal).shortfallsOf(client, layout, plan),
+    obstacles: describeLastingBlockers(plan),
+    shortfalls: task.kind === 'drain' ? [] : await balancingOf(task, signal).explainImbalance(client, layout, plan),
     takesOver: await isClaimed(client),
     busiestBytes: busiestBytes(layout, moves),
     defaults: { throttle: DEFAULT_THROTTLE, parallel: DEFAULT_PARALLEL },
@@ -67,8 +67,8 @@ export async function previewTask(client: Client, task: Task, signal: AbortSigna
 }
 
 function loadChanges(before: Layout, after: Layout): LoadChange[] {
-  const nextLoads = new Map(loadsOf(after).map(load => [load.node, load]))
-  return loadsOf(before).flatMap(({ node: broker, directories, ...load }) => {
+  const nextLoads = new Map(computeLoads(after).map(load => [load.node, load]))
+  return computeLoads(before).flatMap(({ node: broker, directories, ...load }) => {
     // A node that is no longer registered leaves the layout with its last replica.
     const { replicas = 0, leaders = 0, bytes = 0, directories: next = [] } = nextLoads.get(broker) ?? {}
     const disks = directories.map(({ path, ...old }, at) => ({

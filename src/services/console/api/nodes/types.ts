@@ -1,6 +1,6 @@
 /** What could not be read is null. `gaps` has sentences that say why. */
 
-import type { Progress } from '../../../../tools/balance/progress.js'
+import type { MoveProgress } from '../../../../tools/balance/progress.js'
 
 export interface Disk {
   readonly directory: string
@@ -146,7 +146,7 @@ export interface Run extends Pace {
   /** Why it has stopped. */
   readonly reason: string | null
   /** Null until the first plan is made. */
-  readonly progress: Progress | null
+  readonly progress: MoveProgress | null
   /** The latest sentences about what the user should know. */
   readonly notes: readonly string[]
 }

@@ -1,6 +1,6 @@
 import { HttpError } from '../../../../base/http.js'
 import { parseProperties } from '../../../../config/properties.js'
-import { configResource, plainValueOf, withOptionHint } from '../../../../kafka-client/admin/configs.js'
+import { configResource, toPlainValue, withOptionHint } from '../../../../kafka-client/admin/configs.js'
 import { deletedBy, deleteRecords, keptBy, planEmptying } from '../../../../kafka-client/admin/delete-records.js'
 import { tieredTopics, turnOn } from '../../../../kafka-client/admin/tier-options.js'
 import {
@@ -72,7 +72,7 @@ async function create(request: HttpRequest, context: ConsoleContext): Promise<To
   })
   const parsed = parseProperties(configs.trim(), 'configs')
   if (!parsed.ok) throw new HttpError(400, 'configs: expected one name=value on each line')
-  const options = [...parsed.properties].map(([name, text]) => [name, plainValueOf(name, text)] as const)
+  const options = [...parsed.properties].map(([name, text]) => [name, toPlainValue(name, text)] as const)
   const count = await createTopic(context.client, topic, { ...counts, config: options })
   return untilUsable(context, topic, count)
 }

@@ -1,8 +1,8 @@
 /** How a topic keeps its messages, and which schemas they have. */
 import { ErrorCode } from '#protocol/errors.js'
 import { HttpError } from '../../../../base/http.js'
-import { configResource, limitOf } from '../../../../kafka-client/admin/configs.js'
-import { tieringOf } from '../../../../kafka-client/admin/tier-options.js'
+import { configResource, parseRetentionLimit } from '../../../../kafka-client/admin/configs.js'
+import { parseTiering } from '../../../../kafka-client/admin/tier-options.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { hasCode } from '../../../../kafka-client/failure.js'
 import type { RegistryAccess } from '../../../../serde/registry/access.js'
@@ -13,13 +13,13 @@ import type { TopicRetention, TopicSchema, TopicSchemas } from './types.js'
 export async function retentionOf(client: Client, topic: string): Promise<TopicRetention | null> {
   try {
     const values = new Map((await configResource(client, 'topic', topic).read()).map(one => [one.name, one.value]))
-    const tiering = tieringOf(values)
+    const tiering = parseTiering(values)
     const policy = values.get('cleanup.policy') ?? ''
     return {
       isCompacted: policy.includes('compact'),
       isDeleted: policy.includes('delete'),
-      ms: limitOf(values.get('retention.ms')),
-      bytes: limitOf(values.get('retention.bytes')),
+      ms: parseRetentionLimit(values.get('retention.ms')),
+      bytes: parseRetentionLimit(values.get('retention.bytes')),
       ...(tiering && { local: tiering.local }),
     }
   } catch (error) {

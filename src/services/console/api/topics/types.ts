@@ -1,17 +1,17 @@
 /** In all of these types, null stands for a number that is unknown. */
 
-import type { Retention } from '../../../../kafka-client/admin/tier-options.js'
+import type { RetentionLimits } from '../../../../kafka-client/admin/tier-options.js'
 import type { Tiers, TierTotals } from '../../../../kafka-client/admin/tiers.js'
-import type { Health } from '../../../../kafka-client/admin/topics.js'
+import type { ReplicationHealth } from '../../../../kafka-client/admin/topics.js'
 
-export type { Retention, TierTotals }
+export type { RetentionLimits as Retention, TierTotals }
 
 export interface TopicRow {
   readonly name: string
   readonly isInternal: boolean
   readonly partitions: number
   readonly replicas: number
-  readonly health: Health
+  readonly health: ReplicationHealth
   /** The number of offsets, which includes transaction markers and the gaps of compaction. */
   readonly messages: number | null
   /** The size of the topic on local disks, counting one replica of each partition. */
@@ -29,7 +29,7 @@ export interface PartitionRow {
   readonly leader: number | null
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
-  readonly health: Health
+  readonly health: ReplicationHealth
   readonly start: number | null
   readonly end: number | null
   readonly bytes: number | null
@@ -92,7 +92,7 @@ export interface TopicRetention {
   readonly ms: number | null
   readonly bytes: number | null
   /** Only a tiered topic has this. The limits above then cover both tiers. */
-  readonly local?: Retention
+  readonly local?: RetentionLimits
 }
 
 /** 'hidden': the user may not read the subject. */

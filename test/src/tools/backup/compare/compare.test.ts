@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { type CompareOptions, compareBackup } from '#src/tools/backup/compare/compare.js'
-import type { Manifest, SavedPartition } from '#src/tools/backup/format/manifest.js'
+import type { BackupManifest, SavedPartition } from '#src/tools/backup/format/manifest.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
 import { HOUR_MS, ModelCluster } from '../model-cluster.js'
@@ -23,9 +23,9 @@ function setUp(policy = 'compact', topic = 't') {
   }
   cluster.transactions.set(7, 'Ongoing')
   const drop = (...offsets: number[]) => (log.batches = log.batches.filter(({ end }) => !offsets.includes(end - 1)))
-  const compare = (manifest: Manifest, options?: CompareOptions) =>
+  const compare = (manifest: BackupManifest, options?: CompareOptions) =>
     compareBackup(cluster.client, store, manifest, { wallTime: () => cluster.nowMs, ...options })
-  const wrong = async (manifest: Manifest) => {
+  const wrong = async (manifest: BackupManifest) => {
     const result = await compare(manifest)
     assert.ok(result.isComplete, String(result.unchecked))
     return result.wrong.join('\n')
@@ -33,12 +33,12 @@ function setUp(policy = 'compact', topic = 't') {
   return { cluster, log, write, drop, compare, wrong, backUp: () => cluster.backUp(store) }
 }
 
-function withPartition(manifest: Manifest, change: Partial<SavedPartition>): Manifest {
+function withPartition(manifest: BackupManifest, change: Partial<SavedPartition>): BackupManifest {
   const topic = manifest.topics[0]!
   return { ...manifest, topics: [{ ...topic, partitions: [{ ...topic.partitions[0]!, ...change }] }] }
 }
 
-const withoutSelection = ({ selection: _, ...manifest }: Manifest): Manifest => manifest
+const withoutSelection = ({ selection: _, ...manifest }: BackupManifest): BackupManifest => manifest
 
 test('a record may be gone from the cluster only if compaction explains it', async () => {
   const cases: [saved: string, later: string, dropped: number[], wrong: RegExp][] = [

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ResourceType } from '#src/metadata/image.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
-import type { Manifest } from '#src/tools/backup/format/manifest.js'
+import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { RestoreOptions } from '#src/tools/backup/restore/restore.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
 import { nodeWith, prepared } from './restoring.js'
@@ -15,7 +15,7 @@ const three = [1, 2, 3].map(id => ({ id, rack: null }))
 async function planned(
   topics: Record<string, TopicToSave>,
   options: Partial<RestoreOptions> = {},
-  rest: Partial<Manifest> = {},
+  rest: Partial<BackupManifest> = {},
 ) {
   const store = new MemoryStore()
   await saveBackup(store, topics, rest)

@@ -6,8 +6,8 @@ import { encodeDocument } from '#src/tools/backup/format/document.js'
 import { checksumOf, type DataObject } from '#src/tools/backup/format/index-pages.js'
 import { dataKey, indexKey, manifestKey } from '#src/tools/backup/format/keys.js'
 import {
+  type BackupManifest,
   encodeManifest,
-  type Manifest,
   type SavedPartition,
   type SavedTopic,
 } from '#src/tools/backup/format/manifest.js'
@@ -55,8 +55,8 @@ export function marker(baseOffset: number, type: 'COMMIT' | 'ABORT', choices: Ba
 export async function saveBackup(
   store: ObjectStore,
   toSave: Readonly<Record<string, TopicToSave>>,
-  rest: Partial<Manifest> = {},
-): Promise<Manifest> {
+  rest: Partial<BackupManifest> = {},
+): Promise<BackupManifest> {
   const { id = '1-0123456789ab', timeMs = THEN + 1_000_000 } = rest
   const objects: DataObject[] = []
   const puts: Promise<void>[] = []
@@ -83,7 +83,7 @@ export async function saveBackup(
   const page = await encodeDocument({ children: [], objects })
   const index = [{ key: indexKey(id, 0), crc: checksumOf(page), level: 0, chunks: objects.length }]
   await Promise.all([...puts, store.put(index[0]!.key, page)])
-  const manifest: Manifest = {
+  const manifest: BackupManifest = {
     ...{ id, timeMs, completedMs: timeMs, clusterId: 'old', producerIdMax: -1, topics, index, indexChunksMax: 0 },
     ...{ groups: [], acls: [], quotas: [], scramUsers: [], problems: [], notes: [], addedBytes: 0 },
     ...{ hasExactOffsets: true, brokerOptions: { cluster: {}, node: {} }, ...rest },

@@ -2,7 +2,7 @@
 
 import type { Method } from '../../../../../base/http.js'
 import type { Topic } from '../../../../../kafka-client/partitions.js'
-import type { LedPartition } from '../../../../../kafka-client/transport.js'
+import type { PartitionWithLeader } from '../../../../../kafka-client/transport.js'
 import type { RegistryResponse } from '../../../../../serde/registry/access.js'
 import type { TaskName } from '../tasks.js'
 import type { ExportPiece } from '../types.js'
@@ -23,7 +23,7 @@ export type ThreadCalls = {
 export type LoopCalls = {
   topics(task: number, names: readonly string[] | null): Promise<Topic[]>
   toAny(task: number, apiKey: number, request: unknown): Promise<unknown>
-  toLeader(task: number, partitions: readonly LedPartition[], apiKey: number, request: unknown): Promise<unknown>
+  toLeader(task: number, partitions: readonly PartitionWithLeader[], apiKey: number, request: unknown): Promise<unknown>
   registry(task: number, method: Method, path: string, body: unknown): Promise<RegistryResponse>
   emit(task: number, piece: ExportPiece): Promise<void>
 }
